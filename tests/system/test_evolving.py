@@ -389,7 +389,6 @@ def test_evolving_a_tables_sink_and_a_mirror_follow_alter_table():
         t.here("ALTER TABLE @ DROP gone, RENAME n TO pieces, RENAME id TO part")
         t.there("ALTER TABLE @ ADD note text DEFAULT 'new'")
         t.there("UPDATE @ SET n = 7 WHERE id = 1; DELETE FROM @ WHERE id = 2")
-        t.here("ALTER TABLE @ ADD note TEXT")
         becomes(lambda: t.here("SELECT * FROM @"), [[1, 7, "new"]], "the mirror")
         becomes(lambda: t.there("SELECT part, pieces, note FROM out"), ["1|7|new"], "the sink")
         t.here("ALTER TABLE @ ALTER pieces TYPE TEXT")

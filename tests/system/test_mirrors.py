@@ -35,14 +35,17 @@ class LogicalPostgres(Postgres):
 class Case:
     """A table of PostgreSQL, a source and its relation, all of one name."""
 
-    def __init__(self, postgres, server, name):
-        self.postgres, self.server, self.name = postgres, server, name
+    def __init__(self, postgres, server, name, connection="pg"):
+        self.postgres, self.server, self.name, self.connection = postgres, server, name, connection
+
+    def own(self, statement):
+        return statement.replace("@", self.name).replace(" pg(", f" {self.connection}(")
 
     def there(self, statements):
         return self.postgres.rows(statements.replace("@", self.name))
 
     def here(self, statement):
-        return self.server.sql(statement.replace("@", self.name))
+        return self.server.sql(self.own(statement))
 
     def source(self, columns):
         return self.here(f"SELECT {columns} FROM sys.sources WHERE name = '@'")[0]
@@ -58,7 +61,7 @@ class Case:
         self.is_in("running")
 
     def is_refused(self, *words, statement="CREATE SOURCE @ FROM pg('@') INTO @"):
-        status, _, answer = self.server.sql_answer(statement.replace("@", self.name))
+        status, _, answer = self.server.sql_answer(self.own(statement))
         assert status in (400, 409) and all(word in answer.decode() for word in words), answer
 
     def agrees(self, query="SELECT * FROM @ ORDER BY 1, 2"):
@@ -79,10 +82,17 @@ class Case:
         return slot
 
 
-def side_by_side(postgres, server, *cases):
-    with concurrent.futures.ThreadPoolExecutor(4) as pool:
-        for done in [pool.submit(case, Case(postgres, server, case.__name__)) for case in cases]:
-            done.result()
+def side_by_side(*cases, alone=()):
+    """Each case has a connection of its own, and so its own slot."""
+    def run(case):
+        case(Case(postgres, server, case.__name__, case.__name__))
+    with LogicalPostgres() as postgres:
+        connections = {case.__name__: postgres.url for case in (*cases, *alone)}
+        with Server(env={"WEIR_ALERTS_EVERY": "200ms", **settings(None, **connections)}) as server:
+            with concurrent.futures.ThreadPoolExecutor(4) as pool:
+                list(pool.map(run, cases))
+            for case in alone:
+                run(case)
 
 
 def keys_and_truncate(t):
@@ -90,6 +100,7 @@ def keys_and_truncate(t):
             "INSERT INTO @ VALUES (1, 'x', E'tab\\t\\\\N\\n'), (2, '', NULL), (3, 'x', 'ü'); "
             "CREATE TABLE @_child () INHERITS (@); INSERT INTO @_child VALUES (9, 'not', 'ours')")
     t.begin()
+    assert "inherit from it are left out: keys_and_truncate_child" in t.source("warning")[0]
     t.there("UPDATE @_child SET a = 8; DROP TABLE @_child; UPDATE @ SET a = 7 WHERE a = 1; DELETE FROM @ WHERE a = 3")
     t.agrees()
     t.there("INSERT INTO @ VALUES (4, 'y', ''); TRUNCATE @; INSERT INTO @ VALUES (2, '', 'again')")
@@ -127,7 +138,7 @@ def unchanged_values(t):
     t.server.post(t.name, '{"id": 2, "_deleted": true}')
     t.there("UPDATE @ SET n = 9 WHERE id = 2")
     t.here("RESUME SOURCE @")
-    t.is_in("stopped", '{"id":2}', "FROM BEGINNING")
+    t.agrees("SELECT id, n, t FROM @ ORDER BY id")  # the missing values are selected by key
 
 
 def no_key(t):
@@ -215,20 +226,22 @@ def rejected_rows(t):
     insert(1, 1500)
     t.here("CREATE TABLE @ (id INTEGER PRIMARY KEY, v TEXT, n INTEGER CHECK (n <> 0))")
     t.here("CREATE SOURCE @ FROM pg('@') INTO @")
-    t.is_in("stopped", "rejects a row", '{"id":1500,')
-    assert t.here("SELECT count(*) > 100 FROM @") == [[1]]
+    t.is_in("stopped", "rejects a row", '{"id":1500}')
+    becomes(lambda: t.here("SELECT count(*) > 100 FROM @"), [[1]], "the rows before it")
     t.there("DELETE FROM @ WHERE id <= 100 OR n = 0")
     t.here("RESUME SOURCE @")
     t.is_in("running")
     t.agrees("SELECT count(*), sum(id) FROM @")
     insert(2001, 7000)
     stored = 'SELECT count(*), count(DISTINCT id) FROM "@ (changes)" WHERE id > 2000'
-    t.is_in("stopped", '{"id":7000,')
-    (count, distinct), = t.here(stored)
-    assert 0 < count == distinct < 5000
+    t.is_in("stopped", '{"id":7000}')
+    becomes(lambda: t.here(stored), [[4999, 4999]], "the rows before it")
     t.here("RESUME SOURCE @")
-    t.is_in("stopped", '{"id":7000,')
-    assert t.here(stored) == [[count, count]] and t.here("SELECT count(*) FROM @_dead_letters") == [[0]]
+    t.is_in("stopped", '{"id":7000}')
+    assert t.here(stored) == [[4999, 4999]] and t.here("SELECT count(*) FROM @_dead_letters") == [[0]]
+    t.here("RESUME SOURCE @ ON ERROR CONTINUE")
+    t.is_in("running")
+    assert t.here("SELECT n FROM @ WHERE id = 7000") == [[None]] and t.source("refused") == [1]
 
 
 def values_of_types(t):
@@ -274,20 +287,22 @@ def lost_slots(t):
         t.here("RESUME SOURCE @")
         copies_again(words)
     t.there("DROP TABLE @; CREATE TABLE @ (id int PRIMARY KEY, v int); INSERT INTO @ VALUES (4)")
-    copies_again("was replaced")
+    t.is_in("stopped", "was replaced", "RESUME SOURCE lost_slots")
+    t.here("RESUME SOURCE @")
+    t.is_in("running")
+    t.agrees()
     t.here("DROP SOURCE @")
     assert t.there(f"SELECT 1 FROM pg_replication_slots WHERE slot_name = '{slot}' UNION "
                    f"SELECT 1 FROM pg_publication WHERE pubname = '{slot}'") == []
 
 
 def test_mirrors_keep_every_row_and_value():
-    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
-        side_by_side(postgres, server, lost_slots, stream_misses_nothing, rejected_rows, new_columns, values_of_types,
-                     keys_and_truncate, stream_of_changes, unchanged_values, no_key, partitions, migrations)
+    side_by_side(lost_slots, stream_misses_nothing, rejected_rows, new_columns, values_of_types,
+                 keys_and_truncate, stream_of_changes, unchanged_values, no_key, partitions, migrations)
 
 
 def is_unpublished(t, slot):
-    becomes(lambda: t.there(f"SELECT 1 FROM pg_publication WHERE pubname = '{slot}'"), [], "the publication")
+    becomes(lambda: t.there(f"SELECT 1 FROM pg_publication_tables WHERE pubname = '{slot}'"), [], "the publication")
     t.there("UPDATE @ SET v = v + 1; DELETE FROM @ WHERE id = 1")
 
 
@@ -300,15 +315,13 @@ def loses_its_key(t):
             t.pause()
         t.there("ALTER TABLE @ DROP CONSTRAINT @_key")
         is_unpublished(t, slot)
-        t.is_in("stopped", "has no key", "dropped its publication", "FROM BEGINNING")
+        t.is_in("stopped", "has no key", "RESUME SOURCE")
         t.there("ALTER TABLE @ ADD CONSTRAINT @_key PRIMARY KEY (id)")
         t.here("RESUME SOURCE @")
-        t.is_in("stopped", "FROM BEGINNING")
-        t.here("RESUME SOURCE @ FROM BEGINNING")
         t.is_in("running")
         t.agrees()
     t.there("ALTER TABLE @ RENAME TO @_old")
-    t.is_in("retrying", "has no table")
+    t.is_in("stopped", "has no table")
     t.there("ALTER TABLE @_old REPLICA IDENTITY NOTHING; CREATE VIEW @ AS TABLE @_old")
     is_unpublished(t, slot)
 
@@ -343,22 +356,21 @@ def generated_columns(t):
 
 
 def is_copied_after(t, migration):
-    """Returns whether the source writes row 1 again, which no migration changes by a statement."""
-    def written():
-        return t.here('SELECT count(*) FROM "@ (changes)" WHERE id = 1')[0][0]
+    def copies():
+        return t.here("SELECT copies FROM sys.source_tables WHERE source = '@'")[0][0]
 
     def confirms():
         end, = t.there("SELECT pg_current_wal_lsn()")
         becomes(lambda: t.there(f"SELECT confirmed_flush_lsn >= '{end}' FROM pg_replication_slots "
                                 f"WHERE slot_name = '{slot}'"), ["t"], "the slot")
-    before, (slot,) = written(), t.source("slot")
+    before, (slot,) = copies(), t.source("slot")
     t.there(migration)
     for _ in range(2):  # an idle source confirms only when it has inspected the table
         t.there("SELECT pg_logical_emit_message(true, 'test', '')")
         confirms()
     t.is_in("running")
     t.agrees("SELECT id, v FROM @ ORDER BY id")
-    return written() > before
+    return copies() > before
 
 
 def harmless_migrations(t):
@@ -381,6 +393,7 @@ def new_partitions(t):
     assert not is_copied_after(t, "CREATE TABLE @_2 PARTITION OF @ FOR VALUES IN (2); INSERT INTO @ VALUES (2);" +
                                attach.format(3, ""))
     assert is_copied_after(t, attach.format(4, "INSERT INTO @_4 VALUES (4)"))
+    assert t.here("SELECT copied_rows FROM sys.source_tables WHERE source = '@'") == [[1]]
     assert is_copied_after(t, "ALTER TABLE @ DETACH PARTITION @_2; UPDATE @_2 SET v = 'y';"
                               "ALTER TABLE @ ATTACH PARTITION @_2 FOR VALUES IN (2)")
 
@@ -401,6 +414,7 @@ def masked_key(t):
     t.here("RESUME SOURCE @ FROM BEGINNING")
     t.is_in("running")
     agrees()
+    assert t.source("written") == [1]  # a copy writes only what differs
 
 
 @contextlib.contextmanager
@@ -443,15 +457,11 @@ def copy_is_older_than_changes(t):
 
 
 def test_mirrors_never_make_the_applications_statements_fail():
-    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
-        side_by_side(postgres, server, loses_its_key, gains_a_partition_without_a_key, generated_columns,
-                     waits_for_no_lock)
+    side_by_side(loses_its_key, gains_a_partition_without_a_key, generated_columns, waits_for_no_lock)
 
 
 def test_mirrors_copy_again_only_if_they_must_and_then_keep_their_rows():
-    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
-        side_by_side(postgres, server, harmless_migrations, new_partitions, masked_key, from_now)
-        side_by_side(postgres, server, copy_is_older_than_changes)
+    side_by_side(harmless_migrations, new_partitions, masked_key, from_now, alone=[copy_is_older_than_changes])
 
 
 def test_mirrors_follow_a_promoted_standby_only_if_it_has_all_commits():
@@ -528,9 +538,13 @@ def test_mirrors_watch_the_wal_and_notice_a_restore():
         t.there("ALTER ROLE plain REPLICATION")
         assert "works" in tested("plain") and "sources cannot" not in tested("plain")
 
-        t.here("CREATE SOURCE @ FROM plain('@') INTO @")
-        t.is_in("retrying", "permission denied")
-        t.there("GRANT CREATE ON DATABASE postgres TO plain; ALTER TABLE @ OWNER TO plain")
+        create = "CREATE SOURCE @ FROM plain('@') INTO @"
+        for words, grant in [("may not create a publication", "GRANT CREATE ON DATABASE postgres TO plain"),
+                             ("may not read", "GRANT SELECT ON @ TO plain"),
+                             ("only the owner", "ALTER TABLE @ OWNER TO plain")]:
+            t.is_refused(words, statement=create)
+            t.there(grant)
+        t.here(create)
         t.is_in("running")
         t.there("CREATE TABLE other AS SELECT 1")
         end, = t.there("SELECT pg_current_wal_lsn()")

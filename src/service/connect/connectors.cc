@@ -88,26 +88,41 @@ class Connectors::Supervisor {
             return found == nullptr ? std::nullopt : std::optional(*found);
         };
         std::erase_if(runners_, [](const auto& item) { return item.second->has_ended(); });
-        for (const auto& [id, runner] : runners_) {
-            const auto now = std::ranges::find(definitions_, id, &Definition::id);
-            if (now == definitions_.end() || now->revision != runner->definition().revision ||
-                connection_of(*now) != runner->connection())
+        std::map<std::string, std::vector<Definition>> wanted;
+        for (const Definition& definition : definitions_)
+            if (!definition.is_paused || !definition.slot.empty())
+                wanted[definition.slot.empty() ? definition.id : definition.slot].push_back(definition);
+        for (const auto& [key, runner] : runners_) {
+            const auto now = wanted.find(key);
+            if (now == wanted.end() || is_outdated(*runner, now->second) ||
+                connection_of(now->second[0]) != runner->connection())
                 runner->ask_to_stop();
             else
-                runner->notice_request(find_state(*objects_, id, request_part).revision);
+                runner->notice_request(find_state(*objects_, now->second[0].id, request_part).revision);
         }
-        for (const Definition& definition : definitions_) {
-            if ((definition.is_paused && definition.slot.empty()) || runners_.contains(definition.id)) continue;
-            runners_[definition.id] =
-                std::make_unique<Runner>(parts, shard_, is_closing, definition, connection_of(definition));
+        for (auto& [key, definitions] : wanted) {
+            if (runners_.contains(key)) continue;
+            auto connection = connection_of(definitions[0]);
+            runners_[key] =
+                std::make_unique<Runner>(parts, shard_, is_closing, std::move(definitions), std::move(connection));
         }
+    }
+
+    // A new source of a slot waits while a stream's copy runs.
+    static bool is_outdated(const Runner& runner, const std::vector<Definition>& now) {
+        for (const Definition& running : runner.definitions()) {
+            const auto same = std::ranges::find(now, running.id, &Definition::id);
+            if (same == now.end() || same->revision != running.revision) return true;
+        }
+        return now.size() != runner.definitions().size() && !runner.is_copying_stream();
     }
 
     // What connectors that were dropped have left, and dead letters that were discarded.
     void drop_orphans() {
         std::map<std::string_view, std::int64_t> discarded;  // by id
-        for (const auto& [id, runner] : runners_)
-            discarded[id] = 0;
+        for (const auto& [key, runner] : runners_)
+            for (const Definition& running : runner->definitions())
+                discarded[running.id] = 0;
         for (const Definition& definition : definitions_)
             discarded[definition.id] = definition.discard_until;
         for (const std::string_view kind : {state_kind, dead_letter_kind}) {
@@ -130,7 +145,7 @@ class Connectors::Supervisor {
     // Owner: the thread weir-connectors.
     std::shared_ptr<const apply::ObjectMap> objects_;  // null: this node does not lead
     std::vector<Definition> definitions_;
-    std::map<std::string, std::unique_ptr<Runner>> runners_;  // by id
+    std::map<std::string, std::unique_ptr<Runner>> runners_;  // by id, or by the slot of PostgreSQL sources
     const std::shared_ptr<std::atomic<int>> drops_pending_ = std::make_shared<std::atomic<int>>(0);
     std::jthread thread_;
 };

@@ -5,10 +5,24 @@
 #include "os/process.h"
 
 #include <csignal>
+#include <deque>
 #include <utility>
+#include <vector>
 
 namespace weir::connect {
 namespace {
+
+constexpr std::size_t definition_text = 3, other_definitions_text = 9;
+
+Error run_slot(const Channel& channel, const Message& order, Job& first) {
+    std::deque<Job> others;
+    std::vector<Job*> jobs{&first};
+    for (std::size_t at = other_definitions_text; at < order.texts.size(); at++) {
+        jobs.push_back(&others.emplace_back(channel, first.connection, order, at));
+        TRY(jobs.back()->begin(&first));
+    }
+    return run_postgres_sources(jobs);
+}
 
 Result<std::string> work(const Channel& channel, const FileReaders& readers) {
     TRY(os::die_with_parent());
@@ -26,10 +40,10 @@ Result<std::string> work(const Channel& channel, const FileReaders& readers) {
         connection.reader_secret = order.text(5);
         return target::load_iceberg_table(connection, order.text(3));
     }
-    Job job(channel, std::move(connection), order);
+    Job job(channel, std::move(connection), order, definition_text);
     TRY(job.begin());
     if (!job.definition.said.is_source) return run_sink(job);
-    if (!job.definition.slot.empty()) return run_postgres_source(job);
+    if (!job.definition.slot.empty()) return run_slot(channel, order, job);
     if (job.definition.said.follows) return run_follow_source(job, readers);
     return job.connection.kind == connection::Kind::kafka ? run_kafka_source(job) : run_file_source(job, readers);
 }

@@ -8,6 +8,7 @@
 #include <charconv>
 #include <cstdio>
 #include <cstring>
+#include <utility>
 
 namespace weir::target {
 namespace {
@@ -110,6 +111,7 @@ bool read_wal_output(WalReader& in, WalMessage& message) {
         message.kind = Is::begin;
         message.lsn = in.next<beu64>();
         message.commit_ms = in.time_ms();
+        message.transaction = in.next<beu32>();
     } else if (type == 'C') {
         message.kind = Is::commit;
         in.take(9);  // flags; where its record starts
@@ -137,6 +139,30 @@ bool read_wal_output(WalReader& in, WalMessage& message) {
 }
 
 }  // namespace
+
+TablePattern table_pattern(std::string_view target) {
+    TablePattern pattern;
+    bool is_quoted = false, has_schema = false;
+    for (std::size_t at = 0; at < target.size(); at++) {
+        if (is_quoted && target.substr(at, 2) == "\"\"")
+            pattern.name += target[++at];
+        else if (target[at] == '"')
+            is_quoted = !is_quoted;
+        else if (target[at] == '.' && !is_quoted && !std::exchange(has_schema, true))
+            pattern.schema = std::exchange(pattern.name, {});
+        else
+            pattern.name += target[at];
+    }
+    pattern.has_all = has_schema && pattern.name == "*" && target.ends_with('*');
+    return pattern;
+}
+
+std::string table_target(std::string_view schema, std::string_view name) {
+    const auto part = [](std::string_view text) {
+        return text.find_first_of(".\"*") == std::string_view::npos ? std::string(text) : in_sql_quotes(text, '"');
+    };
+    return part(schema) + '.' + part(name);
+}
 
 std::string mirrored_type(const PostgresColumn& column) {
     const std::string& name = column.type_name;

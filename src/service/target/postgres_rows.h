@@ -22,7 +22,18 @@ struct PostgresColumn {
     bool is_key = false;
     std::int32_t number = 0;       // a column that is dropped and added again gets another
     std::uint32_t altered_by = 0;  // the transaction that last changed its definition
+    bool has_missing = false;      // rows that are older than the column have a value in it
 };
+
+// A table or all tables of a schema, as CREATE SOURCE names them.
+struct TablePattern {
+    std::string schema;  // empty: whichever of the search path has the table
+    std::string name;
+    bool has_all = false;
+};
+// `target`: "table", "schema.table" or "schema.*". Each part keeps its letter case, with or without double quotes.
+TablePattern table_pattern(std::string_view target);
+std::string table_target(std::string_view schema, std::string_view name);  // the reverse, with quotes where needed
 
 // The type that holds the column's values here, such as "DECIMAL(12, 2)". A key that it would round is TEXT.
 std::string mirrored_type(const PostgresColumn& column);
@@ -44,6 +55,7 @@ struct WalMessage {
     // Of begin: where its commit record starts. Of commit and keep_alive: all commits before this were sent.
     std::uint64_t lsn = 0;
     std::int64_t commit_ms = 0, sent_ms = 0;  // of begin
+    std::uint32_t transaction = 0;            // of begin
     bool wants_reply = false;                 // of keep_alive
     std::vector<std::uint32_t> tables;
     std::vector<PostgresColumn> columns;  // of relation

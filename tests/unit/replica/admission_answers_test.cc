@@ -98,6 +98,35 @@ TEST_CASE("a source's position is in the entry of its events, if its run began u
     CHECK(b.sections<log::ObjectPut>().size() == 2);
 }
 
+TEST_CASE("the events that a source has for several streams go into one entry, or none") {
+    Bench b;
+    auto other = std::make_shared<record::Stream>(*a_stream(1, record::OnError::dead_letter, false));
+    other->id = {ShardId(0), LogIndex(4)};
+    const auto send = [&] {
+        IngestRequest request = b.request(R"({"id":"a"})");
+        const record::StreamPtr first = std::exchange(b.stream, other);
+        request.source = std::make_unique<SourcePosition>();
+        request.source->run = LogIndex(10);
+        request.source->sections = {log::encode_section(log::ObjectPut{"connector_state", "c.progress", {"1"}})};
+        request.source->others.push_back(b.request(R"({"id":"b"})"));
+        b.stream = first;
+        b.admission.on_message(std::move(request));
+        b.step_and_commit();
+    };
+    send();
+    CHECK(b.outcomes.at(0).status.error().code == Errc::not_found);
+    CHECK(b.proposals.empty());
+    StreamAdmission defined;
+    defined.stream = other;
+    defined.end_offsets = {0};
+    b.admission.on_message(message::StreamDefined{std::move(defined)});
+    send();
+    CHECK(b.outcomes.at(1).accepted == 1);
+    CHECK(b.proposals.size() == 1);
+    CHECK(b.sections<log::BatchSection>().size() == 2);
+    CHECK(b.sections<log::ObjectPut>().size() == 1);
+}
+
 TEST_CASE("a retry does nothing: while the first is in flight it is told so, afterwards where the answer is") {
     KeyBench b;
     b.send_with_key(5, R"({"id":"a"})");

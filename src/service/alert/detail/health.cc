@@ -125,6 +125,25 @@ void add_connectors(const query::ServerTable& table, Consumer::Kind kind, std::v
     }
 }
 
+// A source fails if one of its tables is stopped, or has values that its mirror could not keep.
+void add_source_tables(const query::ServerTable& table, std::vector<Consumer>& consumers) {
+    for (const std::vector<query::OwnedValue>& row : table.rows()) {
+        const auto cell = [&](const char* name) -> const query::OwnedValue& {
+            const auto at = std::ranges::find(table.columns, name, &query::TableColumns::value_type::first);
+            return row.at(static_cast<std::size_t>(at - table.columns.begin()));
+        };
+        const auto source = std::ranges::find_if(consumers, [&](const Consumer& one) {
+            return one.kind == Consumer::Kind::source && one.name == cell("source").text;
+        });
+        if (source == consumers.end() || !source->error.empty()) continue;
+        if (cell("state").text == "stopped")
+            source->error = concat("stopped for ", cell("target").text, ": ", cell("error").text);
+        else if (cell("refused").integer > 0)
+            source->error = concat("changing or leaving out values of ", cell("target").text,
+                                   " that do not fit. See sys.source_errors");
+    }
+}
+
 // Nobody else would report the nodes of a shard that is down altogether.
 std::vector<cluster::ClusterState> leaderless_shards(const cluster::Shards* shards) {
     std::vector<cluster::ClusterState> found;
@@ -198,6 +217,7 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
     for (const query::ServerTable& table : parts.connector_tables) {
         if (table.name == "sys.sinks") add_connectors(table, Consumer::Kind::sink, health.consumers);
         if (table.name == "sys.sources") add_connectors(table, Consumer::Kind::source, health.consumers);
+        if (table.name == "sys.source_tables") add_source_tables(table, health.consumers);
     }
     return {};
 }

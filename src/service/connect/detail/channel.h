@@ -5,12 +5,12 @@
 //   kind    from      texts                                           answer
 //   test    server    url, secret, options                            -
 //   table   server    the same, target, reader's key id and secret    -
-//   describe  server  the same, table, "table" if it needs a key      -
+//   describe  server  the same, definition, "table" if it needs keys  -
 //   drop_slot server  the same, slot                                  -
 //   run     server    the same, definition, folder, run, format,      -
-//                     ms to wait first, the secret of MASK or ""
-//   load    process   part                                            its text
-//   save    process   part, text                                      (once it is in the log)
+//                     for a slot: ms to wait first, the secret of MASK, the other definitions
+//   load    process   part, id of the connector                       its text
+//   save    process   part, id, text                                  (once it is in the log)
 //   store   process   progress, events as NDJSON                      how many were rejected
 //   store   process   progress, a Kafka record batch, its partition   the same; or 0, and why it was refused
 //   hold    process   bytes of memory that it holds                   how many it may hold
@@ -23,6 +23,15 @@
 //   note    process   that text; which changed keys are written:      -
 //                     "all", or "some" and the first that is left
 //   end     process   Errc as a number ("": success), text            -
+//
+// The process of a replication slot also asks:
+//
+//   tables        id of a source                                      each SourceTable
+//   store_tables  n; n texts: id, part, text, ...; then for each      how many of each batch were rejected
+//                 batch: relation, its id, NDJSON, hashes of keys
+//   open_mirror   id of a source, relation, columns, target           why not, "passing" or "", the mirror's id
+//   alter_mirror  ALTER TABLE                                         why not, "passing" or ""
+//   copying       "yes" while it copies into a stream, or ""          -
 //
 // The process of the archive gets `archive` (url, secret, options, history), and then answers the server. The kinds
 // from `find_end` on are the calls of archive::Writer. An answer has its result and the bytes that were uploaded. A
@@ -62,6 +71,11 @@ struct Message {
         answer,
         gap,
         table,
+        tables,
+        store_tables,
+        open_mirror,
+        alter_mirror,
+        copying,
         archive,
         find_end,
         put_log,

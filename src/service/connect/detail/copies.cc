@@ -2,6 +2,7 @@
 #include "base/json_text.h"
 #include "connect/connectors.h"
 #include "connect/detail/dead_letter.h"
+#include "connect/detail/mirrors.h"
 #include "connect/detail/model.h"
 #include "log/entry.h"
 
@@ -48,6 +49,19 @@ Status erase_copies(catalog::Catalog& catalog, const Definition& connector, cons
         }
         has_changed = true;
     }
+    for (std::size_t index = 0; !connector.slot.empty(); index++) {
+        const std::string name = state_name(connector.id, table_part(index));
+        const Revised present = find_object(*catalog.snapshot()->objects, state_kind, name);
+        if (present.revision == 0) break;
+        SourceTable table = decode_source_table(present.text);
+        const std::string error = std::exchange(table.error, "");
+        const auto is_quoted = [&error](const std::string& value) { return error.find(value) != std::string::npos; };
+        if (table.state != "stopped" || table.relation_id != connector.relation_id ||
+            std::ranges::none_of(values, is_quoted))
+            continue;
+        TRY(put_revised(catalog, state_kind, name, {present.revision + 1, connector.id, encode_source_table(table)}));
+        has_changed = true;
+    }
     if (!has_changed) return {};
     // Without an entry that removes something, the nodes would not rewrite their stores.
     const log::Remove nothing{ObjectId::from_packed(connector.relation_id), 0, {}};
@@ -67,7 +81,8 @@ std::vector<statement::ConnectorCopies> copies_in_connectors(catalog::Catalog& c
     const auto objects = catalog.snapshot()->objects;
     std::vector<statement::ConnectorCopies> all;
     for (Definition connector : definitions_in(*objects)) {
-        if (connector.relation_id != relation.packed()) continue;
+        if (connector.relation_id != relation.packed() && !fills_relation(*objects, connector, relation)) continue;
+        connector.relation_id = relation.packed();
         all.push_back({connector.said.name, connector.said.is_source});
         connector.discard_until = -1;  // those may not be dropped yet
         for (const StoredLetter& stored : dead_letters_of(*objects, connector)) {

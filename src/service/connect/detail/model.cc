@@ -50,7 +50,7 @@ void members_of_source_table(auto& t, const auto& visit) {
 
 void members_of_mirrored_column(auto& c, const auto& visit) {
     visit("number", c.number), visit("name", c.name), visit("type_id", c.type_id), visit("type", c.type);
-    visit("path", c.path), visit("is_dropped", c.is_dropped);
+    visit("path", c.path), visit("own_number", c.own_number), visit("is_dropped", c.is_dropped);
 }
 
 void members_of_progress(auto& p, const auto& visit) {
@@ -66,9 +66,7 @@ void members_of_progress(auto& p, const auto& visit) {
 void members_of_slot(auto& s, const auto& visit) {
     visit("system", s.system), visit("lsn", s.lsn), visit("commit", s.commit), visit("changes", s.changes);
     visit("copied", s.copied), visit("slot_bytes", s.bytes), visit("slot_limit", s.bytes_limit);
-    visit("lag_ms", s.lag_ms), visit("timeline", s.timeline), visit("table_columns", s.table.columns);
-    visit("table_file", s.table.file), visit("table_partitions", s.table.partitions);
-    visit("table_enum_labels", s.table.enum_labels), visit("gap", s.gap);
+    visit("lag_ms", s.lag_ms), visit("timeline", s.timeline), visit("gap", s.gap);
 }
 
 void members_of_refusal(auto& r, const auto& visit) {

@@ -33,7 +33,7 @@ inline constexpr const char* errors_part = "errors";
 inline constexpr const char* request_part = "verify";
 inline constexpr const char* verification_part = "verified";
 inline constexpr std::size_t refusals_kept = 100;
-inline constexpr std::size_t slot_tables_max = 1000;  // of all sources of a replication slot
+inline constexpr std::size_t slot_tables_max = 1000;      // of all sources of a replication slot
 inline constexpr std::int64_t every_ms_default = 60'000;  // of a sink that writes files
 
 using catalog::find_object, catalog::put_revised, catalog::Revised;
@@ -88,13 +88,6 @@ std::string encode_definition(const Definition& definition);
 Definition decode_definition(std::string_view text);
 std::vector<Definition> definitions_in(const apply::ObjectMap& objects);  // by name
 
-// Checksums of PostgreSQL's table as a mirror has last seen it. They tell which changes of it need a copy.
-struct TableChecksums {
-    std::uint32_t columns = 0;  // their names, types and numbers; 0: none of these is known
-    std::uint32_t file = 0, partitions = 0, enum_labels = 0;
-    bool operator==(const TableChecksums&) const = default;
-};
-
 // Of a PostgreSQL source.
 struct SlotPosition {
     std::string system;          // PostgreSQL's identifier
@@ -102,8 +95,7 @@ struct SlotPosition {
     std::uint64_t lsn = 0;       // the commits before it are stored; 0: the source needs a new slot
     std::uint64_t commit = 0;    // the LSN of the last commit that was begun
     std::int64_t changes = 0;    // of that commit that are stored
-    std::uint32_t copied = 0;    // a checksum of the table's definition that the last copy is valid for; 0: it has none
-    TableChecksums table = {};
+    std::uint32_t copied = 0;    // of a stream, or of a source that version 0.3 can run: see copied_version(); 0: none
     std::int64_t bytes = 0, bytes_limit = 0;  // as in target::PostgresSlot
     std::int64_t lag_ms = 0;
     std::string gap = {};  // why changes are missing. The source then holds no WAL, and waits for FROM BEGINNING
@@ -115,9 +107,10 @@ struct MirroredColumn {
     std::int32_t number = 0;  // attnum
     std::string name;
     std::uint32_t type_id = 0;
-    std::string type;         // as target::mirrored_type() gives it
-    std::string path;         // of the mirror's column that it fills; empty: it is left out
-    bool is_dropped = false;  // and the mirror's column keeps its values
+    std::string type;              // as target::mirrored_type() gives it
+    std::string path;              // of the mirror's column that it fills; empty: it is left out
+    std::uint32_t own_number = 0;  // of that column, from format 5 on
+    bool is_dropped = false;       // and the mirror's column keeps its values
     bool operator==(const MirroredColumn&) const = default;
 };
 
@@ -128,17 +121,17 @@ struct SourceTable {
     std::uint64_t relation_id = 0;  // 0: it has no mirror
     bool is_created = false;        // by the source, which then also alters it
     bool is_dropped = false;        // its mirror, in this epoch
-    std::string epoch;
-    std::int64_t revision = 0;      // of the definition under which it stopped
+    std::string epoch = {};
+    std::int64_t revision = 0;      // of the definition under which it was last inspected
     std::string state = "copying";  // or running, stopped, skipped
-    std::string error, warning;
+    std::string error = {}, warning = {};
     bool is_filled = false;  // a copy has ended, in any epoch
     std::int64_t copies = 0, copied_rows = 0, estimated_rows = 0;
     std::int64_t refused = 0;  // since the last whole copy began
     // PostgreSQL's table at the last inspection.
     std::uint32_t id = 0;
-    std::string published;  // changes when changes of it may have gone unpublished
-    std::vector<MirroredColumn> columns;
+    std::string published = {};  // changes when changes of it may have gone unpublished
+    std::vector<MirroredColumn> columns = {};
     std::int32_t dropped_columns = 0;
     std::uint64_t dropped_lsn = 0;  // earlier commits may still have one of those
     std::uint32_t file = 0;

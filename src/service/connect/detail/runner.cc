@@ -14,6 +14,7 @@
 #include <chrono>
 #include <future>
 #include <iterator>
+#include <span>
 #include <utility>
 
 namespace weir::connect {
@@ -76,12 +77,12 @@ Result<std::string> outcome_of(const Message& end, const connection::Connection&
     return Error{static_cast<Errc>(end.number(0)), std::move(text)};
 }
 
-Runner::Runner(const Parts& parts, shard::Handle& shard, const std::atomic<bool>& is_closing, Definition definition,
-               std::optional<connection::Connection> connection)
+Runner::Runner(const Parts& parts, shard::Handle& shard, const std::atomic<bool>& is_closing,
+               std::vector<Definition> definitions, std::optional<connection::Connection> connection)
     : parts_(parts),
       shard_(shard),
       is_closing_(is_closing),
-      definition_(std::move(definition)),
+      definitions_(std::move(definitions)),
       connection_(std::move(connection)),
       subscriber_(parts.feed.new_subscriber()),
       thread_(os::start_thread("weir-connector", [this] {
@@ -97,7 +98,7 @@ void Runner::ask_to_stop() {
 void Runner::keep_running() {
     while (!is_stopping_) {
         state_.clear();
-        const Progress last = decode_progress(part(progress_part).text);
+        const Progress last = progress_of(definition_);
         // The process of a PostgreSQL source then only watches its slot.
         const bool is_stopped =
             last.state == "stopped" && last.revision == definition_.revision && definition_.slot.empty();
@@ -105,11 +106,13 @@ void Runner::keep_running() {
         if (!is_stopped && claim()) {
             const Error failure = run_once();
             parts_.memory->change(std::exchange(held_bytes_, 0), 0);
+            is_copying_stream_ = false;
             const bool may_continue =
                 news_ && !news_->pass.empty() && !is_interruption(failure.code) && failure.code != Errc::unsupported;
             if (!may_continue) watch({});
             if (!is_interruption(failure.code) && !is_stopping_) {
-                record_failure(failure);
+                for (const Definition& connector : definitions_)
+                    record_failure(connector, failure);
                 wait_ms = pause_ms_ = std::clamp(pause_ms_ * 2, pause_ms_min, pause_ms_max);
             }
             // A PostgreSQL source pauses in its next process, which guards its publication during that time.
@@ -123,30 +126,38 @@ void Runner::keep_running() {
 }
 
 Status Runner::claim() {
-    Progress progress = decode_progress(part(progress_part).text);
-    if (progress.epoch != definition_.epoch) progress = {};
-    if (progress.state == "stopped" && progress.revision != definition_.revision) {
-        progress.state = "running";
-        progress.error.clear();
+    std::vector<std::string> sections;
+    for (const Definition& connector : definitions_) {
+        Progress progress = progress_of(connector);
+        if (progress.epoch != connector.epoch) progress = {};
+        if (progress.state == "stopped" && progress.revision != connector.revision) {
+            progress.state = "running";
+            progress.error.clear();
+        }
+        if (progress.node != parts_.node) watch({});  // another node has written meanwhile
+        progress.epoch = connector.epoch;
+        progress.revision = connector.revision;
+        progress.node = parts_.node;
+        sections.push_back(next_section(connector.id, progress_part, encode_progress(progress)));
     }
-    if (progress.node != parts_.node) watch({});  // another node has written meanwhile
-    progress.epoch = definition_.epoch;
-    progress.revision = definition_.revision;
-    progress.node = parts_.node;
-    run_ = TRY(save(progress_part, encode_progress(progress)));
+    run_ = TRY(commit_all(std::move(sections)));
     return {};
 }
 
-void Runner::record_failure(const Error& failure) {
+// The process of a slot also runs for sources that are paused or stopped, and its error must not replace their state.
+void Runner::record_failure(const Definition& connector, const Error& failure) {
     if (failure.code == Errc::corrupt) parts_.disk.report_damage(failure);
-    Progress progress = decode_progress(part(progress_part).text);
+    Progress progress = progress_of(connector);
     const std::string state = failure.code == Errc::unsupported ? "stopped" : "retrying";
-    if (progress.state == state && progress.error == failure.detail) return;
-    obs::log(obs::Level::warning, definition_.noun() + '_' + state,
-             {{"name", definition_.said.name}, {"why", failure.detail}});
+    if (connector.is_paused || progress.state == "stopped" ||
+        (progress.state == state && progress.error == failure.detail))
+        return;
+    obs::log(obs::Level::warning, connector.noun() + '_' + state,
+             {{"name", connector.said.name}, {"why", failure.detail}});
     progress.state = state;
     progress.error = failure.detail;
-    (void)save(progress_part, encode_progress(progress));  // or the next run fails in the same way, and says it
+    // Or the next run fails in the same way, and says it.
+    (void)commit(next_section(connector.id, progress_part, encode_progress(progress)));
 }
 
 Error Runner::run_once() {
@@ -192,7 +203,7 @@ void Runner::watch(ObjectId id) {
 // A new run of a view's sink writes all rows again. It passes deletions on, so it needs one only for rows that wait.
 bool Runner::may_hold_rows() {
     return !definition_.is_keyed || definition_.traits(connection_->kind).collects_files ||
-           decode_progress(part(progress_part).text).state != "running";
+           progress_of(definition_).state != "running";
 }
 
 Error Runner::serve(News& news) {
@@ -210,7 +221,7 @@ Error Runner::serve(News& news) {
     const Format format = parts_.catalog.snapshot()->format;
     const auto table_revision = [this] {
         const record::StreamPtr table = parts_.catalog.snapshot()->stream(definition_.said.relation);
-        return table != nullptr && table->is_table() ? table->schema.revision : 0;
+        return table != nullptr && table->is_table() && definition_.slot.empty() ? table->schema.revision : 0;
     };
     const std::uint32_t revision = table_revision();
     const Channel channel(child.socket(), [&] {
@@ -226,6 +237,8 @@ Error Runner::serve(News& news) {
                    shard_.data_dir(), std::to_string(run_.value), std::to_string(static_cast<int>(format))}};
     if (!definition_.slot.empty())
         reply.texts.insert(reply.texts.end(), {concat(delay_ms_), concat(shard_.fingerprint_key().seed)});
+    for (const Definition& other : std::span(definitions_).subspan(1))
+        reply.texts.push_back(encode_definition(other));
     while (true) {
         TRY(channel.send(reply));
         Message question = TRY(channel.receive());
@@ -236,26 +249,25 @@ Error Runner::serve(News& news) {
 
 Result<Message> Runner::answer(Message& question, News& news) {
     Message reply;
+    replaced_.clear();
     if (question.kind == Message::Kind::forget) {
         TRY(forget_letters(question.texts));
         return reply;
     }
+    if (question.kind >= Message::Kind::tables && question.kind <= Message::Kind::copying)
+        return answer_about_tables(question);
     question.texts.resize(3);
     if (question.kind == Message::Kind::load) {
-        if (question.texts[0] == request_part) state_.erase(request_part);  // a statement writes it
-        reply.texts = {part(question.texts[0]).text};
+        // A statement writes it.
+        if (question.texts[0] == request_part) state_.erase(state_name(question.texts[1], request_part));
+        reply.texts = {part(question.texts[1], question.texts[0]).text};
     } else if (question.kind == Message::Kind::save) {
-        if (question.texts[0] == progress_part && decode_progress(question.texts[1]).state == "running") pause_ms_ = 0;
-        TRY(save(question.texts[0], std::move(question.texts[1])));
+        if (question.texts[0] == progress_part) note_progress(question.texts[1], question.texts[2]);
+        TRY(commit(next_section(question.texts[1], question.texts[0], std::move(question.texts[2]))));
     } else if (question.kind == Message::Kind::store) {
         return store(std::move(question.texts[0]), std::move(question.texts[1]), question.texts[2]);
     } else if (question.kind == Message::Kind::settle) {
-        const LogIndex index = TRY(save(progress_part, part(progress_part).text));
-        while (!shard_.wait_visible(index, look_at_stop))
-            if (is_stopping_) return runner_stopped();
-        if (find_object(*parts_.catalog.snapshot()->objects, definition_kind, definition_.said.name).id !=
-            definition_.id)
-            return runner_stopped();
+        TRY(settle());
     } else if (question.kind == Message::Kind::hold) {
         const auto bytes = static_cast<std::size_t>(question.number(0));
         reply.texts = {std::to_string(parts_.memory->change(std::exchange(held_bytes_, bytes), bytes))};
@@ -297,21 +309,41 @@ Message Runner::next_news(News& news, std::int64_t wait_ms) {
     return {Message::Kind::answer, news.unwritten};
 }
 
-Revised& Runner::part(const std::string& name) {
-    const auto [at, is_new] = state_.try_emplace(name);
-    if (is_new) at->second = find_state(*parts_.catalog.snapshot()->objects, definition_.id, name);
+// Waits until view.db has all that this run has stored, and checks that it is still the newest run.
+Status Runner::settle() {
+    const LogIndex index =
+        TRY(commit(next_section(definition_.id, progress_part, part(definition_.id, progress_part).text)));
+    while (!shard_.wait_visible(index, look_at_stop))
+        if (is_stopping_) return runner_stopped();
+    const auto objects = parts_.catalog.snapshot()->objects;
+    for (const Definition& connector : definitions_)
+        if (find_object(*objects, definition_kind, connector.said.name).id != connector.id) return runner_stopped();
+    return {};
+}
+
+Revised& Runner::part(const std::string& id, const std::string& name) {
+    const auto [at, is_new] = state_.try_emplace(state_name(id, name));
+    if (is_new) at->second = find_state(*parts_.catalog.snapshot()->objects, id, name);
     return at->second;
 }
 
-// If the entry fails, the run ends, and the next one reads the parts again.
-std::string Runner::next_section(const std::string& name, std::string text) {
-    Revised& object = part(name);
-    object = {object.revision + 1, definition_.id, std::move(text)};
-    return log::encode_section(log::ObjectPut{state_kind, state_name(definition_.id, name), object.body()});
+Progress Runner::progress_of(const Definition& connector) {
+    return decode_progress(part(connector.id, progress_part).text);
 }
 
-Result<LogIndex> Runner::save(const std::string& name, std::string text) {
-    return commit(next_section(name, std::move(text)));
+// A connector that works again waits only briefly after its next failure.
+void Runner::note_progress(const std::string& id, const std::string& progress) {
+    const auto connector = std::ranges::find(definitions_, id, &Definition::id);
+    if (pause_ms_ != 0 && connector != definitions_.end() && !connector->is_paused &&
+        decode_progress(progress).state == "running")
+        pause_ms_ = 0;
+}
+
+// If the entry fails, the run ends, and the next one reads the parts again.
+std::string Runner::next_section(const std::string& id, const std::string& name, std::string text) {
+    Revised& object = part(id, name);
+    replaced_[state_name(id, name)] = std::exchange(object, {object.revision + 1, id, std::move(text)});
+    return log::encode_section(log::ObjectPut{state_kind, state_name(id, name), object.body()});
 }
 
 Result<Message> Runner::keep_letter(const std::string& number, std::string text, bool is_new) {
@@ -342,14 +374,24 @@ Status Runner::forget_letters(const std::vector<std::string>& numbers) {
     return {};
 }
 
-Result<LogIndex> Runner::commit(std::string section) {
-    const auto promise = std::make_shared<std::promise<Result<LogIndex>>>();
-    const auto applied = [promise](LogIndex index, const Status& status) {
-        promise->set_value(status ? Result<LogIndex>(index) : status.error());
-    };
-    if (!shard_.propose({std::move(section), applied})) return runner_stopped();
-    const Result<LogIndex> saved = TRY(await_unless(promise->get_future(), is_stopping_));
-    return saved ? saved : runner_stopped();  // the log's trouble cannot be recorded in the log
+// Returns the index of the last one. They apply in their order, but may be in several entries.
+Result<LogIndex> Runner::commit_all(std::vector<std::string> sections) {
+    std::vector<std::future<Result<LogIndex>>> futures;
+    for (std::string& section : sections) {
+        const auto promise = std::make_shared<std::promise<Result<LogIndex>>>();
+        const auto applied = [promise](LogIndex index, const Status& status) {
+            promise->set_value(status ? Result<LogIndex>(index) : status.error());
+        };
+        if (!shard_.propose({std::move(section), applied})) return runner_stopped();
+        futures.push_back(promise->get_future());
+    }
+    LogIndex last;
+    for (auto& future : futures) {
+        const Result<LogIndex> saved = TRY(await_unless(std::move(future), is_stopping_));
+        if (!saved) return runner_stopped();  // the log's trouble cannot be recorded in the log
+        last = saved.value();
+    }
+    return last;
 }
 
 // `partition` "": the events are NDJSON.
@@ -365,34 +407,32 @@ Result<Message> Runner::store(std::string progress, std::string events, const st
         (decoded.error().code == Errc::invalid_argument || decoded.error().code == Errc::too_large))
         return Message{Message::Kind::answer, {"0", decoded.error().detail}};
     auto request = TRY(std::move(decoded));
+    std::string section = next_section(definition_.id, progress_part, std::move(progress));
     if (!request) {
-        TRY(save(progress_part, std::move(progress)));
+        TRY(commit(std::move(section)));
         return Message();
     }
-    if (!definition_.slot.empty() && stream->is_table() && !request->events->rejected.empty()) {
-        const record::Rejection& first = request->events->rejected.front();
-        const std::string_view row = std::string_view(request->body).substr(first.raw.offset, first.raw.size);
-        return Error{Errc::unsupported, printable(concat("table ", stream->name, " rejects a row: ", first.message,
-                                                         ". The row begins with ", cut_utf8(row, 100),
-                                                         ". Correct the row or the table, then RESUME SOURCE ",
-                                                         definition_.said.name, " FROM BEGINNING"))};
-    }
-    const Revised before = part(progress_part);
-    request->source = std::make_unique<replica::SourcePosition>(
-        replica::SourcePosition{run_, {next_section(progress_part, std::move(progress))}, {}});
+    const replica::IngestOutcome outcome = TRY(submit(std::move(*request), {run_, {std::move(section)}, {}}));
+    return Message{Message::Kind::answer, {std::to_string(outcome.rejected)}};
+}
+
+Result<replica::IngestOutcome> Runner::submit(replica::IngestRequest request, replica::SourcePosition position) {
+    request.source = std::make_unique<replica::SourcePosition>(std::move(position));
     const auto promise = std::make_shared<std::promise<replica::IngestOutcome>>();
-    request->done = [promise](replica::IngestOutcome&& outcome) { promise->set_value(std::move(outcome)); };
-    while (!shard_.submit(std::move(*request))) {  // NOLINT(bugprone-use-after-move): untouched where it is not taken
+    request.done = [promise](replica::IngestOutcome&& outcome) { promise->set_value(std::move(outcome)); };
+    while (!shard_.submit(std::move(request))) {  // NOLINT(bugprone-use-after-move): untouched where it is not taken
         if (is_stopping_) return runner_stopped();
         bell_->wait_for(look_at_stop);
     }
-    const replica::IngestOutcome outcome = TRY(await_unless(promise->get_future(), is_closing_));
+    replica::IngestOutcome outcome = TRY(await_unless(promise->get_future(), is_closing_));
     if (!outcome.status) {
-        part(progress_part) = before;  // the failure must not be recorded with a position that was not reached
+        // The failure must not be recorded with a position that was not reached.
+        for (auto& [name, object] : std::exchange(replaced_, {}))
+            state_[name] = std::move(object);
         return outcome.status.error();
     }
     pause_ms_ = 0;
-    return Message{Message::Kind::answer, {std::to_string(outcome.rejected)}};
+    return outcome;
 }
 
 }  // namespace weir::connect

@@ -1,4 +1,5 @@
-// Keeps one sink or source running, on a thread of its own, as a sequence of runs:
+// Keeps one sink or source running, or all sources of one replication slot. It does so on a thread of its own, as a
+// sequence of runs:
 //
 //   claim (an entry; its index is the run's number) -> start the process -> serve it -> record its error -> wait
 //
@@ -22,6 +23,7 @@
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 namespace weir::connect {
 
@@ -35,8 +37,8 @@ Result<std::string> outcome_of(const Message& end, const connection::Connection&
 class Runner {
   public:
     // `connection` nullopt: the settings lack it. `is_closing`: the server stops. All references outlive the runner.
-    Runner(const Parts& parts, shard::Handle& shard, const std::atomic<bool>& is_closing, Definition definition,
-           std::optional<connection::Connection> connection);
+    Runner(const Parts& parts, shard::Handle& shard, const std::atomic<bool>& is_closing,
+           std::vector<Definition> definitions, std::optional<connection::Connection> connection);
 
     // These are for the supervisor's thread. The connector must not get another runner before this one has ended: a
     // source's last batch may still be on its way into the log.
@@ -46,7 +48,8 @@ class Runner {
     }
     bool is_stopping() const { return is_stopping_; }
     bool has_ended() const { return has_ended_; }
-    const Definition& definition() const { return definition_; }
+    bool is_copying_stream() const { return is_copying_stream_; }  // another run would send those rows again
+    const std::vector<Definition>& definitions() const { return definitions_; }
     const std::optional<connection::Connection>& connection() const { return connection_; }
 
   private:
@@ -59,28 +62,37 @@ class Runner {
     Message next_news(News& news, std::int64_t wait_ms);
     bool may_hold_rows();
     Result<Message> answer(Message& question, News& news);
-    Revised& part(const std::string& name);
-    std::string next_section(const std::string& name, std::string text);
-    Result<LogIndex> commit(std::string section);
+    Status settle();
+    Revised& part(const std::string& id, const std::string& name);
+    Progress progress_of(const Definition& connector);
+    void note_progress(const std::string& id, const std::string& progress);
+    std::string next_section(const std::string& id, const std::string& name, std::string text);
+    Result<LogIndex> commit(std::string section) { return commit_all({std::move(section)}); }
+    Result<LogIndex> commit_all(std::vector<std::string> sections);
     Result<Message> keep_letter(const std::string& number, std::string text, bool is_new);
     Status forget_letters(const std::vector<std::string>& numbers);
-    Result<LogIndex> save(const std::string& name, std::string text);
     Result<Message> store(std::string progress, std::string events, const std::string& partition);
-    void record_failure(const Error& failure);
+    Result<replica::IngestOutcome> submit(replica::IngestRequest request, replica::SourcePosition position);
+    void record_failure(const Definition& connector, const Error& failure);
+    // runner_tables.cc
+    Result<Message> answer_about_tables(Message& question);
+    Result<Message> store_tables(Message& question);
 
     const Parts& parts_;
     shard::Handle& shard_;
     const std::atomic<bool>& is_closing_;
-    const Definition definition_;
+    const std::vector<Definition> definitions_;
+    const Definition& definition_ = definitions_.front();
     const std::optional<connection::Connection> connection_;
     const feed::SubscriberId subscriber_;
     const std::shared_ptr<os::Bell> bell_ = std::make_shared<os::Bell>();
-    std::atomic<bool> is_stopping_{false}, has_ended_{false};
+    std::atomic<bool> is_stopping_{false}, has_ended_{false}, is_copying_stream_{false};
     std::int64_t noticed_request_ = 0;  // Owner: the supervisor's thread.
     // Owner: the runner's thread.
     LogIndex run_;
-    std::shared_ptr<News> news_;            // of a sink; null: it has no feed
-    std::map<std::string, Revised> state_;  // by part, as this run has read or written them
+    std::shared_ptr<News> news_;               // of a sink; null: it has no feed
+    std::map<std::string, Revised> state_;     // by name, as this run has read or written them
+    std::map<std::string, Revised> replaced_;  // what the present question has replaced of those
     std::int64_t pause_ms_ = 0;
     std::int64_t delay_ms_ = 0;   // the part of that pause that the next process takes
     std::size_t held_bytes_ = 0;  // of the memory budget, by the process

@@ -4,11 +4,11 @@
 #include "base/ascii.h"
 #include "base/format.h"
 #include "connect/detail/dead_letter.h"
+#include "connect/detail/mirrors.h"
 #include "connect/detail/model.h"
 #include "connect/detail/runner.h"
 #include "os/bell.h"
 #include "record/json.h"
-#include "sql/settle_stream.h"
 #include "sql/tokens.h"
 #include "target/file_store.h"
 
@@ -17,7 +17,6 @@
 #include <initializer_list>
 #include <iterator>
 #include <utility>
-#include <variant>
 
 namespace weir::connect {
 namespace {
@@ -28,7 +27,6 @@ using Change = sql::ChangeConnector;
 constexpr std::chrono::seconds leader_patience{5};
 constexpr std::chrono::milliseconds position_look_every{20};
 constexpr std::int64_t position_wait_us_max = 25'000'000, failing_wait_us_max = 5'000'000;
-constexpr std::size_t slot_name_bytes_max = 40;  // of the source's name: PostgreSQL allows 63 in all
 
 Error invalid_connector(std::string why) {
     return {Errc::invalid_argument, std::move(why)};
@@ -45,15 +43,24 @@ Status check_endpoint(const Change& said, Kind kind) {
     };
     if (said.is_source && !has_files(kind) && kind != Kind::kafka && kind != Kind::postgresql)
         return invalid_connector(of_kind + " cannot be a source: sources read files, Kafka or PostgreSQL");
-    if (said.is_source && (!said.tables.empty() || !said.publication.empty() || said.continues_on_error))
-        return invalid_connector("this source needs INTO, and takes no PUBLICATION or ON ERROR");
+    if (said.is_source && kind != Kind::postgresql && !said.tables.empty())
+        return invalid_connector("a source of " + of_kind + " reads one target, and needs INTO and a stream");
+    if (said.is_source && kind != Kind::postgresql &&
+        (!said.publication.empty() || said.stops_on_error || said.continues_on_error))
+        return invalid_connector("only a source of PostgreSQL has PUBLICATION and ON ERROR");
     if (said.follows && kind != Kind::folder)
         return invalid_connector("FOLLOW is only for files in a folder, and " + of_kind + " has none");
     if (kind == Kind::webhook && !said.target.empty())
         return invalid_connector("a webhook has no target, because its whole URL is in the settings: write INTO " +
                                  said.connection);
-    if (kind != Kind::webhook &&
-        (said.target.empty() || said.target.find('\0') != std::string::npos || !record::is_utf8(said.target)))
+    const auto is_no_target = [](const std::string& text) {
+        return text.empty() || text.find('\0') != std::string::npos || !record::is_utf8(text);
+    };
+    if (!said.publication.empty() && is_no_target(said.publication))
+        return invalid_connector("the name of the publication must be UTF-8");
+    if (kind != Kind::webhook && (said.tables.empty() ? is_no_target(said.target)
+                                                      : std::ranges::any_of(said.tables, is_no_target) ||
+                                                            std::ranges::any_of(said.excepted, is_no_target)))
         return invalid_connector(concat(of_kind, " needs a target, such as ", said.connection, "('orders')"));
     if (!has_files(kind))
         return said.format.empty() && said.every_ms == 0 ? Status()
@@ -111,72 +118,16 @@ Status bind_replaced_files(Format in_force, Definition& definition) {
     return {};
 }
 
-Status create_mirror(const Parts& parts, const sql::ChangeConnector& said, const std::string& columns) {
-    const std::string text = concat("CREATE TABLE IF NOT EXISTS ", sql::quoted_name(said.relation), ' ', columns);
-    Result<sql::Statement> parsed = sql::parse(text);
-    auto* const create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
-    if (create == nullptr)
-        return make_error(Errc::invalid_argument, "table ", said.relation, " cannot get the columns of ", said.target,
-                          parsed ? "" : ": " + parsed.error().detail, ". Create it first, with those that you need");
-    create->sent.text = text;
-    TRY(sql::settle_stream(*create, nullptr, parts.catalog.snapshot()->format));
-    for (const int key : create->primary_key) {
-        // Before format 5, only TEXT keeps all digits of a key.
-        record::Column& column = create->schema.columns[static_cast<std::size_t>(key)];
-        if (!column.loses_digits()) continue;
-        column.type = record::ColumnType::text;
-        column.subtype = record::Subtype::none;
-    }
-    TRY(parts.catalog.create(*create));
-    return {};
-}
-
-// For CREATE and RESUME ... FROM: checks PostgreSQL's table, names the slot, and creates the mirror if it is missing.
-// Errors: invalid_argument, conflict, and those of Catalog::create().
-Status prepare_postgres_source(const Parts& parts, const AskPostgres& ask, Definition& definition) {
-    const sql::ChangeConnector& said = definition.said;
-    const auto present = parts.catalog.snapshot();
-    TRY(require_format(present->format, Format::v4, "a PostgreSQL source"));
-    const auto* const stream = present->streams.find(said.relation);
-    const bool mirrors = stream == nullptr || stream->value->is_table();
-    if (said.from == Change::From::time || (said.from == Change::From::now && mirrors))
-        return Error{Errc::invalid_argument,
-                     "a PostgreSQL source starts FROM BEGINNING, which copies all rows; into a stream also FROM NOW"};
-    for (const Definition& other : definitions_in(*present->objects))
-        if (mirrors && stream != nullptr && !other.slot.empty() && other.id != definition.id &&
-            other.relation_id == stream->value->id.packed())
-            return make_error(Errc::conflict, "table ", stream->name, " is already the mirror of source ",
-                              other.said.name);
-    const Result<std::string> columns =
-        ask(said.connection, {Message::Kind::describe, {said.target, mirrors ? "table" : ""}});
-    if (!columns)
-        return make_error(columns.error().code == Errc::unsupported ? Errc::invalid_argument : Errc::conflict,
-                          "source ", said.name, " cannot read ", said.target, ": ", columns.error().detail);
-    std::string name = lower_ascii(said.name.substr(0, slot_name_bytes_max));
-    std::ranges::replace_if(name, std::not_fn(is_letter_or_digit), '_');
-    definition.slot = concat("weir_", name, '_', definition.id);
-    return stream == nullptr ? create_mirror(parts, said, columns.value()) : Status();
-}
-
-// After DROP. Errors: conflict, which says how to drop the slot by hand.
-Status drop_slot_of(const AskPostgres& ask, const Definition& definition) {
-    const std::string& slot = definition.slot;
-    const Result<std::string> dropped = ask(definition.said.connection, {Message::Kind::drop_slot, {slot}});
-    if (dropped) return {};
-    return make_error(Errc::conflict, "source ", definition.said.name,
-                      " was dropped, but its replication slot was not: ", dropped.error().detail,
-                      ". PostgreSQL keeps its WAL until you run there: SELECT pg_drop_replication_slot('", slot,
-                      "'); DROP PUBLICATION ", slot);
-}
-
 // Begins an epoch, with the relation as it is now.
-Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Definition& definition) {
+Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Definition& definition,
+                     std::vector<std::string>& warnings) {
     Change& said = definition.said;
-    if (said.is_source && kind == Kind::postgresql) TRY(prepare_postgres_source(parts, ask, definition));
+    if (said.is_source && kind == Kind::postgresql) warnings = TRY(prepare_postgres_source(parts, ask, definition));
     shard::Handle& home = parts.catalog.home();
     definition.index = TRY(home.read_index(leader_patience)).value;
     definition.log = current_log(home.logs());
     definition.epoch = catalog::random_id();
+    if (!definition.has_into()) return {};
     std::vector<std::string> columns;
     std::vector<std::uint32_t> numbers;
     const std::uint64_t relation_before = definition.relation_id;
@@ -228,7 +179,8 @@ Result<Kind> kind_of_endpoint(const Parts& parts, const Change& said) {
     return kind;
 }
 
-Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, const Change& said) {
+Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, const Change& said,
+                                  std::vector<std::string>& warnings) {
     const Kind kind = TRY(kind_of_endpoint(parts, said));
     if (said.follows) TRY(require_format(parts.catalog.snapshot()->format, Format::v4, "FOLLOW"));
     if (said.is_source && (said.format == "parquet" || said.format == "xlsx"))
@@ -238,7 +190,7 @@ Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, co
     definition.id = catalog::random_id();
     definition.created_in = parts.catalog.snapshot()->format;
     if (has_files(kind) && !said.is_source && said.every_ms == 0) definition.said.every_ms = every_ms_default;
-    TRY(bind_relation(parts, ask, kind, definition));
+    TRY(bind_relation(parts, ask, kind, definition, warnings));
     if (said.is_source || kind == Kind::webhook) return definition;
     if (kind == Kind::postgresql) TRY(target::check_postgres_names(said.target, definition.columns));
     definition.checks_target = !said.overwrites;
@@ -265,6 +217,11 @@ std::vector<std::string> warnings_of_tombstones(const Parts& parts, const Change
 
 Status check_format(const Change& statement, Format in_force) {
     if (statement.deletes_on_tombstone) return require_format(in_force, Format::v5, "DELETE ON TOMBSTONE");
+    if (statement.is_source && (!statement.tables.empty() || !statement.publication.empty()))
+        return require_format(in_force, Format::v5, "a source without INTO, or with PUBLICATION");
+    if (statement.is_source &&
+        (statement.stops_on_error || statement.continues_on_error || statement.verb == Change::Verb::verify))
+        return require_format(in_force, Format::v5, "a source's ON ERROR or VERIFY");
     if (statement.stops_on_error) return require_format(in_force, Format::v4, "ON ERROR STOP");
     if (!statement.key.empty() || statement.max_length > 0 || statement.ttl_ms > 0)
         return require_format(in_force, Format::v4, "a sink's KEY, MAXLEN or TTL");
@@ -276,10 +233,13 @@ Status check_format(const Change& statement, Format in_force) {
 // The definition stays as it is, because a new run of a view's sink would write over the differences.
 Result<catalog::Changed> request_verification(const Parts& parts, const Definition& definition) {
     const Kind kind = TRY(kind_of_endpoint(parts, definition.said));
-    if (definition.said.is_source || !target::traits_of(kind, definition.file_format()).stores_position)
+    const record::StreamPtr filled = parts.catalog.snapshot()->stream(definition.said.relation);
+    if (definition.said.is_source && (definition.slot.empty() || (filled != nullptr && !filled->is_table())))
+        return invalid_connector("only a source that mirrors tables of PostgreSQL can be verified");
+    if (!definition.said.is_source && !target::traits_of(kind, definition.file_format()).stores_position)
         return invalid_connector("only sinks to PostgreSQL, MongoDB, Redis and Iceberg can be verified");
     if (definition.is_paused)
-        return make_error(Errc::conflict, "sink ", definition.said.name, " is paused; resume it first");
+        return make_error(Errc::conflict, definition.noun(), ' ', definition.said.name, " is paused; resume it first");
     const std::string name = state_name(definition.id, request_part);
     const std::int64_t number = find_object(*parts.catalog.snapshot()->objects, state_kind, name).revision + 1;
     return put_revised(parts.catalog, state_kind, name, {number, definition.id, std::to_string(number)});
@@ -332,11 +292,12 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
     const Revised present = find_object(*catalog->objects, definition_kind, statement.name);
     Definition definition = decode_definition(present.text);
     const bool exists = present.revision > 0 && definition.said.is_source == statement.is_source;
+    std::vector<std::string> warnings;
     if (statement.verb == Change::Verb::create) {
         if (exists && statement.is_optional) return catalog::Changed{};
         if (present.revision > 0)
             return make_error(Errc::already_exists, definition.noun(), ' ', statement.name, " already exists");
-        definition = TRY(new_definition(parts, ask, statement));
+        definition = TRY(new_definition(parts, ask, statement, warnings));
     } else if (!exists) {
         if (statement.is_optional) return catalog::Changed{};
         return make_error(Errc::not_found, "there is no ", statement.is_source ? "source" : "sink", " named ",
@@ -345,7 +306,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         const catalog::Changed dropped =
             TRY(parts.catalog.drop_object(*apply::find_catalog_kind(definition_kind), statement.name));
         // The slot of a restored copy's source may still be production's.
-        if (!definition.slot.empty() && !is_held && !parts.is_trial) TRY(drop_slot_of(ask, definition));
+        if (!definition.slot.empty() && !is_held && !parts.is_trial) TRY(release_slot(parts, ask, definition));
         return dropped;
     } else if (statement.verb == Change::Verb::verify) {
         return request_verification(parts, definition);
@@ -357,11 +318,16 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
     } else if (statement.from != Change::From::unsaid) {
         definition.said.from = statement.from;
         definition.said.from_ms = statement.from_ms;
-        TRY(bind_relation(parts, ask, TRY(kind_of_endpoint(parts, definition.said)), definition));
+        TRY(bind_relation(parts, ask, TRY(kind_of_endpoint(parts, definition.said)), definition, warnings));
     }
     if (statement.verb == Change::Verb::pause) definition.is_paused = true;
     if (statement.verb == Change::Verb::resume) definition.is_paused = false;
     definition.revision = present.revision + 1;
+    if (statement.is_source && (statement.stops_on_error || statement.continues_on_error)) {
+        if (definition.slot.empty()) return invalid_connector("only a source of PostgreSQL has ON ERROR");
+        definition.said.stops_on_error = statement.stops_on_error;
+        definition.said.continues_on_error = statement.continues_on_error;
+    }
     if (statement.skips) definition.skip_revision = definition.revision;
     if (statement.overwrites) {
         definition.said.overwrites = true;
@@ -369,6 +335,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
     }
     catalog::Changed changed = TRY(put_revised(parts.catalog, definition_kind, statement.name,
                                                {definition.revision, definition.id, encode_definition(definition)}));
+    changed.warnings = std::move(warnings);
     if (statement.verb == Change::Verb::create)
         std::ranges::move(warnings_of_tombstones(parts, statement), std::back_inserter(changed.warnings));
     if (statement.is_source && statement.from == Change::From::now && !parts.is_trial)

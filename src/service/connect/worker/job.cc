@@ -21,9 +21,9 @@ constexpr std::string_view warning_prefix = "warning: ";
 
 }  // namespace
 
-Job::Job(const Channel& channel, connection::Connection to, const Message& order)
+Job::Job(const Channel& channel, connection::Connection to, const Message& order, std::size_t definition_at)
     : connection(std::move(to)),
-      definition(decode_definition(order.text(3))),
+      definition(decode_definition(order.text(definition_at))),
       shard_dir(order.text(4)),
       run(static_cast<std::uint64_t>(order.number(5))),
       format(static_cast<Format>(order.number(6))),
@@ -32,9 +32,14 @@ Job::Job(const Channel& channel, connection::Connection to, const Message& order
       disk(os::make_real_disk()),
       channel_(channel) {}
 
-Status Job::begin() {
-    tables = TRY(store::Reader::open(shard_dir + "/view.db", [] { return std::int64_t{0}; }));
-    catalog_ = std::make_unique<query::CatalogReader>(*tables, *disk, shard_dir, record::FingerprintKey());
+Status Job::begin(const Job* first) {
+    if (first != nullptr) {
+        tables = first->tables;
+        catalog_ = first->catalog_;
+    } else {
+        tables = TRY(store::Reader::open(shard_dir + "/view.db", [] { return std::int64_t{0}; }));
+        catalog_ = std::make_shared<query::CatalogReader>(*tables, *disk, shard_dir, record::FingerprintKey());
+    }
     saved_ = progress = decode_progress(TRY(load(progress_part)));
     refusals_ = decode_refusals(TRY(load(errors_part)));
     return {};
@@ -46,13 +51,17 @@ Result<Message> Job::ask(const Message& question) const {
 }
 
 Status Job::save(const std::string& part, std::string text) const {
-    TRY(ask({Message::Kind::save, {part, std::move(text)}}));
+    TRY(ask({Message::Kind::save, {part, definition.id, std::move(text)}}));
     return {};
+}
+
+Status Job::save_refusals() {
+    return std::exchange(has_new_refusals_, false) ? save(errors_part, encode_refusals(refusals_)) : Status();
 }
 
 Status Job::save_progress() {
     if (!has_new_refusals_ && progress == saved_) return {};
-    if (std::exchange(has_new_refusals_, false)) TRY(save(errors_part, encode_refusals(refusals_)));
+    TRY(save_refusals());
     if (progress != saved_) TRY(save(progress_part, encode_progress(progress)));
     saved_ = progress;
     next_report_us_ = clock.monotonic_us() + report_every_us;
@@ -141,8 +150,12 @@ Status Job::warn(const std::string& key, const std::string& why) {
 }
 
 Result<record::StreamPtr> Job::find_stream() {
+    return find_stream(definition.said.relation);
+}
+
+Result<record::StreamPtr> Job::find_stream(const std::string& name) {
     TRY(catalog_->begin());
-    record::StreamPtr found = catalog_->stream_named(definition.said.relation);
+    record::StreamPtr found = catalog_->stream_named(name);
     TRY(Status(catalog_->status()));
     return found;
 }

@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -25,12 +26,16 @@ namespace weir::connect {
 
 class Job {
   public:
-    Job(const Channel& channel, connection::Connection to, const Message& order);
-    Status begin();
+    // `definition_at`: the text of `order` that has its definition.
+    Job(const Channel& channel, connection::Connection to, const Message& order, std::size_t definition_at);
+    Status begin(const Job* first = nullptr);  // the sources of a slot share the `tables` of the first
 
     Result<Message> ask(const Message& question) const;
-    Result<std::string> load(const std::string& part) const { return TRY(ask({Message::Kind::load, {part}})).text(0); }
+    Result<std::string> load(const std::string& part) const {
+        return TRY(ask({Message::Kind::load, {part, definition.id}})).text(0);
+    }
     Status save(const std::string& part, std::string text) const;
+    Status save_refusals();  // if they have changed
     Status save_progress();  // and the refusals, where they have changed
     Status report();         // the same, at most once a second
     // Stores `count` events, and `progress` in the same entry: NDJSON, or a Kafka record batch for `partition`.
@@ -60,6 +65,7 @@ class Job {
     // Inside a snapshot: the stream as it is defined there. Errors: unsupported (it was dropped).
     Result<record::StreamPtr> stream();
     Result<record::StreamPtr> find_stream();  // whichever has the name now, or the one that the view reads; null: none
+    Result<record::StreamPtr> find_stream(const std::string& name);
 
     const connection::Connection connection;
     const Definition definition;
@@ -70,13 +76,13 @@ class Job {
     const std::int64_t delay_ms;
     const std::uint64_t mask_secret;
     const std::unique_ptr<os::Disk> disk;
-    std::unique_ptr<store::Reader> tables;
+    std::shared_ptr<store::Reader> tables;
     os::RealClock clock;
     Progress progress;
 
   private:
     const Channel& channel_;
-    std::unique_ptr<query::CatalogReader> catalog_;
+    std::shared_ptr<query::CatalogReader> catalog_;
     Progress saved_;
     std::vector<Refusal> refusals_;
     bool has_new_refusals_ = false;
@@ -92,9 +98,9 @@ Error run_sink(Job& job);
 Error run_file_source(Job& job, const FileReaders& readers);
 Error run_follow_source(Job& job, const FileReaders& readers);
 Error run_kafka_source(Job& job);
-Error run_postgres_source(Job& job);
-// Returns the columns and the key of a mirror, as CREATE TABLE takes them.
-Result<std::string> describe_postgres_source(const connection::Connection& connection, const std::string& target,
+Error run_postgres_sources(std::span<Job* const> jobs);  // all of one slot
+// Returns the tables that a source would read, as encode_found_tables() writes them.
+Result<std::string> describe_postgres_source(const connection::Connection& connection, const std::string& definition,
                                              bool needs_key);
 Result<std::string> drop_postgres_slot(const connection::Connection& connection, const std::string& slot);
 

@@ -1,0 +1,228 @@
+#include "connect/detail/mirrors.h"
+
+#include "base/ascii.h"
+#include "base/text.h"
+#include "query/view_rows.h"
+#include "sql/settle_stream.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <optional>
+#include <utility>
+#include <variant>
+
+namespace weir::connect {
+namespace {
+
+constexpr std::size_t slot_name_bytes_max = 40;  // of the source's name: PostgreSQL allows 63 in all
+
+// The names of the other sources' mirrors, by their ids.
+std::map<std::uint64_t, std::string> mirrors_of_others(const apply::ObjectMap& objects, const Definition& source) {
+    std::map<std::uint64_t, std::string> owners;
+    for (const Definition& other : definitions_in(objects))
+        for (const SourceTable& table : other.id == source.id ? std::vector<SourceTable>() : tables_of(objects, other))
+            owners[table.relation_id] = other.said.name;
+    return owners;
+}
+
+Result<bool> has_rows(const Parts& parts, const std::string& table) {
+    const auto rows = TRY(query::ViewRows::open(parts.disk, parts.catalog.home().data_dir()));
+    bool has_any = false;
+    TRY(rows->page(TRY(rows->shape(table)), true, "", [&has_any](std::string_view, const std::vector<store::Value>*) {
+        has_any = true;
+        return false;
+    }));
+    return has_any;
+}
+
+Result<sql::CreateStream> mirror_statement(const Parts& parts, const sql::ChangeConnector& said,
+                                           const FoundTable& table) {
+    const std::string text =
+        concat("CREATE TABLE IF NOT EXISTS ", sql::quoted_name(table.relation), ' ', table.columns);
+    const Format format = parts.catalog.snapshot()->format;
+    TRY(sql::check_new_name(table.relation, format));
+    Result<sql::Statement> parsed = sql::parse(text);
+    auto* const create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
+    if (create == nullptr)
+        return make_error(Errc::invalid_argument, "table ", table.relation, " cannot get the columns of ", table.target,
+                          parsed ? "" : ": " + parsed.error().detail, ". Create it first, with those that you need");
+    create->sent.text = text;
+    create->shard = said.shard;
+    create->shard_of = said.shard_of;
+    TRY(sql::settle_stream(*create, nullptr, format));
+    for (const int key : create->primary_key) {
+        // Before format 5, only TEXT keeps all digits of a key.
+        record::Column& column = create->schema.columns[static_cast<std::size_t>(key)];
+        if (!column.loses_digits()) continue;
+        column.type = record::ColumnType::text;
+        column.subtype = record::Subtype::none;
+    }
+    return std::move(*create);
+}
+
+// Takes the existing relation for `table`, or returns the statement that creates its mirror.
+// Errors: already_exists (it has rows), invalid_argument, conflict.
+Result<std::optional<sql::CreateStream>> plan_mirror(const Parts& parts, const Definition& source, FoundTable& table,
+                                                     const std::map<std::uint64_t, std::string>& owners,
+                                                     bool may_have_rows) {
+    const auto present = parts.catalog.snapshot();
+    const auto* const found = present->streams.find(table.relation);
+    if (found == nullptr && present->views.find(table.relation) == nullptr)
+        return std::optional(TRY(mirror_statement(parts, source.said, table)));
+    if (found != nullptr && found->value->is_derived) return apply::takes_no_events(*found->value);
+    if (found == nullptr || (!found->value->is_table() && !source.has_into()))
+        return make_error(Errc::conflict, "the name ", table.relation, " belongs to a stream or a view. Use a PREFIX");
+    const auto owner = owners.find(found->value->id.packed());
+    if (found->value->is_table() && owner != owners.end())
+        return make_error(Errc::conflict, "table ", found->name, " is already the mirror of source ", owner->second);
+    if (!may_have_rows && TRY(has_rows(parts, found->name)))
+        return make_error(Errc::already_exists, "table ", found->name, " has rows, which a mirror would replace");
+    table.relation = found->name;
+    table.relation_id = found->value->id.packed();
+    return std::optional<sql::CreateStream>();
+}
+
+Status create_mirror(const Parts& parts, sql::CreateStream create, FoundTable& table, bool may_be_passed_on) {
+    create.if_not_exists = may_be_passed_on;  // if another shard has just taken the name, the statement goes there
+    const catalog::Changed created = TRY(parts.catalog.create(create));
+    table.relation_id = created.id.packed();
+    table.is_created = created.did;
+    return {};
+}
+
+// It checks all tables before it creates the first mirror. One that is not named is skipped if it cannot have any.
+Status open_first_mirrors(const Parts& parts, const Definition& source, std::vector<FoundTable>& tables) {
+    const auto owners = mirrors_of_others(*parts.catalog.snapshot()->objects, source);
+    const auto skip = [](FoundTable& table, const Error& why) -> Status {
+        if (table.is_named || (why.code != Errc::invalid_argument && why.code != Errc::conflict)) return why;
+        table.error = why.detail;
+        return {};
+    };
+    std::map<std::string, std::string> targets;  // by the mirror's name in lower case
+    std::vector<std::pair<FoundTable*, sql::CreateStream>> missing;
+    for (FoundTable& table : tables) {
+        if (!table.error.empty()) continue;
+        if (const auto [other, is_new] = targets.emplace(lower_ascii(table.relation), table.target); !is_new)
+            return make_error(Errc::conflict, other->second, " and ", table.target, " would both have the mirror ",
+                              table.relation, ". Leave one out with EXCEPT, and give it a source with a PREFIX");
+        auto plan = plan_mirror(parts, source, table, owners, source.has_into() || source.said.overwrites);
+        if (!plan && plan.error().code == Errc::already_exists)
+            return make_error(Errc::conflict, plan.error().detail, ". Add OVERWRITE, a PREFIX or EXCEPT");
+        if (!plan) TRY(skip(table, plan.error()));
+        if (plan && plan.value()) missing.emplace_back(&table, std::move(*plan.value()));
+    }
+    for (auto& [table, create] : missing) {
+        const Status created = create_mirror(parts, std::move(create), *table, source.has_into());
+        if (!created)
+            TRY(skip(*table, created.error().code == Errc::already_exists
+                                 ? Error{Errc::conflict, created.error().detail}
+                                 : created.error()));
+    }
+    return {};
+}
+
+// Returns the slot that a new source would share, or "", and adds the number of its tables to `tables`.
+std::string slot_to_share(const apply::ObjectMap& objects, const Definition& source, std::size_t& tables) {
+    std::string slot;
+    for (const Definition& other : definitions_in(objects)) {
+        if (!other.shares_slot || other.said.connection != source.said.connection ||
+            other.said.publication != source.said.publication || (!slot.empty() && other.slot != slot))
+            continue;
+        slot = other.slot;
+        tables += tables_of(objects, other).size();
+    }
+    return slot;
+}
+
+void name_slot(const Parts& parts, Definition& source) {
+    const auto present = parts.catalog.snapshot();
+    std::size_t tables = source.tables.size();
+    source.shares_slot = present->format >= Format::v5;
+    source.slot = slot_to_share(*present->objects, source, tables);
+    if (!source.slot.empty() && tables <= slot_tables_max) return;
+    std::string name = lower_ascii(source.said.name.substr(0, slot_name_bytes_max));
+    std::ranges::replace_if(name, std::not_fn(is_letter_or_digit), '_');
+    source.slot = concat("weir_", name, '_', source.id);
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> prepare_postgres_source(const Parts& parts, const AskPostgres& ask,
+                                                         Definition& source) {
+    using From = sql::ChangeConnector::From;
+    const sql::ChangeConnector& said = source.said;
+    const auto present = parts.catalog.snapshot();
+    TRY(require_format(present->format, Format::v4, "a PostgreSQL source"));
+    const auto* const stream = present->streams.find(said.relation);
+    const bool mirrors = stream == nullptr || stream->value->is_table();
+    if (said.from == From::time || (said.from == From::now && mirrors))
+        return Error{Errc::invalid_argument,
+                     "a PostgreSQL source starts FROM BEGINNING, which copies all rows; into a stream also FROM NOW"};
+    std::vector<std::string> warnings;
+    if (!source.slot.empty() && !source.has_into()) return warnings;  // its run finds the tables
+    const auto cannot_read = [&said](Errc code, const std::string& target, const std::string& why) {
+        return make_error(code, "source ", said.name, " cannot read ", target, ": ", why);
+    };
+    const Result<std::string> described =
+        ask(said.connection, {Message::Kind::describe, {encode_definition(source), mirrors ? "table" : ""}});
+    if (!described)
+        return cannot_read(described.error().code == Errc::unsupported ? Errc::invalid_argument : Errc::conflict,
+                           source.has_into() ? said.target : join_with(said.tables, ", "), described.error().detail);
+    std::vector<FoundTable> tables = decode_found_tables(described.value());
+    for (const FoundTable& table : tables)
+        if (table.is_named && !table.error.empty())
+            return cannot_read(Errc::invalid_argument, table.target, table.error);
+    TRY(open_first_mirrors(parts, source, tables));
+    for (FoundTable& table : tables) {
+        if (!table.error.empty()) warnings.push_back(concat(table.target, " is skipped: ", table.error));
+        if (table.error.empty() && !table.warning.empty()) warnings.push_back(table.warning);
+        table.is_created |=
+            !source.tables.empty() && source.tables[0].is_created && source.tables[0].relation_id == table.relation_id;
+    }
+    if (tables.empty()) warnings.push_back("no table matches " + join_with(said.tables, ", ") + " yet");
+    source.tables = std::move(tables);
+    if (source.slot.empty()) name_slot(parts, source);
+    return warnings;
+}
+
+Status release_slot(const Parts& parts, const AskPostgres& ask, const Definition& source) {
+    const std::string& slot = source.slot;
+    if (std::ranges::count(definitions_in(*parts.catalog.snapshot()->objects), slot, &Definition::slot) > 0) return {};
+    const Result<std::string> dropped = ask(source.said.connection, {Message::Kind::drop_slot, {slot}});
+    if (dropped) return {};
+    return make_error(Errc::conflict, "source ", source.said.name,
+                      " was dropped, but its replication slot was not: ", dropped.error().detail,
+                      ". PostgreSQL keeps its WAL until you run there: ", "SELECT pg_drop_replication_slot('", slot,
+                      "')", source.said.publication.empty() ? "; DROP PUBLICATION " + slot : "");
+}
+
+Result<ObjectId> open_later_mirror(const Parts& parts, const Definition& source, const FoundTable& table) {
+    FoundTable opened = table;
+    const auto owners = mirrors_of_others(*parts.catalog.snapshot()->objects, source);
+    if (auto create = TRY(plan_mirror(parts, source, opened, owners, false))) {
+        create->shard = -1;  // it is created where the source runs
+        create->shard_of.clear();
+        TRY(create_mirror(parts, std::move(*create), opened, false));
+    }
+    return ObjectId::from_packed(opened.relation_id);
+}
+
+Status alter_mirror(const Parts& parts, const std::string& statement) {
+    sql::Statement parsed = TRY(sql::parse(statement));
+    auto* const alter = std::get_if<sql::AlterStream>(&parsed);
+    if (alter == nullptr) return Error{Errc::invalid_argument, "a source can only alter a table"};
+    if (parts.catalog.home().disk_full())
+        return Error{Errc::disk_full, "the disk is full, so a mirror cannot be altered"};
+    alter->sent.text = statement;
+    TRY(sql::settle_stream(*alter, parts.catalog.snapshot()->format));
+    TRY(parts.catalog.alter(*alter));
+    return {};
+}
+
+bool fills_relation(const apply::ObjectMap& objects, const Definition& source, ObjectId relation) {
+    return std::ranges::count(tables_of(objects, source), relation.packed(), &SourceTable::relation_id) > 0;
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,30 @@
+// The server's part of PostgreSQL sources: their mirrors and their replication slot. Calls block.
+#pragma once
+
+#include "connect/detail/model.h"
+#include "connect/detail/statements.h"
+
+#include <string>
+#include <vector>
+
+namespace weir::connect {
+
+// For CREATE and RESUME ... FROM: checks PostgreSQL's tables, creates the mirrors that are missing, and names the slot.
+// Returns warnings. Errors: invalid_argument, conflict, and those of Catalog::create().
+Result<std::vector<std::string>> prepare_postgres_source(const Parts& parts, const AskPostgres& ask,
+                                                         Definition& source);
+
+// After DROP: drops the slot unless another source has it. Errors: conflict, which says how to drop it by hand.
+Status release_slot(const Parts& parts, const AskPostgres& ask, const Definition& source);
+
+// For a table that a source has found later: creates its mirror, or checks that the existing one is empty and free.
+// Errors: as prepare_postgres_source().
+Result<ObjectId> open_later_mirror(const Parts& parts, const Definition& source, const FoundTable& table);
+
+// Runs the ALTER TABLE by which a source follows a migration. Errors: those of Catalog::alter().
+Status alter_mirror(const Parts& parts, const std::string& statement);
+
+// Whether any of the source's tables goes into that relation.
+bool fills_relation(const apply::ObjectMap& objects, const Definition& source, ObjectId relation);
+
+}  // namespace weir::connect

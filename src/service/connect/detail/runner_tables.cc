@@ -1,0 +1,96 @@
+// What a runner does for the process of PostgreSQL sources, which has several tables.
+#include "base/wire.h"
+#include "connect/detail/mirrors.h"
+#include "connect/detail/runner.h"
+#include "intake/lines.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+#include <vector>
+
+namespace weir::connect {
+namespace {
+
+// The answer about a mirror: why it was refused, and whether that may pass.
+Message refusal_of(const Error& why) {
+    const bool lasts = why.code == Errc::invalid_argument || why.code == Errc::conflict ||
+                       why.code == Errc::too_large || why.code == Errc::already_exists || why.code == Errc::unsupported;
+    return {Message::Kind::answer, {why.detail, lasts ? "" : "passing"}};
+}
+
+// `hashes` has one for each line.
+void partition_by_hashes(replica::IngestRequest& request, std::string_view hashes) {
+    record::DecodedEvents& events = *request.events;
+    const auto partitions = static_cast<std::uint32_t>(request.stream->schema.partitions);
+    for (std::size_t row = 0; row < events.raw.size(); row++) {
+        const std::size_t at = events.index[row] * sizeof(le32);
+        if (events.partition[row] < 0 && at < hashes.size())
+            events.partition[row] = static_cast<std::int32_t>(WireReader(hashes.substr(at)).u32() % partitions);
+    }
+}
+
+}  // namespace
+
+Result<Message> Runner::answer_about_tables(Message& question) {
+    if (question.kind == Message::Kind::store_tables) return store_tables(question);
+    Message reply;
+    if (question.kind == Message::Kind::copying) {
+        is_copying_stream_ = !question.text(0).empty();
+        return reply;
+    }
+    if (question.kind == Message::Kind::alter_mirror) {
+        if (const Status altered = alter_mirror(parts_, question.text(0)); !altered) return refusal_of(altered.error());
+        TRY(settle());
+        return reply;
+    }
+    const auto source = std::ranges::find(definitions_, question.text(0), &Definition::id);
+    if (source == definitions_.end()) return Error{Errc::io, "the process has named a source that it does not run"};
+    if (question.kind == Message::Kind::tables) {
+        for (const SourceTable& table : tables_of(*parts_.catalog.snapshot()->objects, *source))
+            reply.texts.push_back(encode_source_table(table));
+        return reply;
+    }
+    const Result<ObjectId> id = open_later_mirror(
+        parts_, *source, {.target = question.text(3), .relation = question.text(1), .columns = question.text(2)});
+    if (!id) return refusal_of(id.error());
+    TRY(settle());
+    reply.texts = {"", "", std::to_string(id.value().packed())};
+    return reply;
+}
+
+Result<Message> Runner::store_tables(Message& question) {
+    constexpr std::size_t part_texts = 3, batch_texts = 4;
+    const std::span<std::string> texts = std::span(question.texts).subspan(1);
+    const std::size_t parts_end = std::min(static_cast<std::size_t>(question.number(0)), texts.size());
+    const intake::Parts intake{parts_.catalog, parts_.metrics, parts_.clock};
+    Message reply;
+    std::vector<replica::IngestRequest> requests;
+    for (std::size_t at = parts_end; at + batch_texts <= texts.size(); at += batch_texts) {
+        const record::StreamPtr stream = parts_.catalog.snapshot()->stream(texts[at]);
+        if (stream == nullptr || std::to_string(stream->id.packed()) != texts[at + 1])
+            return Error{Errc::recovering, texts[at] + " was dropped"};
+        auto request = TRY(intake::decode_lines(intake, stream, std::move(texts[at + 2])));
+        reply.texts.push_back(std::to_string(request ? request->events->rejected.size() : 0));
+        if (!request) continue;
+        partition_by_hashes(*request, texts[at + 3]);
+        requests.push_back(std::move(*request));
+    }
+    std::stable_partition(requests.begin(), requests.end(),
+                          [](const auto& one) { return !one.stream->schema.dedup_key.empty(); });
+    std::vector<std::string> sections;
+    for (std::size_t at = 0; at + part_texts <= parts_end; at += part_texts) {
+        if (texts[at + 1] == progress_part) note_progress(texts[at], texts[at + 2]);
+        sections.push_back(next_section(texts[at], texts[at + 1], std::move(texts[at + 2])));
+    }
+    if (requests.empty()) {
+        TRY(commit_all(std::move(sections)));
+        return reply;
+    }
+    replica::IngestRequest first = std::move(requests.front());
+    requests.erase(requests.begin());
+    TRY(submit(std::move(first), {run_, std::move(sections), std::move(requests)}));
+    return reply;
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,159 @@
+#include "connect/worker/change_events.h"
+
+#include "base/limits.h"
+#include "base/text.h"
+#include "connect/worker/mirror.h"
+#include "record/json_string.h"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
+
+namespace weir::connect {
+namespace {
+
+constexpr std::size_t change_line_bytes_max = limits::body_bytes_max / 2;
+
+}  // namespace
+
+void ChangeEvents::inspect(target::PostgresTable now) {
+    table_.source = std::move(now);
+    has_fields_ = false;
+}
+
+std::string ChangeEvents::warning() const {
+    constexpr std::array<std::string_view, 5> members{"op", "before", "after", "unchanged", "ts_ms"};
+    const record::Stream& stream = *table_.stream;
+    std::vector<std::string> warnings;
+    for (const record::Column& column : stream.schema.columns) {
+        if (column.path.empty() || stream.schema.lenient || std::ranges::count(members, column.path[0].name) > 0)
+            continue;
+        const bool is_of_table =
+            std::ranges::count(table_.source.columns, column.path[0].name, &target::PostgresColumn::name) > 0;
+        if (is_of_table)
+            warnings.push_back(concat("column ", column.name,
+                                      " is always NULL, because a change has the row in `after`: ",
+                                      "read it FROM '$.after.", column.path[0].name, "'"));
+    }
+    const bool has_own_key = stream.schema.partition_by >= 0 || !stream.schema.dedup_key.empty();
+    if (stream.schema.partitions > 1 && !has_own_key && !partitions_by_key())
+        warnings.push_back(concat("the changes of a row are scattered over the partitions of ", stream.name));
+    return join_with(warnings, "; ");
+}
+
+// The server uses the key only for events that get no partition from the stream's definition.
+bool ChangeEvents::partitions_by_key() const {
+    return table_.job.definition.shares_slot;
+}
+
+std::uint32_t ChangeEvents::version() const {
+    return copied_version(table_.source, false, std::vector<bool>(table_.source.columns.size(), true));
+}
+
+bool ChangeEvents::needs_copy() const {
+    return table_.job.definition.said.from != sql::ChangeConnector::From::now &&
+           table_.job.progress.slot.copied != version();
+}
+
+Status ChangeEvents::copy(target::PostgresReader& copier, const target::PostgresReader::Snapshot& snapshot) {
+    TRY(use_columns(table_.source.columns));
+    has_fields_ = false;
+    TRY(copier.begin_copy(table_.source));
+    table_.state.copies++;
+    table_.state.copied_rows = 0;
+    table_.job.mark_healthy();
+    TRY(parts_.store.flush(true));
+    for (target::PostgresRow row; TRY(copier.next_row(row)); table_.state.copied_rows++) {
+        TRY(read(row, after_));
+        TRY(write('r', nullptr, &after_, snapshot.time_ms));
+        if (parts_.store.is_full(false)) TRY(parts_.store.flush(true));
+    }
+    SlotPosition& at = table_.job.progress.slot;
+    at.lsn = std::max(at.lsn, snapshot.lsn);
+    at.copied = version();
+    return {};
+}
+
+// From version 18 on, changes may also have the generated columns.
+Status ChangeEvents::use_columns(const std::vector<target::PostgresColumn>& columns) {
+    fields_.clear();
+    cell_count_ = columns.size();
+    const std::vector<target::PostgresColumn>& known = table_.source.columns;
+    for (std::size_t cell = 0; cell < columns.size(); cell++) {
+        const target::PostgresColumn& column = columns[cell];
+        if (std::ranges::count(table_.source.generated, column.name) > 0) continue;
+        const auto same = std::ranges::find(known, column.name, &target::PostgresColumn::name);
+        Field field{cell, "", target::PostgresType::named(TRY(parts_.reader.type_name(column.type_id))),
+                    same != known.end() && same->is_key};
+        record::append_json_string(column.name, field.label);
+        field.label += ':';
+        fields_.push_back(std::move(field));
+    }
+    has_fields_ = true;
+    return {};
+}
+
+Status ChangeEvents::read(const target::PostgresRow& row, Members& members, bool has_only_key) const {
+    using State = target::PostgresCell::State;
+    if (!row.empty() && row.size() != cell_count_)
+        return Error{Errc::io, "PostgreSQL has sent a row that does not match its columns"};
+    members.resize(fields_.size());
+    for (std::size_t f = 0; f < fields_.size(); f++) {
+        const State state = row.empty() ? State::unchanged : row[fields_[f].cell].state;
+        members[f].clear();
+        if (state == State::text)
+            target::append_postgres_json(members[f] = fields_[f].label, fields_[f].type, row[fields_[f].cell].text);
+        else if (state == State::null && !has_only_key)
+            (members[f] = fields_[f].label) += "null";
+    }
+    return {};
+}
+
+// It has only the values, so that a renamed column moves no key to another partition.
+std::string ChangeEvents::key_of(const Members& members) const {
+    std::string key;
+    for (std::size_t f = 0; f < fields_.size(); f++)
+        if (fields_[f].is_key && !members[f].empty()) key.append(members[f], fields_[f].label.size()) += ',';
+    return key;
+}
+
+Status ChangeEvents::take(const target::WalMessage& change, const std::vector<target::PostgresColumn>& logged,
+                          std::int64_t commit_ms) {
+    if (change.kind == target::WalMessage::Kind::truncate) return write('t', nullptr, nullptr, commit_ms);
+    if (!has_fields_) TRY(use_columns(logged));
+    TRY(read(change.before, before_, change.has_only_key));
+    TRY(read(change.after, after_));
+    const bool has_before = !change.before.empty(), has_after = !change.after.empty();
+    // A NULL in `before` is no value, because a partition may log less than its table says.
+    for (std::size_t f = 0; f < after_.size() && has_before; f++)
+        if (after_[f].empty() && change.before[fields_[f].cell].state == target::PostgresCell::State::text)
+            after_[f] = before_[f];
+    const bool deletes = !has_after || (has_before && key_of(before_) != key_of(after_));
+    if (deletes) TRY(write('d', &before_, nullptr, commit_ms));
+    if (!has_after) return {};
+    const bool updates = change.kind == target::WalMessage::Kind::update && !deletes;
+    return write(updates ? 'u' : 'c', updates && has_before ? &before_ : nullptr, &after_, commit_ms);
+}
+
+Status ChangeEvents::write(char op, const Members* before, const Members* after, std::int64_t time_ms) {
+    line_.clear();
+    append_all(line_, R"({"op":")", op, R"(","before":)");
+    before != nullptr ? append_object(line_, *before) : void(line_ += "null");
+    line_ += ",\"after\":";
+    after != nullptr ? append_object(line_, *after) : void(line_ += "null");
+    std::string unchanged;
+    for (std::size_t f = 0; after != nullptr && f < after->size(); f++)
+        if ((*after)[f].empty())
+            (unchanged += unchanged.empty() ? '[' : ',').append(fields_[f].label, 0, fields_[f].label.size() - 1);
+    if (!unchanged.empty()) line_ += ",\"unchanged\":" + unchanged + ']';
+    append_all(line_, ",\"ts_ms\":", time_ms, '}');
+    if (line_.size() > change_line_bytes_max)
+        return make_error(Errc::unsupported, "a row of ", table_.source.name,
+                          " has more than 32 MiB as JSON. Read it into a table without its large columns");
+    const std::string key = after != nullptr ? key_of(*after) : before != nullptr ? key_of(*before) : "";
+    parts_.store.write(table_, line_, partitions_by_key() ? &key : nullptr);
+    return {};
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,66 @@
+// What the sources of one replication slot have read, on its way into the log. The lines of all their tables go into
+// one entry, with the positions of their sources and the states of the tables.
+//
+// Nothing else may save a source's progress, because its position is past the lines that wait here.
+// Errors: those of Job. Owner: the process's main thread.
+#pragma once
+
+#include "connect/worker/job.h"
+#include "target/postgres_reader.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace weir::connect {
+
+// One table of one source.
+struct SlotTable {
+    Job& job;
+    std::size_t index = 0;  // for table_part()
+    SourceTable state = {};
+    bool must_save = false;             // no later position may be stored without this state
+    record::StreamPtr stream = {};      // the mirror, or the stream that gets the changes
+    target::PostgresTable source = {};  // as of the last inspection
+
+    // Only SlotStore uses these.
+    SourceTable saved = {};
+    std::string lines = {}, key_hashes = {};
+    std::int64_t line_count = 0;
+};
+
+class SlotStore {
+  public:
+    // Each job outlives the store. The result does not move.
+    void add_source(Job& job) { saved_[&job] = job.progress; }
+    SlotTable& add_table(Job& job, std::size_t index, const SourceTable& state);
+
+    // `key`: lines with equal ones go to the same partition. Either each line of a table has one, or none has.
+    void write(SlotTable& table, std::string_view line, const std::string* key = nullptr);
+    // A transaction is stored in parts only if it is large.
+    void begin_transaction() { bytes_before_transaction_ = bytes_; }
+    bool is_full(bool is_in_transaction) const;
+    bool has_lines() const { return bytes_ > 0; }
+
+    // Stores the lines. With `saves_all`, it also stores each position and state that has changed without them.
+    Status flush(bool saves_all = false);
+    // Forgets the lines of a source's only table, and puts its progress back to what is stored.
+    void discard(SlotTable& table);
+    // Waits until view.db has all lines that were stored. It does not flush.
+    Status settle();
+
+    std::uint64_t flushes() const { return flushes_; }  // that had lines
+    const SlotPosition& stored_position(Job& job) const { return saved_.at(&job).slot; }
+
+  private:
+    std::map<Job*, Progress> saved_;
+    std::deque<SlotTable> tables_;
+    std::size_t bytes_ = 0, bytes_before_transaction_ = 0, line_count_ = 0;
+    std::uint64_t flushes_ = 0;
+    bool is_settled_ = false;
+};
+
+}  // namespace weir::connect

@@ -1,0 +1,297 @@
+"""Sources of several PostgreSQL tables: one slot, copies in pieces, VERIFY, migrations and odd values."""
+import json
+
+from harness import Server
+from targets import becomes, settings
+from test_mirrors import LARGE, Case, LogicalPostgres, open_transaction, side_by_side
+
+
+def warnings_of(t, statement):
+    status, _, body = t.server.sql_answer(t.own(statement))
+    assert status == 200, body
+    return " ".join(json.loads(body).get("warnings", []))
+
+
+def table_of(t, table, columns):
+    return t.here(f"SELECT {columns} FROM sys.source_tables WHERE source = '@' AND target = '@.{table}'")[0]
+
+
+def table_is(t, table, state, *words):
+    def read():
+        now, error = table_of(t, table, "state, coalesce(error, '')")
+        return now == state and all(word in error for word in words) or (now, error)
+    becomes(read, True, f"{table} is {state} with {words}")
+
+
+def begin(t, tables, clauses=""):
+    """The tables are in a schema of the case's name, and their mirrors have that name as their prefix."""
+    t.there("CREATE SCHEMA @; SET search_path = @; " + tables)
+    warnings = warnings_of(t, "CREATE SOURCE @ FROM pg('@.*') PREFIX @_ " + clauses)
+    t.is_in("running")
+    return warnings
+
+
+def agrees(t, table, columns="*"):
+    want = t.postgres.table(f"SELECT {columns} FROM {t.name}.{table} ORDER BY 1")
+    becomes(lambda: t.here(f"SELECT {columns} FROM @_{table} ORDER BY 1"), want, f"the mirror of {table}")
+
+
+def columns_of(t, table):
+    return [row[0] for row in t.here(f"DESCRIBE @_{table}")]
+
+
+def verified(t):
+    t.here("ALTER SOURCE @ VERIFY")
+    read = "SELECT state, missing, extra, changed, differences FROM sys.source_verifications WHERE source = '@'"
+    becomes(lambda: t.here(read)[0][0] in ("waiting", "running"), False, "the verification ends")
+    *counts, differences = t.here(read)[0]
+    return [*counts, sorted((differences or "").splitlines())]
+
+
+def is_alerted(t, words):
+    becomes(lambda: t.here("SELECT count(*) FROM sys.alerts WHERE name = 'sys.connector_failing' AND object LIKE '%@' "
+                           f"AND message LIKE '%{words}%'"), [[1]], "the alert")
+
+
+def patterns(t):
+    t.here("CREATE TABLE @_filled (id INTEGER PRIMARY KEY)")
+    t.here("INSERT INTO @_filled VALUES (9)")
+    t.there("CREATE SCHEMA @_2; CREATE TABLE @_2.a (id int PRIMARY KEY); CREATE TABLE @_2.\"A\" (id int PRIMARY KEY);"
+            "CREATE TABLE @_2.filled (id int PRIMARY KEY); CREATE TABLE @_2.keyless (id int)")
+    t.is_refused("would both have", statement="CREATE SOURCE @ FROM pg('@_2.*') PREFIX @_")
+    t.is_refused("has rows", "OVERWRITE", statement="CREATE SOURCE @ FROM pg('@_2.filled') PREFIX @_")
+    t.is_refused("has no key", statement="CREATE SOURCE @ FROM pg('@_2.a', '@_2.keyless') PREFIX @_")
+    assert t.here("SELECT count(*) FROM sys.tables WHERE lower(name) = '@_a'") == [[0]]
+    warnings = begin(t, "CREATE TABLE a (id int PRIMARY KEY, v text); CREATE TABLE filled (id int PRIMARY KEY);"
+                        "CREATE TABLE keyless (id int); CREATE TABLE secret (id int PRIMARY KEY);"
+                        "CREATE VIEW v AS TABLE a; INSERT INTO a VALUES (1, 'x'); INSERT INTO filled VALUES (1)",
+                     "OVERWRITE EXCEPT ('@.secret')")
+    assert "patterns.keyless is skipped" in warnings and "keyless: skipped" in t.source("warning")[0]
+    assert t.here("SELECT relation, state, created FROM sys.source_tables WHERE source = '@' ORDER BY 1") == [
+        ["patterns_a", "running", True], ["patterns_filled", "running", False], ["patterns_keyless", "skipped", False]]
+    agrees(t, "a")
+    agrees(t, "filled")
+
+    t.here("CREATE TABLE @_taken (id INTEGER PRIMARY KEY)")
+    t.here("INSERT INTO @_taken VALUES (9)")
+    t.there("SET search_path = @; CREATE TABLE later (id int PRIMARY KEY); INSERT INTO later VALUES (1);"
+            "INSERT INTO keyless VALUES (1); UPDATE keyless SET id = 2; ALTER TABLE keyless ADD PRIMARY KEY (id);"
+            "CREATE TABLE taken (id int PRIMARY KEY); CREATE TABLE \"A\" (id int PRIMARY KEY)")
+    agrees(t, "later")
+    agrees(t, "keyless")
+    table_is(t, "taken", "skipped", "has rows")
+    table_is(t, "A", "skipped", "patterns.a has the mirror")
+
+    t.here("DROP TABLE @_later")
+    t.there("INSERT INTO @.later VALUES (2); DROP TABLE @.filled; INSERT INTO @.a VALUES (2)")
+    table_is(t, "later", "skipped", "FROM BEGINNING")
+    table_is(t, "filled", "stopped", "has no table")
+    is_alerted(t, "patterns.filled")
+    agrees(t, "a")
+    t.is_in("running")
+    assert t.here("SELECT * FROM @_filled") == [[1]]
+    t.here("RESUME SOURCE @ FROM BEGINNING")
+    agrees(t, "later")
+
+
+def pieces(t):
+    """A transaction has written before the table was published, so the copy waits for it."""
+    begin(t, "CREATE TABLE first (id int PRIMARY KEY)")
+    t.there("CREATE TABLE @ (b text, a int, doc text, n int, PRIMARY KEY (a, b));"
+            "INSERT INTO @ SELECT E'it''s \\\\' || i % 3, i / 3, NULL, 0 FROM generate_series(1, 3000) i;"
+            f"UPDATE @ SET doc = {LARGE} WHERE a = 900")
+    with open_transaction(t, "UPDATE @ SET n = 1 WHERE a = 5"):
+        t.here("CREATE SOURCE @_2 FROM pg('@') INTO @")
+        becomes(lambda: t.there("SELECT count(*) FROM pg_publication_tables WHERE tablename = '@'"), ["1"], "published")
+        t.there("UPDATE @ SET n = 2 WHERE a = 900; INSERT INTO @.first VALUES (1)")
+        agrees(t, "first")
+        assert t.here("SELECT state FROM sys.sources WHERE name = '@_2'") == [["copying"]]
+    t.agrees("SELECT a, b, doc, n FROM @ ORDER BY a, b")
+    becomes(lambda: t.here("SELECT state, copies, copied_rows FROM sys.source_tables WHERE source = '@_2'"),
+            [["running", 1, 3000]], "the copy's end")
+
+
+def verify(t):
+    begin(t, """CREATE TABLE a (id int PRIMARY KEY, n numeric(9, 2), u numeric, f float8, at timestamptz,
+        ms timestamp(3), j jsonb, b bytea, d date, ok bool, list int[], s text); CREATE TABLE b (id text PRIMARY KEY);
+        INSERT INTO a SELECT i, i / 4.0, 1.50, i / 3.0, now(), now(), CASE i WHEN 1 THEN '1' WHEN 2 THEN '"x"'
+        ELSE '{"a": 1.0}' END::jsonb, '\\x00', now(), true, '{1}', '007' FROM generate_series(1, 300) i;
+        INSERT INTO a (id, f) VALUES (0, '-0'), (-1, 2); INSERT INTO b VALUES ('x')""")
+    assert verified(t) == ["equal", 0, 0, 0, []]
+    assert t.here("SELECT rows, target_rows FROM sys.source_verifications WHERE source = '@'") == [[303, 303]]
+    t.server.post("verify_a", '{"id": 7, "_deleted": true}\n{"id": 299, "s": "other"}')
+    t.here("INSERT INTO @_b VALUES ('y')")
+    assert verified(t) == ["different", 1, 1, 1, ['changed verify.a {"id":299}', 'extra verify.b {"id":"y"}',
+                                                  'missing verify.a {"id":7}']]
+    slot, = t.source("slot")
+    t.here("RESUME SOURCE @ FROM BEGINNING")
+    t.is_in("running")
+    assert t.source("written, slot") == [3, slot] and verified(t) == ["equal", 0, 0, 0, []]
+    t.here("PAUSE SOURCE @")
+    t.is_refused("is paused", statement="ALTER SOURCE @ VERIFY")
+
+
+def test_mirror_sources_take_schemas_copy_in_pieces_and_verify():
+    side_by_side(patterns, pieces, verify)
+
+
+def columns_follow(t):
+    def migrate(statements, copies, *columns):
+        before, = table_of(t, "a", "copies")
+        t.there(f"SET search_path = @; {statements}; INSERT INTO a (id) SELECT max(id) + 1 FROM a")
+        becomes(lambda: columns_of(t, "a"), list(columns), "the columns")
+        agrees(t, "a", ", ".join(columns))
+        table_is(t, "a", "running")
+        assert copies is None or (table_of(t, "a", "copies")[0] > before) == copies, statements
+    begin(t, "CREATE TABLE a (id int PRIMARY KEY, x text, y text, n int); INSERT INTO a VALUES (1, 'x', 'y', 1)")
+    migrate("ALTER TABLE a ADD z text; UPDATE a SET z = 'z'", False, "id", "x", "y", "n", "z")
+    migrate("UPDATE a SET x = 'x1'; ALTER TABLE a RENAME x TO t; ALTER TABLE a RENAME y TO x;"
+            "ALTER TABLE a RENAME t TO y; UPDATE a SET x = 'y1' WHERE id = 1", False, "id", "y", "x", "n", "z")
+    migrate("ALTER TABLE a DROP x", False, "id", "y", "n", "z")
+    migrate("ALTER TABLE a ADD x int DEFAULT 5", True, "id", "y", "n", "z", "x")
+    migrate("UPDATE a SET z = 'old'; ALTER TABLE a DROP z, ADD z text", True, "id", "y", "n", "x", "z")
+    migrate("ALTER TABLE a ALTER n TYPE numeric(9, 2) USING n / 4.0", True, "id", "y", "x", "z", "n")
+    t.pause()
+    t.there("SET search_path = @; UPDATE a SET y = 'later'; ALTER TABLE a DROP x; ALTER TABLE a RENAME y TO w")
+    t.here("RESUME SOURCE @")
+    migrate("UPDATE a SET z = 'last'", None, "id", "w", "z", "n")
+    assert verified(t) == ["equal", 0, 0, 0, []] and table_of(t, "a", "warning") == [None]
+
+
+def columns_stay(t):
+    t.here("CREATE TABLE @_a (id INTEGER PRIMARY KEY, old TEXT, gone TEXT, n INTEGER)")
+    begin(t, "CREATE TABLE a (id int PRIMARY KEY, old text, gone text, n int); INSERT INTO a VALUES (1, 'o', 'g', 1);"
+             "CREATE TABLE b (id int PRIMARY KEY, other int NOT NULL)")
+    t.there("SET search_path = @; ALTER TABLE a RENAME old TO new; ALTER TABLE a DROP gone, ADD more int;"
+            "UPDATE a SET new = 'n', n = 2; INSERT INTO a (id) VALUES (2)")
+    becomes(lambda: t.here("SELECT * FROM @_a ORDER BY id"), [[1, "n", "g", 2], [2, None, None, None]], "the mirror")
+    table_is(t, "a", "running")
+    t.there("UPDATE @.a SET n = 3 WHERE id = 1")
+    becomes(lambda: t.here("SELECT * FROM @_a WHERE id = 1"), [[1, "n", "g", 3]], "the dropped column")
+    warning, = table_of(t, "a", "warning")
+    assert all(words in warning for words in ("more is left out", "old is called new", "gone was dropped")), warning
+    t.there("ALTER TABLE @.a ADD gone text")
+    becomes(lambda: t.here("SELECT gone FROM @_a"), [[None]] * 2, "the new column of that name")
+
+    t.there("ALTER TABLE @.a ALTER n TYPE text USING n || 'x';"
+            "ALTER TABLE @.b DROP CONSTRAINT b_pkey, ADD PRIMARY KEY (other)")
+    table_is(t, "a", "stopped", "may not fit")
+    table_is(t, "b", "stopped", "has changed to (other)")
+    t.is_in("stopped")
+    t.here("ALTER TABLE @_a ALTER n TYPE TEXT")
+    t.here("RESUME SOURCE @")
+    agrees(t, "a", "id, n")
+    t.is_in("running")
+
+
+def odd_values(t):
+    rows = """INSERT INTO @.a VALUES ({0} + 1, 'infinity', '-infinity', 'NaN', 'NaN', 'x'),
+        ({0} + 2, '0044-03-15 BC', '10000-01-01', 'Infinity', 1, 'x'); INSERT INTO @.k VALUES ('infinity', {0});"""
+    begin(t, "CREATE TABLE a (id int PRIMARY KEY, at timestamptz, d date, f float8, n numeric, big text);"
+             "CREATE TABLE k (at timestamp, id int, PRIMARY KEY (at, id));" + rows.format(0))
+    t.there(rows.format(2) + "INSERT INTO @.a (id, f, big) VALUES (5, 1, repeat('x', 10000001)); DELETE FROM @.k")
+    odd = [["9999-12-31T23:59:59.999999Z", "0001-01-01", None, None, "x"],
+           ["0001-01-01T00:00:00.000Z", "9999-12-31", None, 1, "x"]]
+    becomes(lambda: t.here("SELECT at, d, f, n, big FROM @_a ORDER BY id"), odd * 2 + [[None, None, 1, None, None]],
+            "the values")
+    becomes(lambda: t.source("refused"), [2 * 8 + 1], "the count")
+    errors = t.here("SELECT key, error FROM sys.source_errors WHERE source = '@'")
+    assert any(key == 'odd_values.a {"id":5}' and "column big" in error for key, error in errors), errors
+    assert any(key.startswith("odd_values.k") and "left out" in error for key, error in errors), errors
+    is_alerted(t, "sys.source_errors")
+    assert verified(t) == ["different", 0, 0, 5, [f'refused odd_values.a {{"id":{n}}}' for n in range(1, 6)]]
+    t.here("RESUME SOURCE @ ON ERROR STOP")
+    t.there("UPDATE @.a SET f = 'NaN' WHERE id = 1")
+    table_is(t, "a", "stopped", '{"id":1}')
+
+
+def test_mirror_sources_follow_migrations_and_replace_odd_values():
+    side_by_side(columns_follow, columns_stay, odd_values)
+
+
+def whole_transactions(t):
+    """Each transaction moves an amount between the two tables."""
+    begin(t, "CREATE TABLE a (id int PRIMARY KEY, n int, doc text); CREATE TABLE b (id int PRIMARY KEY, n int);"
+             f"INSERT INTO a VALUES (1, 0, {LARGE}); INSERT INTO b VALUES (1, 0)")
+    t.there("""DO $$ BEGIN FOR i IN 1..200 LOOP UPDATE @.b SET n = n - 1; UPDATE @.a SET n = n + 1; COMMIT;
+            PERFORM pg_sleep(0.002); END LOOP; END $$""")
+    agrees(t, "a")
+    agrees(t, "b")
+    entries = 'SELECT _append_time, count(*) FROM "@_{} (changes)" WHERE n <> 0 GROUP BY 1 ORDER BY 1'
+    assert t.here(entries.format("a")) == t.here(entries.format("b"))
+
+
+def own_positions(t):
+    def confirmed():
+        return t.there(f"SELECT confirmed_flush_lsn >= '{end}' FROM pg_replication_slots WHERE slot_name = '{slot}'")
+    begin(t, "CREATE TABLE a (id int PRIMARY KEY, v int)")
+    t.here("CREATE STREAM @ (op TEXT, id INTEGER, v INTEGER FROM '$.after.v') PARTITIONS 4")
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, v int); INSERT INTO @ SELECT generate_series(1, 20), 0")
+    events = Case(t.postgres, t.server, t.name + "_events", t.connection)
+    events.here(f"CREATE SOURCE @ FROM pg('{t.name}') INTO {t.name}")
+    events.is_in("running")
+    slot, = t.source("slot")
+    assert events.source("slot") == [slot] and "column id is always NULL" in events.source("warning")[0]
+    events.here("PAUSE SOURCE @")
+    t.there("UPDATE @ SET v = 1; INSERT INTO @.a VALUES (1, 1)")
+    end, = t.there("SELECT pg_current_wal_lsn()")
+    agrees(t, "a")
+    t.there("INSERT INTO @.a VALUES (2, 1)")
+    agrees(t, "a")
+    assert confirmed() == ["f"]
+    events.here("RESUME SOURCE @")
+    becomes(confirmed, ["t"], "the slot")
+    becomes(lambda: t.here("SELECT count(*), sum(v) FROM @"), [[40, 20]], "each event once")
+    assert t.here('SELECT count(*) FROM "@_a (changes)"') == [[2]]
+    (keys, places, partitions), = t.here("""SELECT count(DISTINCT k), count(DISTINCT k || ' ' || p), count(DISTINCT p)
+        FROM (SELECT _value ->> '$.after.id' AS k, _partition AS p FROM @)""")
+    assert keys == places == 20 and partitions > 1
+    t.here("DROP SOURCE @")
+    becomes(lambda: t.there(f"SELECT tablename FROM pg_publication_tables WHERE pubname = '{slot}'"), [t.name],
+            "the publication")
+    events.here("DROP SOURCE @")
+    assert confirmed() == []
+
+
+def locked_without_a_key(t):
+    """The lock of a VACUUM keeps the table in the publication, but must not make its UPDATEs fail."""
+    begin(t, "CREATE TABLE a (id int PRIMARY KEY, v int); CREATE TABLE b (id int PRIMARY KEY, v int);"
+             "INSERT INTO a VALUES (1, 0); INSERT INTO b VALUES (1, 0)")
+    with open_transaction(t, "ALTER TABLE @.a DROP CONSTRAINT a_pkey; COMMIT; BEGIN;"
+                             "LOCK @.a IN SHARE UPDATE EXCLUSIVE MODE"):
+        becomes(lambda: t.there("UPDATE @.a SET v = 1"), [], "the application's UPDATE")
+        t.there("UPDATE @.b SET v = 1")
+        table_is(t, "a", "stopped", "has no key")
+    agrees(t, "b")
+    table_is(t, "b", "running")
+    t.there("UPDATE @.a SET v = 2; UPDATE @.b SET v = 2")
+    agrees(t, "b")
+
+
+def test_mirror_sources_share_a_slot_in_the_order_of_commits():
+    side_by_side(whole_transactions, own_positions, locked_without_a_key)
+
+
+def test_mirror_sources_need_only_select_and_replication_with_a_publication():
+    with LogicalPostgres() as postgres, \
+            Server(env=settings(None, pg=postgres.url.replace("postgres@", "plain@"))) as server:
+        t = Case(postgres, server, "shop")
+        t.there("""CREATE ROLE plain LOGIN REPLICATION; CREATE SCHEMA @; SET search_path = @;
+            CREATE TABLE a (id int PRIMARY KEY, v int); CREATE TABLE b (id int PRIMARY KEY); INSERT INTO a VALUES (1);
+            GRANT USAGE ON SCHEMA @ TO plain; GRANT SELECT ON a, b TO plain; CREATE PUBLICATION "Ours" FOR TABLE a;
+            CREATE PUBLICATION inserts FOR TABLE a WITH (publish = insert);
+            CREATE PUBLICATION filtered FOR TABLE a WHERE (id > 1)""")
+        for table, publication, words in [("a", "none", "has no publication"), ("a", "inserts", "must publish"),
+                                          ("a", "filtered", "row filter"), ("b", "Ours", "lacks shop.b")]:
+            t.is_refused(words, statement=f"CREATE SOURCE @ FROM pg('@.{table}') PUBLICATION '{publication}'")
+        t.here("CREATE SOURCE @ FROM pg('@.*') PUBLICATION 'Ours' PREFIX @_")
+        t.is_in("running")
+        assert t.here("SELECT relation FROM sys.source_tables") == [["shop_a"]]
+        t.there("""UPDATE @.a SET v = 1; INSERT INTO @.b VALUES (1); ALTER PUBLICATION "Ours" ADD TABLE @.b""")
+        agrees(t, "a")
+        agrees(t, "b")
+        t.there('ALTER PUBLICATION "Ours" DROP TABLE @.a')
+        table_is(t, "a", "stopped", "lacks shop.a")
+        t.here("DROP SOURCE @")
+        assert t.there("SELECT count(*) FROM pg_publication UNION ALL SELECT count(*) FROM pg_replication_slots") == [
+            "3", "0"]
