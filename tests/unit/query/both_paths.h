@@ -7,6 +7,7 @@
 #include "small_shard.h"
 #include "support/sim_clock.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdio>
 #include <memory>
@@ -40,7 +41,11 @@ struct ExactText final : store::RowSink {
 class BothPaths {
   public:
     explicit BothPaths(SmallShard& shard, CatalogReader::ScanOptions options = {.rows_min = 0})
-        : reader_(must(store::Reader::open(shard.dir() + "/view.db", [this] { return now_us; }))),
+        : reader_(must(store::Reader::open(shard.dir() + "/view.db",
+                                           [this] {
+                                               ++clock_reads_;
+                                               return now_us;
+                                           }))),
           catalog_(*reader_, shard.disk(), shard.dir(), {}) {
         catalog_.set_scan_options(options);
         catalog_.set_counters(counters_);
@@ -50,8 +55,10 @@ class BothPaths {
         std::string plain, pushed;      // the second is empty if nothing was moved; errors begin with "error"
         std::uint64_t log_records = 0;  // that the second read; not counted with threads
         bool met_damage = false;
-        bool is_grouped = false;  // the first scan gives finished groups
+        bool is_grouped = false;        // the first scan gives finished groups
+        bool compares_vectors = false;  // in that scan
         std::size_t passes = 0, subqueries = 0;
+        std::uint64_t work = 0;  // of the second, if there is a deadline: mostly thousands of SQLite's instructions
     };
     Answers run(const std::string& text, const std::vector<store::Value>& parameters = {}) {
         must(reader_->begin_snapshot());
@@ -61,16 +68,21 @@ class BothPaths {
             must(sql::rewrite_query(text, [this](std::string_view name) { return catalog_.find(name); }));
         must(catalog_.add_tables(query.tables));
         const auto pushed = must(catalog_.push_down(query, parameters));
-        Answers answers{answer(query.sql, parameters), ""};
+        Answers answers{runs_plain ? answer(query.sql, parameters) : "", ""};
         *counters_ = {};
+        clock_reads_ = 0;
         if (pushed) {
             answers.is_grouped = !pushed->scans.empty() && pushed->scans[0].mode == sql::PushedScan::Mode::groups;
             std::vector<store::Value> used = parameters;
             used.resize(sql::parameter_count(pushed->sql));
             answers.pushed = answer(pushed->sql, used, catalog_.take_preparation());
+            answers.compares_vectors = !pushed->scans.empty() &&
+                                       std::ranges::count(pushed->scans[0].terms, sql::PushedScan::Term::Kind::compare,
+                                                          &sql::PushedScan::Term::kind) > 0;
             answers.passes = pushed->passes.size();
             answers.subqueries = pushed->subqueries.size();
         }
+        answers.work = clock_reads_;
         answers.log_records = counters_->records;
         answers.met_damage = catalog_.met_damaged_column_file();
         reader_->end_snapshot();
@@ -79,6 +91,7 @@ class BothPaths {
     }
 
     std::int64_t now_us = 1, deadline_us = 0;
+    bool runs_plain = true;
 
   private:
     std::string answer(const std::string& sql, const std::vector<store::Value>& parameters,
@@ -89,6 +102,7 @@ class BothPaths {
         return ran ? rows.text + (reader_->warnings().empty() ? "" : "warned") : "error: " + ran.error().detail;
     }
 
+    std::uint64_t clock_reads_ = 0;
     std::unique_ptr<store::Reader> reader_;
     CatalogReader catalog_;
     std::shared_ptr<ScanCounters> counters_ = std::make_shared<ScanCounters>();

@@ -7,6 +7,7 @@
 
 #include <catch2/catch_test_macros.hpp>
 
+#include <algorithm>
 #include <cstdlib>
 #include <string>
 #include <vector>
@@ -117,6 +118,61 @@ class RandomWorld {
         }
     }
 
+    // Joins of filtered tables, subqueries and WITHs, in which keys may pass or must not.
+    std::string keyed_query() {
+        const std::string with = "WITH w AS " + relation(false) + " ";
+        const std::string a = relation() + " a", b = relation() + " b", d = relation() + " d";
+        const auto kind = [this] {
+            return pick({" JOIN ", " JOIN ", " JOIN ", " LEFT JOIN ", " LEFT JOIN ", " RIGHT JOIN ", " FULL JOIN "});
+        };
+        const auto on = [this](const std::string& x, const std::string& y) {
+            const std::string equal = passed_key(x) + " = " + passed_key(y);
+            return pick({equal, equal, equal + " AND " + own_test(x), equal + " AND " + own_test(y),
+                         equal + " AND " + passed_key(y) + pick({" < ", " >= ", " = "}) + passed_key(x),
+                         "(" + equal + " AND " + own_test(x) + " AND " + own_test(y) + " OR " + own_test(y) + " AND " +
+                             pick({equal, own_test(x)}) + ")"});
+        };
+        const std::string where = pick({"", " WHERE " + own_test("a"), " WHERE " + own_test("b"),
+                                        " WHERE " + own_test("a") + " AND " + own_test("b")});
+        const std::string sums = "SELECT count(*), sum(a.id), sum(b.id), sum(a.id * b.id), count(a.n = b.t OR NULL)";
+        const std::string inner = " FROM " + b + " WHERE " + on("a", "b");
+        const std::string set =
+            "(SELECT " + passed_key("b") + " FROM " + b + pick({"", " WHERE " + own_test("b")}) +
+            pick({")", ")", " GROUP BY 1 HAVING count(*) > 2)", " ORDER BY b.id LIMIT 3)", " UNION SELECT 3)"});
+        const std::string ids =
+            with + "SELECT a.id FROM " + a + " WHERE " + pick({"", own_test("a") + " AND ", own_test("a") + " OR "});
+        switch (prng_.below(10)) {
+            case 0:
+            case 1:
+                return with + sums + " FROM " + a + kind() + b + " ON " + on("a", "b") + where;
+            case 2:
+                return with + sums + ", sum(d.id) FROM " + a + kind() + b + " ON " + on("a", "b") + kind() + d +
+                       " ON " + on(pick({"a", "b"}), "d") + where;
+            case 3:
+                return with + sums + ", count(n > '1' OR NULL) FROM " + a + kind() + b +
+                       pick({" USING (n)", " USING (t, n)"}) + where;
+            case 4:
+                return ids + pick({"", "", "NOT "}) + "EXISTS (SELECT " + pick({"*", "*", "max(b.id)"}) + inner +
+                       ") ORDER BY 1";
+            case 5:
+                return ids + passed_key("a") + pick({" IN ", " IN ", " NOT IN "}) + set + " ORDER BY 1";
+            case 6:
+                return with + "SELECT " + pick({"a.id", "count(*)"}) + ", (SELECT sum(b.id)" + inner + ") FROM " + a +
+                       " WHERE " + own_test("a") + " AND " + passed_key("a") + pick({" <= ", " = ", " <> "}) +
+                       "(SELECT " + pick({"max(n)", "min(t)", "avg(r)", "max(doc->>'m')"}) + " FROM o) ORDER BY 1, 2";
+            case 7:
+                return with +
+                       "SELECT count(*), sum(id * other), count(n = t OR NULL) FROM (SELECT b.*, a.id AS other FROM " +
+                       a + kind() + b + " ON " + on("a", "b") + where + ")";
+            default:
+                return with + sums + " FROM " + a + pick({" ASOF JOIN ", " ASOF LEFT JOIN "}) + b + " ON " +
+                       pick({"", passed_key("a") + " = " + passed_key("b") + " AND "}) +
+                       pick({"b.id", "b.id", "b.id / 2.0", "'x' || b.id", "CAST(b.id AS TEXT)", "nullif(b.id, 7)"}) +
+                       pick({" <= ", " < ", " >= ", " > "}) +
+                       pick({"a.id", "a.id", "a.n", "'x' || a.id", "a.t", "a.r"}) + where;
+        }
+    }
+
     std::string first_rows_query() {
         const std::string where = pick({"", " WHERE " + condition()});
         const std::string key = value() + pick({"", "", ", " + value()});
@@ -165,6 +221,40 @@ class RandomWorld {
                      "CAST(" + of + "n AS TEXT)", "+" + of + "t"});
     }
 
+    // Rows with the columns id, n, r, t and doc. No two have the same id.
+    std::string relation(bool may_be_named = true) {
+        const std::string from = pick({" FROM s", " FROM o"});
+        const std::string where = pick({"", " WHERE ok", " WHERE n < 3"});
+        if (may_be_named && prng_.below(5) == 0) return "w";
+        if (may_be_named && prng_.below(5) < 2) return from.substr(6);
+        const std::string rows = "(SELECT id, ";
+        return pick(
+            {rows + "n, r, t, doc" + from + where + ")",
+             rows + "n + 0 AS n, r, CAST(n AS TEXT) AS t, doc" + from + where + ")",
+             rows + "coalesce(n, 1) AS n, r, lower(t) AS t, doc" + from + where + " ORDER BY 1 LIMIT 9)",
+             rows + "n, r, t COLLATE NOCASE AS t, doc" + from + where + ")",
+             rows + "n, count(*) OVER (PARTITION BY " + pick({"n", "t"}) + ") AS r, t, doc" + from + where + ")",
+             "(SELECT sum(id) * 1000 + min(id) AS id, n, count(*) AS r, max(t) AS t, '{}' AS doc" + from + where +
+                 " GROUP BY n)",
+             "(SELECT 1 AS id, count(*) AS n, max(r) AS r, min(t) AS t, '{}' AS doc" + from + where + ")",
+             "(SELECT x.id * 1000 + coalesce(y.id, 0) AS id, coalesce(y.n, 2) AS n, y.r, x.t, x.doc FROM o x LEFT JOIN "
+             "o y "
+             "ON y.n = x.n AND y.ok)",
+             rows + "n, r, t, doc FROM o UNION ALL SELECT -1 - id, n, r, t, doc" + from + where + ")"});
+    }
+
+    std::string passed_key(const std::string& table) {
+        const std::string of = table + ".";
+        return prng_.below(3) > 0
+                   ? of + pick({"n", "n", "t", "r", "id"})
+                   : pick({of + "doc->>'m'", "lower(" + of + "t)", of + "n + 1", "coalesce(" + of + "n, 1)",
+                           "CAST(" + of + "n AS TEXT)", of + "t COLLATE NOCASE"});
+    }
+
+    std::string own_test(const std::string& table) {
+        return table + pick({".n = 2", ".n > 3", ".t = 'a'", ".t IS NULL", ".r < 2", ".id % 5 = 0", ".n IS NULL"});
+    }
+
     std::string join_test() {
         const std::string key = join_key(pick({"a", "b"}));
         return pick({key + " IS NULL", key + " IS NOT NULL", key + " > 1", key + " = 'a'", "a.ts < b.ts", "1 = 1",
@@ -189,6 +279,7 @@ class RandomWorld {
         json += member("ok", {"true", "false"});
         json += member("big", {"9223372036854775807", "-9223372036854775808", "9007199254740993", "-1", "0", "3"});
         json += member("wide", {"9007199254740992.0", "9223372036854775808.0", "-1e308", "-0.0", "0.5", "-2.5"});
+        json += "\"id\": " + std::to_string(++last_id_) + ", ";
         json += member("late", {"7", "8"});
         json += member(pick({"x", "\\u0078"}), mixed);
         json += member("x", {"99"});
@@ -294,6 +385,7 @@ class RandomWorld {
 
     Prng prng_;
     std::int64_t now_ms_ = 1'500'000'000'000;
+    int last_id_ = 0;
 };
 
 void answers_alike(BothPaths& both, const std::string& text, const std::vector<store::Value>& parameters = {}) {
@@ -414,6 +506,145 @@ TEST_CASE("pushed scans: generated joins, and the first rows of each group") {
         CHECK(answers.pushed == answers.plain);
     }
     CHECK(pushed > queries * 9 / 10);
+}
+
+TEST_CASE("pushed scans: generated outer joins and subqueries, with keys that are NULL or of mixed types") {
+    const char* const asked = std::getenv("WEIR_TEST_QUERIES");  // NOLINT(concurrency-mt-unsafe): no thread runs yet
+    const int queries = asked == nullptr ? 400 : std::stoi(asked);
+    SmallShard shard;
+    RandomWorld world(static_cast<std::uint64_t>(queries));
+    const std::string columns = RandomWorld::first_columns + std::string(", id INTEGER") + RandomWorld::clauses;
+    const auto stream = shard.add_stream(5, columns);
+    world.send(shard, *shard.add_stream(6, "CREATE STREAM o" + columns.substr(columns.find(" ("))), 1);
+    world.send(shard, *stream, 4);
+    SteppedCompactor(shard).catch_up();
+    world.send(shard, *stream, 1);
+    // The second has room for few keys, and for the third `o` is too small for a scan.
+    BothPaths roomy(shard), cramped(shard, {.rows_min = 0, .group_bytes_max = 3'000}), mixed(shard, {.rows_min = 20});
+    int with_passes = 0, with_subqueries = 0;
+    for (int i = 0; i < queries; ++i) {
+        const std::string text = world.keyed_query();
+        INFO(text);
+        BothPaths::Answers answers = (i % 4 == 0 ? cramped : i % 4 == 1 ? mixed : roomy).run(text);
+        CHECK_FALSE(answers.plain.starts_with("error"));
+        if (answers.pushed.empty()) continue;
+        with_passes += answers.passes > 0 ? 1 : 0;
+        with_subqueries += answers.subqueries > 0 ? 1 : 0;
+        for (std::string* answer : {&answers.plain, &answers.pushed})
+            if (answer->ends_with("warned")) answer->resize(answer->size() - 6);
+        CHECK(answers.pushed == answers.plain);
+    }
+    CHECK(with_passes > queries / 6);
+    CHECK(with_subqueries > queries / 6);
+}
+
+TEST_CASE("pushed scans: SQLite sees only the rows that have a partner") {
+    SmallShard shard;
+    counted_stream(shard, 2000);
+    SteppedCompactor(shard).catch_up();
+    BothPaths both(shard);
+    both.deadline_us = INT64_MAX;
+    const std::uint64_t of_all_rows = both.run("SELECT sum(x.a * y.a) FROM s x JOIN s y ON y.a = x.a").work;
+    for (const std::string from : {"s x JOIN s y ON y.a = x.b JOIN s z ON z.a = y.a + 1 WHERE x.a = 7",
+                                   "s x LEFT JOIN s y USING (a) WHERE x.b = 7 AND x.a < 300",
+                                   "s x, s y WHERE (x.a = y.a AND y.b = 1 AND x.a < 200) OR (y.a = x.a AND y.a = 3)",
+                                   "s x JOIN (SELECT a, count(*) FROM s GROUP BY a) y ON y.a = x.b WHERE x.a = 7",
+                                   "s x WHERE x.a = 7 AND NOT EXISTS (SELECT * FROM s y WHERE y.a = x.b AND y.b > x.a)",
+                                   "s x WHERE x.a = 7 AND 1 < (SELECT count(*) FROM s y WHERE y.a = x.b)",
+                                   "s x WHERE EXISTS (SELECT * FROM s y WHERE y.b = x.a AND y.a = 7)",
+                                   "s x WHERE a IN (SELECT b FROM s WHERE a < 5)",
+                                   "s x WHERE a IN (SELECT b FROM s GROUP BY b HAVING max(a) > 1997)",
+                                   "s x WHERE a > (SELECT max(a) - 3 FROM s)"}) {
+        INFO(from);
+        const BothPaths::Answers answers = both.run("SELECT sum(x.a), max(x.text) FROM " + from);
+        CHECK(answers.pushed == answers.plain);
+        CHECK(answers.work < of_all_rows / 3);
+    }
+}
+
+TEST_CASE("pushed scans: ASOF, FULL and RIGHT JOIN of ten times the rows take at most 15 times the work") {
+    SmallShard few, many;
+    counted_stream(few, 150);
+    counted_stream(many, 1500);
+    BothPaths small(few), large(many);
+    small.deadline_us = large.deadline_us = INT64_MAX;
+    large.runs_plain = false;
+    for (const std::string join :
+         {"ASOF JOIN s y ON y.text = x.text AND y.a <= x.a", "ASOF LEFT JOIN s y ON y.a > x.a",
+          "ASOF JOIN s y ON y.b % 2 = x.b % 2 AND printf('x%05d', y.a / 40) <= printf('x%05d', x.a / 40)",
+          "FULL JOIN (SELECT a, count(*) FROM s GROUP BY a) y ON y.a = x.a + 5", "FULL JOIN g y USING (a)",
+          "RIGHT JOIN g y ON y.a - 1 = x.a"}) {
+        INFO(join);
+        const std::string text =
+            "WITH g AS (SELECT a + 5 AS a FROM s) SELECT count(*), sum(x.a - y.a) FROM s x " + join;
+        const BothPaths::Answers answers = small.run(text);
+        CHECK(answers.pushed == answers.plain);
+        CHECK(large.run(text).work <= 15 * answers.work);
+    }
+}
+
+TEST_CASE("pushed scans: short arrays come from column files") {
+    SmallShard shard;
+    const auto stream = shard.add_stream(5, "CREATE STREAM s (tags JSON, payload JSON FROM '$') PARTITIONS 1");
+    const Choices arrays = {"[]", R"([ "a b", 1.50 ])", R"([{"x": [1]}, null])", R"(["\u00e4"])"};
+    std::vector<TestEvent> events;
+    for (std::size_t i = 0; i < 40; ++i)
+        events.push_back({1, concat("{", i % 5 == 0 ? "" : R"("tags":)" + arrays[i % 4] + ",", R"("mixed":)",
+                                    Choices{"[1]", R"("[1]")", "null", "true"}[i % 4], R"(,"long":[")",
+                                    std::string(i * 8, 'x'), "\"]}")});
+    shard.entry(*stream, 1, {{0, events}});
+    shard.commit();
+    SteppedCompactor(shard).catch_up();
+    BothPaths both(shard);
+    const auto reads_log = [&both](const std::string& text) {
+        INFO(text);
+        const BothPaths::Answers answers = both.run(text);
+        CHECK(answers.pushed == answers.plain);
+        return answers.log_records > 0;
+    };
+    for (const std::string array :
+         {"tags", "payload -> 'tags'", "payload ->> 'tags'", "_value -> '$.tags'", "payload -> 'absent'"})
+        CHECK_FALSE(reads_log("SELECT value, count(*) FROM s, json_each(" + array + ") GROUP BY 1 ORDER BY 1"));
+    for (const std::string value : {"tags", "payload -> 'tags' -> 0", "payload ->> 'mixed'", "payload ->> '$.tags.x'"})
+        CHECK_FALSE(reads_log("SELECT " + value + ", count(*) FROM s GROUP BY 1"));
+    for (const std::string value : {"payload -> 'mixed'", "payload -> 'long'", "payload"})
+        CHECK(reads_log("SELECT " + value + ", count(*) FROM s GROUP BY 1"));
+}
+
+TEST_CASE("pushed scans: two columns of each type compare on vectors, and a constant skips files") {
+    struct Typed {
+        std::string type, low, high;
+    };
+    for (const Typed& each :
+         std::vector<Typed>{{"INTEGER", "1", "2"},
+                            {"REAL", "1.5", "2.5"},
+                            {"TEXT", "'a'", "'b'"},
+                            {"BOOLEAN", "false", "true"},
+                            {"DATE", "'2026-01-01'", "'2026-01-02'"},
+                            {"TIME", "'01:00:00'", "'02:00:00'"},
+                            {"INTERVAL", "1000", "2000"},
+                            {"TIMESTAMP", "'2026-01-01T00:00:00Z'", "'2026-01-02T00:00:00Z'"},
+                            {"TIMESTAMP(6) EXACT", "'2026-01-01T00:00:00Z'", "'2026-01-02T00:00:00Z'"},
+                            {"DECIMAL(9, 2) EXACT", "1.25", "2.25"}}) {
+        INFO(each.type);
+        SmallShard shard;
+        const auto stream = shard.add_stream(
+            5, concat("CREATE STREAM s (x ", each.type, ", y ", each.type, ", doc JSON) PARTITIONS 1"));
+        std::string event = concat(R"({"x":)", each.low, R"(,"y":)", each.high, R"(,"doc":{}})");
+        std::ranges::replace(event, '\'', '"');
+        shard.entry(*stream, 1, {{0, std::vector<TestEvent>(30, {1, event})}});
+        shard.commit();
+        SteppedCompactor(shard).catch_up();
+        BothPaths both(shard);
+        const BothPaths::Answers compared = both.run("SELECT count(*) FROM s WHERE x < y");
+        CHECK(compared.pushed.ends_with(" 30|\n"));
+        CHECK(compared.compares_vectors);
+        // The first condition would read the log.
+        const BothPaths::Answers skipped =
+            both.run("SELECT count(*) FROM s WHERE length(doc) > 0 AND x >= " + each.high);
+        CHECK(skipped.pushed.ends_with(" 0|\n"));
+        CHECK(skipped.log_records == 0);
+    }
 }
 
 TEST_CASE("pushed scans: parameters, names and warnings are those of the original") {
