@@ -82,10 +82,12 @@ TEST_CASE("compactor: it waits for the end of a burst of ingest, but not for eve
 
 TEST_CASE("compactor: what a file lacks is read from the log") {
     CompactedStream s;
-    std::string many = R"(,"list":[1],"long":")" + std::string(5'000, 'x') + "\"";
+    std::string many =
+        R"(,"short":[1],"list":[")" + std::string(300, 'x') + R"("],"long":")" + std::string(5'000, 'x') + "\"";
     s.send(25, many);
     s.files.catch_up();
     CHECK(s.log_records("SELECT count(payload->>'absent'), sum(_value->>'$.n') FROM s") == 0);
+    CHECK(s.log_records("SELECT max(payload->>'short') FROM s") == 0);
     CHECK(s.log_records("SELECT max(payload->>'list') FROM s") == 25);
     CHECK(s.log_records("SELECT max(length(payload->>'long')) FROM s") == 25);
     for (int i = 0; i < 300; ++i)

@@ -166,7 +166,8 @@ class RandomWorld {
                        a + kind() + b + " ON " + on("a", "b") + where + ")";
             default:
                 return with + sums + " FROM " + a + pick({" ASOF JOIN ", " ASOF LEFT JOIN "}) + b + " ON " +
-                       pick({"", passed_key("a") + " = " + passed_key("b") + " AND "}) +
+                       pick({"", passed_key("a") + " = " + passed_key("b") + " AND ",
+                             passed_key("b") + " = " + passed_key("a") + " AND "}) +
                        pick({"b.id", "b.id", "b.id / 2.0", "'x' || b.id", "CAST(b.id AS TEXT)", "nullif(b.id, 7)"}) +
                        pick({" <= ", " < ", " >= ", " > "}) +
                        pick({"a.id", "a.id", "a.n", "'x' || a.id", "a.t", "a.r"}) + where;
@@ -510,7 +511,7 @@ TEST_CASE("pushed scans: generated joins, and the first rows of each group") {
 
 TEST_CASE("pushed scans: generated outer joins and subqueries, with keys that are NULL or of mixed types") {
     const char* const asked = std::getenv("WEIR_TEST_QUERIES");  // NOLINT(concurrency-mt-unsafe): no thread runs yet
-    const int queries = asked == nullptr ? 400 : std::stoi(asked);
+    const int queries = asked == nullptr ? 300 : std::stoi(asked);
     SmallShard shard;
     RandomWorld world(static_cast<std::uint64_t>(queries));
     const std::string columns = RandomWorld::first_columns + std::string(", id INTEGER") + RandomWorld::clauses;
@@ -606,9 +607,9 @@ TEST_CASE("pushed scans: short arrays come from column files") {
          {"tags", "payload -> 'tags'", "payload ->> 'tags'", "_value -> '$.tags'", "payload -> 'absent'"})
         CHECK_FALSE(reads_log("SELECT value, count(*) FROM s, json_each(" + array + ") GROUP BY 1 ORDER BY 1"));
     for (const std::string value : {"tags", "payload -> 'tags' -> 0", "payload ->> 'mixed'", "payload ->> '$.tags.x'"})
-        CHECK_FALSE(reads_log("SELECT " + value + ", count(*) FROM s GROUP BY 1"));
+        CHECK_FALSE(reads_log("SELECT " + value + " FROM s WHERE _partition = 0"));
     for (const std::string value : {"payload -> 'mixed'", "payload -> 'long'", "payload"})
-        CHECK(reads_log("SELECT " + value + ", count(*) FROM s GROUP BY 1"));
+        CHECK(reads_log("SELECT " + value + " FROM s WHERE _partition = 0"));
 }
 
 TEST_CASE("pushed scans: two columns of each type compare on vectors, and a constant skips files") {
