@@ -220,6 +220,15 @@ class PushedTable final : public store::TableSource {
         const std::int64_t all = evaluator_->log_table().estimated_rows();
         return scan_.is_joined && !scan_.conditions.empty() ? all / 4 : all;
     }
+    std::int64_t distinct_values(int column) const override {
+        const auto at = static_cast<std::size_t>(column);
+        const sql::PushedScan::Output* output =
+            at < input_terms_.size() ? nullptr : &scan_.outputs[at - input_terms_.size()];
+        if (output != nullptr && output->kind != sql::PushedScan::Output::Kind::key) return 0;
+        const auto& known = evaluator_->reduction().distinct_keys;
+        const auto found = known.find(output == nullptr ? input_terms_[at] : output->term);
+        return found == known.end() ? 0 : found->second;
+    }
     // A reduced stream is small, so its hash table costs less than reading its files a second time.
     store::Keeping keeping() const override {
         return evaluator_->reduction().rows ? store::Keeping::at_once : store::Keeping::when_asked_again;

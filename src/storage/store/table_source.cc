@@ -155,6 +155,7 @@ int source_best_index(sqlite3_vtab* raw, sqlite3_index_info* plan) {
     double rows = all_rows;
     int arguments = 0;
     bool joins = false;
+    double keys = 0;  // how many different ones the joined columns have, if the source knows
     const auto hand_down = [&](int i, auto op) {
         plan->aConstraintUsage[i].argvIndex = ++arguments;
         plan->aConstraintUsage[i].omit = 0;
@@ -185,6 +186,8 @@ int source_best_index(sqlite3_vtab* raw, sqlite3_index_info* plan) {
         const auto op = comparison_of(constraint.op);
         if (key.empty() && op == Comparison::eq && compares_bytes(plan, i) && is_of_another_table(plan, i)) {
             joins = true;
+            if (const std::int64_t distinct = table.source->distinct_values(constraint.iColumn); distinct > 0)
+                keys = std::max(keys, 1.0) * static_cast<double>(distinct);
             hand_down(i, joined);
             continue;
         }
@@ -199,7 +202,8 @@ int source_best_index(sqlite3_vtab* raw, sqlite3_index_info* plan) {
         // Above what finding one costs, so that the smaller table of two is the one in memory.
         plan->estimatedCost =
             std::min({read_cost, 10.0 + rows * rows / 1e6, 10.0 + rows * std::pow(rows / 1e10, 0.25)});
-        rows = std::max(1.0, rows / 100.0);
+        rows = std::max(1.0, rows / (keys > 0 ? keys : 100.0));
+        if (keys > 0) plan->estimatedCost = std::min(read_cost, plan->estimatedCost + rows * 2.0);
     }
     plan->estimatedRows = static_cast<sqlite3_int64>(std::min(rows, 9e18));
     if (!key.empty()) {

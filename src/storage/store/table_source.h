@@ -75,6 +75,8 @@ class TableSource {
     virtual std::int64_t estimated_rows() const = 0;
     // What open_scan would read, in words, for EXPLAIN: "partitions 0, 1 of 4; ...". Empty: nothing worth telling.
     virtual std::string describe(const std::vector<bool>& /*used*/, const std::vector<Constraint>&) const { return {}; }
+    // About how many different values a column has, for the order of a join. 0: unknown.
+    virtual std::int64_t distinct_values(int /*column*/) const { return 0; }
 };
 
 }  // namespace weir::store

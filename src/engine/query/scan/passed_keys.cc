@@ -4,7 +4,6 @@
 #include "store/join_hash.h"
 
 #include <algorithm>
-#include <bit>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -59,6 +58,14 @@ class KeyFilter {
     }
     std::vector<std::uint64_t> words_;
 };
+
+// The count is up to an eighth too low.
+std::int64_t count_distinct_keys(const KeyHashes& hashes) {
+    std::vector<bool> seen(hashes.size() * 4);
+    for (const std::uint32_t hash : hashes)
+        seen[std::uint64_t{hash} * seen.size() >> 32] = true;
+    return std::count(seen.begin(), seen.end(), true);
+}
 
 void keep_partners(const KeyFilter& filter, const Vector& values, std::uint64_t seed, Selection& rows) {
     const Code* const codes = values.codes.data();
@@ -344,10 +351,14 @@ class KeyPassing {
     }
 
     void reduce(Table& table) {
-        if (table.is_read)
-            table.scan->reduce({expected_rows(table), {listed_rows_filter(std::move(table.ids))}, {}, true});
-        else if (!passes_into(table).empty())
-            table.scan->reduce(reduction_of(table));
+        if (!table.is_read) {
+            if (!passes_into(table).empty()) table.scan->reduce(reduction_of(table));
+            return;
+        }
+        Reduction listed{expected_rows(table), {listed_rows_filter(std::move(table.ids))}, {}, true};
+        for (std::size_t k = 0; k < table.keys.size(); ++k)
+            listed.distinct_keys[table.plan.terms[k]] = count_distinct_keys(table.keys[k].hashes);
+        table.scan->reduce(std::move(listed));
     }
 
     const PushedContext& context_;

@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -33,9 +34,10 @@ struct Filter {
 
 // What the keys of other tables leave of a stream (passed_keys.h).
 struct Reduction {
-    std::optional<std::int64_t> rows = {};        // a count or a guess
-    std::vector<Filter> before = {}, after = {};  // the scan's conditions
-    bool has_conditions = false;                  // they need not be checked again
+    std::optional<std::int64_t> rows = {};                   // a count or a guess
+    std::vector<Filter> before = {}, after = {};             // the scan's conditions
+    bool has_conditions = false;                             // they need not be checked again
+    std::map<std::size_t, std::int64_t> distinct_keys = {};  // by term, roughly
 };
 
 class TermEvaluator {

@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "record/json_look_up.h"
+#include "record/subtypes.h"
 #include "record/time.h"
 #include "sql/tokens.h"
 #include "types/type.h"
@@ -540,6 +541,15 @@ bool ScanTerms::add_comparison(ScanNode node, ScanNode operand, unsigned orders,
     if (!is_term(operand) || !facts_.at(operand).has_input || !is_constant(constant) ||
         operand->kind == NodeKind::cast || constant->kind == NodeKind::cast)
         return false;
+    // The binder compares a DATE with a literal as times. Days are in the same order as text, which skips files.
+    if (operand->is_call("weir_try_timestamp") && constant->is_call("weir_try_timestamp")) {
+        const ScanNode date = operand_at(operand, 0), day = operand_at(constant, 0);
+        const std::size_t column = facts_.at(date).column;
+        if (column != none && table_.shape.columns[column].second == "DATE" && day->kind == NodeKind::string &&
+            record::date_of_text(day->text) == day->text)
+            scan_.conditions.push_back(
+                {ScanCondition::Kind::compares, term(date), false, orders, text(day), truth_term(node)});
+    }
     scan_.conditions.push_back(
         {ScanCondition::Kind::compares, term(operand), false, orders, text(constant), truth_term(node)});
     return true;

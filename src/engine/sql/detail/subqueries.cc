@@ -334,7 +334,9 @@ PushedSubquery SubqueryPlanner::joined_subquery(const Taken& taken, std::vector<
 std::vector<PushedSubquery> SubqueryPlanner::finish(std::vector<Edit>& edits) {
     const syntax::Tree& tree = statement_.tree;
     edits.insert(edits.end(), edits_.begin(), edits_.end());
-    std::vector<Edit> hinted;
+    // What a scan adds behind a comparison is no part of its last operand.
+    std::vector<Edit> hinted, replaced = edits;
+    std::erase_if(replaced, [](const Edit& edit) { return edit.order != Edit::Order::opens; });
     for (const Taken& taken : taken_) {
         if (taken.table == nullptr) {
             edits.push_back(replacing(tree, {taken.query->span.first - 1, taken.query->span.last + 1}, taken.reading));
@@ -348,7 +350,7 @@ std::vector<PushedSubquery> SubqueryPlanner::finish(std::vector<Edit>& edits) {
         std::string hints = ")";
         for (std::size_t i = 0; i < taken.hints.size(); ++i)
             append_all(hints, " AND ", quoted_name(concat(taken.name, " hint ", i)), " MATCH (",
-                       text_of(taken.hints[i].other->span, edits), ")");
+                       text_of(taken.hints[i].other->span, replaced), ")");
         const std::size_t begin = tree.begin(taken.table->on->span), end = tree.end(taken.table->on->span);
         hinted.insert(hinted.end(), {{Edit::Order::closes, begin, begin, "("}, {Edit::Order::closes, end, end, hints}});
     }
