@@ -59,6 +59,8 @@ NEW_STATEMENTS = [
     "CREATE STREAM {}ledger (amount DECIMAL(12, 2) EXACT)",
     "CREATE STREAM {}trades (at TIMESTAMP(6) EXACT)",
     "CREATE MATERIALIZED VIEW {}fifth AS SELECT count(*) AS n FROM {}typed SEMANTICS 5",
+    "ALTER STREAM {}exact SET DEDUP KEY (at) WITHIN 1h",
+    "DELETE FROM {}exact WHERE amount = 123456 FORGET IDS",
 ]
 
 JSON_EVENTS = """\

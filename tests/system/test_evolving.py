@@ -375,7 +375,7 @@ def test_evolving_sinks_follow_a_rename_or_keep_filling_the_old_column():
         becomes(lambda: postgres.rows("SELECT * FROM theirs ORDER BY 1"), ["1|13|2|", "2|3|4|", "3|5|6|7"], "theirs")
         for name in "own", "ice":
             assert server.cli("sink", "verify", name).returncode == 0
-        assert "own" in warnings_of(server, "ALTER STREAM s ALTER a TYPE REAL")
+        assert "own" in warnings_of(server, "ALTER STREAM s ALTER a TYPE TEXT")
         assert "column a has changed" in stops(server, "own")
 
 

@@ -559,8 +559,8 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
     statement.retain_ms = std::exchange(query.retain_ms, {}).value_or(model ? model->retain_ms : source.retain_ms);
     statement.retain_bytes = std::exchange(query.retain_bytes, {}).value_or(model ? model->retain_bytes : -1);
     if (replaces) query.from_now = present->query->from_now;
-    if (replaces && statement.is_table) {  // _deleted moves behind a new column
-        const bool grows = statement.schema.columns.size() != present->schema.columns.size();
+    if (replaces) {  // a table's _deleted moves behind a new column
+        const bool grows = statement.is_table && statement.schema.columns.size() != present->schema.columns.size();
         statement.schema.revision = present->schema.revision + (grows ? 1 : 0);
     }
     TRY(plan_flow(statement, find));

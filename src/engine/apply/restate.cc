@@ -4,6 +4,7 @@
 #include "apply/flow_plan.h"
 #include "apply/plain_view.h"
 #include "apply/tables.h"
+#include "apply/widening.h"
 #include "base/ascii.h"
 #include "base/crc32c.h"
 #include "base/limits.h"
@@ -25,8 +26,9 @@ PrintedList only_notes(PrintedList printed, bool wants_notes = true) {
     return printed;
 }
 
-// Returns what the flow stores of its expressions once they have the new names. Each function plans the flow with a
-// given list. They are bound anew, which is right only if today's binder still makes of the old text what is stored.
+// Returns what the flow stores of its expressions once they have the new names or types. Each function plans the flow
+// with a given list. They are bound anew, which is right only if today's binder still makes of the old text what is
+// stored.
 Result<PrintedList> printed_again(const PrintedList& stored, const std::function<Result<FlowPlan>(PrintedList)>& before,
                                   const std::function<Result<FlowPlan>(PrintedList)>& after) {
     PrintedList printed = only_notes(stored);
@@ -38,6 +40,50 @@ Result<PrintedList> printed_again(const PrintedList& stored, const std::function
         return Error{Errc::conflict, "it keeps the rules of an earlier version, which this one would not write again"};
     std::ranges::move(only_notes(TRY(after(printed)).printed, false), std::back_inserter(printed));
     return printed;
+}
+
+// These return what plans the flow with a given list. Their arguments outlive it.
+auto planner(const sql::CreateView& view, const std::string& root, const sql::FindStream& find) {
+    return [&view, &root, &find](PrintedList printed) {
+        sql::CreateView planned = view;
+        planned.printed = std::move(printed);
+        return plan_flow(*find(root), planned, find);
+    };
+}
+
+auto planner(const sql::CreateStream& stream, const sql::FindStream& find) {
+    return [&stream, &find](PrintedList printed) {
+        sql::CreateStream planned = stream;
+        planned.query->printed = std::move(printed);
+        return plan_flow(planned, find);
+    };
+}
+
+// Returns the statement of a flow whose sources have wider types. Errors: conflict, too_large.
+Result<std::string> widened_statement(const Definitions& present, const ViewDefinition& flow,
+                                      const sql::FindStream& after) {
+    const sql::FindStream before = [&present](std::string_view name) { return present.source(name); };
+    std::string statement;
+    if (flow.kind == FlowKind::view) {
+        sql::CreateView view = TRY(sql::stored_view(flow.statement));
+        const std::string root = present.root_stream(flow.name)->name;
+        const PrintedList printed =
+            TRY(printed_again(view.printed, planner(view, root, before), planner(view, root, after)));
+        const FlowPlan plan = TRY(planner(view, root, after)(printed));
+        TRY(check_same_results(TRY(planner(view, root, before)(view.printed)), plan));
+        if (view.semantics >= 4) view.printed = view.is_row_view ? plan.printed : printed;  // with its columns' types
+        statement = sql::definition(std::move(view));
+    } else {
+        const sql::CreateStream old = TRY(stored_stream(flow.name, flow.statement));
+        sql::CreateStream next = old;
+        TRY(widen_columns(next, before, after));
+        const PrintedList printed = TRY(printed_again(old.query->printed, planner(old, before), planner(next, after)));
+        if (next.query->semantics >= 4) next.query->printed = printed;
+        TRY(check_same_results(TRY(plan_flow(old, before)), TRY(plan_flow(next, after))));
+        statement = sql::definition(std::move(next));
+    }
+    TRY(sql::check_length(statement, "with the new types"));
+    return statement;
 }
 
 class Restater {
@@ -63,14 +109,8 @@ class Restater {
         if (sql::definition(next) == sql::definition(old)) return flow.statement;
         const record::StreamPtr root = present_.root_stream(old.stream);
         if (root == nullptr) return Error{Errc::conflict, "what it reads is being dropped"};
-        const auto planner = [&root](const sql::CreateView& view, const sql::FindStream& find) {
-            return [&root, &view, &find](PrintedList printed) {
-                sql::CreateView planned = view;
-                planned.printed = std::move(printed);
-                return plan_flow(*find(root->name), planned, find);
-            };
-        };
-        const PrintedList printed = TRY(printed_again(old.printed, planner(old, before_), planner(next, after_)));
+        const PrintedList printed =
+            TRY(printed_again(old.printed, planner(old, root->name, before_), planner(next, root->name, after_)));
         if (next.semantics >= 4) next.printed = printed;
         return sql::definition(std::move(next));
     }
@@ -81,13 +121,6 @@ class Restater {
         sql::CreateStream next = old;
         next.query = TRY(sql::renamed_in_flow(*old.query, before_, renaming_));
         if (sql::definition(next) == sql::definition(old)) return flow.statement;
-        const auto planner = [](const sql::CreateStream& stream, const sql::FindStream& find) {
-            return [&stream, &find](PrintedList printed) {
-                sql::CreateStream planned = stream;
-                planned.query->printed = std::move(printed);
-                return plan_flow(planned, find);
-            };
-        };
         const PrintedList printed =
             TRY(printed_again(old.query->printed, planner(old, before_), planner(next, after_)));
         if (next.query->semantics >= 4) next.query->printed = printed;
@@ -129,6 +162,14 @@ bool reads_renamed_column(const Definitions& present, const std::string& query, 
 Result<std::vector<log::Restated>> restated_readers(const Definitions& present, const record::Stream& from,
                                                     const record::StreamPtr& to) {
     std::vector<log::Restated> readers;
+    const auto widen = [&present](const ViewDefinition& flow, const sql::FindStream& after) {
+        return widened_statement(present, flow, after);
+    };
+    for (WidenedFlow& widened : TRY(widened_flows(present, from, to, widen))) {
+        const record::StreamPtr own = present.stream(widened.flow->name);
+        const std::uint64_t version = own == nullptr ? crc32c(0, widened.flow->statement) : own->version;
+        readers.push_back({widened.flow->id, widened.flow->name, version, std::move(widened.statement)});
+    }
     const Restater restater(present, from, to);
     if (restater.renaming().columns.empty()) return readers;
     std::vector<std::string> obstacles;

@@ -1,4 +1,4 @@
-// RENAME COLUMN under flows and plain views: their definitions with the new names. The node that gets the statement
+// RENAME COLUMN and wider types under flows and plain views: their new definitions. The node that gets the statement
 // makes them, and the entry carries them, so that no node binds them by other rules.
 #pragma once
 
@@ -14,7 +14,8 @@
 namespace weir::apply {
 
 // Returns the readers of `from` whose text changes if it gets the definition `to`. Their own columns keep their names.
-// Errors: conflict, which names all that cannot follow; too_large.
+// After a wider type, they are those of widened_flows(). Errors: conflict, which names all that cannot follow;
+// building; too_large.
 Result<std::vector<log::Restated>> restated_readers(const Definitions& present, const record::Stream& from,
                                                     const record::StreamPtr& to);
 

@@ -13,8 +13,10 @@
 #include "record/time_rule.h"
 #include "sql/detail/parsers.h"
 #include "sql/reads.h"
+#include "syntax/parser.h"
 
 #include <algorithm>
+#include <initializer_list>
 #include <utility>
 
 namespace weir::sql {
@@ -123,6 +125,74 @@ bool reads_stored_alike(const record::Column& a, record::Column b) {
     return reads_alike(a, b) && a.rounds() == b.rounds();
 }
 
+bool only_widens(record::Column a, const record::Column& b) {
+    if (!is_wider(a, b)) return false;
+    a.type = b.type;
+    a.precision = b.precision;
+    return reads_stored_alike(a, b);
+}
+
+// Follows the values of some INTEGER columns through an expression. It knows what takes 10 and 10.0 alike.
+class IntegerUses {
+  public:
+    explicit IntegerUses(std::vector<std::string> columns) : columns_(std::move(columns)) {}
+
+    // Returns whether the expression's value is an integer that becomes a REAL.
+    bool carries(const syntax::Expr& expr) {
+        using syntax::Kind;
+        using syntax::Op;
+        if (expr.kind == Kind::column)
+            return std::ranges::any_of(columns_,
+                                       [&](const auto& one) { return same_word(one, expr.path.back().text); });
+        bool is_reached = false;
+        for (const syntax::Expr* part : syntax::parts_of(expr))
+            is_reached = carries(*part) || is_reached;
+        if (!is_reached) return false;
+        const auto is_kind = [&](std::initializer_list<Kind> kinds) {
+            return std::ranges::count(kinds, expr.kind) > 0;
+        };
+        const auto is_op = [&](std::initializer_list<Op> ops) { return std::ranges::count(ops, expr.op) > 0; };
+        if (is_kind({Kind::parentheses, Kind::choice}) ||
+            is_op({Op::negate, Op::unary_plus, Op::add, Op::subtract, Op::multiply}) ||
+            calls(expr, {"abs", "ceil", "ceiling", "coalesce", "floor", "greatest", "if", "ifnull", "iif", "least",
+                         "max", "min", "nullif", "round", "sign", "trunc"}))
+            return true;
+        if (is_kind({Kind::all_of, Kind::any_of, Kind::is_null, Kind::between, Kind::in_list}) ||
+            is_op({Op::logical_not, Op::equal, Op::not_equal, Op::is, Op::less, Op::less_equal, Op::greater,
+                   Op::greater_equal, Op::power}) ||
+            calls(expr, {"exp", "ln", "log", "log10", "log2", "pow", "power", "sqrt"}) || casts_to_fraction(expr) ||
+            casts_to(expr, {"bigint", "int", "integer", "smallint"}) ||
+            (expr.is(Op::divide) && std::ranges::any_of(expr.args, has_fraction)))
+            return false;
+        use = is_op({Op::divide, Op::remainder})             ? "in a division"
+              : expr.kind == Kind::call                      ? "in " + expr.text + "()"
+              : expr.is(Op::concat) || is_kind({Kind::cast}) ? "as text or as another type"
+                                                             : "with an operator that is not for REAL";
+        return false;
+    }
+
+    std::string use;  // empty: none was found
+
+  private:
+    using Words = std::initializer_list<std::string_view>;
+    static bool calls(const syntax::Expr& expr, Words names) {
+        return expr.kind == syntax::Kind::call && std::ranges::count(names, expr.text) > 0;
+    }
+    static bool casts_to(const syntax::Expr& expr, Words types) {
+        return expr.kind == syntax::Kind::cast && std::ranges::count(types, expr.type->word) > 0;
+    }
+    static bool casts_to_fraction(const syntax::Expr& expr) {
+        return casts_to(expr, {"decimal", "double", "float", "numeric", "real"});
+    }
+    static bool has_fraction(const syntax::Expr* operand) {
+        const syntax::Expr& bare = operand->bare();
+        if (bare.is(syntax::Op::multiply)) return std::ranges::any_of(bare.args, has_fraction);
+        return casts_to_fraction(bare) || (bare.kind == syntax::Kind::number && bare.text.find('.') != bare.text.npos);
+    }
+
+    std::vector<std::string> columns_;
+};
+
 // Whether the text has a star, NATURAL, or a word that is spelled like the column.
 bool mentions(std::string_view text, std::string_view column) {
     const Result<std::vector<Token>> tokens = tokenize(text);
@@ -144,6 +214,23 @@ bool is_wider(const record::Column& from, const record::Column& to) {
     if (from.is_exact() && to.is_exact())
         return from.precision != 0 && from.scale == to.scale && to.precision > from.precision;
     return from.declared_type() == "INTEGER" && to.declared_type() == "REAL";
+}
+
+std::string integer_use(const Printed& before, const Printed& after) {
+    std::vector<std::string> columns = before.integers;
+    std::erase_if(columns, [&after](const std::string& name) { return std::ranges::count(after.integers, name) > 0; });
+    if (columns.empty()) return {};
+    // FlowExpressions writes the number of a SELECT and the role in front.
+    std::string_view text = before.written;
+    if (const std::size_t digits = text.find_first_not_of("0123456789"); digits != text.npos && digits > 0)
+        if (text.substr(digits).starts_with(": ")) text.remove_prefix(digits + 2);
+    const bool is_distinct = text.starts_with("DISTINCT ");
+    if (is_distinct || text.starts_with("WHERE ") || text.starts_with("JSON ")) text.remove_prefix(text.find(' '));
+    const auto parsed = syntax::read_expression(text, syntax::Grammar::weir);
+    if (!parsed) return "in an expression of an earlier version";
+    IntegerUses uses(std::move(columns));
+    const bool carries = uses.carries(*parsed.value().root);
+    return carries && is_distinct ? "with DISTINCT" : uses.use;
 }
 
 bool has_new_dedup_key(const record::Schema& from, const record::Schema& to) {
@@ -296,8 +383,10 @@ std::vector<ColumnFate> column_fates(const record::Schema& from, const record::S
         const auto now = in_force >= Format::v5 ? std::ranges::find(to.columns, column.number, &record::Column::number)
                                                 : std::ranges::find(to.columns, column.name, &record::Column::name);
         const bool is_dropped = now == to.columns.end();
+        const bool is_widened = !is_dropped && in_force >= Format::v5 && only_widens(column, *now);
         fates.push_back({is_dropped ? -1 : static_cast<int>(now - to.columns.begin()),
-                         is_dropped || !reads_stored_alike(column, *now)});
+                         is_dropped || (is_widened ? !column.is_exact() : !reads_stored_alike(column, *now)),
+                         is_widened});
     }
     return fates;
 }

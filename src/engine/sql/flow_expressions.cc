@@ -73,8 +73,10 @@ Result<BoundExpression> FlowExpressions::bind(const Placed& text, const TableSha
     }
     const Token first = next_token(text.sql, 0);
     const bool is_column = role == Role::value && first.is_name() && first.end() == text.sql.size();
-    if (!is_column && std::ranges::count(used_, written, &Printed::written) == 0)
-        used_.push_back({written, bound.type, bound.text.sql});
+    if (is_column || std::ranges::count(used_, written, &Printed::written) > 0) return bound;
+    used_.push_back({written, bound.type, bound.text.sql});
+    for (const auto& [name, type] : shape.columns)
+        if (type == "INTEGER") used_.back().integers.push_back(name);
     return bound;
 }
 

@@ -25,52 +25,6 @@ bool is_position(Shape shape) {
     return shape == Shape::position_number || shape == Shape::position_value || shape == Shape::argument;
 }
 
-std::uint32_t texts_of(Shape shape) {
-    if (shape == Shape::argument) return 2;
-    if (shape == Shape::sum_decimal) return 1;
-    if (shape == Shape::spread) return spread_texts;
-    if (shape == Shape::percentiles) return percentiles_texts;
-    if (shape == Shape::exact_real || shape == Shape::exact_value || shape == Shape::sketch) return 1;
-    return shape == Shape::extreme_value || shape == Shape::position_value ? 1 : 0;
-}
-
-std::uint32_t words_of(Shape shape, std::uint32_t partitions) {
-    switch (shape) {
-        case Shape::count_rows:
-        case Shape::count_column:
-        case Shape::count_value:
-        case Shape::distinct:
-        case Shape::sum_decimal:
-            return 1;
-        case Shape::sum_whole:
-            return 3;
-        case Shape::sum_real:
-            return 1 + partitions;
-        case Shape::sum_value:
-            return 4 + partitions;
-        case Shape::exact_real:
-            return 1 + store::near_limbs;
-        case Shape::exact_value:
-            return 4 + store::near_limbs;
-        case Shape::extreme_whole:
-        case Shape::extreme_real:
-        case Shape::extreme_value:
-            return 2;
-        case Shape::position_number:
-        case Shape::position_value:
-            return position_words;
-        case Shape::argument:
-            return argument_words;
-        case Shape::sketch:
-            return sketch_words;
-        case Shape::spread:
-            return spread_words;
-        case Shape::percentiles:
-            return percentiles_words;
-    }
-    return 0;
-}
-
 // The argument of an aggregate as SQL text, where no fast path reads the column.
 std::string argument_sql(const record::Schema& schema, const Input& input, bool as_number) {
     std::string sql = input.column >= 0 ? store::quote_name(schema.columns[static_cast<std::size_t>(input.column)].name)
@@ -145,7 +99,59 @@ Result<PlannedAggregate> plan_one(const record::Schema& schema, const AggregateT
     return planned;
 }
 
+// Whether the first row of a window must be told apart from its corrections although they came before it. With one
+// partition none can: it is its own least watermark.
+bool needs_second_set(const AggregationPlan& plan) {
+    return plan.emit == Emit::final_rows && plan.lateness_ms > 0 && plan.partitions > 1;
+}
+
 }  // namespace
+
+std::uint32_t texts_of(Shape shape) {
+    if (shape == Shape::argument) return 2;
+    if (shape == Shape::sum_decimal) return 1;
+    if (shape == Shape::spread) return spread_texts;
+    if (shape == Shape::percentiles) return percentiles_texts;
+    if (shape == Shape::exact_real || shape == Shape::exact_value || shape == Shape::sketch) return 1;
+    return shape == Shape::extreme_value || shape == Shape::position_value ? 1 : 0;
+}
+
+std::uint32_t words_of(Shape shape, std::uint32_t partitions) {
+    switch (shape) {
+        case Shape::count_rows:
+        case Shape::count_column:
+        case Shape::count_value:
+        case Shape::distinct:
+        case Shape::sum_decimal:
+            return 1;
+        case Shape::sum_whole:
+            return 3;
+        case Shape::sum_real:
+            return 1 + partitions;
+        case Shape::sum_value:
+            return 4 + partitions;
+        case Shape::exact_real:
+            return 1 + store::near_limbs;
+        case Shape::exact_value:
+            return 4 + store::near_limbs;
+        case Shape::extreme_whole:
+        case Shape::extreme_real:
+        case Shape::extreme_value:
+            return 2;
+        case Shape::position_number:
+        case Shape::position_value:
+            return position_words;
+        case Shape::argument:
+            return argument_words;
+        case Shape::sketch:
+            return sketch_words;
+        case Shape::spread:
+            return spread_words;
+        case Shape::percentiles:
+            return percentiles_words;
+    }
+    return 0;
+}
 
 Result<PlannedInput> plan_input(const record::Schema& schema, const Input& input, std::string_view reader) {
     if (input.column < 0) return PlannedInput{};
@@ -183,6 +189,20 @@ Result<AggregateLayout> plan_aggregates(const record::Schema& schema, const Aggr
         layout.has_positions = layout.has_positions || is_position(planned.shape);
         layout.aggregates.push_back(planned);
     }
+    return layout;
+}
+
+GroupLayout plan_layout(const AggregationPlan& plan, AggregateLayout aggregates) {
+    GroupLayout layout;
+    layout.has_second = needs_second_set(plan);
+    const std::uint32_t sets = layout.has_second ? 2 : 1;
+    layout.words = aggregates.words * sets;
+    layout.texts = aggregates.texts * sets;
+    if (std::ranges::count(aggregates.aggregates, Shape::distinct, &PlannedAggregate::shape) > 0)
+        layout.id_word = layout.words++;
+    if (plan.emit_every_ms > 0) layout.epoch_word = layout.words++;
+    if (layout.has_second) layout.sets_word = layout.words++;
+    layout.aggregates = std::move(aggregates);
     return layout;
 }
 

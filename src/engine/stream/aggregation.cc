@@ -29,26 +29,6 @@ using detail::no_group;
 using detail::no_word;
 using detail::Window;
 
-// Whether the first row of a window must be told apart from its corrections although they came before it. With one
-// partition none can: it is its own least watermark.
-bool needs_second_set(const AggregationPlan& plan) {
-    return plan.emit == Emit::final_rows && plan.lateness_ms > 0 && plan.partitions > 1;
-}
-
-GroupLayout plan_layout(const AggregationPlan& plan, detail::AggregateLayout aggregates) {
-    GroupLayout layout;
-    layout.has_second = needs_second_set(plan);
-    const std::uint32_t sets = layout.has_second ? 2 : 1;
-    layout.words = aggregates.words * sets;
-    layout.texts = aggregates.texts * sets;
-    if (std::ranges::count(aggregates.aggregates, detail::Shape::distinct, &detail::PlannedAggregate::shape) > 0)
-        layout.id_word = layout.words++;
-    if (plan.emit_every_ms > 0) layout.epoch_word = layout.words++;
-    if (layout.has_second) layout.sets_word = layout.words++;
-    layout.aggregates = std::move(aggregates);
-    return layout;
-}
-
 GroupCache::Options groups_options(const AggregationPlan& plan, const GroupLayout& layout, const std::string& prefix) {
     GroupCache::Options options;
     options.prefix = prefix;
@@ -71,7 +51,7 @@ class Aggregation final : public Operator {
         : plan_(std::move(plan)),
           prefix_(std::move(prefix)),
           keys_(std::move(compiled.keys)),
-          layout_(plan_layout(plan_, std::move(compiled.aggregates))),
+          layout_(detail::plan_layout(plan_, std::move(compiled.aggregates))),
           picked_(plan_.windows, plan_.lateness_ms, std::move(compiled.where),
                   {layout_.aggregates.has_positions, layout_.has_second}),
           expression_(std::move(compiled.values)),

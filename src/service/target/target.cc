@@ -25,6 +25,8 @@ System system_of(Kind kind, FileFormat format, bool replaces_files = false) {
                     {.stores_position = true,
                      .notes_keys = true,
                      .reads_columns = true,
+                     .widens_decimals = true,
+                     .widens_integers = true,
                      .reads_events = false,
                      .rows_max = 50'000,
                      .bytes_max = 16 << 20}};
@@ -55,6 +57,7 @@ System system_of(Kind kind, FileFormat format, bool replaces_files = false) {
                           .repeats_ranges = !is_iceberg,
                           .collects_files = true,
                           .reads_columns = format != FileFormat::ndjson,
+                          .widens_decimals = is_iceberg,
                           .reads_events = format == FileFormat::ndjson};
     return {is_iceberg ? iceberg_target : files_target, test_files, of_files};
 }

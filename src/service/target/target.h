@@ -47,6 +47,7 @@ struct Column {
     // Of a column of a stream or a table: its record::Column::number, and what it is called now if that is not `name`.
     std::uint32_t number = 0;
     std::string new_name = {};
+    bool is_widened = false;  // the sink has written it with a narrower type, and nobody has used RESUME since
 };
 
 struct Relation {
@@ -128,8 +129,9 @@ struct Traits {
     bool replaces_files = false;   // write() collects one file, until replace_range(); commit() shows those files
     bool notes_keys = false;       // sweep() knows only the keys that this run has written or recalled
     bool reads_columns = false;
-    bool reads_events = true;                            // Row::json, value and headers of events
-    std::size_t rows_max = 10'000, bytes_max = 4 << 20;  // of a batch
+    bool widens_decimals = false, widens_integers = false;  // begin() follows Column::is_widened, or fails
+    bool reads_events = true;                               // Row::json, value and headers of events
+    std::size_t rows_max = 10'000, bytes_max = 4 << 20;     // of a batch
 };
 // `replaces_files`: the rows of an Iceberg table change.
 Traits traits_of(connection::Kind kind, FileFormat format, bool replaces_files = false);

@@ -2,7 +2,7 @@
 // whether they can follow, and then makes them follow. Nothing changes before all checks have passed.
 //
 // A flow that runs is not opened again, because its state since the last checkpoint would be lost. It goes on with the
-// columns that it was planned with, and finds their values by their numbers.
+// columns that it was planned with, and finds their values by their numbers. Only a wider type needs more (widen.cc).
 #include "apply/flows/flows.h"
 #include "apply/plain_view.h"
 #include "apply/tables.h"
@@ -69,7 +69,8 @@ std::string other_use(const sql::RowPlan& before, const sql::RowPlan& after, Obj
         if (old.source == nullptr || old.source->id != source) continue;
         for (std::size_t c = 0; c < std::min(old.used.size(), now.used.size()); ++c) {
             const auto column = static_cast<std::size_t>(old.columns[c]);
-            if (old.columns[c] >= 0 && (old.used[c] ? fates[column].is_changed : now.used[c]))
+            if (old.columns[c] >= 0 &&
+                (old.used[c] ? fates[column].is_changed && !fates[column].is_widened : now.used[c]))
                 return old.source->schema.columns[column].name;
         }
     }
@@ -116,7 +117,9 @@ Result<std::string> Applier::Flows::obstacle_in(const View& reader, const Altera
         const int c = read.table == change.def->name ? old.column(read.column) : -1;
         if (c < 0) continue;
         const sql::ColumnFate& fate = change.fates[static_cast<std::size_t>(c)];
-        if (fate.is_changed) return concat(reader.name, " reads the column ", read.column);
+        if (fate.is_widened && !is_restated)
+            return reader.build ? is_being_built(reader.name) : was_changed_meanwhile(reader.name);
+        if (fate.is_changed && !fate.is_widened) return concat(reader.name, " reads the column ", read.column);
         const record::Column& before = old.columns[static_cast<std::size_t>(c)];
         const record::Column& after = now.columns[static_cast<std::size_t>(fate.index)];
         // A stored SELECT * keeps the bytes of events, and reads them by columns of its own.
@@ -161,8 +164,15 @@ Status Applier::Flows::check_readers(const Alteration& change) const {
         if (!column.empty()) obstacles.push_back(concat(reader->name, " orders its rows by the column ", column));
     }
     if (obstacles.empty()) return {};
+    bool changes_type = false;
+    for (std::size_t c = 0; c < old.columns.size() && !change.def->is_table(); ++c)
+        if (const int index = change.fates[c].index; index >= 0)
+            changes_type |= old.columns[c].stored_type() != now.columns[static_cast<std::size_t>(index)].stored_type();
     return make_error(Errc::conflict, join_with(obstacles, "; "), ". Drop ", obstacles.size() == 1 ? "it" : "them",
-                      " first, and create ", obstacles.size() == 1 ? "it" : "them", " again afterwards");
+                      " first, and create ", obstacles.size() == 1 ? "it" : "them", " again afterwards",
+                      changes_type ? ". Or add a column of the new type with the same FROM, and replace what is in the "
+                                     "way with a flow that reads that column"
+                                   : "");
 }
 
 // Checks that the entry's readers are still as its proposer saw them, and that their new texts fit.
@@ -237,7 +247,11 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
     };
     Alteration change{stream, def, restated, sql::column_fates(old, def->schema, self_.format()), find};
     change.rewrites_rows = own != nullptr && own->table && !keeps_places(change.fates);
-    TRY(check_readers(change));
+    std::vector<WidenedFlow> widened;
+    if (!is_widening_) {
+        TRY(check_readers(change));
+        widened = TRY(plan_widening(stream, def, restated));
+    }
     TRY(check_restated(change));
     std::optional<FlowPlan> plan = own == nullptr ? std::nullopt : TRY(plan_other_select(change, create));
     if (change.rewrites_rows) {
@@ -245,6 +259,7 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
         TRY(own->table->check_room_for(def->schema));
         TRY(self_.write_dirty_rows(*own));  // while its rows and its SQL table still have the old columns
     }
+    if (!widened.empty()) TRY(begin_widening(std::move(widened)));
     if (plan) {
         TRY(open(*own, std::move(*plan)));
         TRY(link(*own));
@@ -276,7 +291,7 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
 }
 
 // The SQL table is made anew in the entry's transaction. Readers are told of each row again, which changes nothing for
-// them, because they read none of the columns that differ.
+// them, because they read none of the columns that differ. One that follows a wider type is not among them just now.
 Status Applier::Flows::rewrite_rows(View& table, const record::StreamPtr& def) {
     for (View* reader : table.readers)
         if (reader->rows) reader->rows->follow_columns(def);
@@ -295,6 +310,7 @@ Status Applier::Flows::rewrite_rows(View& table, const record::StreamPtr& def) {
 }
 
 Status Applier::Flows::restate(const std::vector<log::Restated>& readers, std::int64_t append_ms) {
+    if (!widened_.empty()) return finish_widening();
     for (const log::Restated& reader : readers) {
         if (reader.flow.is_null()) {
             ObjectBody body = self_.objects_.all().find({plain_view_kind_name, reader.name})->second->body;

@@ -7,6 +7,7 @@
 //   links.cc        creating and dropping flows, and what they depend on
 //   replace.cc      a view that takes the place of another
 //   alter.cc        another definition of what flows read
+//   widen.cc        a wider type in what they read
 //   step.cc         the step, and the turns of builds
 //   readers.cc      flows that follow the rows of tables and views
 //   row_times.cc    the clocks of row views, and the KEEP of rollups
@@ -18,6 +19,7 @@
 #include "apply/detail/state.h"
 #include "apply/flow_plan.h"
 #include "apply/flows/stored_events.h"
+#include "apply/widening.h"
 
 #include <cstdint>
 #include <functional>
@@ -129,6 +131,16 @@ class Applier::Flows {
     Status move_reader(View& reader, View& old, View& next, const std::string& old_rows, const std::string& next_rows);
     Status store_sources(View& reader, bool has_new_source);
 
+    // widen.cc: the checks, the step before the source changes, and the step after it.
+    Result<std::vector<WidenedFlow>> plan_widening(const Stream& stream, const record::StreamPtr& def,
+                                                   const std::vector<log::Restated>& restated) const;
+    Status begin_widening(std::vector<WidenedFlow> flows);
+    Status finish_widening();
+    Status widen(WidenedFlow& widened);
+    Status open_again(View& view, WidenedFlow& widened);
+    void retype_rows(View& view, const record::Stream& before);
+    Status erase_follower(View& view);  // readers.cc
+
     Status list_keys(View& view);
     Status erase_rows(View& view, const stream::IsErased& is_erased);
     Status erase_late_rows(View& view, const stream::IsErased& is_erased);
@@ -172,9 +184,11 @@ class Applier::Flows {
     std::set<ObjectId> due_;    // flows, in this entry
     std::set<ObjectId> timed_;  // the row views that read the clock, and the rollups
     record::ColumnBatch columns_;
-    const View* seeded_ = nullptr;    // by seed(), right now
-    std::set<std::string> seeds_;     // tables of view.db
-    std::int64_t next_build_us_ = 0;  // when flows that are being built may go on
+    const View* seeded_ = nullptr;      // by seed(), right now
+    std::set<std::string> seeds_;       // tables of view.db
+    std::vector<WidenedFlow> widened_;  // between alter() and restate()
+    bool is_widening_ = false;          // a derived stream or a table is altered for that, and was checked before
+    std::int64_t next_build_us_ = 0;    // when flows that are being built may go on
 };
 
 }  // namespace weir::apply

@@ -11,6 +11,7 @@
 #include "apply/tables.h"
 #include "base/number_text.h"
 #include "record/overflows.h"
+#include "stream/widened_state.h"
 
 #include <algorithm>
 #include <utility>
@@ -57,6 +58,12 @@ Status Applier::Flows::open_follower(View& view, FlowPlan& plan) {
     for (const record::StreamPtr& followed : plan.followed)
         view.followed.push_back(self_.views_.at(followed->id).get());
     return {};
+}
+
+// Its state must be in the drafts. It can be opened and seeded again afterwards.
+Status Applier::Flows::erase_follower(View& view) {
+    return stream::erase_state(self_.drafts_,
+                               timeline_options(view, view.rows ? row_flow_letter : joined_views_letter).prefix);
 }
 
 // `told`: what its Follower answered.

@@ -217,8 +217,9 @@ Result<RecomputedView> recompute_derived(os::Disk& disk, store::Database& view_d
     std::vector<record::StreamPtr> needed = plan.inputs;
     needed.insert(needed.end(), plan.tables.begin(), plan.tables.end());
     if (recorded.own->is_table()) needed.push_back(recorded.own);
-    found.why_not = input.view.history.was_replaced ? "it was replaced: earlier events came from another SELECT"
-                                                    : replay.missing(needed);
+    found.why_not = input.view.history.was_replaced
+                        ? "it was replaced or widened: earlier events came from another definition"
+                        : replay.missing(needed);
     if (input.view.history.was_replaced && recorded.own->is_table()) found.why_not = "its columns were changed";
     if (plan.events_wait() && !input.view.has_one_delay)
         found.why_not = "one of its streams was altered: the DELAY that applied to each event is unknown";

@@ -64,6 +64,10 @@ enum class Shape : std::uint8_t {
     sum_decimal,
 };
 
+// The size of one accumulator.
+std::uint32_t words_of(Shape shape, std::uint32_t partitions);
+std::uint32_t texts_of(Shape shape);
+
 // What a key or an aggregate reads of a row.
 struct PlannedInput {
     std::size_t column = 0;  // of the batch, where no expression is evaluated
@@ -164,6 +168,8 @@ struct GroupLayout {
     std::uint32_t words = 0;
     std::uint32_t texts = 0;
 };
+
+GroupLayout plan_layout(const AggregationPlan& plan, AggregateLayout aggregates);
 
 // A group's state, wherever it lies.
 struct GroupState {

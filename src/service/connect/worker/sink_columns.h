@@ -8,6 +8,8 @@
 #include "base/ascii.h"
 #include "connect/worker/job.h"
 #include "record/stream.h"
+#include "sql/alter_columns.h"
+#include "sql/row_plan.h"
 #include "target/target.h"
 
 #include <algorithm>
@@ -65,23 +67,41 @@ inline void use_sink_names(Job& job, const record::Stream& stream, std::span<tar
     job.progress.named_in = job.format;
 }
 
-// A target's column may round the values of another type, so somebody has to look. RESUME raises the revision.
+// The name and the declared type of each of a relation's first columns.
+using DeclaredTypes = std::vector<std::pair<std::string, std::string>>;
+
+// A target's column may round the values of another type, so somebody has to look, unless the target can follow a wider
+// one. RESUME raises the revision. Of a view only wider types count, because OR REPLACE may give it any.
 // Errors: unsupported.
-inline Status check_column_types(Job& job, const record::Stream& stream, std::span<const target::Column> columns) {
+inline Status check_column_types(Job& job, const target::Traits& traits, const DeclaredTypes& declared, bool is_view,
+                                 std::span<target::Column> columns) {
     Progress& progress = job.progress;
     const bool is_resumed = progress.types_revision != job.definition.revision;
     std::map<std::string, std::string> types = is_resumed ? decltype(types)() : progress.types;
-    for (std::size_t c = 0; c < columns.size(); c++) {
-        const record::Column& column = stream.schema.columns[c];
-        const std::string& written = types.try_emplace(columns[c].name, column.declared_type()).first->second;
-        if (written != column.declared_type())
-            return make_error(Errc::unsupported, "column ", column.name, " has changed from ", written, " to ",
-                              column.declared_type(), ". Change the target to match, then use RESUME SINK ",
-                              job.definition.said.name);
+    for (std::size_t c = 0; c < std::min(columns.size(), declared.size()); c++) {
+        const auto& [name, type] = declared[c];
+        std::string& written = types.try_emplace(columns[c].name, type).first->second;
+        if (written == type) continue;
+        const record::Column now = sql::column_of_type(name, type);
+        const bool is_wider = sql::is_wider(sql::column_of_type(name, written), now);
+        columns[c].is_widened = is_wider && (now.is_exact() ? traits.widens_decimals : traits.widens_integers);
+        if (is_view && !is_wider)
+            written = type;
+        else if (!columns[c].is_widened)
+            return make_error(Errc::unsupported, "column ", name, " has changed from ", written, " to ", type,
+                              ". Change the target to match, then use RESUME SINK ", job.definition.said.name);
     }
     progress.types = std::move(types);
     progress.types_revision = job.definition.revision;
     return {};  // the sink saves its progress; a verification, which also reads, must not
+}
+
+inline Status check_column_types(Job& job, const target::Traits& traits, const record::Stream& stream,
+                                 std::span<target::Column> columns) {
+    DeclaredTypes declared;
+    for (const record::Column& column : stream.schema.columns)
+        declared.emplace_back(column.name, column.declared_type());
+    return check_column_types(job, traits, declared, false, columns);
 }
 
 }  // namespace weir::connect

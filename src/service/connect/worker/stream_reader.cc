@@ -104,7 +104,7 @@ class ExactValues {
 class StreamReader final : public RowReader {
   public:
     StreamReader(Job& job, const target::Traits& traits)
-        : job_(job), reads_columns_(traits.reads_columns), reads_events_(traits.reads_events) {}
+        : job_(job), traits_(traits), reads_columns_(traits.reads_columns), reads_events_(traits.reads_events) {}
 
     Status open() {
         stream_ = TRY(job_.in_snapshot([this] { return job_.stream(); }));
@@ -129,7 +129,7 @@ class StreamReader final : public RowReader {
                                   " of the sink's KEY");
             relation_.key.push_back(static_cast<std::size_t>(column - relation_.columns.begin()));
         }
-        if (reads_columns_) TRY(check_column_types(job_, *stream_, relation_.columns));
+        if (reads_columns_) TRY(check_column_types(job_, traits_, *stream_, relation_.columns));
         exact_.emplace(schema);
         if (schema.event_time >= 0) relation_.time_column = static_cast<std::size_t>(schema.event_time);
         next_.shard_dir = job_.shard_dir;
@@ -394,6 +394,7 @@ class StreamReader final : public RowReader {
     }
 
     Job& job_;
+    const target::Traits traits_;
     const bool reads_columns_, reads_events_;
     record::StreamPtr stream_;
     target::Relation relation_;

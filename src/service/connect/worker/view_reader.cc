@@ -41,6 +41,7 @@ class ShardViewReader final : public ViewReader {
   public:
     ShardViewReader(Job& job, const target::Traits& traits)
         : job_(job),
+          traits_(traits),
           is_keyed_(!traits.collects_files),
           reads_columns_(traits.reads_columns),
           replaces_files_(traits.replaces_files) {}
@@ -180,11 +181,16 @@ class ShardViewReader final : public ViewReader {
         if (table_ && table_->id == shape_.id) {
             if (table_->version != shape_.version) return Error{Errc::recovering, "the table was altered"};
             use_sink_names(job_, *table_, relation_.columns);
-            if (reads_columns_ && !replaces_files_) TRY(check_column_types(job_, *table_, relation_.columns));
+            if (reads_columns_ && !replaces_files_) TRY(check_column_types(job_, traits_, *table_, relation_.columns));
             relation_.key.assign(table_->primary_key.begin(), table_->primary_key.end());
             return is_keyed_ ? Status() : Error{Errc::unsupported, "a table cannot be written to files"};
         }
         table_ = nullptr;
+        DeclaredTypes declared;
+        for (const query::QueryColumn& column : shape_.columns)
+            declared.emplace_back(column.name, column.type);
+        if (reads_columns_ && !replaces_files_)
+            TRY(check_column_types(job_, traits_, declared, true, relation_.columns));
         std::string statement;
         TRY(select("SELECT statement FROM main._objects WHERE id = ?1",
                    [&statement](const Values& row) { statement = row[0].text; }));
@@ -319,6 +325,7 @@ class ShardViewReader final : public ViewReader {
     }
 
     Job& job_;
+    const target::Traits traits_;
     const bool is_keyed_, reads_columns_, replaces_files_;
     std::unique_ptr<query::ViewRows> rows_;
     query::ViewShape shape_;

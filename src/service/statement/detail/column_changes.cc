@@ -39,6 +39,7 @@ class ColumnChangeCheck {
         if (stream_.is_table() && (!alter_.columns.empty() || std::ranges::any_of(alter_.changes, moves_rows)))
             TRY(check_disk_space(run_.context));
         warn_of_types();
+        TRY(check_widened_flows());
         renaming_ = apply::renaming_in_queries(stream_, next_);
         if (renaming_.columns.empty()) return std::move(warnings_);
         TRY(check_plain_views());
@@ -94,10 +95,38 @@ class ColumnChangeCheck {
             const char* const stopping = stream_.is_table() ? " AND statement NOT LIKE '%'') FORMAT iceberg%'" : "";
             const std::string sinks = names_of(ask_for_warning(sinks_of(stream_.name) + stopping));
             if (sinks.empty()) return;
+            if (sql::is_wider(stream_.schema.columns[static_cast<std::size_t>(old)], column)) {
+                warn_of_wider_sinks(stream_.name, sinks);
+                continue;
+            }
             warnings_.push_back(concat("a sink that writes typed columns stops at the new type of ", column.name,
                                        ": change its target, then use RESUME SINK. The sinks of ", stream_.name,
                                        " are ", sinks));
         }
+    }
+
+    void warn_of_wider_sinks(const std::string& relation, const std::string& sinks) {
+        std::string warning = concat(
+            "a PostgreSQL sink follows a wider type in a table that it has created, and an Iceberg sink follows a "
+            "DECIMAL. Any other sink that writes typed columns stops: change its target, then use RESUME SINK. The "
+            "sinks of ",
+            relation, " are ", sinks);
+        if (std::ranges::count(warnings_, warning) == 0) warnings_.push_back(std::move(warning));
+    }
+
+    Status check_widened_flows() {
+        const std::vector<sql::ColumnFate> fates = sql::column_fates(stream_.schema, next_, present_.format);
+        if (std::ranges::none_of(fates, &sql::ColumnFate::is_widened)) return {};
+        const auto later = std::make_shared<record::Stream>(stream_);
+        later->schema = next_;
+        const auto readers = apply::restated_readers(present_, stream_, later);
+        if (!readers || readers.value().empty()) return {};  // the catalog says why they cannot follow
+        for (const log::Restated& reader : readers.value()) {
+            if (reader.flow.is_null()) continue;
+            const std::string sinks = names_of(ask_for_warning(sinks_of(reader.name)));
+            if (!sinks.empty()) warn_of_wider_sinks(reader.name, sinks);
+        }
+        return check_disk_space(run_.context);
     }
 
     NamedTexts readers_among(NamedTexts queries) const {

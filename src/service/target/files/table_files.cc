@@ -1,5 +1,6 @@
 #include "target/files/table_files.h"
 
+#include "parquet/writer.h"
 #include "target/files/descriptor.h"
 
 #include <algorithm>
@@ -24,9 +25,18 @@ Status read_fields(parquet::Source source, const std::vector<parquet::Field>& fi
         columns.push_back(static_cast<std::size_t>(at - footer.columns.begin()));
     }
     std::vector<parquet::PlainValue> row(fields.size());
+    // An older file may have a decimal with fewer digits, and so with fewer bytes.
+    std::vector<std::string> decimals(fields.size());
+    for (std::size_t c = 0; c < fields.size(); c++)
+        if (fields[c].type == parquet::Type::decimal) decimals[c] = parquet::decimal_bytes(fields[c], "0").value_or("");
     return parquet::read_rows(source, footer, [&](std::span<const parquet::PlainValue> values) {
-        for (std::size_t c = 0; c < row.size(); c++)
+        for (std::size_t c = 0; c < row.size(); c++) {
             row[c] = columns[c] < values.size() ? values[columns[c]] : std::nullopt;
+            const std::string_view stored = row[c].value_or("");
+            if (stored.empty() || stored.size() >= decimals[c].size()) continue;
+            const char sign = (stored.front() & 0x80) != 0 ? '\xff' : '\0';
+            row[c] = decimals[c].assign(decimals[c].size() - stored.size(), sign).append(stored);
+        }
         return on_row(row);
     });
 }

@@ -39,6 +39,15 @@ std::string without_spaces(const nlohmann::json& type) {
     return text;
 }
 
+// Iceberg allows a decimal more digits, and its files stay as they are.
+bool is_narrower_decimal(const nlohmann::json& type, parquet::Field field) {
+    while (field.type == parquet::Type::decimal && field.precision > 1) {
+        --field.precision;
+        if (without_spaces(type) == without_spaces(iceberg_type(field))) return true;
+    }
+    return false;
+}
+
 std::string random_uuid() {
     std::string uuid = to_hex(bytes_of(le64(os::random_u64()))) + to_hex(bytes_of(le64(os::random_u64())));
     uuid[12] = '4';
@@ -98,11 +107,11 @@ bool TableMetadata::has_column(const std::string& name) const {
 Result<bool> TableMetadata::match_schema(std::vector<parquet::Field>& fields, std::size_t time_field) {
     Json next = schema();
     Json& columns = next.at("fields");
-    const std::size_t known = columns.size();
     for (parquet::Field& field : fields) {
         const auto at =
             std::find_if(columns.begin(), columns.end(), [&](const Json& one) { return one.at("name") == field.name; });
         if (at != columns.end()) {
+            if (is_narrower_decimal(at->at("type"), field)) (*at)["type"] = iceberg_type(field);
             if (without_spaces(at->at("type")) != without_spaces(iceberg_type(field)))
                 return make_error(Errc::unsupported, "has another type in the column ", field.name);
             field.id = at->at("id");
@@ -121,7 +130,7 @@ Result<bool> TableMetadata::match_schema(std::vector<parquet::Field>& fields, st
     if (spec != nullptr && !spec->at("fields").empty()) day["name"] = spec->at("fields").at(0).at("name");
     if (spec == nullptr || spec->at("fields") != Json::array({day}))
         return make_error(Errc::unsupported, "is not partitioned by the day of ", time.name);
-    if (columns.size() == known) return false;
+    if (next == schema()) return false;
     add_schema(std::move(next));
     return true;
 }

@@ -390,6 +390,7 @@ class PostgresTarget final : public Target {
         const std::string oid = TRY(database_.run("SELECT to_regclass($1)::oid", {table_})).at(0);
         const Texts noted = TRY(database_.run("SELECT epoch, position FROM " + positions_ + " WHERE id = $1", {id}));
         const bool is_own = is_new_table ? sink_.created_in >= Format::v5 : !noted.empty() && noted[0] == oid;
+        is_own_ = is_own;
         const std::string note = is_new_table || noted.empty() ? "" : noted[1];
         std::vector<NameChoice> choices = name_choices(sink_.relation);
         for (NameChoice& choice : choices)
@@ -416,6 +417,20 @@ class PostgresTarget final : public Target {
             {id, is_own ? oid : "", followed.note});
     }
 
+    // The sink's own numeric columns have no limit, so only a bigint must change.
+    Status widen(const Field& field, const Column& column) {
+        if (!is_own_)
+            return unusable(
+                concat("was not created by this sink, and its column ", field.name, " may not hold the wider type"));
+        const char* const is_bigint =
+            "SELECT 1 FROM pg_attribute WHERE attrelid = to_regclass($1) AND '\"' || replace(attname, '\"', '\"\"') || "
+            "'\"' = $2 "
+            "AND atttypid = 'bigint'::regtype";
+        if (TRY(database_.run(is_bigint, {table_, field.name})).empty()) return {};
+        return database_.execute(
+            concat("ALTER TABLE ", table_, " ALTER COLUMN ", field.name, " TYPE ", postgres_type(column)));
+    }
+
     Status match_columns() {
         Fields present = TRY(fields_in(table_));
         const bool is_new_table = present.empty();
@@ -435,6 +450,10 @@ class PostgresTarget final : public Target {
         for (std::size_t c = 0; c < columns_.size(); c++) {
             if (columns_[c].is_new && find_field(present, columns_[c]) == nullptr) {
                 TRY(database_.run(concat("ALTER TABLE ", table_, " ADD COLUMN ", TRY(definition_of(columns_[c])))));
+                present = TRY(fields_in(table_));
+            }
+            if (const Field* narrow = columns_[c].is_widened ? find_field(present, columns_[c]) : nullptr) {
+                TRY(widen(*narrow, columns_[c]));
                 present = TRY(fields_in(table_));
             }
             if (const Field* found = find_field(present, columns_[c]))
@@ -633,6 +652,7 @@ class PostgresTarget final : public Target {
     Fields fields_, key_;   // those that get values
     Texts left_out_;
     std::string names_warning_;
+    bool is_own_ = false;  // the sink has created its table
     bool may_copy_ = false;
     SeenKeys seen_;
     std::string cell_;
