@@ -4,7 +4,7 @@
 #   tests/interop/run.sh [path/to/weir]      default build/release/weir
 #
 # A client is a folder with a prepare.sh (exit 77: skipped, its last line says why) and a test.sh URL KAFKA, both run in a copy.
-# archive.py, connectors.py, containers.py, dbt_sources.py, debezium.py, groups.py, keycloak.mjs, openapi.py, postgres_clients.py, senders.py and upgrade.py
+# archive.py, connectors.py, containers.py, dbt_sources.py, debezium.py, groups.py, keycloak.mjs, openapi.py, postgres_clients.py, senders.py, tpch.py and upgrade.py
 # beside this file start their own servers, and are run by themselves.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"

@@ -61,6 +61,7 @@ NEW_STATEMENTS = [
     "CREATE MATERIALIZED VIEW {}fifth AS SELECT count(*) AS n FROM {}typed SEMANTICS 5",
     "ALTER STREAM {}exact SET DEDUP KEY (at) WITHIN 1h",
     "DELETE FROM {}exact WHERE amount = 123456 FORGET IDS",
+    "CREATE MATERIALIZED VIEW {}paired AS SELECT count(*) AS n FROM {}latest a FULL JOIN {}latest b ON true",
 ]
 
 JSON_EVENTS = """\

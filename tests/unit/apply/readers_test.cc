@@ -30,7 +30,7 @@ struct ReaderBench : Bench {
         } else {
             auto& view = std::get<sql::CreateView>(parsed);
             view.is_row_view = view.is_row_view || find(view.stream)->is_table();
-            sql::settle(view, 4);
+            sql::settle(view, 4);  // unless it names another
             const record::StreamPtr root = definitions->root_stream(view.stream);
             view.printed = plan_flow(*root, view, find).value().printed;
             make(log::ObjectKind::view, view.name.c_str(), sql::canonical(view).c_str(), root->id);
@@ -119,6 +119,18 @@ TEST_CASE("readers: a view that keeps too much stops, and so do those that read 
     b.settle();
     CHECK(b.definitions->flow("sums")->state.starts_with("stopped: it keeps more than 16 rows and values"));
     CHECK(b.definitions->flow("best")->state == "stopped: sums, which it reads, has stopped");
+}
+
+TEST_CASE("readers: the pairs of a join count towards the limit of its view, and those that go no longer do") {
+    ReaderBench b([](ApplyOptions& options) { options.groups_max = 20; });
+    REQUIRE(b.add({log::RaiseFormat{Format::v5}}));
+    b.view("pairs", "SELECT count(*) AS n, max(x.k) AS k FROM t x JOIN t y ON y.n = x.n SEMANTICS 6");
+    for (int n = 0; n < 20; ++n)
+        b.send("t", {{1, n}, {2, n}, {3, n}});
+    CHECK(b.table("pairs") == "9|3");
+    b.send("t", {{4, 19}, {5, 19}, {6, 19}, {7, 19}, {8, 19}, {9, 19}});
+    b.settle();
+    CHECK(b.definitions->flow("pairs")->state.starts_with("stopped: too many pairs: the join with y takes the view"));
 }
 
 }  // namespace weir::apply

@@ -18,6 +18,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::sql {
@@ -49,7 +50,7 @@ struct Subquery {
     // Then `rows` has the aggregates, and `values` and `having` are computed from them after the join.
     bool has_one_row = false;
     std::string having = {};
-    std::vector<std::string> counts = {};  // the aggregates that are 0 without a group
+    std::vector<std::pair<std::string, std::string>> empty_values = {};  // of aggregates that are not NULL without rows
 };
 
 enum class JoinType : std::uint8_t { inner, left, right, full, exists };

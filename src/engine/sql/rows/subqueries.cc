@@ -124,7 +124,8 @@ Status RowViewPlanner::export_aggregates(RowScope& scope, const syntax::Query& q
             joins_values(*call) ? std::nullopt : TRY(aggregate_of(cursor_, *call));
         const bool counts = known && (known->kind == AggregateKind::count_star || known->kind == AggregateKind::count ||
                                       known->kind == AggregateKind::count_distinct);
-        if (counts) subquery.counts.push_back(TRY(scope.write(*call)).sql);
+        const bool is_array = call->is_call("array_agg") || call->is_call("json_group_array");
+        if (counts || is_array) subquery.empty_values.emplace_back(TRY(scope.write(*call)).sql, counts ? "0" : "'[]'");
     }
     return {};
 }
@@ -158,8 +159,9 @@ Result<Placed> RowViewPlanner::join_aggregates(RowRelation& rows, const Subquery
                                                const std::vector<Placed>& operands, const JoinPlace& where) {
     TRY(add_join(rows, subquery.rows, JoinType::left, subquery.conditions, where));
     Mapping counted = all_of(rows);
-    for (const std::string& count : subquery.counts)
-        counted.terms[static_cast<std::size_t>(rows.column_of(count))] = {-1, concat("coalesce(", count, ", 0)")};
+    for (const auto& [aggregate, value] : subquery.empty_values)
+        counted.terms[static_cast<std::size_t>(rows.column_of(aggregate))] = {
+            -1, concat("coalesce(", aggregate, ", ", value, ")")};
     add_map(rows, {}, std::move(counted));
     const std::string having = subquery.having.empty() ? "1 = 1" : concat("(", subquery.having, "\n) IS TRUE");
     if (subquery.use == Subquery::Use::scalar && subquery.having.empty()) return subquery.values[0];

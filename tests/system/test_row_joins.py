@@ -1,0 +1,301 @@
+"""Joins and subqueries in views over changing rows, each against its own SELECT run as a query."""
+import json
+import re
+
+import generated_joins
+from harness import Server, wait_for
+from targets import Receiver, becomes, settings
+from test_keys import Client, keys_variable
+from test_row_views import START, create, refusal, send
+from three_nodes import Cluster
+
+EVENTS = "CREATE STREAM s (k INTEGER, t TEXT, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1"
+# Forms that the generator does not make.
+SPELLINGS = {
+    "inner_using": "SELECT * FROM (SELECT id, k FROM a) x JOIN (SELECT k, t FROM b) y USING (k) WHERE k > 0",
+    "full_using": "SELECT *, x.k AS xk, y.k AS yk FROM (SELECT id, k FROM a) x FULL JOIN (SELECT t, k FROM b) y "
+                  "USING (k) WHERE k IS NOT 1",
+    "right_using": "SELECT k, a.id, c.n FROM a RIGHT JOIN b USING (k) LEFT JOIN c USING (k)",
+    "naturally": "SELECT * FROM (SELECT id, t FROM a) NATURAL LEFT JOIN (SELECT t, d FROM c)",
+    "reordered": "SELECT * FROM (SELECT id AS i, t FROM a) x, (SELECT id AS j, k FROM b) y WHERE x.i = y.k",
+    "renamed": "SELECT many, count(*) AS n FROM (SELECT a.id, count(b.id) FROM a LEFT JOIN b ON b.k = a.id GROUP BY "
+               "1) AS x (id, many) "
+               "GROUP BY many ORDER BY n",
+    "crossed": "SELECT a.id, b.n FROM a CROSS JOIN b",
+    "any_and_all": "SELECT id FROM a WHERE n = ANY (SELECT k FROM b) OR k <> ALL (SELECT id FROM c)",
+    "by_alias": "SELECT id, (SELECT count(*) FROM b WHERE b.k = a.id) AS many FROM a WHERE many < 2",
+    "in_aggregate": "SELECT t, sum((SELECT max(n) FROM b WHERE b.t = a.t)) AS n FROM a GROUP BY t",
+    "listed": "SELECT id, (SELECT string_agg(t, '' ORDER BY id) FROM b WHERE b.k = a.id) AS ts, "
+              "(SELECT array_agg(t ORDER BY id) FROM b WHERE b.k = a.id) || '' AS list FROM a",
+    "shared": "WITH w AS (SELECT k, sum(m) AS m FROM b GROUP BY k) SELECT k FROM w WHERE m = (SELECT max(m) FROM w)",
+    "as_text": "SELECT a.id, x.id AS other FROM a JOIN (SELECT id, '0' || n AS n FROM b) x ON x.n = a.k",
+    "caseless": "SELECT a.id, b.id AS other FROM a JOIN b ON upper(a.t) = b.t COLLATE NOCASE",
+    "seen": "SELECT id FROM a WHERE EXISTS (SELECT 1 FROM s WHERE s.k = a.id AND s.t <> a.t) AND k NOT IN (SELECT k "
+            "+ 3 FROM s)",
+    "latest": "SELECT id, (SELECT t FROM s WHERE s.k = a.id ORDER BY ts DESC LIMIT 1) AS t FROM a",
+}
+
+
+def define(server, views):
+    for statement in [*generated_joins.SOURCES, EVENTS]:
+        server.sql(statement)
+    for name, select in views.items():
+        create(server, name, select)
+
+
+def check(ask, views):
+    """Returns how many of the views have rows."""
+    filled = 0
+    for name, select in views.items():
+        got, wanted = ask(f"SELECT * FROM {name}"), ask(select)
+        assert sorted(got, key=repr) == sorted(wanted, key=repr), (select, got, wanted)
+        filled += bool(got)
+    return filled
+
+
+def change(server, seed, count):
+    """Changes all sources, and waits until the views have the changes."""
+    for table, rows in generated_joins.changes(seed, count).items():
+        send(server, table, rows)
+    answer = server.post("s", json.dumps({"k": seed % 7, "t": "xyz"[seed % 3], "ts": START + 1000 * seed}))[1]
+    wait_for(lambda: server.sql_answer("SELECT count(*) FROM s", min_index=answer["applied_index"])[0] == 200,
+             "apply catches up", 120)
+
+
+def follow_changes(views):
+    early, late = dict(list(views.items())[::2]), dict(list(views.items())[1::2])
+    with Server() as server:
+        define(server, early)
+        change(server, 1, 20)
+        for name, select in late.items():
+            create(server, name, select)
+        assert check(server.sql, views) > len(views) / 2
+        for seed in range(2, 8):
+            change(server, seed, 2)
+        check(server.sql, views)
+        server.kill()
+        server.start()
+        change(server, 8, 30)
+        check(server.sql, views)
+        server.stop()
+        doctor = server.cli("doctor", "--data", server.data + "/d")
+        assert doctor.returncode == 0 and b"not compared" not in doctor.stdout, doctor.stdout + doctor.stderr
+
+
+def test_row_joins_generated_views_equal_their_queries():
+    follow_changes(generated_joins.views(1, 60))
+
+
+def test_row_joins_other_spellings_equal_their_queries():
+    follow_changes(SPELLINGS)
+
+
+def test_row_joins_are_the_same_on_three_nodes_over_a_leader_change():
+    views = generated_joins.views(2, 12)
+    with Cluster() as cluster:
+        cluster.start()
+        leader, follower, _ = cluster.roles()
+        define(follower, views)
+        change(leader, 1, 20)
+        leader.kill()
+        cluster.start()
+        change(follower, 2, 20)
+        assert check(cluster.same_rows, views) > 4
+
+
+def explained(server, view):
+    return [line for line, in server.sql(f"EXPLAIN VIEW {view}") if line.startswith(("step", "one row"))]
+
+
+def outline(line):
+    """Returns the table that a step follows, or what it does with which steps."""
+    words = line.split()
+    return words[-1] if words[2] == "follows" else " ".join([words[2], *re.findall(r"step (\d+)", line)[1:]])
+
+
+def test_row_joins_each_semantics_keeps_its_steps():
+    """State is stored by step number, so none of these lists may ever change."""
+    select = "SELECT a.id, b.t FROM a JOIN b ON b.id = a.k AND b.n > 1 WHERE a.n > 0"
+    before = "a, b, joins 1 2, filters 3, filters 4"
+    sixth = "a, b, filters 1, filters 2, joins 3 4, filters 5, computes 6"
+    turned = "a, b, c, joins 3 2, filters 4, joins 5 1, filters 6, computes 7, computes 8"
+    outer_join = ("a, b, joins 1 2, c, computes 4, groups 5, joins 3 6, c, computes 8, computes 9, groups 10, "
+                  "filters 11, joins 7 12, "
+                  "computes 13, c, computes 15, groups 16, joins 14 17, computes 18, filters 19")
+    with Server() as server:
+        define(server, {"v4": select + " SEMANTICS 4", "v5": select + " SEMANTICS 5", "v6": select,
+                        "turned": "SELECT c.id, c.k, a.t FROM a, b, c WHERE a.id = b.k AND b.id = c.n",
+                        "outer_join": "SELECT a.id, b.id AS b FROM a LEFT JOIN b ON b.k = a.id "
+                                      "WHERE a.n NOT IN (SELECT n FROM c) AND a.m > (SELECT avg(m) FROM c WHERE c.k "
+                                      "= a.k)"})
+        server.kill()
+        server.start()
+        for view, steps, key in [("v4", before, "id"), ("v5", before, "id"), ("v6", sixth, "id"),
+                                 ("turned", turned, "id, k"),
+                                 ("outer_join", outer_join, "id, b, sides")]:
+            *lines, last = explained(server, view)
+            assert (", ".join(map(outline, lines)), last) == (steps, f"one row for each ({key})"), lines
+        assert "'(order) 1' '210'" in server.sql("EXPLAIN VIEW turned")[1][0]
+
+
+def test_row_joins_take_other_spellings_of_windows_and_ignore_an_order():
+    with Server() as server:
+        define(server, {})
+        send(server, "s", [{"k": k, "ts": START + 25_000 * k} for k in range(5)])
+        for i, window in enumerate(["TUMBLE(s, ts, INTERVAL '1' MINUTE)",
+                                    "TABLE(TUMBLE(TABLE s, DESCRIPTOR(ts), INTERVAL '1' MINUTES))",
+                                    "HOP(s, ts, 1m, 1m)"]):
+            create(server, f"w{i}", f"SELECT max(n) AS most, count(*) AS n FROM (SELECT count(*) AS n FROM {window} "
+                                    f"GROUP BY window_start)")
+            assert server.sql(f"SELECT * FROM w{i}") == [[3, 2]]
+        server.sql("ALTER STREAM s RENAME COLUMN ts TO at")
+        server.kill()
+        server.start()
+        send(server, "s", [{"k": 1, "ts": START}])
+        assert server.sql("SELECT * FROM w0") == server.sql("SELECT * FROM w1") == [[4, 2]]
+        for i, select in enumerate(["SELECT id FROM a ORDER BY n",
+                                    "SELECT k, count(*) AS n FROM a GROUP BY k ORDER BY n DESC",
+                                    "SELECT count(*) AS n FROM s ORDER BY 1",
+                                    "SELECT window_start, count(*) AS n FROM TUMBLE(s, 1m) GROUP BY 1 ORDER BY 1 "
+                                    "NULLS LAST KEEP 1d"]):
+            status, _, answer = server.sql_answer(f"CREATE MATERIALIZED VIEW o{i} AS {select}")
+            assert status < 300 and answer.count(b"ORDER BY without LIMIT is ignored") == 1, answer
+
+
+def test_row_joins_refusals_say_where_why_and_what_works():
+    with Server() as server:
+        define(server, {})
+        for select, where, words in [
+                ("SELECT (SELECT n FROM b WHERE b.k = a.k) AS n FROM a", "(SELECT n", "LIMIT 1"),
+                ("SELECT (SELECT n FROM c WHERE c.id = a.k) AS n FROM a", "(SELECT n", "whole key"),
+                ("SELECT (SELECT max(n) FROM b WHERE b.k < a.k) AS n FROM a", "b.k <", "only by ="),
+                ("SELECT (SELECT max(n + a.n) FROM b) AS n FROM a", "a.n)", "conditions of its WHERE"),
+                ("SELECT id FROM a WHERE EXISTS (SELECT 1 FROM b WHERE EXISTS (SELECT 1 FROM c WHERE c.k = a.k))",
+                 "a.k", "right around it"),
+                ("SELECT id FROM a WHERE k IN (SELECT id, k FROM b)", "SELECT id, k", "has 2 columns"),
+                ("SELECT id FROM a WHERE k > ALL (SELECT id FROM b)", ">", "max()"),
+                ("SELECT id FROM a WHERE EXISTS (SELECT nothing_here FROM b)", "nothing_here", "no such column"),
+                ("SELECT a.id FROM a LEFT JOIN b ON a.k + b.k IN (SELECT n FROM c)", "IN (", "one side"),
+                ("SELECT a.id FROM a, b WHERE k = 1", "k = 1", "ambiguous"),
+                ("SELECT a.id FROM a JOIN b USING (nothing_here)", "USING", "both sides"),
+                ("SELECT a.id FROM a ASOF JOIN b ON a.id >= b.id", "ASOF", "over a stream"),
+                ("SELECT count(*) AS n FROM s WHERE k IN (SELECT id FROM a)", "IN (", "CREATE STREAM"),
+                ("SELECT id FROM a ORDER BY nothing_here", "nothing_here", "no such column"),
+                ("SELECT max(n) AS n FROM (SELECT count(*) AS n FROM TUMBLE(s, k, 1m) GROUP BY window_start)", "k, 1m",
+                 "follow ts")]:
+            detail, rest = refusal(server, "CREATE MATERIALIZED VIEW v AS " + select)
+            assert words in detail and rest.startswith(where), (select, detail, rest)
+
+
+def reason_for_stop(server, view):
+    query = f"SELECT state FROM sys.views WHERE name = '{view}' AND state LIKE 'stopped%'"
+    wait_for(lambda: server.sql(query), f"{view} stops")
+    return server.sql(query)[0][0]
+
+
+def test_row_joins_with_too_many_pairs_stop_and_name_the_join():
+    with Server() as server:
+        define(server, {"pairs": "SELECT count(*) AS n FROM a JOIN b AS partners ON partners.k = a.k",
+                        "tested": "SELECT id FROM a WHERE EXISTS (SELECT 1 FROM b WHERE b.id > a.id)",
+                        "fine": "SELECT count(*) AS n FROM a JOIN b ON b.id = a.k"})
+        for table in "ab":
+            send(server, table, [{"id": i, "k": 1} for i in range(1001)])
+        for _ in range(2):
+            assert "too many pairs: the join with partners has 1001 and 1001 rows" in reason_for_stop(server, "pairs")
+            assert "too many pairs: the join with (SELECT 1 FROM b WHERE" in reason_for_stop(server, "tested")
+            assert server.sql("SELECT * FROM fine") == [[1001]]
+            server.kill()
+            server.start()
+        server.stop()
+        assert server.cli("doctor", "--data", server.data + "/d").returncode == 0
+
+
+def test_row_joins_sources_of_subqueries_are_dependencies_and_need_the_key():
+    with Server(env=keys_variable()) as server:
+        ops, shop = Client(server, "ops"), Client(server, "shop_admin")
+        for table in ("shop_t", "secret"):
+            ops.sql(f"CREATE TABLE {table} (id INTEGER PRIMARY KEY, n INTEGER)")
+        for i, select in enumerate([
+                "SELECT id FROM shop_t WHERE id IN (SELECT id FROM secret)",
+                "SELECT (SELECT max(id) FROM secret) AS n FROM shop_t",
+                "SELECT count(*) AS n FROM shop_t WHERE EXISTS (SELECT 1 FROM secret)",
+                "SELECT id FROM shop_t GROUP BY id HAVING id > (SELECT count(*) FROM secret)",
+                "SELECT a.id FROM shop_t a LEFT JOIN shop_t b ON b.id IN (SELECT id FROM secret)",
+                "SELECT sum(n) FILTER (WHERE n IN (SELECT id FROM secret)) AS n FROM shop_t",
+                "SELECT id FROM shop_t ORDER BY (SELECT n FROM secret s WHERE s.id = shop_t.id) LIMIT 3"]):
+            assert shop.attempt(f"CREATE MATERIALIZED VIEW shop_v{i} AS {select}")[0] in (403, 404), select
+            ops.sql(f"CREATE MATERIALIZED VIEW shop_v{i} AS {select}")
+            assert shop.attempt(f"SELECT * FROM shop_v{i}")[0] == 404
+        assert ops.sql("SELECT count(*) FROM sys.lineage WHERE source = 'secret'") == [[7]]
+        assert "shop_v0" in ops.attempt("DROP TABLE secret")[1]
+
+
+def test_row_joins_follow_renamed_columns_and_delete():
+    with Server() as server:
+        define(server, {"v": "SELECT a.id, b.id AS other FROM b, a WHERE b.id = a.k AND a.n NOT IN (SELECT n FROM c "
+                             "WHERE c.k = a.id)",
+                        "w": "SELECT a.id, b.id AS other FROM a FULL JOIN b ON a.k = b.k",
+                        "seen": "SELECT g.k, a.id FROM a FULL JOIN (SELECT k FROM s GROUP BY k) g ON g.k = a.n",
+                        "unshown": "SELECT id FROM a WHERE id IN (SELECT k FROM s)"})
+        server.sql("INSERT INTO a (id, k, n) VALUES (1, 1, 1), (2, 1, 2)")
+        server.sql("INSERT INTO b (id, k) VALUES (1, 1)")
+        send(server, "s", [{"k": k, "ts": START} for k in (1, 2)])
+        server.sql("ALTER TABLE c RENAME COLUMN n TO amount")
+        assert "v" in refusal(server, "ALTER TABLE c DROP COLUMN amount")[0]
+        server.kill()
+        server.start()
+        server.sql("INSERT INTO c (id, k, amount) VALUES (0, 2, 2)")
+        assert server.sql("SELECT * FROM v") == [[1, 1]]
+        notes = {row[0]: row[3] for row in server.sql("DELETE FROM s WHERE k = 1 CASCADE")}
+        assert notes["unshown"].startswith("not reached"), notes
+        assert server.sql("SELECT * FROM seen ORDER BY id") == [[None, 1], [2, 2]]
+        server.sql("DELETE FROM b WHERE id = 1")
+        assert server.sql("SELECT * FROM w ORDER BY 1") == [[1, None], [2, None]]
+
+
+def test_row_joins_reach_sinks_with_the_keys_of_both_sides():
+    def received():
+        rows = {}
+        for _, body in list(hook.messages):
+            rows.update({tuple(one["key"].items()): one["row"] for one in json.loads(body)})
+        return {tuple(value for _, value in key): row["n"] for key, row in rows.items() if row}
+
+    with Receiver() as hook, Server(env=settings(hook.folder, hook=hook.url)) as server:
+        define(server, {"v": "SELECT a.id, b.id AS other, a.n FROM a LEFT JOIN b ON b.k = a.id"})
+        server.sql("CREATE SINK out FROM v INTO hook")
+        send(server, "a", [{"id": 1, "n": 5}])
+        becomes(received, {(1, None, 1): 5}, "the row is alone")
+        send(server, "b", [{"id": 1, "k": 1}, {"id": 2, "k": 1}])
+        becomes(received, {(1, 1, 3): 5, (1, 2, 3): 5}, "it has two partners")
+        send(server, "b", [{"id": 1, "_deleted": True}, {"id": 2, "k": 2}])
+        becomes(received, {(1, None, 1): 5}, "it is alone again")
+
+
+UUID = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
+KEY_VALUES = {
+    "INTEGER": [7, 1, 0], "REAL": [7.0, 0.1, 1e300], "DECIMAL(20, 2)": ["7", "0.10", "1.5"], "BOOLEAN": [True, False],
+    "ANY": [7, "7", 7.0, "x", 0.1, True], "TEXT": ["7", "07", "7.0", "x", "0.1", UUID.upper(), UUID, "2024-02-29"],
+    "UUID": [UUID], "JSON": [{"a": 1, "b": 2}, {"b": 2, "a": 1.0}, [1]], "DATE": ["2024-02-29", "2024-03-01"],
+    "TIMESTAMP": ["2024-02-29T00:00:00Z", "2024-02-29T00:00:00.001Z"],
+    "TIMESTAMP(6)": ["2024-02-29T00:00:00Z", "2024-02-29T00:00:00.001Z", "2024-02-29T00:00:00.001001Z"]}
+MIXED_KEYS = [("INTEGER", "REAL"), ("INTEGER", "DECIMAL(20, 2)"), ("REAL", "DECIMAL(20, 2)"), ("INTEGER", "TEXT"),
+              ("REAL", "TEXT"),
+              ("INTEGER", "ANY"), ("REAL", "ANY"), ("TEXT", "ANY"), ("INTEGER", "BOOLEAN"), ("TEXT", "UUID"),
+              ("TEXT", "DATE"),
+              ("DATE", "TIMESTAMP"), ("DATE", "TIMESTAMP(6)"), ("TIMESTAMP", "TIMESTAMP(6)")]
+
+
+def test_row_joins_compare_keys_of_all_types_as_a_query_does():
+    columns = {kind: f"c{i}" for i, kind in enumerate(KEY_VALUES)}
+    terms = {**columns, "ANY": columns["ANY"] + " ->> '$'"}
+    pairs = [(kind, kind) for kind in KEY_VALUES] + MIXED_KEYS + [pair[::-1] for pair in MIXED_KEYS]
+    views = {f"v{i}": f"SELECT x.id, y.id AS other FROM t x LEFT JOIN t y ON x.{terms[left]} = y.{terms[right]}"
+             for i, (left, right) in enumerate(pairs)}
+    with Server() as server:
+        declared = ", ".join(f"{name} {kind.replace('ANY', 'JSON')}" for kind, name in columns.items())
+        server.sql(f"CREATE TABLE t (id INTEGER PRIMARY KEY, {declared})")
+        rows = [{columns[kind]: values[i] for kind, values in KEY_VALUES.items() if i < len(values)} for i in range(8)]
+        send(server, "t", [{"id": i, **row} for i, row in enumerate(rows)])
+        for name, select in views.items():
+            create(server, name, select)
+        assert check(server.sql, views) == len(views)
