@@ -1,6 +1,7 @@
 // Dialogs that edit a definition: a view's SQL, and a table's columns. They show the server's plan before they act.
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
+import { useEffect, useRef } from "preact/hooks";
 import { get, ident, quote, rows, sql, text, useResource } from "../api.ts";
 import { parse } from "../json.ts";
 import { say } from "../say.ts";
@@ -46,15 +47,17 @@ function WithDefinition({ title, name, stream, close, children }: { title: strin
 }
 
 function Plan({ steps }: { steps: Step[] }) {
+  const section = useRef<HTMLElement>(null);
+  useEffect(() => section.current?.scrollIntoView({ block: "nearest" }), [steps]);
   const readers = steps.filter((step) => step.action === "unlisted");
   const shown = steps.filter((step) => changes(step) || step.action === "refused" || step.notes.length > 0);
   return (
-    <section class="plan" aria-label="The plan" ref={(section) => section?.scrollIntoView({ block: "nearest" })}>
+    <section class="plan" aria-label="The plan" ref={section}>
       <h3>Plan</h3>
       {shown.map((step, i) => (
         <div key={i}>
           <Status tone={step.action === "refused" ? "err" : step.notes.length > 0 ? "warn" : "ok"}>{step.action === "unlisted" ? "affects" : step.action} {step.name}</Status>
-          {step.action === "rebuild" && <p class="dim">Its rows are computed again from the stored events. The old view answers until then.</p>}
+          {step.action === "rebuild" && <p class="dim">Its rows are computed again. The old view answers until then.</p>}
           {step.notes.map((note) => <p key={note}>{note}</p>)}
           {changes(step) && <pre>{step.statement}</pre>}
         </div>
@@ -183,7 +186,7 @@ function TableColumns({ title, info, stored, ...ends }: Ends & { title: string; 
           return (
             <div key={i}>
               <Field isBare label={`Name of ${label}`} name={`name ${i}`} value={column.name} />
-              <Select isBare label={`Type of ${label}`} name={`type ${i}`} value={column.type} of={column.isKey ? [column.type] : types} />
+              <Select isBare label={`Type of ${label}`} name={`type ${i}`} value={column.type} of={column.isKey ? types.filter(([type]) => type === column.type) : types} />
               <Field isBare label={`Default of ${label}`} name={`default ${i}`} value={column.initial} placeholder="none" />
               <span>{column.isKey ? <span class="dim">key</span> : column.name && <Check label="Drop" fullLabel={`Drop ${label}`} name={`drop ${i}`} />}</span>
             </div>
