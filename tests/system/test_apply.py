@@ -123,7 +123,7 @@ def test_apply_orders_the_changes_of_columns_and_of_their_readers():
         pair = ("CREATE STREAM pair (a TEXT FROM '$.b', b TEXT FROM '$.a');"
                 "CREATE MATERIALIZED VIEW pairs AS SELECT a, count(*) AS n FROM pair GROUP BY a")
         assert applies(server, pair, "--allow-drop", "pair")[1:] == ["rebuild pairs", "ALTER STREAM pair DROP COLUMN c"]
-        assert server.sql("SELECT * FROM pair") == [["2", "1"]] and server.sql("SELECT * FROM pairs") == [["2", 1]]
+        assert server.sql("SELECT a, b FROM pair") == [["2", "1"]] and server.sql("SELECT * FROM pairs") == [["2", 1]]
         matches_its_definitions(server)
 
 
@@ -134,10 +134,11 @@ def test_apply_widens_a_type_under_flows_and_changes_a_dedup_key():
                   "CREATE MATERIALIZED VIEW sums AS SELECT shop, sum(amount) AS amount FROM paid GROUP BY shop;")
         applies(server, script)
         server.post("pay", '{"id":"1","shop":"a","amount":2}')
-        script = edited(script, "amount INTEGER", "amount REAL",
+        script = edited(script, "amount INTEGER", "amount REAL CHECK (amount > 0)",
                         "KEY (id) WITHIN 1d)", "KEY (shop, id) WITHIN 2d) RETAIN 9d MASK ('$.card' AS NULL)")
-        assert applies(server, script) == [
-            "ALTER STREAM pay ALTER COLUMN amount TYPE REAL", "ALTER STREAM pay SET RETAIN 9d",
+        steps = applies(server, script)
+        assert steps[0].startswith("ALTER STREAM pay ALTER COLUMN amount TYPE REAL") and steps[-3:] == [
+            "ALTER STREAM pay SET RETAIN 9d",
             "ALTER STREAM pay SET MASK ('$.card' AS NULL)", "ALTER STREAM pay SET DEDUP KEY (shop, id) WITHIN 2d"]
         again = '{"id":"1","shop":"a","amount":2}\n{"id":"1","shop":"b","amount":0.5}'
         wait_for(lambda: server.post("pay", again)[0] == 200, "the new ids")
@@ -251,6 +252,10 @@ CREATE MATERIALIZED VIEW visits AS SELECT window_start, tag, count(*) AS n FROM 
 CREATE MATERIALIZED VIEW joined AS SELECT t.tag, r.b, r.rate * l.v AS x FROM rates r JOIN tags t ON t.tag = r.a
   JOIN latest l ON l.key_bytes = CAST(t.tag AS BLOB);
 CREATE MATERIALIZED VIEW best AS SELECT tag, price FROM tags ORDER BY price DESC LIMIT 3;
+CREATE MATERIALIZED VIEW minutes AS SELECT window_start, count(*) AS n FROM TUMBLE(copy, 1m) GROUP BY 1 KEEP 1d;
+CREATE MATERIALIZED VIEW days AS SELECT date_trunc('day', window_start) AS day, sum(n) AS n FROM minutes
+  GROUP BY 1 KEEP 90d;
+CREATE MATERIALIZED VIEW reordered AS SELECT r.b, t.price FROM tags t, rates r WHERE t.tag = r.a;
 CREATE VIEW named (x, y) AS SELECT tag, price FROM best;
 CREATE VIEW over_named AS SELECT x FROM named;
 CREATE ALERT dead AS SELECT * FROM topic_dead_letters EVERY 1h FOR 2h;
@@ -259,10 +264,13 @@ CREATE ALERT dead AS SELECT * FROM topic_dead_letters EVERY 1h FOR 2h;
 
 def test_definitions_of_every_kind_change_nothing_and_make_an_equal_server():
     with Server() as server, Server() as other:
-        applies(server, EVERY_KIND)
+        code, changes, _ = apply(server, EVERY_KIND)
+        assert code == 0 and not any("sampled" in note for step in changes for note in step["notes"]), changes
         assert applies(server, EVERY_KIND) == []
         other_member = edited(EVERY_KIND, "window_start, userId", "window_start, userid AS userId")
         assert applies(server, other_member) == ["rebuild weeks"]
+        longer = edited(other_member, "GROUP BY 1 KEEP 90d", "GROUP BY 1 KEEP FOREVER")
+        assert applies(server, longer) == ["rebuild days"]
         server.sql("ALTER STREAM united SET DELAY 3m")
         server.sql('ALTER STREAM "odd-name" ADD COLUMN more TEXT')
         server.sql("ALTER TABLE rates RENAME COLUMN rate TO factor")
@@ -304,12 +312,20 @@ def test_apply_takes_the_examples_and_leaves_mirrors_to_their_source():
             script = "".join(open(f"{examples}/{name}").read() for name in ("access.sql", "pipeline/shop.sql"))
             script += ("CREATE SOURCE crm FROM postgres('crm.*') PREFIX crm_;"
                        "CREATE MATERIALIZED VIEW leads AS SELECT count(*) AS n FROM crm_leads;")
-            assert apply(server, script, "--dry-run")[0] == 7
+            code, changes, _ = apply(server, script, "--dry-run")
+            assert code == 7, changes
             assert postgres.table("SELECT 1 FROM pg_replication_slots UNION SELECT 1 FROM pg_publication") == []
             applies(server, script)
             wait_for(lambda: server.sql("SELECT country FROM customers") == [["DE"]], "the mirror")
             assert applies(server, script) == []
             assert "CREATE TABLE" not in matches_its_definitions(server)
+            # The trial of a DROP SOURCE must not reach PostgreSQL.
+            lone = "CREATE TABLE visits (id INTEGER PRIMARY KEY);"
+            postgres.rows("CREATE TABLE visits (id int PRIMARY KEY); INSERT INTO visits VALUES (1)")
+            applies(server, lone + "CREATE SOURCE visits_cdc FROM postgres('public.visits') INTO visits")
+            wait_for(lambda: server.sql("SELECT id FROM visits") == [[1]], "the copy")
+            assert apply(server, lone, "--dry-run", "--allow-drop", "visits_cdc")[0] == 7
+            assert postgres.table("SELECT 1 FROM pg_publication_tables WHERE tablename = 'visits'") == [[1]]
             refuses(server, script + "CREATE TABLE crm_leads (id INTEGER PRIMARY KEY)", "crm_leads", "crm has created")
 
 

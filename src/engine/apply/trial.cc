@@ -13,18 +13,13 @@
 namespace weir::apply {
 namespace {
 
-// Returns the catalog entries of all streams and flows. A view that is being replaced has its new definition.
 std::map<ObjectId, CatalogRecord> catalog_entries_of(const Definitions& all) {
     std::map<ObjectId, CatalogRecord> entries;
     for (const auto& stream : all.streams)
         entries[stream.value->id] = {log::ObjectKind::stream, stream.name, stream.value->statement};
-    for (const auto& named : all.views) {
-        const ViewDefinition& view = *named.value;
-        const bool is_replaced = !view.replacement.is_null();
-        if (view.kind == FlowKind::view)
-            entries[is_replaced ? view.replacement : view.id] = {
-                log::ObjectKind::view, view.name, is_replaced ? view.replacement_statement : view.statement};
-    }
+    for (const auto& view : all.views)
+        if (view.value->kind == FlowKind::view)
+            entries[view.value->id] = {log::ObjectKind::view, view.name, view.value->statement};
     return entries;
 }
 
@@ -69,6 +64,18 @@ Status Applier::adopt(const Definitions& all, const std::map<ObjectId, std::vect
         }
         if (later.size() == waiting.size()) return failure;
         waiting = std::move(later);
+    }
+    // A replacement that is being built ends at once here. If it fails, the old view stays, as it will in the shard.
+    for (const ViewPtr& view : all.flows_in_order()) {
+        if (view->replacement.is_null()) continue;
+        sql::CreateView next = TRY(sql::stored_view(view->replacement_statement));
+        next.or_replace = true;
+        const CatalogRecord entry{log::ObjectKind::view, view->name, sql::canonical(next)};
+        catalog_[view->replacement] = entry;
+        ++catalog_counts_[1];
+        names_[view->name].push_back(view->replacement);
+        drop_catalog(define(view->replacement, entry) ? view->id : view->replacement);
+        TRY(flows_->end_entry(0));
     }
     for (auto& [id, stream] : streams_) {
         const auto states = logs.find(id);

@@ -184,7 +184,10 @@ class StreamComparison {
         if (!has_same_check)
             clauses.push_back(alter +
                               (wanted.check_sql.empty() ? "DROP CHECK" : "SET CHECK (" + check_text_of(wanted) + ")"));
-        propose(clauses);
+        // A type and its DEFAULT may need each other, but flows follow a wider type only if it comes alone.
+        if (clauses.size() > 1) propose(clauses);
+        for (const std::string& clause : clauses)
+            propose({clause});
     }
 
     std::string changed_configs() const {

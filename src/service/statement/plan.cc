@@ -189,6 +189,8 @@ class Planner {
             if (!outcome.summary || !outcome.has_changed) continue;
             ++goal.taken[proposal.statement];
             std::vector<std::string>& notes = outcome.summary.value().warnings;
+            // A trial has sampled no events. The statement gives these warnings when it is sent, if they are true.
+            std::erase_if(notes, [](const std::string& note) { return note.find("no sampled event") != note.npos; });
             if (!proposal.loss.empty()) notes.insert(notes.begin(), proposal.loss);
             steps_.push_back(goal.step(proposal.action, proposal.statement, std::move(notes)));
             return true;
