@@ -116,6 +116,7 @@ ROLES = {
     "mixed-join": Role("a.id, a.{v} AS v, k.id AS n", "JOIN {keys} k ON k.v = a.{v}"),
     "min-max": Role("a.id % 100 AS n, min(a.{v}) AS low, max(a.{v}) AS high", group="a.id % 100"),
     "sum": Role("a.id % 100 AS n, sum(a.{v}) AS total", group="a.id % 100"),
+    "partition-key": Role("a.id, a.{v} AS v, count(*) OVER (PARTITION BY a.{v}) AS n"),
     "where-literal": Role(rest="WHERE a.{v} = {0} OR a.{v} {below} {1}"),
     "where-parameter": Role(rest="WHERE a.{v} = {0} OR a.{v} {below} {1}"),
 }
@@ -189,6 +190,8 @@ class Case(NamedTuple):
 
 NOT_APPLICABLE = {
     "only numbers have a sum": lambda c: c.role == "sum" and not re.match("INTEGER|REAL|DECIMAL", c.type),
+    "a window function needs rows that can change":
+        lambda c: c.role == "partition-key" and c.carrier in ("derived-stream", "derived-table", "view"),
     "JSON has no min and max": lambda c: c.role == "min-max" and c.type == "JSON",
     "no other type compares with it": lambda c: c.role == "mixed-join" and not TYPES[c.type].partner,
     "a stream has no primary key": lambda c: c.role == "primary-key" and c.ends_in_stream(),

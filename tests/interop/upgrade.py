@@ -62,6 +62,11 @@ NEW_STATEMENTS = [
     "ALTER STREAM {}exact SET DEDUP KEY (at) WITHIN 1h",
     "DELETE FROM {}exact WHERE amount = 123456 FORGET IDS",
     "CREATE MATERIALIZED VIEW {}paired AS SELECT count(*) AS n FROM {}latest a FULL JOIN {}latest b ON true",
+    "CREATE MATERIALIZED VIEW {}recent AS SELECT count(*) AS n FROM {}typed WHERE ts > now() - 1h",
+    "CREATE MATERIALIZED VIEW {}days AS SELECT sum(events) AS n FROM {}sums GROUP BY bucket(window_start, '1d') "
+    "KEEP FOREVER",
+    "CREATE MATERIALIZED VIEW {}ranks AS SELECT id, rank() OVER (ORDER BY price) AS place FROM {}latest",
+    "CREATE MATERIALIZED VIEW {}twice AS SELECT id FROM {}latest UNION ALL SELECT id FROM {}latest",
 ]
 
 JSON_EVENTS = """\

@@ -16,6 +16,8 @@ export interface ViewInfo {
   late: f.Num;
   unmatched?: f.Num; // events that found no row in a joined table
   overflows?: f.Num; // DECIMAL results that became NULL
+  expensive_changes?: f.Num; // that visited more than 1,000 rows each
+  expensive_rows?: f.Num;
   windows?: string | null; // tumble, hop or session; null: it has no window
   replacement_progress?: f.Num; // 0 to 1 while CREATE OR REPLACE builds the new definition
 }

@@ -388,7 +388,7 @@ class SqliteExpression final : public Expression {
             error.position = position_of_word(expression, refused_word_);
         } else if (error.detail == "no such function: now" || error.detail == "no such function: ago") {
             error.code = Errc::forbidden;
-            error.detail += " (now() and ago() can only be used in queries)";
+            error.detail += " (now() and ago() can only be used in queries, and in the WHERE of a materialized view)";
         }
         return error;
     }

@@ -15,8 +15,9 @@ namespace weir::apply {
 namespace {
 
 struct ReaderBench : Bench {
-    explicit ReaderBench(std::function<void(ApplyOptions&)> tuning = {}) : Bench(std::move(tuning)) {
-        REQUIRE(add({log::RaiseFormat{Format::v4}}));
+    explicit ReaderBench(std::function<void(ApplyOptions&)> tuning = {}, Format format = Format::v4)
+        : Bench(std::move(tuning)) {
+        REQUIRE(add({log::RaiseFormat{format}}));
         create("CREATE STREAM s (k INTEGER, n INTEGER) PARTITIONS 1");
         create("CREATE TABLE t (k INTEGER PRIMARY KEY, n INTEGER)");
     }
@@ -107,6 +108,36 @@ TEST_CASE("readers: builds follow views meanwhile, and a join of a stream sees t
         CHECK(b.table("seen") == "1|20 2|40 3|10 4|60");
         CHECK(b.table("mixed") == "1|67 2|13");
     }
+}
+
+TEST_CASE("readers: the clock follows the log to the millisecond, and asks for a tick at most once a second") {
+    ReaderBench b({}, Format::v5);
+    b.create("CREATE TABLE timed (k INTEGER PRIMARY KEY, n TIMESTAMP)");
+    b.view("inside", "SELECT k, 0 AS n FROM timed WHERE n > now() - 10s AND n <= now() SEMANTICS 6");
+    b.view("beside", "SELECT k, 0 AS n FROM timed WHERE n >= now() - 10s AND n < now() SEMANTICS 6");
+    const ObjectId table = b.definitions->stream("timed")->id;
+    const std::int64_t at_ms = b.next_append_ms() + 5000;
+    REQUIRE(b.add({b.batch_of(table, 0, 0, {{t0, concat("{\"k\":1,\"n\":", at_ms, "}")}})}).has_value());
+    b.settle();
+    CHECK(b.needs[table].first == at_ms);
+    const auto rows_at = [&](std::int64_t ms) {
+        b.append_ms = ms - b.step_ms;
+        REQUIRE(b.add({log::Tick{table}}).has_value());
+        return b.table("inside") + "," + b.table("beside");
+    };
+    CHECK(rows_at(at_ms - 1) == ",");
+    CHECK(b.needs[table].first == at_ms + 999);
+    CHECK(rows_at(at_ms) == "1|0,");
+    CHECK(rows_at(at_ms + 1) == "1|0,1|0");
+    CHECK(b.needs[table].first == at_ms + 10'000);
+    const std::string before = b.digest();
+    b.jobs.clear();
+    b.reopen_and_replay();
+    CHECK(b.digest() == before);
+    CHECK(rows_at(at_ms + 9999) == "1|0,1|0");
+    CHECK(rows_at(at_ms + 10'000) == ",1|0");
+    CHECK(rows_at(at_ms + 10'001) == ",");
+    CHECK(b.needs[table].first == INT64_MAX);
 }
 
 TEST_CASE("readers: a view that keeps too much stops, and so do those that read it") {

@@ -112,7 +112,7 @@ TEST_CASE("view plan: what does not compile or is not deterministic is refused")
     };
     refused("nowhere = 1");
     refused("random() > 0");
-    refused("ts > now()");
+    refused("id > date('now')");
     refused("status IN (SELECT 1)");
 }
 

@@ -547,7 +547,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: what is not built is named") {
     unbuilt(start + "DISTINCT a FROM TUMBLE(s, 1h)", "DISTINCT", "SELECT DISTINCT");
     unbuilt(start + "sum(DISTINCT a) FROM TUMBLE(s, 1h)", "DISTINCT", "sum(DISTINCT");
     unbuilt(start + "total(a) FROM TUMBLE(s, 1h)", "total", "total()");
-    unbuilt(start + "sum(a) OVER () FROM TUMBLE(s, 1h)", "OVER", "OVER");
+    CHECK(view(start + "sum(a) OVER () FROM TUMBLE(s, 1h)").is_row_view);  // its planner refuses it
     unbuilt(view_of("window_start", "JOIN t USING (a) GROUP BY 1"), "USING", "USING");
     unbuilt(view_of("window_start", "GROUP BY 1 EMIT CHANGES EVERY 1s THEN FINAL"), "THEN", "THEN FINAL");
     unbuilt(view_of("window_start", "GROUP BY 1 LATE TO x"), "LATE", "LATE TO");

@@ -101,6 +101,7 @@ function Numbers({ s }: { s: Standing }) {
       <Tile name="Filtered out" value={f.count(v.filtered)} note="of the events seen, by WHERE" />
       {Number(v.unmatched) > 0 && <Tile name="Unmatched" value={f.count(v.unmatched ?? 0)} note="found no row in a joined table" />}
       {Number(v.overflows) > 0 && <Tile name="Overflows" value={f.count(v.overflows ?? 0)} note="results above 1,000 digits became NULL" tone="warn" />}
+      {Number(v.expensive_changes) > 0 && <Tile name="Expensive changes" value={f.count(v.expensive_changes ?? 0)} note={`visited ${f.full(v.expensive_rows ?? 0, "rows")}`} tone="warn" />}
       {v.windows !== null && (
         <>
           <Tile name="Late" value={f.count(v.late)} note={`${f.percent(Number(v.late), Number(v.seen))} of the events seen`} tone={Number(v.late) > 0 ? "warn" : ""} />

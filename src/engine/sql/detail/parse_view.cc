@@ -50,7 +50,7 @@ QueryOutline outline_of(const Cursor& cursor, std::size_t first) {
         outline.has_top = outline.has_top || token.is_one_of({"LIMIT", "QUALIFY", "row_number", "OVER", "UNION"});
         has_where = has_where || token.is_word("WHERE");
         const bool is_clock = token.is_word("current_timestamp") || (token.is_one_of({"now", "ago"}) && next.is("("));
-        outline.reads_clock = outline.reads_clock || (has_where && is_clock);
+        outline.reads_clock = outline.reads_clock || (has_where && is_clock && !cursor.token(outline.end - 1).is("."));
         outline.reads_windows =
             outline.reads_windows || token.is_one_of({"window_start", "bucket", "time_bucket", "date_trunc"});
         outline.has_window = outline.has_window || (depth == 0 && token.is_word("FROM") && next.is_name() &&
@@ -124,10 +124,10 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     TokenSpan span{first, outline.end};
     if (grouping && outline.is_nested)
         grouping = cursor.unsupported(cursor.token(first), "a view with a subquery needs SEMANTICS 4 or later");
-    if (grouping && outline.reads_clock)
-        grouping = cursor.unsupported(cursor.token(outline.end),
-                                      "a view that reads the clock cannot have LATENESS, KEEP, EMIT or FROM NOW, or "
-                                      "a SEMANTICS before 6: leave that out");
+    if (grouping && outline.reads_clock && (grouping.value().semantics == 0 || grouping.value().is_semantics_implied))
+        grouping = cursor.unsupported(
+            cursor.token(outline.end),
+            "a view that reads the clock cannot have LATENESS, KEEP, EMIT or FROM NOW: leave that out");
     if (grouping) {
         CreateView& view = grouping.value();
         view.query = cursor.placed(span);

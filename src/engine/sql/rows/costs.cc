@@ -22,6 +22,12 @@ void RowViewPlanner::warn_of_costly_joins() {
         has_one_row.push_back(step.kind == Kind::source ? step.source->view && step.source->primary_key.empty()
                                                         : makes_one || (follows_one && step.kind != Kind::each));
         if (step.kind != Kind::join || !step.keys.empty() || follows_one) continue;
+        // What EXISTS or IN joins without an equality is often only whether there are rows, which rarely changes.
+        const RowStep& right = plan_.steps[step.inputs[1]];
+        if (step.join.kind == RowJoin::Kind::exists
+                ? has_one_row[step.inputs[1]]
+                : step.join.kind == RowJoin::Kind::look_up && right.kind == Kind::group && right.aggregates.empty())
+            continue;
         warn_of_cost(
             concat(step.join.name.empty() ? "a join" : step.join.name,
                    " has no equality, so a change of one side, such as a total, visits all rows of the other"));
