@@ -235,6 +235,7 @@ Status Applier::Flows::move_reader(View& reader, View& old, View& next, const st
         if (!plan.rows) return make_error(Errc::corrupt, reader.name, " is no longer a view over rows");
         reader.rows->take_steps(
             std::move(*TRY(RowFlow::open(std::move(*plan.rows), timeline_options(reader, "-"), self_.drafts_, 0, {}))));
+        reader.planned_columns.clear();  // the new steps have the columns that its streams have now
     } else {
         for (stream::Timeline* timeline : reader.joined_views->table(old.id).timelines())
             std::erase(reader.timelines, timeline);

@@ -78,10 +78,16 @@ Status erase_copies(catalog::Catalog& catalog, const Definition& connector, cons
 }  // namespace
 
 std::vector<statement::ConnectorCopies> copies_in_connectors(catalog::Catalog& catalog, ObjectId relation) {
-    const auto objects = catalog.snapshot()->objects;
+    const auto present = catalog.snapshot();
+    const auto objects = present->objects;
     std::vector<statement::ConnectorCopies> all;
     for (Definition connector : definitions_in(*objects)) {
-        if (connector.relation_id != relation.packed() && !fills_relation(*objects, connector, relation)) continue;
+        // A sink follows a view by its name, and keeps its dead letters when that is replaced.
+        const apply::ViewPtr view =
+            connector.is_keyed && !connector.said.is_source ? present->view(connector.said.relation) : nullptr;
+        const bool follows = view != nullptr && view->id == relation;
+        if (connector.relation_id != relation.packed() && !follows && !fills_relation(*objects, connector, relation))
+            continue;
         connector.relation_id = relation.packed();
         all.push_back({connector.said.name, connector.said.is_source});
         connector.discard_until = -1;  // those may not be dropped yet

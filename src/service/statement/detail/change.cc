@@ -316,7 +316,10 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     catalog::Catalog& catalog = run.context.catalog;
     const bool writes = !create.if_not_exists || catalog.snapshot()->views.find(create.name) == nullptr;
     if (writes) TRY(check_disk_space(run.context));
+    std::vector<std::string> of_sinks =
+        create.or_replace ? replaced_view_warnings(run, create.name) : std::vector<std::string>();
     Outcome outcome = changed(run, catalog.create(create));
+    if (outcome.has_changed) outcome.summary.value().warnings = std::move(of_sinks);
     const record::StreamPtr source = catalog.snapshot()->source(create.stream);
     const bool is_row_view = create.is_row_view || (source != nullptr && source->is_table());
     if (is_row_view || !create.joins.empty()) warn_of_join_keys(run, create.name, outcome);
@@ -342,7 +345,10 @@ Outcome perform(const Run& run, const sql::RebuildView& as_written) {
         return std::move(*absent);
     if (auto refused = check_dependents(run, rebuild.name, "rebuilding ")) return std::move(*refused);
     TRY(check_disk_space(run.context));
-    return changed(run, run.context.catalog.rebuild(rebuild));
+    std::vector<std::string> of_sinks = replaced_view_warnings(run, rebuild.name);
+    Outcome outcome = changed(run, run.context.catalog.rebuild(rebuild));
+    if (outcome.has_changed) outcome.summary.value().warnings = std::move(of_sinks);
+    return outcome;
 }
 
 // ALTER and DROP run on a full disk, because they are how space is freed, unless they rewrite rows or ids.

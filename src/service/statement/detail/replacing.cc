@@ -153,6 +153,26 @@ Warnings copy_warnings(const Run& run, const record::Stream& target, const std::
     return warnings;
 }
 
+Warnings replaced_view_warnings(const Run& run, const std::string& name) {
+    const auto present = run.context.catalog.snapshot();
+    const apply::ViewPtr view = present->view(present->declared_name(name));
+    if (view == nullptr || view->kind != apply::FlowKind::view) return {};
+    const auto stored = sql::stored_view(view->statement);
+    if (!stored || stored.value().emit != sql::EmitMode::final_only || stored.value().lateness_ms != 0) return {};
+    const std::string sinks =
+        listed_by(run, without_scope(run.caller),
+                  "SELECT s.name FROM sys.sinks s JOIN sys.connections c ON c.name = s.connection WHERE c.kind IN "
+                  "('s3', 'folder') AND relation = " +
+                      sql::quote_string(view->name) + " ORDER BY 1 LIMIT 10")
+            .value_or("");
+    if (sinks.empty()) return {};
+    // The names of sinks are for keys without a scope.
+    return {concat("the sinks that append the windows of ", view->name, " to files",
+                   run.caller.streams.is_limited() ? "" : " (" + sinks + ")",
+                   " keep the rows that they have written, and get only later windows from the new view. To have all "
+                   "rows written again, create a sink with another target")};
+}
+
 Warnings rename_warnings(const Run& run, const sql::AlterStream& alter) {
     const auto present = run.context.catalog.snapshot();
     const record::StreamPtr stream = present->stream(alter.name);

@@ -1,5 +1,6 @@
-// Warnings of the statements that put one stream in the place of another: a copy, SWAP and RENAME TO. Each is asked
-// before its statement changes anything. A query of theirs that fails does not stop the statement.
+// Warnings of the statements that put one stream or view in the place of another: a copy, SWAP, RENAME TO, OR REPLACE
+// and REBUILD. Each is asked before its statement changes anything. A query of theirs that fails does not stop the
+// statement.
 #pragma once
 
 #include "record/stream.h"
@@ -15,5 +16,7 @@ std::vector<std::string> copy_warnings(const Run& run, const record::Stream& tar
                                        const std::vector<query::QueryColumn>& shown);
 
 std::vector<std::string> rename_warnings(const Run& run, const sql::AlterStream& alter);
+
+std::vector<std::string> replaced_view_warnings(const Run& run, const std::string& name);
 
 }  // namespace weir::statement
