@@ -40,10 +40,9 @@ def send_round(server, number):
     def maybe(value):
         return value if rng.random() < 0.8 else None
     first = START + 17 * MINUTE * number
-    send(server, "s",
-         [{"g": maybe(rng.randrange(2)), "n": maybe(rng.randrange(5)), "d": maybe(f"2024-02-2{rng.randrange(7, 10)}"),
-                        "m": maybe(rng.choice(["0.1", "2", "-1.25"])), "ts": first + 20_000 * i} for i in range(-6,
-                                                                                                                51)])
+    send(server, "s", [{"g": maybe(rng.randrange(2)), "n": maybe(rng.randrange(5)), "ts": first + 20_000 * i,
+                        "d": maybe(f"2024-02-2{rng.randrange(7, 10)}"), "m": maybe(rng.choice(["0.1", "2", "-1.25"]))}
+                       for i in range(-6, 51)])
     wait_until_removed(server, first + 9 * MINUTE)
 
 
@@ -97,6 +96,19 @@ def test_rollups_keep_only_the_expired_value_that_can_win():
         wait_until_removed(server, START + 290 * MINUTE)
         assert server.sql("SELECT * FROM v") == [[0, 299, 299]]
         assert kept_items(server, "v") < 60
+
+
+def test_rollups_count_the_rows_that_their_source_held_back_until_keep_removed_them():
+    clauses = ("EMIT CHANGES EVERY 1d", "EMIT FINAL", "LATENESS 1d EMIT FINAL", "LATENESS 1d EMIT CHANGES EVERY 1d")
+    with Server() as server:
+        server.sql(EVENTS)
+        for i, clause in enumerate(clauses):
+            create(server, f"m{i}", f"{MINUTES} KEEP 5m {clause}")
+            create(server, f"v{i}", COUNTS.replace("minutes", f"m{i}") + " KEEP FOREVER")
+        for minute in (0, 0, 1, 30):
+            send(server, "s", [{"g": int(minute == 30), "ts": START + minute * MINUTE}])
+        for i, clause in enumerate(clauses):
+            becomes(lambda: server.sql(f"SELECT events FROM v{i} WHERE g = 0"), [[3]], clause)
 
 
 def test_rollups_remove_old_groups_which_sinks_keep():

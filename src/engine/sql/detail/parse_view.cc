@@ -29,6 +29,7 @@ struct QueryOutline {
     bool is_nested = false;        // it has a subquery
     bool has_top = false;          // LIMIT, QUALIFY, OVER or UNION
     bool has_window = false;       // or another function, in FROM
+    bool is_union = false;         // outside of parentheses
     bool reads_clock = false;      // after WHERE
     bool reads_windows = false;    // it names window_start or a bucket, as a rollup does
 };
@@ -48,6 +49,7 @@ QueryOutline outline_of(const Cursor& cursor, std::size_t first) {
         has_from = has_from || token.is_word("FROM");
         outline.is_nested = outline.is_nested || (token.is("(") && (next.is_word("SELECT") || next.is_word("WITH")));
         outline.has_top = outline.has_top || token.is_one_of({"LIMIT", "QUALIFY", "row_number", "OVER", "UNION"});
+        outline.is_union = outline.is_union || (depth == 0 && token.is_word("UNION"));
         has_where = has_where || token.is_word("WHERE");
         const bool is_clock = token.is_word("current_timestamp") || (token.is_one_of({"now", "ago"}) && next.is("("));
         outline.reads_clock = outline.reads_clock || (has_where && is_clock && !cursor.token(outline.end - 1).is("."));
@@ -138,7 +140,8 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     const bool is_plain = !outline.is_nested && !outline.has_top;
     if (span.empty() || (is_plain && outline.has_window && !outline.reads_clock)) return grouping;
     if (outline.inner_clause != 0) return refuse_view_clause(cursor, cursor.token(outline.inner_clause));
-    if (cursor.token(first).is("(") && cursor.token(span.last - 1).is(")")) span = {first + 1, span.last - 1};
+    if (cursor.token(first).is("(") && cursor.token(span.last - 1).is(")") && !outline.is_union)
+        span = {first + 1, span.last - 1};
 
     std::vector<Token> tokens(&cursor.token(0), &cursor.token(span.last));
     tokens.push_back({TokenKind::end, cursor.token(span.last).position, cursor.token(span.last).text.substr(0, 0)});

@@ -10,6 +10,9 @@ namespace weir::sql {
 Result<ViewWindow> RowViewPlanner::window_of(const syntax::Table& table, std::string& name) {
     CreateView windowed;
     if (table.form == syntax::Table::Form::name) return windowed.window;
+    if (is_json_each(table))
+        return refuse(table.span.first,
+                      "in a view, json_each follows the table that it reads: FROM t, json_each(t.items) e");
     if (!same_word(name, "tumble") && !same_word(name, "hop")) {
         return refuse(table.span.first,
                       concat(name, "() cannot stand in such a view: use it in a ",

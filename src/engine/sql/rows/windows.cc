@@ -83,6 +83,8 @@ Status RowViewPlanner::plan_frame(const Expr& call, const syntax::Window& window
         if (!count || made.has_peers) return other;
         ends.at(i) = same_word(bound.words, "PRECEDING") ? -*count : *count;
     }
+    if (ends[0] == unbounded_rows || ends[1] == -unbounded_rows)
+        return cursor_.error(call.token, "a frame cannot begin at UNBOUNDED FOLLOWING or end at UNBOUNDED PRECEDING");
     made.first = ends[0];
     made.last = ends[1];
     return {};
