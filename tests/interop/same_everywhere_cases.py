@@ -140,6 +140,8 @@ CHANGES = {
     "add-column": lambda batch: batch.each(lambda trial: trial.alter("ADD COLUMN extra TEXT", "v")),
     "drop-column": lambda batch: batch.each(lambda trial: (trial.alter("ADD COLUMN extra TEXT DEFAULT 'x'", "v"),
                                                            trial.alter("DROP COLUMN extra", "v"))),
+    "new-dedup-key": lambda batch: batch.each(lambda trial: [trial.alter(f"SET DEDUP KEY ({key}) WITHIN 1d", "v")
+                                                             for key in ("id", "v")]),
     "delete": lambda batch: batch.each(lambda trial: trial.delete()),
     "copy-events": lambda batch: batch.each(lambda trial: trial.copy("SELECT *")),
     "copy-columns": lambda batch: batch.each(lambda trial: trial.copy("(id, sec, v) SELECT id, sec, v")),
@@ -195,6 +197,7 @@ NOT_APPLICABLE = {
     "JSON has no min and max": lambda c: c.role == "min-max" and c.type == "JSON",
     "no other type compares with it": lambda c: c.role == "mixed-join" and not TYPES[c.type].partner,
     "a stream has no primary key": lambda c: c.role == "primary-key" and c.ends_in_stream(),
+    "only a DEDUP KEY can be set anew": lambda c: c.change == "new-dedup-key" and c.role != "dedup-key",
     "a table has no DEDUP KEY": lambda c: c.role == "dedup-key" and c.carrier == "table",
     "a query gives computed JSON as TEXT":
         lambda c: (c.type, c.role, c.way_out) == ("JSON", "computed", "http-query") and c.reader_has_role(),

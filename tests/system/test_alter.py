@@ -118,7 +118,7 @@ def test_alter_is_refused_for_what_a_flow_reads_and_keeps_other_flows_right() ->
             event = {"x": "x", "y": 5, "g": "a", "ts": "2020-01-01", **members}
             assert server.post(stream, json.dumps(event))[0] == 200
         post("s", n=1)
-        for change in "DROP COLUMN n", "ALTER n TYPE REAL", "ALTER n SET DEFAULT 1":
+        for change in "DROP COLUMN n", "ALTER n TYPE TEXT", "ALTER n SET DEFAULT 1":
             assert "v reads the column n" in refusal(server, "ALTER STREAM s " + change)
         assert "v, d, latest, j" in refusal(server, "ALTER STREAM s RENAME TO t")
         server.sql("ALTER STREAM s DROP COLUMN x, ALTER y TYPE TEXT")

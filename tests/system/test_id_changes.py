@@ -3,6 +3,7 @@ import json
 import threading
 
 from harness import Server, wait_for, wait_live
+from kafka_port import KafkaServer, kcat
 from test_alter import refusal
 from test_evolving import doctor, warnings_of
 from test_keys import Client, keys_variable
@@ -107,6 +108,22 @@ def test_ids_change_on_the_postgres_port():
         session.execute("INSERT INTO s VALUES (1, 'again'), (2, 'again')")
         assert session.execute("SELECT * FROM s ORDER BY id").fetchall() == [(1, "a"), (2, "again")]
         assert "SET DEDUP KEY" in refusal(server, "ALTER STREAM s DROP id")
+
+
+def test_ids_change_under_kafka_clients_and_extra_places_are_logged():
+    with KafkaServer() as server:
+        def produce(*amounts):
+            path = server.data + "/lines"
+            with open(path, "w") as file:
+                file.writelines(f'{{"amount":{amount}}}\n' for amount in amounts)
+            kcat(server.kafka, "-P", "-t", "s", "-l", path)
+        server.sql("CREATE STREAM s (amount DECIMAL(10, 2)) PARTITIONS 1")
+        produce("1.5", "1.5")
+        server.sql("ALTER STREAM s SET DEDUP KEY (amount) WITHIN 1h")
+        produce("1.50", "1.005")
+        assert kcat(server.kafka, "-C", "-t", "s", "-e", "-f", "%o %s\n").splitlines()[2:] == [b'2 {"amount":1.005}']
+        with open(server.log.name) as log:
+            assert any("decimal_digits" in line and "kept them all" in line for line in log)
 
 
 def test_ids_change_on_three_nodes_while_a_sender_goes_on():

@@ -79,7 +79,7 @@ def test_widening_flows_keep_their_state_and_widen_in_turn():
             send_to_both(server, chance, hour, 0.25)
             assert_alike(server.sql)
             said = doctor(server)
-        assert "not compared" in said
+        assert "it was replaced or widened" in said
 
 
 def test_widening_is_refused_whole_where_results_would_change():
@@ -157,4 +157,5 @@ def test_widening_on_three_nodes_with_a_restart():
         away.start()
         send_to_both(cluster.leader([through, away]), chance, 7, 0.25)
         first.start()
+        cluster.wait_until_whole()
         assert_alike(cluster.same_rows)

@@ -4,6 +4,7 @@
 #include "intake/detail/decoder.h"
 #include "intake/detail/masker.h"
 #include "log/transactions.h"
+#include "obs/log.h"
 #include "record/batch.h"
 #include "record/registered_schemas.h"
 #include "record/time.h"
@@ -52,6 +53,16 @@ bool has_unknown_id(const record::Schema& schema, std::span<const record::Record
 }
 
 }  // namespace
+
+// Kafka's protocol cannot warn a producer, so the server's log says it. A decoder says each thing once.
+void Decoder::log_extra_digits(Work& work, const record::DecodedEvents& events) {
+    warn_of_extra_digits(work, events);
+    for (const Warning& warning : std::exchange(work.warnings, {})) {
+        if (logged_digits_.size() >= limits::streams_max) logged_digits_.clear();
+        if (logged_digits_.insert(concat(work.stream->id.packed(), ' ', warning.message)).second)
+            obs::log(obs::Level::warning, "decimal_digits", {{"stream", work.stream->name}, {"what", warning.message}});
+    }
+}
 
 // A follower can apply a registration, and give out its id, before the leader has applied it. The wait is on the thread
 // that takes batches in order, so that no later one overtakes this one.
@@ -178,6 +189,7 @@ Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> ba
         if (!events->rejected.empty() && !work.has_waited_for_schemas && has_unknown_id(schema, batch->records))
             return wait_for_schemas(work, shard);
         add_advice(work, *events);
+        log_extra_digits(work, *events);
         for (record::Rejection& rejection : events->rejected) {
             std::string_view& value = batch->records[rejection.index].value;
             if (!work.is_masked || value != Masker::unmaskable) continue;

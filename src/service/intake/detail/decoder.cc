@@ -93,24 +93,6 @@ void add_unreadable(Work& work, record::DecodedEvents& events) {
         work.rejected.push_back(rejection.index);
 }
 
-void warn_of_extra_digits(Work& work, const record::DecodedEvents& events) {
-    for (std::size_t c = 0; c < events.extra_digits.size(); ++c) {
-        const record::Column& column = work.stream->schema.columns[c];
-        const auto warn = [&](std::string_view code, std::uint32_t count, std::string_view what) {
-            if (count > 0)
-                work.warnings.push_back(
-                    {code, concat("column ", column.name, " is ", column.declared_type(), ", and ", what), count});
-        };
-        if (column.rounds())
-            warn("rounded", events.extra_digits[c].behind_point, "values with more places were rounded");
-        else
-            warn("extra_places", events.extra_digits[c].behind_point,
-                 "values with more places kept them all, because rounding could make one key of two");
-        warn("extra_digits", events.extra_digits[c].before_point,
-             "values with more digits were kept whole; a Parquet or Iceberg sink refuses them");
-    }
-}
-
 void warn_of_near_members(Work& work, const record::DecodedEvents& events) {
     constexpr std::size_t named_max = 5;
     const record::Stream& stream = *work.stream;
@@ -283,6 +265,24 @@ Status Decoder::mask(Work& work, const shard::Handle& shard) const {
     for (record::Rejection& rejection : work.translated->unreadable)
         Masker::forget_bytes(rejection);
     return {};
+}
+
+void Decoder::warn_of_extra_digits(Work& work, const record::DecodedEvents& events) {
+    for (std::size_t c = 0; c < events.extra_digits.size(); ++c) {
+        const record::Column& column = work.stream->schema.columns[c];
+        const auto warn = [&](std::string_view code, std::uint32_t count, std::string_view what) {
+            if (count > 0)
+                work.warnings.push_back(
+                    {code, concat("column ", column.name, " is ", column.declared_type(), ", and ", what), count});
+        };
+        if (column.rounds())
+            warn("rounded", events.extra_digits[c].behind_point, "values with more places were rounded");
+        else
+            warn("extra_places", events.extra_digits[c].behind_point,
+                 "values with more places kept them all, because rounding could make one key of two");
+        warn("extra_digits", events.extra_digits[c].before_point,
+             "values with more digits were kept whole; a Parquet or Iceberg sink refuses them");
+    }
 }
 
 // Names the statement after which a value of the wrong type is accepted.

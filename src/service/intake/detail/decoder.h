@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -94,9 +95,11 @@ class Decoder {
     Step find_topic(Work& work);
     Step decode_batch(Work& work);
     Step check_records(Work& work, std::unique_ptr<replica::ClientBatch> batch, bool has_null);
+    void log_extra_digits(Work& work, const record::DecodedEvents& events);
     Step wait_for_schemas(Work& work, shard::Handle& shard);
     Status mask(Work& work, const shard::Handle& shard) const;
     void add_advice(const Work& work, record::DecodedEvents& events) const;
+    static void warn_of_extra_digits(Work& work, const record::DecodedEvents& events);
     Status make_lines(Work& work) const;
     std::unique_ptr<replica::RequestKey> key_of(Work& work, shard::Handle& shard) const;
     Result<record::ColumnCheck*> checks_of(const record::StreamPtr& stream);
@@ -107,6 +110,7 @@ class Decoder {
     record::JsonDecoder decoder_;
     record::EventsPool events_;
     std::unordered_map<std::uint64_t, Checks> checks_;  // by packed id
+    std::unordered_set<std::string> logged_digits_;     // streams with their warnings
 };
 
 }  // namespace weir::intake
