@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import http from "node:http";
 import net from "node:net";
@@ -29,6 +30,60 @@ test("a sink shows its progress and its error; it is paused and dropped, and its
   await page.getByLabel("Type history to confirm").fill("history");
   await page.getByRole("button", { name: "Drop", exact: true }).click();
   await page.getByRole("heading", { name: "No sinks or sources yet" }).waitFor();
+  noFaults(page);
+  await page.context().close();
+});
+
+// A PostgreSQL of its own, which only has a socket in its folder. Returns its URL, and a function that runs statements.
+function startPostgres(t) {
+  const programs = `/usr/lib/postgresql/${fs.readdirSync("/usr/lib/postgresql").sort().at(-1)}/bin`;
+  const folder = fs.mkdtempSync(path.join(os.tmpdir(), "weir-postgres-"));
+  const uid = process.getuid() === 0 ? Number(execFileSync("id", ["-u", "postgres"])) : process.getuid(); // it refuses to run as root
+  fs.chownSync(folder, uid, -1);
+  const run = (program, ...words) => execFileSync(path.join(programs, program), words, { cwd: folder, uid, stdio: ["ignore", "ignore", "pipe"] });
+  run("initdb", "-D", "data", "--no-sync", "--auth=trust", "--username=postgres", "--encoding=UTF8", "--locale=C");
+  run("pg_ctl", "-D", "data", "start", "-l", "log", "-o", `-c listen_addresses= -c fsync=off -c wal_level=logical -k ${folder}`);
+  t.after(() => {
+    run("pg_ctl", "-D", "data", "stop", "--mode=immediate");
+    fs.rmSync(folder, { recursive: true });
+  });
+  const url = `postgresql://postgres@/postgres?host=${folder}`;
+  return { url, there: (statements) => run("psql", url, "-X", "-c", statements) };
+}
+
+test("a source of many tables is created, and shows the state of each", { skip: !fs.existsSync("/usr/lib/postgresql") }, async (t) => {
+  const { url, there } = startPostgres(t);
+  const numbered = Array.from({ length: 10 }, (_, n) => `CREATE TABLE t${n} (id int PRIMARY KEY); INSERT INTO t${n} SELECT generate_series(1, 25);`);
+  there(`${numbered.join("")} CREATE TABLE "<b>log" (line text); ANALYZE`);
+  const node = await Node.start({ env: { WEIR_CONNECTIONS: `{ shop = { url = "${url}" } }` } });
+  const page = await tab(`${node.url}/connectors`);
+  await page.getByRole("button", { name: "New source" }).click();
+  await page.getByLabel("Table", { exact: true }).fill("public.*");
+  await page.getByLabel("Prefix of the mirrors' names").fill("shop_");
+  await page.getByRole("button", { name: "Create", exact: true }).click();
+  await page.getByText("1 skipped, 10 running").waitFor();
+  there("DROP TABLE t3");
+  const tables = page.getByRole("region", { name: "Tables of shop" });
+  await tables.getByRole("row", { name: /public.t3 stopped/ }).waitFor();
+  await tables.getByRole("row", { name: /<b>log.* skipped/ }).waitFor();
+  await page.getByRole("button", { name: "Show all 11" }).click();
+  await tables.getByRole("row", { name: /public.t9 running shop_t9 25 rows/ }).waitFor();
+
+  // A real copy is over too soon, so the answer is changed on its way.
+  await page.route("**/v1/sql", async (route) => {
+    const sent = route.request().postData();
+    const copying = "FROM (SELECT source, target, relation, iif(relation = 'shop_t0', 'copying', state) AS state, error, warning, copied_rows, 100 AS estimated_rows, refused FROM sys.source_tables)";
+    await route.continue({ postData: sent.replace("FROM sys.source_tables", copying) });
+  });
+  await tables.getByText("25 of about 100 rows").waitFor();
+  await looks(page, "connectors-tables");
+  await page.unroute("**/v1/sql");
+  await page.goto(`${node.url}/pipeline`);
+  await page.getByText("has stopped").first().waitFor();
+  there("CREATE TABLE t3 (id int PRIMARY KEY)");
+  await page.goto(`${node.url}/connectors`);
+  await page.getByRole("button", { name: "Resume tables of shop" }).click();
+  await page.getByText("1 skipped, 10 running").waitFor();
   noFaults(page);
   await page.context().close();
 });

@@ -69,7 +69,7 @@ export default function Connectors() {
       <Shown of={all} what="The list of connectors">
         {({ connectors, tables, refused, connections, sessions }) => (
           <>
-            {connectors.length > 0 ? <List connectors={connectors} reload={all.reload} /> : (
+            {connectors.length > 0 ? <List connectors={connectors} tables={tables} reload={all.reload} /> : (
               <Empty title="No sinks or sources yet" icon="send">
                 <p>A sink writes a stream or view to PostgreSQL, MongoDB, Redis, Kafka, S3, a folder or a webhook. A source reads files or a Kafka topic, or mirrors PostgreSQL's tables.</p>
                 <Link to="/manual/connectors" class="button primary">Read how to add one</Link>
@@ -97,7 +97,7 @@ export default function Connectors() {
   );
 }
 
-function List({ connectors, reload }: { connectors: Connector[]; reload: () => void }) {
+function List({ connectors, tables, reload }: { connectors: Connector[]; tables: SourceTable[]; reload: () => void }) {
   const refusal = useSignal("");
   const dropping = useSignal<Connector | undefined>(undefined);
   const change = (verb: string, c: Connector) => {
@@ -127,6 +127,8 @@ function List({ connectors, reload }: { connectors: Connector[]; reload: () => v
             {connectors.map((c) => {
               const there = c.target === null ? c.connection : `${c.connection}: ${c.target}`;
               const verb = c.state === "paused" || c.state === "stopped" ? "Resume" : "Pause";
+              // A source's own warning comes before those of its tables, which have their list.
+              const isOfTables = tables.some((t) => t.source === c.name && c.warning?.startsWith(`${t.target}: `));
               return (
                 <tr key={c.name}>
                   <td>{c.name} <span class="dim">{c.kind.toLowerCase()}</span></td>
@@ -135,7 +137,7 @@ function List({ connectors, reload }: { connectors: Connector[]; reload: () => v
                     <span title={c.statement}>{c.kind === "SINK" ? `${c.relation} → ${there}` : `${there} → ${c.relation ?? "mirrors"}`}</span>
                     {c.error && <div class="dim">{c.error}</div>}
                     {c.slot_bytes !== null && <div><Status tone={c.slot_bytes > (c.slot_limit ?? 0) ? "warn" : "off"}>PostgreSQL keeps {f.bytes(c.slot_bytes)} of WAL</Status></div>}
-                    {c.warning && c.relation !== null && <div><Status tone="warn">{c.warning}</Status></div>}
+                    {c.warning && !isOfTables && <div><Status tone="warn">{c.warning}</Status></div>}
                     {c.verified && <div><Status tone={tones[c.verified] ?? "warn"}>Last verification: {c.verified}</Status></div>}
                   </td>
                   <td class="right" data-name="written"><Count of={c.written} /></td>
@@ -147,6 +149,7 @@ function List({ connectors, reload }: { connectors: Connector[]; reload: () => v
                   <td data-name="node">{c.node}</td>
                   <td class="whole">{may("operate") && <>
                     <button type="button" class="button small" aria-label={`${verb} ${c.name}`} onClick={() => toggle(verb, c)}>{verb}</button>{" "}
+                    {verb === "Pause" && tables.some((t) => t.source === c.name && t.state === "stopped") && <><button type="button" class="button small" aria-label={`Resume tables of ${c.name}`} onClick={() => toggle("resume", c)}>Resume tables</button>{" "}</>}
                     {c.dead_letters > 0 && <><button type="button" class="button small" aria-label={`Resend the dead letters of ${c.name}`} onClick={() => toggle("resend", c)}>Resend</button>{" "}</>}
                     {c.error?.endsWith(" SKIP") && <><button type="button" class="button small" aria-label={`Skip the row that ${c.name} waits at`} onClick={() => toggle("skip", c)}>Skip</button>{" "}</>}
                     <button type="button" class="button small" aria-label={`Drop ${c.name}`} onClick={() => (dropping.value = c)}>Drop</button>
