@@ -1,12 +1,16 @@
 #!/usr/bin/env python3
 """A mirror of a PostgreSQL table: how fast the first copy is, and how soon a commit is in a view.
 
-usage: mirror.py path/to/weir [ROWS [SECONDS]]      default 500,000 rows, and 10 seconds of commits
+usage: mirror.py path/to/weir [ROWS [SECONDS [TABLES]]]
+
+The default is 500,000 rows in one table, and 10 seconds of commits. With 0 seconds only the first copy is measured.
+Several tables share the rows, and one statement mirrors them all.
 
 It needs PostgreSQL and psycopg. Exit code 1: a target is missed.
 """
 import os
 import statistics
+import subprocess
 import sys
 import threading
 import time
@@ -29,19 +33,29 @@ def seconds_of(work):
     return time.monotonic() - began
 
 
-def first_copy(server, postgres, rows):
-    """Its rate over that of \\copy, which also has to fill a table with a key."""
+def first_copy(server, postgres, rows, tables):
+    """Its rate over that of \\copy, which also has to fill tables with a key."""
+    names, each = [f"a{number}" for number in range(tables)], rows // tables
+    rows = each * tables
+
+    def copy(command):
+        """One psql for all tables."""
+        commands = [word for name in names for word in ("-c", command.format(name, f"'{postgres.folder}/{name}'"))]
+        subprocess.run([*postgres.psql(), *commands], check=True)
+
     def mirror():
-        server.sql("CREATE SOURCE a FROM pg('a') INTO a")
+        server.sql("CREATE SOURCE a FROM pg('shop.*')")
         wait_for(lambda: time.sleep(0.05) or server.sql("SELECT state FROM sys.sources") == [["running"]], "it", 600)
-        assert server.sql(f"SELECT id FROM a WHERE id = {rows}") == [[rows]]
-    postgres.rows(f"CREATE TABLE a {COLUMNS}; CREATE TABLE b {COLUMNS}; INSERT INTO a SELECT n, 'customer-' || n, "
-                  f"'/shop/item/' || n % 5000, n % 997 / 4.0, to_timestamp(1.7e9 + n) "
-                  f"FROM generate_series(1, {rows}) n")
-    out = seconds_of(lambda: postgres.rows(f"\\copy a TO '{postgres.folder}/rows'"))
-    into = seconds_of(lambda: postgres.rows(f"\\copy b FROM '{postgres.folder}/rows'"))
+        assert server.sql(f"SELECT id FROM {names[-1]} WHERE id = {each}") == [[each]]
+    postgres.rows("CREATE SCHEMA shop; CREATE SCHEMA copies")
+    for name in names:
+        postgres.rows(f"CREATE TABLE shop.{name} {COLUMNS}; CREATE TABLE copies.{name} {COLUMNS}; "
+                      f"INSERT INTO shop.{name} SELECT n, 'customer-' || n, '/shop/item/' || n % 5000, n % 997 / 4.0, "
+                      f"to_timestamp(1.7e9 + n) FROM generate_series(1, {each}) n; ANALYZE shop.{name}")
+    out = seconds_of(lambda: copy("\\copy shop.{} TO {}"))
+    into = seconds_of(lambda: copy("\\copy copies.{} FROM {}"))
     ours = seconds_of(mirror)
-    assert server.sql("SELECT count(*) FROM a") == [[rows]]
+    assert all(server.sql(f"SELECT count(*) FROM {name}") == [[each]] for name in names)
     server.sql("DROP SOURCE a")
     print(f"first copy: {rows / ours:,.0f} rows/s; \\copy into a table: {rows / into:,.0f} rows/s, ratio "
           f"{into / ours:.2f}; \\copy to a file: {rows / out:,.0f} rows/s, ratio {out / ours:.2f}")
@@ -79,12 +93,12 @@ def main():
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     harness.WEIR = os.path.abspath(sys.argv[1])
-    rows, seconds = [*map(int, sys.argv[2:]), *(500_000, 10)[len(sys.argv) - 2:]]
+    rows, seconds, tables = [*map(int, sys.argv[2:]), *(500_000, 10, 1)[len(sys.argv) - 2:]]
     with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server, \
             psycopg.connect(postgres.address, autocommit=True) as database:
-        median = delay(server, database, seconds)
-        server.sql("DROP SOURCE live")
-        return 0 if first_copy(server, postgres, rows) >= 0.5 and median <= 0.05 else 1
+        median = delay(server, database, seconds) if seconds > 0 else 0
+        server.sql("DROP SOURCE IF EXISTS live")
+        return 0 if first_copy(server, postgres, rows, tables) >= 0.5 and median <= 0.05 else 1
 
 
 if __name__ == "__main__":
