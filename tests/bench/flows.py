@@ -14,6 +14,8 @@ import tempfile
 import time
 from typing import NamedTuple
 
+from ingest import cpu_by_thread
+
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
 import harness  # noqa: E402
 
@@ -39,8 +41,8 @@ def view(source: str, by: str = "window_start, kind") -> str:
     return f"CREATE MATERIALIZED VIEW result AS SELECT {by}, count(*) AS n, sum(cents) AS c FROM {source} GROUP BY {by}"
 
 
-def changing(select: str, *parts: str, wanted: str = "") -> Flow:
-    return Flow(0.4, "CREATE MATERIALIZED VIEW result AS " + select, parts=parts, wanted=wanted or select)
+def changing(select: str, *parts: str, wanted: str = "", target: float = 0.4) -> Flow:
+    return Flow(target, "CREATE MATERIALIZED VIEW result AS " + select, parts=parts, wanted=wanted or select)
 
 
 def over(call: str) -> Flow:
@@ -63,9 +65,11 @@ FLOWS = {
     # What keeping the last order of each product costs by itself. The three that read it include that.
     "table": Flow(0, LATEST.replace("latest", "result"),
                   wanted="SELECT sku, last(kind), last(cents) FROM orders GROUP BY 1"),
-    "table-filter": changing("SELECT sku, cents FROM latest WHERE kind = 0", LATEST),
-    "table-sum": changing("SELECT kind, count(*) AS n, sum(cents) AS c FROM latest GROUP BY kind", LATEST),
-    "table-join": changing("SELECT l.sku, l.cents, p.shelf FROM latest l JOIN products p ON p.sku = l.sku", LATEST),
+    "table-filter": changing("SELECT sku, cents FROM latest WHERE kind = 0", LATEST, target=0.15),
+    "table-sum": changing("SELECT kind, count(*) AS n, sum(cents) AS c FROM latest GROUP BY kind", LATEST,
+                          target=0.15),
+    "table-join": changing("SELECT l.sku, l.cents, p.shelf FROM latest l JOIN products p ON p.sku = l.sku", LATEST,
+                           target=0.07),
     "view-of-view": changing("SELECT kind, sum(n) AS n, max(c) AS c FROM minutes GROUP BY kind",
                              view("TUMBLE(orders, 1m)").replace("result", "minutes")),
     "top-n": changing("SELECT kind, cents FROM (SELECT kind, cents, row_number() OVER (PARTITION BY kind "
@@ -92,6 +96,12 @@ def make_events(count: int) -> dict[str, list[str]]:
         "products": [f'{{"sku":"s{n}","shelf":{n % 10}}}' for n in range(PRODUCTS)]}
 
 
+def ingest_ticks(pid: int) -> int:
+    """Leaves out column files and compression, because a short run ends before most of that work is done."""
+    used = cpu_by_thread(pid)
+    return (used.total() - used["weir-compact"]) * os.sysconf("SC_CLK_TCK") // 1_000_000
+
+
 def send(server: harness.Server, events: dict[str, list[str]], streams: list[str]) -> tuple[float, int]:
     """The streams side by side, until SQL sees everything. Answers the seconds and the server's CPU ticks."""
     bodies = [(stream, "\n".join(events[stream][i:i + BATCH]).encode())
@@ -102,7 +112,7 @@ def send(server: harness.Server, events: dict[str, list[str]], streams: list[str
             time.sleep(0.01)
         assert status == 200, status
 
-    began, ticks = time.monotonic(), harness.cpu_ticks(server.pid())
+    began, ticks = time.monotonic(), ingest_ticks(server.pid())
     with concurrent.futures.ThreadPoolExecutor(CONNECTIONS) as pool:
         sent = []
         for request in bodies:
@@ -113,7 +123,7 @@ def send(server: harness.Server, events: dict[str, list[str]], streams: list[str
             request.result()
     stored = f"SELECT min(stored) FROM sys.counters WHERE stream IN ({', '.join(map(repr, streams))})"
     harness.wait_for(lambda: server.sql(stored) == [[len(events[streams[0]])]], "all events are visible", 600)
-    return time.monotonic() - began, harness.cpu_ticks(server.pid()) - ticks
+    return time.monotonic() - began, ingest_ticks(server.pid()) - ticks
 
 
 def measure(name: str, events: dict[str, list[str]]) -> dict[str, float]:

@@ -346,8 +346,11 @@ class Applier {
     Status spill_late();
     Status write_stream_rows(Stream& stream);
     Status write_view_rows(View& view);
-    Status write_dirty_rows(View& view);
-    Status write_row(View& view, std::string_view key, const std::vector<store::Value>* row);  // null: it is deleted
+    Status take_dirty_rows(View& view);   // its readers are told, but view.db may get them only with the row commit
+    Status write_dirty_rows(View& view);  // afterwards the open transaction has all its rows
+    Status write_waiting_rows();
+    Status store_row(View& view, std::string_view key, std::span<const store::Value> columns);  // none: it is deleted
+    Status write_row(View& view, std::string_view key, const std::vector<store::Value>* row);   // null: it is deleted
     Status prepare_row_statements(View& view);
     Status write_flow_counts(View& view);
     Status remove_old_rows(View& view);
@@ -439,7 +442,9 @@ class Applier {
     LogIndex frees_at_;
     bool may_defer_rows_ = false;
     std::uint64_t unwritten_bytes_ = 0;  // of the entries since the last row commit
-    bool in_transaction_ = false;        // late rows were spilled: the next row commit closes it
+    std::size_t waiting_row_bytes_ = 0;
+    std::vector<store::Value> row_columns_;  // scratch
+    bool in_transaction_ = false;            // late rows were spilled: the next row commit closes it
     std::vector<std::pair<LogIndex, std::vector<std::pair<log::ControlDone, Status>>>>
         answers_;                                    // told after the next row commit
     std::vector<std::shared_ptr<const void>> held_;  // bytes that queued appends point into

@@ -18,7 +18,8 @@ namespace {
 
 using store::Value;
 
-constexpr unsigned rows_a_turn = 32;  // some 100 us
+constexpr unsigned rows_a_turn = 32;                            // some 100 us
+constexpr std::size_t waiting_row_bytes_max = 4 * limits::mib;  // of all views
 
 Value null_unless(bool has_value, std::integral auto integer) {
     return has_value ? Value::of(static_cast<std::int64_t>(integer)) : Value::null();
@@ -129,6 +130,7 @@ Status Applier::write_rows() {
     for (auto& [id, view] : views_) {
         if (view->touched) TRY(write_view_rows(*view));
     }
+    TRY(write_waiting_rows());
     return put_applied_->run(applied_.value, last_append_ms_ == INT64_MIN ? 0 : last_append_ms_);
 }
 
@@ -207,23 +209,52 @@ Status Applier::prepare_row_statements(View& view) {
     return {};
 }
 
-Status Applier::write_row(View& view, std::string_view key, const std::vector<Value>* row) {
-    if (!view.readers.empty()) TRY(flows_->tell_readers(view, key, row));
-    if (!writes_rows()) return {};
+Status Applier::store_row(View& view, std::string_view key, std::span<const Value> columns) {
     TRY(begin_rows());
     TRY(prepare_row_statements(view));
-    if (changes_.wants(view.id)) changes_.row(view.id, key);
-    store::Statement& statement = row != nullptr ? *view.put_row : *view.delete_row;
+    store::Statement& statement = columns.empty() ? *view.delete_row : *view.put_row;
     statement.bind(1, Value::of_blob(key));
-    for (std::size_t i = 0; row != nullptr && i < view.plan.columns.size(); i++)
-        statement.bind(static_cast<int>(i) + 2, row->at(view.plan.columns[i].slot));
+    for (std::size_t i = 0; i < columns.size(); i++)
+        statement.bind(static_cast<int>(i) + 2, columns[i]);
     TRY(statement.step());
-    if (row != nullptr) counters_.rows.fetch_add(1, std::memory_order_relaxed);
+    if (!columns.empty()) counters_.rows.fetch_add(1, std::memory_order_relaxed);
     return {};
 }
 
-// A row view has none: it writes each row at once.
+Status Applier::write_row(View& view, std::string_view key, const std::vector<Value>* row) {
+    if (!view.readers.empty()) TRY(flows_->tell_readers(view, key, row));
+    if (!writes_rows()) return {};
+    if (changes_.wants(view.id)) changes_.row(view.id, key);
+    row_columns_.clear();
+    for (std::size_t i = 0; row != nullptr && i < view.plan.columns.size(); i++)
+        row_columns_.push_back(row->at(view.plan.columns[i].slot));
+    // Any other view gives its rows only when they are to be written, each once and in order.
+    const std::size_t before = view.waiting_rows.bytes();
+    if (view.readers.empty() && !view.rows && before == 0) return store_row(view, key, row_columns_);
+    view.waiting_rows.add(key, row_columns_);
+    waiting_row_bytes_ += view.waiting_rows.bytes() - before;
+    return waiting_row_bytes_ < waiting_row_bytes_max ? Status() : write_waiting_rows();
+}
+
+Status Applier::write_waiting_rows() {
+    if (std::exchange(waiting_row_bytes_, 0) == 0) return {};
+    os::Pauses pauses(rows_a_turn);
+    for (const auto& entry : views_) {
+        TRY(entry.second->waiting_rows.take([&](std::string_view key, std::span<const Value> columns) {
+            pauses.step();
+            return store_row(*entry.second, key, columns);
+        }));
+    }
+    return {};
+}
+
 Status Applier::write_dirty_rows(View& view) {
+    TRY(take_dirty_rows(view));
+    return write_waiting_rows();
+}
+
+// A row view has none: it gives each row at once.
+Status Applier::take_dirty_rows(View& view) {
     const record::OverflowScope counting(view.overflow_count(writes_rows()));
     os::Pauses pauses(rows_a_turn);
     const auto on_row = [&](std::string_view key, const std::vector<Value>& row) {
@@ -258,7 +289,8 @@ Status Applier::write_view_rows(View& view) {
     const std::uint64_t id = view.id.packed();
     view.touched = false;
     if ((view.op && view.op->has_dirty_rows()) || (view.table && view.table->has_dirty_rows()))
-        TRY(write_dirty_rows(view));
+        TRY(take_dirty_rows(view));
+    TRY(write_waiting_rows());
     if (!view.is_plain_view()) TRY(write_flow_counts(view));
     if (view.overflows > 0)
         TRY(database_->run("INSERT INTO _overflows VALUES (?1, ?2) ON CONFLICT DO UPDATE SET results = results + ?2",

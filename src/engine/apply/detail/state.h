@@ -3,6 +3,7 @@
 
 #include "apply/applier.h"
 #include "apply/detail/ticks.h"
+#include "apply/detail/waiting_rows.h"
 #include "apply/flows/deriver.h"
 #include "apply/flows/joined_views.h"
 #include "apply/flows/joins.h"
@@ -171,6 +172,7 @@ struct Applier::View {
     bool touched = false;         // since the last row commit
     bool state_changed = false;   // `state`, since the last row commit
     std::unique_ptr<store::Statement> put_row, delete_row, put_late;
+    WaitingRows waiting_rows;
     std::shared_ptr<Build> build;                     // until the entry "view live", stopped on the way or not
     std::vector<stream::LateRow> late;                // of the batch that it is being fed
     bool is_at_limit = false;                         // fit_view() has said so

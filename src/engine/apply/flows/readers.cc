@@ -1,8 +1,7 @@
 // Flows that follow the rows of tables and views: the part of Applier::Flows that gives them those rows.
 //
-// A table or view with readers writes its rows in each entry, and not only at a row commit, whose timing differs
-// between nodes. Each row that it writes also goes to its readers, which keep what they need of it. One without readers
-// pays nothing.
+// A table or view tells its readers of its changed rows in each entry, and not only at a row commit, whose timing
+// differs between nodes. The readers keep what they need of each row. One without readers pays nothing.
 //
 // A new reader begins with the rows that view.db has, because those of closed windows are nowhere else. After a crash,
 // view.db may be ahead of the entry that created the reader. So that entry copies the rows to a seed table, in its own
@@ -112,7 +111,7 @@ Status Applier::Flows::publish(View& source) {
         return bytes;
     };
     const std::uint64_t before = dirty_of_readers();
-    TRY(self_.write_dirty_rows(source));
+    TRY(self_.take_dirty_rows(source));
     return count_fed(std::max(dirty_of_readers(), before) - before);
 }
 
