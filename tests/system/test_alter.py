@@ -80,7 +80,7 @@ def test_alter_changes_how_stored_events_are_read() -> None:
         server.sql("ALTER STREAM s ALTER n DROP CHECK, ALTER n DROP NOT NULL, ALTER w SET CHECK (w > 6)")
         assert server.post("s", '{"id":"d","v":0}\n{"id":"e"}\n{"id":"f","deep":{"w":6}}')[1]["accepted"] == 2
         assert server.sql("SELECT w FROM s WHERE ident = 'a'") == [[5]]
-        assert "SWAP" in refusal(server, "ALTER STREAM s ALTER ident TYPE INTEGER")
+        assert "SET DEDUP KEY" in refusal(server, "ALTER STREAM s ALTER ident TYPE INTEGER")
         refusal(server, "ALTER STREAM s ALTER w TYPE DATE", 400)  # its DEFAULT is none
         assert server.sql("SELECT count(*) FROM sys.changes WHERE stream = 's'") == [[4]]
 

@@ -19,6 +19,8 @@ FLOWS = {
              "(ORDER BY n) AS middle FROM TUMBLE(@s, 1h) GROUP BY window_start LATENESS 1h EMIT FINAL",
     "visits": "MATERIALIZED VIEW @visits AS SELECT window_start, g, sum(n) AS total FROM SESSION(@s, 2h) "
               "GROUP BY window_start, g",
+    "early": "MATERIALIZED VIEW @early AS SELECT window_start, sum(n) AS total, max(n) AS most FROM TUMBLE(@s, 1d) "
+             "GROUP BY window_start SEMANTICS 1",
     "unread": "MATERIALIZED VIEW @unread AS SELECT g, count(*) AS c FROM @s GROUP BY g",
     "whole": "STREAM @whole AS SELECT * FROM @s",
     "twice": "STREAM @twice AS SELECT g, n * 2 AS m, d, ts FROM @whole",

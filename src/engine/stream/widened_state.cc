@@ -202,8 +202,10 @@ Status widen_state(PlanOver before, PlanOver after, StateDrafts& drafts, const s
     const detail::GroupLayout from = TRY(layout_over(before)), to = TRY(layout_over(after));
     CHECK(from.aggregates.aggregates.size() == to.aggregates.aggregates.size());
     std::vector<bool> becomes_real;
+    becomes_real.reserve(after.plan.aggregates.size());
     for (std::size_t a = 0; a < after.plan.aggregates.size(); ++a)
-        becomes_real.push_back(after.plan.aggregates[a].takes_reals && !before.plan.aggregates[a].takes_reals);
+        becomes_real.push_back((after.plan.aggregates[a].takes_reals && !before.plan.aggregates[a].takes_reals) ||
+                               from.aggregates.aggregates[a].shape != to.aggregates.aggregates[a].shape);
     if (std::ranges::count(becomes_real, true) == 0) return {};
     const StateWidener widener(from, to, std::move(becomes_real));
     TRY(before.plan.session_gap_ms > 0 ? widen_sessions(widener, drafts, prefix)

@@ -14,8 +14,7 @@ namespace weir::apply {
 
 Result<std::vector<WidenedFlow>> Applier::Flows::plan_widening(const Stream& stream, const record::StreamPtr& def,
                                                                const std::vector<log::Restated>& restated) const {
-    const Error came_between{Errc::conflict,
-                             "a flow was created or changed at the same time: send the statement again"};
+    Error came_between{Errc::conflict, "a flow was created or changed at the same time: send the statement again"};
     bool is_outdated = false;
     const auto text_of = [&](const ViewDefinition& flow, const sql::FindStream&) -> Result<std::string> {
         const auto found = std::ranges::find(restated, flow.id, &log::Restated::flow);
