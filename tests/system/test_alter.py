@@ -155,10 +155,10 @@ def test_alter_stops_a_sink_only_at_another_type() -> None:
         server.post("s", '{"n":2,"old":"b","note":"new"}')
         rows = "SELECT old, n, note FROM pay ORDER BY n"
         becomes(lambda: postgres.rows(rows), ["a|1|", "|2|new"], "the new column")
-        server.sql("ALTER STREAM s ALTER n TYPE REAL")
+        server.sql("ALTER STREAM s ALTER n TYPE TEXT")
         server.post("s", '{"n":2.5}')
-        assert "from INTEGER to REAL" in stops(server, "copy") and len(postgres.rows(rows)) == 2
-        postgres.rows("ALTER TABLE pay ALTER n TYPE double precision")
+        assert "from INTEGER to TEXT" in stops(server, "copy") and len(postgres.rows(rows)) == 2
+        postgres.rows("ALTER TABLE pay ALTER n TYPE text")
         server.sql("RESUME SINK copy")
         becomes(lambda: postgres.rows(rows), ["a|1|", "|2|new", "|2.5|"], "the new type")
 
