@@ -136,10 +136,10 @@ def test_apply_widens_a_type_under_flows_and_changes_a_dedup_key():
         server.post("pay", '{"id":"1","shop":"a","amount":2}')
         script = edited(script, "amount INTEGER", "amount REAL CHECK (amount > 0)",
                         "KEY (id) WITHIN 1d)", "KEY (shop, id) WITHIN 2d) RETAIN 9d MASK ('$.card' AS NULL)")
-        steps = applies(server, script)
-        assert steps[0].startswith("ALTER STREAM pay ALTER COLUMN amount TYPE REAL") and steps[-3:] == [
-            "ALTER STREAM pay SET RETAIN 9d",
-            "ALTER STREAM pay SET MASK ('$.card' AS NULL)", "ALTER STREAM pay SET DEDUP KEY (shop, id) WITHIN 2d"]
+        assert applies(server, script) == [
+            "ALTER STREAM pay ALTER COLUMN amount TYPE REAL, ALTER COLUMN amount SET CHECK (amount > 0)",
+            "ALTER STREAM pay SET RETAIN 9d", "ALTER STREAM pay SET DEDUP KEY (shop, id) WITHIN 2d",
+            "ALTER STREAM pay SET MASK ('$.card' AS NULL)"]
         again = '{"id":"1","shop":"a","amount":2}\n{"id":"1","shop":"b","amount":0.5}'
         wait_for(lambda: server.post("pay", again)[0] == 200, "the new ids")
         assert server.sql("SELECT * FROM sums ORDER BY shop") == [["a", 2.0], ["b", 0.5]]

@@ -184,7 +184,7 @@ class StreamComparison {
         if (!has_same_check)
             clauses.push_back(alter +
                               (wanted.check_sql.empty() ? "DROP CHECK" : "SET CHECK (" + check_text_of(wanted) + ")"));
-        // A type and its DEFAULT may need each other, but flows follow a wider type only if it comes alone.
+        // A type and its DEFAULT may need each other, but clauses that are refused together may also pass one by one.
         if (clauses.size() > 1) propose(clauses);
         for (const std::string& clause : clauses)
             propose({clause});

@@ -1,6 +1,7 @@
 #include "catalog/trial.h"
 
 #include "apply/applier.h"
+#include "base/limits.h"
 #include "catalog/local_catalog.h"
 #include "os/temp_folder.h"
 #include "store/reader.h"
@@ -15,22 +16,7 @@ namespace weir::catalog {
 namespace {
 
 constexpr const char* trials_folder = "/trials";
-
-// No checkpoint of a trial is ever written.
-class EmptyStateStore final : public stream::StateStore {
-  public:
-    Result<std::optional<std::string>> get(std::string_view) override { return std::optional<std::string>(); }
-    Status scan(std::string_view, const std::function<bool(std::string_view, std::string_view)>&) override {
-        return {};
-    }
-    Status commit_after(const stream::StateSource&, const std::vector<stream::StateChange>&) override {
-        return refusal();
-    }
-    Result<std::unique_ptr<StateStore>> make_scratch() override { return refusal(); }
-
-  private:
-    static Error refusal() { return {Errc::io, "a trial stores no state"}; }
-};
+constexpr std::uint64_t trial_map_bytes = 16 * limits::mib;
 
 class TrialShard final : public Trial, public shard::Handle {
   public:
@@ -42,6 +28,7 @@ class TrialShard final : public Trial, public shard::Handle {
         options.dir = options.wal_dir = folder_.path();
         options.checkpoint_every_us = INT64_MAX / 2;
         options.database.cache_kib = 1024;
+        // Nothing here has to last, so a checkpoint that apply begins is never written.
         const auto ignore = [](auto&&...) {};
         apply::Applier::Outputs outputs{[this](auto now) { catalog_.on_definitions(std::move(now)); },
                                         ignore,
@@ -55,7 +42,8 @@ class TrialShard final : public Trial, public shard::Handle {
                                         ignore};
         outputs.repair_run = ignore;
         catalog_.attach(*this);
-        applier_ = TRY(apply::Applier::open(std::move(options), disk, clock, state_, std::move(outputs)));
+        state_ = TRY(stream::open_lmdb(folder_.path() + "/state", trial_map_bytes));
+        applier_ = TRY(apply::Applier::open(std::move(options), disk, clock, *state_, std::move(outputs)));
         TRY(applier_->adopt(definitions, TRY(read_logs(clock))));
         TRY(applier_->settle(true));
         return {};
@@ -131,7 +119,7 @@ class TrialShard final : public Trial, public shard::Handle {
 
     shard::Handle& running_;
     const os::TempFolder folder_;
-    EmptyStateStore state_;
+    std::unique_ptr<stream::StateStore> state_;
     LocalCatalog catalog_{false};
     std::unique_ptr<apply::Applier> applier_;
     std::deque<shard::Control> proposed_;
