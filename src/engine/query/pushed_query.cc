@@ -123,8 +123,8 @@ Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::Rewritt
     const auto has_groups = [](const sql::PushedScan& scan) {
         return scan.mode != sql::PushedScan::Mode::rows || scan.top;
     };
-    // The keys are gone before the groups come, but the rows that they leave stay listed.
     const auto grouping = static_cast<std::size_t>(std::ranges::count_if(plan->scans, has_groups));
+    // The keys take their memory before the groups do, and then leave only the lists of rows.
     const auto pushed = std::make_shared<PushedQuery>(PushedQuery{
         *plan, {&reader_, parameters, scan_options_.threads, scan_options_.group_bytes_max / 2, &met_damage_}});
     pushed->is_explained = notes_ != nullptr;

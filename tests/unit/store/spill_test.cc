@@ -134,6 +134,49 @@ TEST_CASE("spill: a join seldom reads the disk for a key that it lacks") {
     CHECK(disk.reads < 2'200);
 }
 
+TEST_CASE("spill: a join finds the row whose range has a value in a few reads") {
+    // A key, and a range of ten from the row's number on. The range of row 5 has no end, and that of row 6 no start.
+    struct Ranges final : Scan {
+        Result<bool> next() override { return ++number < 20'000; }
+        Value column(int index) override {
+            if (number == 5 && index == 2) return Value::of_blob("");
+            if (number == 6 && index == 1) return Value::null();
+            return Value::of(index == 0 ? number % 2 : number * 10 + (index == 2 ? 10 : 0));
+        }
+        std::int64_t row_id() override { return number; }
+        std::int64_t number = 0;
+    };
+    using Ids = std::vector<std::int64_t>;
+    for (const std::size_t bytes_max : {256 * limits::kib, 16 * limits::mib}) {
+        StringDisk disk;
+        SpillSpace space(&disk, 0);
+        const auto kept = std::make_shared<store::detail::KeptRows>(
+            std::vector{0}, std::vector{true, true, true}, record::FingerprintKey{1}, space,
+            std::vector<store::detail::ValueRanges::Test>{{1, Comparison::le}, {2, Comparison::gt}});
+        Ranges rows;
+        REQUIRE(kept->fill(rows, bytes_max, {}));
+        CHECK(kept->bytes() <= bytes_max);
+        CHECK(disk.bytes.empty() == (bytes_max > limits::mib));
+        store::detail::KeptRows::Found found(kept);
+        const auto ids_at = [&found](std::int64_t key, const Value& value) {
+            Ids ids;
+            for (found.find({Value::of(key)}, {value, value}); found.next().value();)
+                ids.push_back(found.row_id());
+            return ids;
+        };
+        disk.reads = 0;
+        for (std::int64_t id = 8; id < 20'000; id += 200) {
+            CHECK(ids_at(0, Value::of(id * 10)) == Ids{id});
+            CHECK(ids_at(1, Value::of(static_cast<double>(id * 10) + 19.5)) == Ids{5, id + 1});
+            CHECK(ids_at(0, Value::of(id * 10 + 10)).empty());
+        }
+        CHECK(disk.reads < 1'200);
+        CHECK(ids_at(0, Value::of(std::int64_t{65})).empty());
+        CHECK(ids_at(1, Value::null()).empty());
+        CHECK(ids_at(1, Value::of(std::string_view("75"))).size() == 10'000);  // SQLite may convert either side
+    }
+}
+
 TEST_CASE("spill: the numbers of a percentile have their order across runs, also after one is removed") {
     for (const std::uint64_t distinct : {1U, 5U, 100'000U}) {
         StringDisk disk;

@@ -355,6 +355,7 @@ class KeyPassing {
             if (!passes_into(table).empty()) table.scan->reduce(reduction_of(table));
             return;
         }
+        table.ids.shrink_to_fit();
         Reduction listed{expected_rows(table), {listed_rows_filter(std::move(table.ids))}, {}, true};
         for (std::size_t k = 0; k < table.keys.size(); ++k)
             listed.distinct_keys[table.plan.terms[k]] = count_distinct_keys(table.keys[k].hashes);
