@@ -102,7 +102,6 @@ std::optional<std::int64_t> CatalogReader::stored_rows(const std::string& name) 
 
 Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::RewrittenQuery& query,
                                                               const std::vector<store::Value>& parameters) {
-    const std::optional<sql::Pushdown> nothing;
     const auto stream = [this](const std::string& name) -> std::optional<sql::PushdownCatalog::Stream> {
         const auto rows = stream_rows_.find(name);
         if (rows == stream_rows_.end()) return std::nullopt;
@@ -114,12 +113,12 @@ Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::Rewritt
         return found && !found->is_small;
     };
     if (std::ranges::none_of(query.tables, is_large) && lower_ascii(query.sql).find("join") == std::string::npos)
-        return nothing;
+        return std::optional<sql::Pushdown>();
     auto plan =
         sql::push_down(query.sql, {[this](std::string_view name) { return find(name); }, stream, is_stable_scalar,
                                    [this](const std::string& name) { return stored_rows(name); }});
     // The authoriser sees the user's statement, and not the parts that scans evaluate.
-    if (!plan || !compile_query(reader_, query.sql, parameters)) return nothing;
+    if (!plan || !compile_query(reader_, query.sql, parameters)) return std::optional<sql::Pushdown>();
     const auto has_groups = [](const sql::PushedScan& scan) {
         return scan.mode != sql::PushedScan::Mode::rows || scan.top;
     };
@@ -132,13 +131,13 @@ Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::Rewritt
     context.group_bytes_max = scan_options_.group_bytes_max / std::max<std::size_t>(grouping, 1);
     for (const sql::PushedScan& scan : plan->scans) {
         StreamTableParts parts = TRY(parts_of_stream(scan.stream));
-        if (parts.is_mostly_gaps() && scan.join_keys.empty()) return nothing;
+        if (parts.is_mostly_gaps() && scan.join_keys.empty()) return std::optional<sql::Pushdown>();
         const auto evaluator = TermEvaluator::make(std::move(parts), scan, context);
         // A stream may have a column with one of the names that were made up.
         if (!evaluator ||
             !add_source(scan.name, scan.stream,
                         make_pushed_table(evaluator.value(), key_sources_of(*plan, pushed->scans.size()))))
-            return nothing;
+            return std::optional<sql::Pushdown>();
         pushed->scans.push_back(evaluator.value());
     }
     std::int64_t rows = 1;  // nobody knows those of a subquery
@@ -152,7 +151,7 @@ Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::Rewritt
         const auto columns = compile_query(reader_, subquery.sql, used);
         if (!columns || !reader_.add_source(subquery.name,
                                             std::make_shared<SubqueryTable>(pushed, subquery, columns.value(), rows)))
-            return nothing;
+            return std::optional<sql::Pushdown>();
     }
     pass_keys_ = [pushed] { return pushed->pass_keys_of(""); };
     return plan;

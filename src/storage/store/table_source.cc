@@ -116,7 +116,7 @@ constexpr double look_up_cost = 200.0;
 // In a plan's text, in place of a Comparison: equals a value of another table.
 constexpr int joined = 100;
 constexpr int joined_by_key = 101;  // the same, and the source finds such rows by itself
-constexpr int compared = 110;       // plus a Comparison: the hint of an inequality
+constexpr int hinted_order = 110;   // plus a Comparison: the hint of an inequality
 
 // Under NOCASE more texts are equal than a source knows.
 bool compares_bytes(sqlite3_index_info* plan, int i) {
@@ -179,7 +179,7 @@ int source_best_index(sqlite3_vtab* raw, sqlite3_index_info* plan) {
         if (hint) {
             if (constraint.usable == 0) return SQLITE_CONSTRAINT;  // SQLite cannot evaluate it in another plan
             joins = true;
-            hand_down(i, *hint == Comparison::eq ? joined : compared + static_cast<int>(*hint));
+            hand_down(i, *hint == Comparison::eq ? joined : hinted_order + static_cast<int>(*hint));
             plan->aConstraintUsage[i].omit = 1;
         }
         if (constraint.usable == 0 || constraint.iColumn < 0 || plan->aConstraintUsage[i].argvIndex > 0) continue;
@@ -352,8 +352,8 @@ CursorPlan read_plan(SourceTable& table, const char* text, int count) {
         if (number < joined) continue;
         plan.used[static_cast<std::size_t>(column)] = true;
         plan.is_by_key = number == joined_by_key;
-        if (number >= compared)
-            plan.tests.push_back({column, static_cast<Comparison>(number - compared)});
+        if (number >= hinted_order)
+            plan.tests.push_back({column, static_cast<Comparison>(number - hinted_order)});
         else
             plan.joined_by.push_back(column);
     }
@@ -377,7 +377,7 @@ int source_filter(sqlite3_vtab_cursor* raw, int, const char* text, int count, sq
     std::list<std::string> texts;
     for (std::size_t i = 0; i < plan.arguments.size(); ++i) {
         const auto [column, number] = plan.arguments[i];
-        if (number >= compared) {
+        if (number >= hinted_order) {
             cursor.compared_values.push_back(value_of(arguments[i]));
             continue;
         }

@@ -101,7 +101,7 @@ TEST_CASE("compactor: what a file lacks is read from the log") {
 
 TEST_CASE("compactor: a member keeps its own values once they differ from its column's") {
     for (const std::string other :
-         {R"({"n":"7"})", R"({"n":7.0})", R"({"n":[7]})", R"({"n":"x"})", "{}", R"({"m":7})"}) {
+         {R"({"n":"7"})", R"({"n":7.0})", R"({"n":[7]})", R"({"n":{"in":7}})", R"({"n":"x"})", "{}", R"({"m":7})"}) {
         CompactedStream s;
         s.shard.entry(*s.stream, 1, {{0, {{1, R"({"m":1,"n":1})"}, {1, R"({"n":2})"}, {1, other}}}});
         s.send(20);
@@ -110,7 +110,7 @@ TEST_CASE("compactor: a member keeps its own values once they differ from its co
         CHECK(s.log_records("SELECT count(payload->>'m'), sum(payload->>'m') FROM s") == 0);
         CHECK(
             s.log_records("SELECT typeof(payload->>'n'), count(*), max(payload->>'n') FROM s GROUP BY 1 ORDER BY 1") ==
-            (other.find('[') == std::string::npos ? 0 : 23));
+            (other.find("in") == std::string::npos ? 0 : 23));
     }
 }
 
