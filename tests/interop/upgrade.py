@@ -22,6 +22,7 @@ from harness import Server, wait_for  # noqa: E402
 from run import run_all  # noqa: E402
 from sharded import Sharded  # noqa: E402
 from targets import settings  # noqa: E402
+from test_mirrors import CHANGES, Case, LogicalPostgres  # noqa: E402
 from three_nodes import PATIENCE, Cluster, Load, Node  # noqa: E402
 
 RELEASE = "d9b18bf9"
@@ -309,6 +310,39 @@ def test_the_format_waits_for_the_old_nodes_of_another_shard() -> None:
         cluster.start()
         wait_for(lambda: first.sql("SELECT min(format) FROM sys.nodes") == [[5]], "format 5 on all nodes", PATIENCE)
         assert first.sql("SELECT n FROM far") == [[1]]
+
+
+def test_sources_of_postgres_run_on_without_a_copy_also_after_going_back() -> None:
+    with LogicalPostgres() as postgres, tempfile.TemporaryDirectory(prefix="weir-test-") as data:
+        env = settings(None, pg=postgres.url)
+        postgres.rows("CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (0, 'x')")
+
+        def add_row(server: Server, number: int) -> None:
+            postgres.rows(f"INSERT INTO t VALUES ({number}, 'x')")
+            for name in "t", "s":
+                source = Case(postgres, server, name)
+                wait_for(lambda: source.source("state, written") == ["running", number + 1], name, PATIENCE)
+            Case(postgres, server, "t").agrees()
+
+        with running(Programs.old), Server(data, env=env) as old:
+            old.sql("CREATE STREAM s " + CHANGES)
+            for name in "t", "s":
+                old.sql(f"CREATE SOURCE {name} FROM pg('public.t') INTO {name}")
+                Case(postgres, old, name).is_in("running")
+            add_row(old, 1)
+        whole = "CREATE SOURCE whole FROM pg('public.*') PREFIX whole_"
+        with Server(data, env={**env, HOLD: "true"}) as held:
+            add_row(held, 2)
+            for statement in whole, "ALTER SOURCE t VERIFY", "RESUME SOURCE t ON ERROR CONTINUE":
+                status, _, body = held.request("POST", "/v1/sql", statement)
+                assert status == 503 and b"needs data format 5" in body, (status, body)
+        with running(Programs.old), Server(data, env=env) as old:
+            add_row(old, 3)
+        with Server(data, env=env) as new:
+            add_row(new, 4)
+            assert new.sql("SELECT state, copies FROM sys.source_tables") == [["running", 0]] * 2
+            wait_for(lambda: new.request("POST", "/v1/sql", whole)[0] == 200, "format 5", PATIENCE)
+            assert new.sql("SELECT count(DISTINCT slot) FROM sys.sources") == [[3]]
 
 
 def main() -> int:
