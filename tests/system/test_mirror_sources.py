@@ -2,8 +2,11 @@
 import json
 
 from harness import Server
+from sharded import Sharded
 from targets import becomes, settings
+from test_keys import Client, keys_variable
 from test_mirrors import LARGE, Case, LogicalPostgres, open_transaction, side_by_side
+from test_postgres_port import PostgresServer, connect
 
 
 def warnings_of(t, statement):
@@ -87,6 +90,7 @@ def patterns(t):
     table_is(t, "later", "skipped", "FROM BEGINNING")
     table_is(t, "filled", "stopped", "has no table")
     is_alerted(t, "patterns.filled")
+    assert t.server.metric('weir_source_stopped_tables{source="patterns"}') == 1
     agrees(t, "a")
     t.is_in("running")
     assert t.here("SELECT * FROM @_filled") == [[1]]
@@ -253,6 +257,17 @@ def own_positions(t):
     assert confirmed() == []
 
 
+def refusing_stream(t):
+    """A compacted stream refuses events without a key. That stops only its own source."""
+    begin(t, "CREATE TABLE a (id int PRIMARY KEY)")
+    t.here("CREATE STREAM @ (op TEXT) WITH ('cleanup.policy' = 'compact')")
+    events = Case(t.postgres, t.server, t.name + "_events", t.connection)
+    events.here(f"CREATE SOURCE @ FROM pg('{t.name}.a') INTO {t.name} FROM NOW")
+    t.there("INSERT INTO @.a VALUES (1)")
+    events.is_in("stopped", "needs a key")
+    agrees(t, "a")
+
+
 def locked_without_a_key(t):
     """The lock of a VACUUM keeps the table in the publication, but must not make its UPDATEs fail."""
     begin(t, "CREATE TABLE a (id int PRIMARY KEY, v int); CREATE TABLE b (id int PRIMARY KEY, v int);"
@@ -269,7 +284,7 @@ def locked_without_a_key(t):
 
 
 def test_mirror_sources_share_a_slot_in_the_order_of_commits():
-    side_by_side(whole_transactions, own_positions, locked_without_a_key)
+    side_by_side(whole_transactions, own_positions, refusing_stream, locked_without_a_key)
 
 
 def test_mirror_sources_need_only_select_and_replication_with_a_publication():
@@ -295,3 +310,30 @@ def test_mirror_sources_need_only_select_and_replication_with_a_publication():
         t.here("DROP SOURCE @")
         assert t.there("SELECT count(*) FROM pg_publication UNION ALL SELECT count(*) FROM pg_replication_slots") == [
             "3", "0"]
+
+
+def test_mirror_sources_in_another_shard_on_the_postgres_port_and_under_a_limited_key():
+    with LogicalPostgres() as postgres:
+        env = settings(None, pg=postgres.url)
+        postgres.rows("CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (1)")
+        with PostgresServer(env=env) as server, connect(server.postgres) as session:
+            Case(postgres, server, "db").is_refused("shard", statement="CREATE SOURCE @ FROM pg('a') SHARD 1")
+            session.execute("CREATE SOURCE db FROM pg('public.*') PREFIX db_;"
+                            "CREATE MATERIALIZED VIEW v AS SELECT count(*) AS n FROM db_a")
+            becomes(lambda: session.execute("SELECT n FROM v").fetchall(), [(1,)], "the view")
+            assert session.execute("ALTER SOURCE db VERIFY").statusmessage == "ALTER SOURCE"
+        with Server(env={**env, **keys_variable()}) as server:
+            ops, limited = Client(server, "ops"), Client(server, "shop_admin")
+            ops.sql("CREATE SOURCE db FROM pg('public.*') PREFIX shop_")
+            ops.sql("ALTER SOURCE db VERIFY")
+            becomes(lambda: limited.sql("SELECT id FROM shop_a"), [[1]], "the mirror")
+            for table in "source_tables", "source_verifications":
+                assert len(ops.sql(f"SELECT * FROM sys.{table}")) == 1
+                assert limited.sql(f"SELECT * FROM sys.{table}") == []
+        with Sharded(env=env) as cluster:
+            cluster.start()
+            home, _ = cluster.nodes
+            home.sql("CREATE SOURCE db FROM pg('public.*') SHARD 1")
+            postgres.rows("CREATE TABLE b (id int PRIMARY KEY); INSERT INTO b VALUES (2)")
+            becomes(lambda: home.sql("SELECT a.id, b.id FROM a, b"), [[1, 2]], "the mirrors")
+            assert home.sql("SELECT name, shard FROM sys.streams ORDER BY 1") == [["a", 1], ["b", 1]]

@@ -100,7 +100,8 @@ class NameCheck {
                 lower.ends_with(suffix) ? fates_.find(lower.substr(0, lower.size() - suffix.size())) : fates_.end();
             if (found != fates_.end()) return found->second;
         }
-        return Fate::kept;
+        const auto begins_it = [&lower](const std::string& prefix) { return lower.starts_with(prefix); };
+        return std::ranges::any_of(mirror_prefixes_, begins_it) ? Fate::changed : Fate::kept;
     }
 
     template <class Statement>
@@ -116,6 +117,7 @@ class NameCheck {
         const bool creates = change.verb == sql::ChangeConnector::Verb::create;
         if (creates) set(concat(change.is_source ? "source " : "sink ", change.name), Fate::changed);
         if (creates && change.is_source) set(change.relation, Fate::changed);  // it may create its table
+        if (!change.tables.empty()) mirror_prefixes_.push_back(lower_ascii(change.prefix));
     }
     void note(const sql::ChangeAlert& change) {
         if (change.verb == sql::ChangeAlert::Verb::create) set("alert " + change.name, Fate::changed);
@@ -218,8 +220,9 @@ class NameCheck {
     Engine& engine_;
     const Job& job_;
     const pgsql::Session& session_;
-    std::map<std::string, Fate> fates_;  // by names in lower case; "sink name" for what is no relation
-    bool is_translated_ = false;         // the present INSERT or DELETE is, so its query has been checked
+    std::map<std::string, Fate> fates_;         // by names in lower case; "sink name" for what is no relation
+    std::vector<std::string> mirror_prefixes_;  // of sources whose mirrors are not known yet
+    bool is_translated_ = false;                // the present INSERT or DELETE is, so its query has been checked
 };
 
 }  // namespace

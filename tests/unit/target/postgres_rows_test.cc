@@ -57,6 +57,21 @@ TEST_CASE("a mirror's key keeps all digits") {
     f("uuid", -1, "TEXT", "TEXT");
 }
 
+TEST_CASE("a target names a table or a schema, and is written back the same") {
+    const auto f = [](const std::string& target, const char* schema, const char* name, bool has_all) {
+        const TablePattern pattern = table_pattern(target);
+        CHECK(pattern.schema == schema);
+        CHECK(pattern.name == name);
+        CHECK(pattern.has_all == has_all);
+        if (!has_all && !pattern.schema.empty()) CHECK(table_target(schema, name) == target);
+    };
+    f("User", "", "User", false);
+    f("public.User", "public", "User", false);
+    f("public.*", "public", "*", true);
+    f(R"(public."*")", "public", "*", false);
+    f(R"("a.b"."c""d")", "a.b", R"(c"d)", false);
+}
+
 TEST_CASE("a line of COPY has its escapes undone") {
     PostgresRow row;
     std::string scratch;

@@ -76,6 +76,7 @@ class Runner {
     void record_failure(const Definition& connector, const Error& failure);
     // runner_tables.cc
     Result<Message> answer_about_tables(Message& question);
+    Error stop_sources_into(const record::Stream& stream, const Error& refusal);
     Result<Message> store_tables(Message& question);
 
     const Parts& parts_;

@@ -59,6 +59,16 @@ Result<Message> Runner::answer_about_tables(Message& question) {
     return reply;
 }
 
+// A stream that refuses a whole batch would do so again, and hold up the slot's other sources. Returns how the run
+// ends.
+Error Runner::stop_sources_into(const record::Stream& stream, const Error& refusal) {
+    if (refusal.code != Errc::invalid_argument && refusal.code != Errc::too_large) return refusal;
+    const auto objects = parts_.catalog.snapshot()->objects;
+    for (const Definition& source : definitions_)
+        if (fills_relation(*objects, source, stream.id)) record_failure(source, {Errc::unsupported, refusal.detail});
+    return {Errc::recovering, refusal.detail};
+}
+
 Result<Message> Runner::store_tables(Message& question) {
     constexpr std::size_t part_texts = 3, batch_texts = 4;
     const std::span<std::string> texts = std::span(question.texts).subspan(1);
@@ -70,7 +80,9 @@ Result<Message> Runner::store_tables(Message& question) {
         const record::StreamPtr stream = parts_.catalog.snapshot()->stream(texts[at]);
         if (stream == nullptr || std::to_string(stream->id.packed()) != texts[at + 1])
             return Error{Errc::recovering, texts[at] + " was dropped"};
-        auto request = TRY(intake::decode_lines(intake, stream, std::move(texts[at + 2])));
+        auto decoded = intake::decode_lines(intake, stream, std::move(texts[at + 2]));
+        if (!decoded) return stop_sources_into(*stream, decoded.error());
+        auto request = std::move(decoded).value();
         reply.texts.push_back(std::to_string(request ? request->events->rejected.size() : 0));
         if (!request) continue;
         partition_by_hashes(*request, texts[at + 3]);

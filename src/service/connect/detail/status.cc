@@ -23,6 +23,7 @@ struct ConnectorStatus {
     std::optional<std::int64_t> lag = {}, lag_ms = {};
     std::optional<double> retain_used = {};
     std::int64_t dead_letters = 0;
+    std::optional<std::int64_t> stopped_tables = {};
 
     std::optional<std::int64_t> of_slot(std::int64_t bytes) const {
         return progress.slot.bytes_limit > 0 ? std::optional(bytes) : std::nullopt;
@@ -71,6 +72,7 @@ Status measure_lag(const Parts& parts, std::unique_ptr<store::Reader>& reader, c
 
 // A source of version 0.3 has only its progress, until a run of this version has inspected its table.
 std::vector<SourceTable> shown_tables(const apply::ObjectMap& objects, const Definition& source) {
+    if (source.slot.empty()) return {};
     std::vector<SourceTable> tables = tables_of(objects, source);
     std::erase_if(tables, [](const SourceTable& table) { return table.target.empty(); });
     Progress progress = decode_progress(find_state(objects, source.id, progress_part).text);
@@ -133,11 +135,13 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
             progress.error = progress.node = "";
         }
         const bool has_slot = !definition.slot.empty();
-        if (has_slot) add_table_states(definition, shown_tables(*present->objects, definition), progress);
+        const std::vector<SourceTable> tables = shown_tables(*present->objects, definition);
+        if (has_slot) add_table_states(definition, tables, progress);
         const record::StreamPtr stream = present->stream(definition.said.relation);
         const bool reads_stream = stream && stream->id.packed() == definition.relation_id && progress.start;
         ConnectorStatus status{std::move(definition), std::move(progress)};
         status.dead_letters = std::ssize(dead_letters_of(*present->objects, status.definition));
+        if (has_slot) status.stopped_tables = std::ranges::count(tables, "stopped", &SourceTable::state);
         if (has_slot)
             status.lag_ms =
                 status.progress.state == "running" ? std::optional(status.progress.slot.lag_ms) : std::nullopt;
@@ -197,8 +201,7 @@ query::ServerTable source_tables_table(const Parts& parts) {
         const auto objects = parts.catalog.snapshot()->objects;
         query::OwnedRows rows;
         for (const Definition& source : definitions_in(*objects)) {
-            for (const SourceTable& table :
-                 source.slot.empty() ? std::vector<SourceTable>() : shown_tables(*objects, source))
+            for (const SourceTable& table : shown_tables(*objects, source))
                 rows.push_back({text_or_null(source.said.name), text_or_null(table.target),
                                 text_or_null(table.relation), text_or_null(table.state), text_or_null(table.error),
                                 text_or_null(table.warning), number_or_null(table.is_created ? 1 : 0),
@@ -383,6 +386,8 @@ void register_connector_metrics(const Parts& parts) {
         [](const ConnectorStatus& s) { return Sampled(s.of_slot(s.progress.slot.bytes)); });
     add(true, "slot_limit_bytes", "PostgreSQL's max_wal_size, or half of its max_slot_wal_keep_size if that is less.",
         [](const ConnectorStatus& s) { return Sampled(s.of_slot(s.progress.slot.bytes_limit)); });
+    add(true, "stopped_tables", "Tables of a PostgreSQL source that have stopped.",
+        [](const ConnectorStatus& s) { return Sampled(s.stopped_tables); });
     add(false, "dead_letters", "Rows that the target has refused, and that the sink keeps.",
         [](const ConnectorStatus& s) { return Sampled(s.dead_letters); });
     add(false, "retain_used_ratio",
