@@ -162,6 +162,22 @@ def columns_follow(t):
     assert verified(t) == ["equal", 0, 0, 0, []] and table_of(t, "a", "warning") == [None]
 
 
+def migrated_at_once(t):
+    """The migration comes before the source's first inspection, because the slot's process waits for a stream."""
+    t.there("CREATE SCHEMA @; CREATE TABLE @.a (id int PRIMARY KEY, old text, gone int, n int);"
+            "INSERT INTO @.a VALUES (1, 'x', 2, 3); CREATE TABLE @ (id int PRIMARY KEY)")
+    t.here("CREATE STREAM @ (op TEXT)")
+    with open_transaction(t, "INSERT INTO @ VALUES (1)"):
+        t.here("CREATE SOURCE @_events FROM pg('@') INTO @")
+        becomes(lambda: t.there("SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'weir_@%'"), ["1"],
+                "the slot is being created")
+        t.here("CREATE SOURCE @ FROM pg('@.*') PREFIX @_")
+        t.there("ALTER TABLE @.a RENAME old TO new; ALTER TABLE @.a DROP gone, ALTER n TYPE text")
+    t.is_in("running")
+    assert columns_of(t, "a") == ["id", "new", "n"]
+    agrees(t, "a")
+
+
 def columns_stay(t):
     t.here("CREATE TABLE @_a (id INTEGER PRIMARY KEY, old TEXT, gone TEXT, n INTEGER)")
     begin(t, "CREATE TABLE a (id int PRIMARY KEY, old text, gone text, n int); INSERT INTO a VALUES (1, 'o', 'g', 1);"
@@ -210,7 +226,7 @@ def odd_values(t):
 
 
 def test_mirror_sources_follow_migrations_and_replace_odd_values():
-    side_by_side(columns_follow, columns_stay, odd_values)
+    side_by_side(columns_follow, columns_stay, odd_values, alone=[migrated_at_once])
 
 
 def whole_transactions(t):

@@ -178,8 +178,8 @@ Result<std::vector<std::string>> prepare_postgres_source(const Parts& parts, con
     for (FoundTable& table : tables) {
         if (!table.error.empty()) warnings.push_back(concat(table.target, " is skipped: ", table.error));
         if (table.error.empty() && !table.warning.empty()) warnings.push_back(table.warning);
-        table.is_created |=
-            !source.tables.empty() && source.tables[0].is_created && source.tables[0].relation_id == table.relation_id;
+        if (!table.is_created) table.first_numbers.clear();
+        if (!source.tables.empty() && source.tables[0].relation_id == table.relation_id) table = source.tables[0];
     }
     if (tables.empty()) warnings.push_back("no table matches " + join_with(said.tables, ", ") + " yet");
     source.tables = std::move(tables);

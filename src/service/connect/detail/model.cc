@@ -30,7 +30,8 @@ void members_of_definition(auto& d, const auto& visit) {
 
 void members_of_first_table(auto& t, const auto& visit) {
     visit("target", t.target), visit("relation", t.relation), visit("relation_id", t.relation_id);
-    visit("is_created", t.is_created), visit("error", t.error);
+    visit("is_created", t.is_created), visit("error", t.error), visit("id", t.id);
+    visit("first_numbers", t.first_numbers);
 }
 
 void members_of_found_table(auto& t, const auto& visit) {
@@ -43,7 +44,7 @@ void members_of_source_table(auto& t, const auto& visit) {
     visit("is_dropped", t.is_dropped), visit("epoch", t.epoch), visit("revision", t.revision), visit("state", t.state);
     visit("warning", t.warning), visit("is_filled", t.is_filled), visit("copies", t.copies);
     visit("copied_rows", t.copied_rows), visit("estimated_rows", t.estimated_rows), visit("refused", t.refused);
-    visit("id", t.id), visit("published", t.published), visit("dropped_columns", t.dropped_columns);
+    visit("published", t.published), visit("dropped_columns", t.dropped_columns);
     visit("dropped_lsn", t.dropped_lsn), visit("file", t.file), visit("altered", t.altered);
     visit("partitions", t.partitions), visit("enum_labels", t.enum_labels);
 }
@@ -234,6 +235,8 @@ std::vector<SourceTable> tables_of(const apply::ObjectMap& objects, const Defini
             table.relation_id = first[index].relation_id;
             table.is_created = first[index].is_created;
             table.error = first[index].error;
+            table.id = first[index].id;
+            table.first_numbers = first[index].first_numbers;
             if (!table.error.empty()) table.state = "skipped";
             continue;
         }

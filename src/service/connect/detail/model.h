@@ -44,8 +44,10 @@ Revised find_state(const apply::ObjectMap& objects, const std::string& id, std::
 struct FoundTable {
     std::string target, relation;
     std::uint64_t relation_id = 0;
-    bool is_created = false;  // the source has created its mirror
-    std::string error = {};   // why it is skipped
+    bool is_created = false;                       // the source has created its mirror
+    std::string error = {};                        // why it is skipped
+    std::uint32_t id = 0;                          // in PostgreSQL
+    std::vector<std::int32_t> first_numbers = {};  // as in SourceTable
     // The definition does not keep these.
     bool is_named = false;
     std::string columns = {};  // with the key, as CREATE TABLE takes them
@@ -132,6 +134,7 @@ struct SourceTable {
     std::uint32_t id = 0;
     std::string published = {};  // changes when changes of it may have gone unpublished
     std::vector<MirroredColumn> columns = {};
+    std::vector<std::int32_t> first_numbers = {};  // until it has `columns`: of those that its mirror was created with
     std::int32_t dropped_columns = 0;
     std::uint64_t dropped_lsn = 0;  // earlier commits may still have one of those
     std::uint32_t file = 0;

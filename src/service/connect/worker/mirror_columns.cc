@@ -27,12 +27,23 @@ bool holds_type(const record::Column& column, const std::string& type) {
            (digits && (!column.rounds() || (digits->precision != 0 && digits->scale <= column.scale)));
 }
 
+// A migration may come between the creation of a mirror and its first inspection.
+std::vector<MirroredColumn> columns_before(const SlotTable& table) {
+    std::vector<MirroredColumn> columns = table.state.columns;
+    const std::vector<std::int32_t>& numbers = table.state.first_numbers;
+    for (const record::Column& own : row_columns(*table.stream))
+        if (table.job.format >= Format::v5 && own.number > 0 && own.number <= numbers.size() && own.path.size() == 1)
+            columns.push_back(
+                {numbers[own.number - 1], own.path[0].name, 0, own.declared_type(), own.path[0].name, own.number});
+    return columns;
+}
+
 class ColumnFollower {
   public:
     ColumnFollower(SlotTable& table, const target::PostgresTable& now)
         : table_(table),
           now_(now),
-          before_(table.state.columns),
+          before_(columns_before(table)),
           alters_(table.state.is_created && table.job.format >= Format::v5) {}
 
     Result<bool> run() {
@@ -60,6 +71,7 @@ class ColumnFollower {
         for (const MirroredColumn& dropped : kept_)
             if (!is_bound(dropped.path)) next_.push_back(dropped);
         table_.state.columns = std::move(next_);
+        table_.state.first_numbers.clear();
         return lacks_values_;
     }
 

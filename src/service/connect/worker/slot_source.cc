@@ -234,7 +234,10 @@ Status SlotSource::follow_table(Table& table, const ListedTable& listed, const L
     if (!now.fault.empty()) return make_error(Errc::unsupported, now.fault, ". Then ", resume_text());
     state.id = now.id;
     state.target = listed.target();
-    if (is_replaced) state.columns.clear();
+    if (is_replaced) {
+        state.columns.clear();
+        state.first_numbers.clear();
+    }
     if (is_replaced && !table.events && state.epoch == job_.definition.epoch &&
         state.revision == job_.definition.revision)
         return make_error(Errc::unsupported, state.target, " was replaced. To copy the new table: ", resume_text());
@@ -266,7 +269,11 @@ Result<bool> SlotSource::open_mirror(Table& table, const ListedTable& listed, co
     if (why.empty()) {
         // If the run ends before the state is stored, the next one must know that the empty table is the source's.
         const bool is_missing = TRY(job_.in_snapshot([&] { return job_.find_stream(state.relation); })) == nullptr;
-        state.is_created |= is_missing;
+        if (is_missing) {
+            state.is_created = true;
+            state.first_numbers = found.first_numbers;
+        }
+        state.id = now.id;
         TRY(parts_.store.flush(true));
         const Message answer = TRY(
             job_.ask({Message::Kind::open_mirror, {job_.definition.id, state.relation, found.columns, state.target}}));
@@ -276,6 +283,7 @@ Result<bool> SlotSource::open_mirror(Table& table, const ListedTable& listed, co
     }
     if (!why.empty()) {
         state.is_created = false;
+        state.first_numbers.clear();
         set_idle(table, "skipped", why);
         return false;
     }

@@ -48,9 +48,11 @@ std::vector<const target::ListedTable*> matching_tables(const sql::ChangeConnect
 FoundTable found_table(const sql::ChangeConnector& source, const target::ListedTable& listed,
                        const target::PostgresTable& table, bool needs_key) {
     FoundTable found{listed.target(), source.tables.empty() ? source.relation : source.prefix + listed.name};
+    found.id = table.id;
     std::vector<std::string> columns, key;
     for (const target::PostgresColumn& column : table.columns) {
         columns.push_back(sql::quoted_name(column.name) + ' ' + target::mirrored_type(column));
+        found.first_numbers.push_back(column.number);
         if (column.is_key) key.push_back(sql::quoted_name(column.name));
     }
     found.columns = concat('(', join_with(columns, ", "), ", PRIMARY KEY (", join_with(key, ", "), "))");
