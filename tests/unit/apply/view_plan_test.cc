@@ -1,5 +1,7 @@
 #include "apply/view_plan.h"
 
+#include "sql/row_plan.h"
+
 #include <catch2/catch_test_macros.hpp>
 
 #include <string>
@@ -23,6 +25,11 @@ Result<ViewPlan> plan(const std::string& text) {
     auto parsed = sql::parse(text);
     if (!parsed) return parsed.error();
     const auto& view = std::get<sql::CreateView>(parsed.value());
+    if (view.is_row_view) {  // it has a subquery, and only its errors are of interest here
+        const auto find = [](std::string_view) { return std::make_shared<const record::Stream>(a_stream()); };
+        TRY(sql::plan_rows(view, find, [](const record::Schema&, const std::string&) { return Status(); }));
+        return ViewPlan();
+    }
     sql::FlowExpressions expressions(view.semantics, view.printed);
     return plan_view(a_stream(), view, expressions);
 }
@@ -135,7 +142,7 @@ TEST_CASE("view plan: what is wrong is shown where it stands in the statement") 
     refused("count(*) AS n", "WHERE ts   >   'nonsense'" + by, "'nonsense'", "time");
     refused("count(*) AS n", "WHERE status + (1 * )" + by, ")", "syntax error");
     refused("count(*) AS n", "WHERE abs(status)  >  random()" + by, "random", "random()");
-    refused("count(*) AS n", "WHERE status IN   (SELECT 1)" + by, "SELECT 1", "subquery");
+    refused("count(*) AS n", "WHERE status IN   (SELECT 1)" + by, "SELECT 1", "needs FROM");
     refused("count(*) AS n", "WHERE s._offset > 3" + by, "s._offset", "_offset cannot be read here");
     refused("max(window_end - ts) AS n", by, "window_end", "window_end cannot be part of an expression");
     refused("count(*) AS n", "WHERE Window_Start > 3" + by, "Window_Start",

@@ -551,7 +551,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: what is not built is named") {
     unbuilt(view_of("window_start", "JOIN t USING (a) GROUP BY 1"), "USING", "USING");
     unbuilt(view_of("window_start", "GROUP BY 1 EMIT CHANGES EVERY 1s THEN FINAL"), "THEN", "THEN FINAL");
     unbuilt(view_of("window_start", "GROUP BY 1 LATE TO x"), "LATE", "LATE TO");
-    unbuilt(view_of("window_start", "GROUP BY 1 ORDER BY 1 UNION SELECT 1"), "UNION", "UNION");
+    unbuilt(view_of("window_start", "GROUP BY 1 WINDOW w AS ()"), "WINDOW", "WINDOW in a view");
     unbuilt("CREATE INDEX i ON t (a)", "INDEX", "CREATE INDEX");
 }
 

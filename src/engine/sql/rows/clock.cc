@@ -94,11 +94,10 @@ Status RowViewPlanner::plan_clock(RowScope& scope, const Exprs& conditions) {
             return true;
         });
         TRY(require_sixth(token, "the clock in a view"));
-        const Error misused =
-            refuse(token,
-                   "a view can only compare a value with now(), plus or minus a fixed interval, by <, "
-                   "<=, >, >= or BETWEEN, and joined by AND, as in WHERE ts > now() - INTERVAL '1 "
-                   "hour'. Other uses of the clock are for queries");
+        Error misused = refuse(token,
+                               "a view can only compare a value with now(), plus or minus a fixed interval, by <, "
+                               "<=, >, >= or BETWEEN, and joined by AND, as in WHERE ts > now() - INTERVAL '1 "
+                               "hour'. Other uses of the clock are for queries");
         const std::vector<OrderedPair> pairs = ordered_pairs_of(test->bare());
         if (pairs.empty()) return misused;
         for (const OrderedPair& pair : pairs) {

@@ -22,6 +22,7 @@ Status RowViewPlanner::plan_each(RowScope& scope, const syntax::Table& table) {
     Mapping map = all_of(rows);
     RowStep each{.kind = RowStep::Kind::each};
     std::vector<bool> was_used;
+    was_used.reserve(rows.columns.size());
     const auto is_used = [this](const RowColumn& column) {
         return column.source >= 0 && plan_.steps[static_cast<std::size_t>(column.source)].used[column.source_column];
     };

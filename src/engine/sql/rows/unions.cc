@@ -92,9 +92,9 @@ Result<RowRelation> RowViewPlanner::plan_union(const syntax::Query& query, const
     if (!query.order_by.empty())
         plan_.warnings.emplace_back(
             "ORDER BY is ignored, because the rows of a view have no order: sort when you query it");
-    std::vector<std::string> united;
-    for (std::size_t c = 0; c < all[0].columns.size(); ++c)
-        united.push_back(TRY(union_type(query, all, c)));
+    std::vector<std::string> united(all[0].columns.size());
+    for (std::size_t c = 0; c < united.size(); ++c)
+        united[c] = TRY(union_type(query, all, c));
     for (RowRelation& rows : all) {
         Mapping map = all_of(rows);
         for (std::size_t c = 0; c < united.size(); ++c) {

@@ -67,9 +67,9 @@ Result<syntax::Window> RowViewPlanner::whole_window(const syntax::Select& select
 
 Status RowViewPlanner::plan_frame(const Expr& call, const syntax::Window& window, RowWindowCall& made) const {
     if (window.unit.empty()) return {};
-    const Error other = refuse(call.token,
-                               "in a view, a frame is ROWS with whole numbers, or RANGE without a distance, and has no "
-                               "EXCLUDE: use other frames when you query the view");
+    Error other = refuse(call.token,
+                         "in a view, a frame is ROWS with whole numbers, or RANGE without a distance, and has no "
+                         "EXCLUDE: use other frames when you query the view");
     made.has_peers = same_word(window.unit, "RANGE");
     if (same_word(window.unit, "GROUPS") || (!window.exclude.empty() && !same_word(window.exclude, "NO OTHERS")))
         return other;
@@ -154,6 +154,7 @@ Status RowViewPlanner::plan_over(RowScope& scope, const std::vector<WindowedCall
     for (const Expr* term : window.partition_by)
         over.keys.push_back(place(map, by_value(TRY(exact_term(scope, *term)))));
     std::vector<std::string> result_types;
+    result_types.reserve(calls.size());
     for (const WindowedCall& one : calls)
         result_types.push_back(TRY(plan_window_call(scope, *one.call, one.window, map, over.calls.emplace_back())));
     const std::string what = calls[0].call->text + "() OVER";
@@ -188,6 +189,7 @@ Status RowViewPlanner::plan_windows(RowScope& scope, const syntax::Select& selec
     }
     const bool is_one_number = distinct.size() == 1 && distinct[0]->is_call("row_number");
     std::vector<WindowedCall> left;
+    left.reserve(distinct.size());
     for (const Expr* call : distinct)
         left.push_back({call, TRY(whole_window(select, *call))});
     if (const RankBound bound = is_one_number ? rank_bound(select, *distinct[0], outer) : RankBound();
