@@ -45,6 +45,10 @@ DELETIONS = {"lineitem": "(l_orderkey + l_linenumber) % 9 = 0", "orders": "o_cus
 SCALE = 0.01
 
 
+def has_applied(server, index):
+    return server.sql_answer("SELECT count(*) FROM region", min_index=index)[0] == 200
+
+
 def send(server, duck, table, where="true", **more):
     rows = duck.execute(f"SELECT * FROM {table} WHERE {where}")
     names = [column[0] for column in rows.description]
@@ -52,6 +56,8 @@ def send(server, duck, table, where="true", **more):
         lines = "\n".join(json.dumps(dict(zip(names, row), **more), default=str) for row in batch)
         answer = server.post(table, lines)
         assert answer[0] == 200, answer
+        index = answer[1]["applied_index"]
+        harness.wait_for(lambda index=index: has_applied(server, index), "the views have the rows", 600)
 
 
 def plain(value):
@@ -68,8 +74,6 @@ def is_same(got, wanted):
 def compare(server, duck, queries, stage):
     """Returns the numbers of the queries that have values."""
     filled = set()
-    harness.wait_for(lambda: all(server.sql_answer(f"FLUSH q{number}")[0] == 200 for number in queries),
-                     "the views catch up", 1800)
     for number, query in queries.items():
         wanted = [[plain(value) for value in row] for row in duck.execute(query).fetchall()]
         # A view has no order, so the query's own is applied to it.
@@ -93,6 +97,8 @@ def test_tpch_queries_as_views_equal_duckdb():
         for table, key in KEYS.items():
             columns = ", ".join(f"{name} {kind}" for name, kind, *_ in duck.execute(f"DESCRIBE {table}").fetchall())
             server.sql(f"CREATE TABLE {table} ({columns}, PRIMARY KEY ({key}))")
+            # At the smallest scales, the generator repeats keys of partsupp.
+            duck.execute(f"DELETE FROM {table} WHERE rowid NOT IN (SELECT min(rowid) FROM {table} GROUP BY {key})")
             send(server, duck, table, f"hash({key}) % 4 = 0")
         for number, query in queries.items():
             server.sql(f"CREATE MATERIALIZED VIEW q{number} AS {query}")
