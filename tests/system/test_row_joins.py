@@ -32,6 +32,12 @@ SPELLINGS = {
     "caseless": "SELECT a.id, b.id AS other FROM a JOIN b ON upper(a.t) = b.t COLLATE NOCASE",
     "seen": "SELECT id FROM a WHERE EXISTS (SELECT 1 FROM s WHERE s.k = a.id AND s.t <> a.t) AND k NOT IN (SELECT k "
             "+ 3 FROM s)",
+    "united": "SELECT id FROM a WHERE k NOT IN (SELECT k FROM b WHERE k > 2 UNION ALL SELECT id FROM c WHERE id = 0)",
+    "elements": "SELECT a.id, b.n FROM a, json_each(json_array(a.k, a.n)) e, b WHERE b.id = e.value AND a.n > 0",
+    "ranked": "SELECT id, rank() OVER (PARTITION BY t ORDER BY (SELECT count(*) FROM b WHERE b.k = a.k)) AS r FROM a",
+    "bounded": "SELECT a.id, x.r FROM a FULL JOIN (SELECT k, row_number() OVER (PARTITION BY k ORDER BY id) AS r "
+               "FROM b) x ON x.k = a.k WHERE x.r <= 2",
+    "over_pairs": "SELECT v.id, count(*) AS n FROM crossed v JOIN crossed w ON v.n = w.id GROUP BY 1",
     "latest": "SELECT id, (SELECT t FROM s WHERE s.k = a.id ORDER BY ts DESC LIMIT 1) AS t FROM a",
 }
 
