@@ -1,20 +1,16 @@
 // Random changes of columns under running flows in the simulated world, with kills and power cuts.
-#include "apply/flow_plan.h"
-#include "apply/restate.h"
-#include "apply/tables.h"
 #include "obs/log.h"
 #include "sim/checks.h"
 #include "sim/one_node.h"
-#include "sql/settle_stream.h"
+#include "sim/statements.h"
+#include "sql/statement.h"
 
 #include <catch2/catch_test_macros.hpp>
 
-#include <algorithm>
 #include <array>
 #include <memory>
 #include <string>
 #include <utility>
-#include <variant>
 
 namespace weir::sim {
 namespace {
@@ -85,25 +81,16 @@ class AlteringHistory {
         for (std::size_t at = text.find('@'); at != std::string::npos; at = text.find('@'))
             text.replace(at, 1, twin);
         settle();
-        const apply::Definitions present = *node_->definitions;
-        const sql::FindStream find = [&present](std::string_view name) { return present.source(name); };
-        sql::Statement parsed = sql::parse(text).value();
-        if (auto* view = std::get_if<sql::CreateView>(&parsed)) {
-            sql::settle(*view, sql::view_semantics);
-            const sql::CreateView stored = sql::stored_view(sql::canonical(*view)).value();
-            view->printed = apply::plan_flow(*present.root_stream(view->stream), stored, find).value().printed;
-            node_->control(log::CatalogPut{log::ObjectKind::view, view->name, sql::canonical(*view)}, true);
-        } else {
-            auto stream = std::get<sql::CreateStream>(parsed);
-            if (stream.query) stream = apply::settle_flow(stream, nullptr, find, Format::v5).value();
-            node_->control(log::CatalogPut{log::ObjectKind::stream, stream.name, sql::canonical(stream)}, true);
-        }
+        node_->control(creation_of(text, *node_->definitions).value(), true);
         settle();
         const apply::Definitions::Loose loose = node_->definitions->loose.at(0);
-        if (loose.kind == log::ObjectKind::stream) node_->define_loose();
-        if (const auto* view = std::get_if<sql::CreateView>(&parsed))
+        if (loose.kind == log::ObjectKind::stream) {
+            node_->define_loose();
+        } else {
+            const std::string source = sql::stored_view(loose.statement).value().stream;
             node_->control(
-                log::DefineView{loose.id, present.root_stream(view->stream)->id, loose.name, loose.statement});
+                log::DefineView{loose.id, node_->definitions->root_stream(source)->id, loose.name, loose.statement});
+        }
         settle();
     }
 
@@ -137,29 +124,15 @@ class AlteringHistory {
         }
     }
 
-    // Takes the catalog's part. Apply refuses what would change a column that a flow reads.
     void alter(const std::string& name) {
         const record::StreamPtr stream = node_->definitions->stream(name);
         const std::string text =
             concat(stream->is_table() ? "ALTER TABLE " : "ALTER STREAM ", name, " ", random_change(*stream));
-        auto statement = std::get<sql::AlterStream>(sql::parse(text).value());
-        REQUIRE(sql::settle_stream(statement, Format::v5).has_value());
-        const auto next = sql::altered(std::get<sql::CreateStream>(sql::parse(stream->statement).value()), statement);
-        if (!next) return;
-        log::DefineStream define{stream->id, stream->version + 1, name, sql::definition(next.value()), {"", text}};
-        auto later = std::make_shared<record::Stream>(sql::stream_of(next.value(), define.statement));
-        later->id = stream->id;
-        define.readers = apply::restated_readers(*node_->definitions, *stream, later).value();
-        node_->control(define, true);
+        if (const auto define = alteration_of(text, *node_->definitions)) node_->control(define.value(), true);
     }
 
-    // Returns the values in the view's part of a digest.
     std::string rows_of(const std::string& tables, const std::string& view) const {
-        const std::string head = apply::view_table(node_->definitions->view(view)->id) + "\" ORDER BY _k\n";
-        const std::size_t from = tables.find(head);
-        REQUIRE(from != std::string::npos);
-        const std::size_t to = std::min(tables.find("SELECT ", from), tables.find("segments of ", from));
-        return tables.substr(from + head.size(), to - from - head.size());
+        return rows_in_digest(tables, node_->definitions->view(view)->id);
     }
 
     std::uint64_t seed_;

@@ -406,9 +406,11 @@ void Machine::update_report() {
     report.members = node_->raft->members_at(report.committed);
     std::erase_if(built_views_, [&](ObjectId id) {
         if (!node_->definitions || id.index > report.applied) return false;
-        const apply::ViewPtr view = node_->definitions->view("v");
+        const auto is_built = [id](const auto& flow) {
+            return flow.value->replacement == id || (flow.value->id == id && flow.value->state != "live");
+        };
         const bool is_loose = std::ranges::count(node_->definitions->loose, id, &apply::Definitions::Loose::id) > 0;
-        return !is_loose && (view == nullptr || view->id != id || view->state == "live");
+        return !is_loose && std::ranges::none_of(node_->definitions->views, is_built);
     });
     report.built_views.assign(built_views_.begin(), built_views_.end());
 }

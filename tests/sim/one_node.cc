@@ -14,6 +14,8 @@
 namespace weir::sim {
 namespace {
 
+constexpr record::FingerprintKey ids_key{42};
+
 test::LyingDisk::Lies lies_without(Guard guard) {
     auto flushes_of = [](std::string_view where, std::string_view suffix) -> test::LyingDisk::Lies {
         return [=](test::LyingDisk::Call call, const std::string& path) {
@@ -71,6 +73,7 @@ Status Node::open() {
     apply_options.partition.segment_bytes = 32 * 1024;
     apply_options.partition.index_interval = 1024;
     apply_options.dedup_memory = 4 << 20;
+    apply_options.fingerprint_key = ids_key;
     apply_options.checkpoint_every_us = 300'000;
     apply_options.unlink_after_us = 500'000;
     apply_options.run_ids_min = world.ids_wait ? 20 : 1;
@@ -133,6 +136,10 @@ Status Node::open() {
     apply_options.wal_checkpoint = recovered.start.checkpoint_index;
     apply::Applier::Outputs outputs = applier_outputs();
     outputs.clear_log = [this](LogIndex purge, bool is_urgent) { return flusher->clear_log(purge, is_urgent); };
+    outputs.stream_altered = [this](apply::StreamFacts&& facts) {
+        to_admission.push_back(replica::message::StreamAltered{shard::admission_of(std::move(facts))});
+    };
+    if (world.changes_ids) outputs.repair_run = [this](apply::RepairJob&& job) { to_repair.push_back(std::move(job)); };
     applier = TRY(apply::Applier::open(apply_options, world.disk, world.clock, *state, std::move(outputs)));
     return {};
 }
@@ -315,6 +322,10 @@ bool Node::step(std::uint64_t choice) {
         }
         case Part::checkpoint:
             if (!to_checkpoint.empty() && world.prng.chance(0.5)) run_checkpoint_job();
+            if (!to_repair.empty() && !world.dead && world.prng.chance(0.2)) {
+                applier->run_repaired(apply::repair_run(world.disk, to_repair.front(), [] { return true; }));
+                to_repair.pop_front();
+            }
             if (copies && !world.dead) serve_copies();
             break;
     }
@@ -365,7 +376,8 @@ void Node::send(const std::string& ndjson, Answer answer, std::string_view to) {
     auto checks = store::compile_checks(def->schema);
     if (!checks) return world.fail("CHECK does not compile: " + checks.error().detail);
     record::JsonDecoder decoder;
-    decoder.decode(def->schema, record::BodyShape::ndjson, body, world.clock.wall, {42}, checks.value().get(), *events);
+    decoder.decode(def->schema, record::BodyShape::ndjson, body, world.clock.wall, ids_key, checks.value().get(),
+                   *events);
     replica::IngestRequest request;
     request.stream = def;
     request.body = std::move(body);

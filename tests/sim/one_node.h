@@ -78,6 +78,7 @@ struct World {
     Guard off = Guard::none;
     bool views_spill = false;  // a few changed groups are too many for memory
     bool ids_wait = false;  // few new dedup ids wait in their stream's record for more; else each checkpoint makes runs
+    bool changes_ids = false;  // SET DEDUP KEY and FORGET IDS can finish, because their jobs are run
     std::uint64_t cut_at = 0;  // the power is cut at this operation of the disk; 0: not
     bool dead = false;         // the process has ended; its parts must be thrown away
     std::string violation;     // the first claim that did not hold
@@ -112,6 +113,7 @@ struct Node {
     std::deque<replica::FlushJob> to_flusher;
     std::deque<log::Committed> to_apply;
     std::deque<apply::CheckpointJob> to_checkpoint;
+    std::deque<apply::RepairJob> to_repair;
     std::unique_ptr<replica::Leadership> admission;
     std::unique_ptr<replica::RaftLoop> raft;
     std::unique_ptr<replica::Flusher> flusher;

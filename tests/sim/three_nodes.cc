@@ -1,6 +1,7 @@
 #include "sim/three_nodes.h"
 
 #include "sim/checks.h"
+#include "sql/statement.h"
 
 #include <algorithm>
 #include <utility>
@@ -23,7 +24,7 @@ ThreeNodes::ThreeNodes(std::uint64_t seed, std::uint64_t keep_bytes, std::size_t
             on_copy ? on_copy(sender, i) : disturb_copy(sender, i);
         };
         const auto applied = [this, i] {
-            if (Node* node = machine(i).node(); node != nullptr && !own_check) compare_tables(*node);
+            if (Node* node = machine(i).node(); node != nullptr && (!own_check || comparable)) compare_tables(*node);
         };
         machines_[i] = std::make_unique<Machine>(
             i, seed, keep_bytes, network_,
@@ -186,6 +187,13 @@ void ThreeNodes::define(Node& node) {
             node.control(log::CatalogDrop{loose.id});
         } else if (loose.kind == log::ObjectKind::stream) {
             node.control(log::DefineStream{loose.id, 1, loose.name, loose.statement});
+        } else if (frees_names && loose.name != "v") {
+            const ObjectId root = present.root_stream(sql::stored_view(loose.statement).value().stream)->id;
+            const auto free_name = [&node, id = loose.id](LogIndex, const Status& defined) {
+                if (!defined) node.control(log::CatalogDrop{id});
+            };
+            node.to_admission.push_back(replica::message::Control{
+                log::encode_section(log::DefineView{loose.id, root, loose.name, loose.statement}), free_name});
         } else {
             last_view_ = {loose.id, node.stream()->id, loose.name, loose.statement};
             node.control(*last_view_);
@@ -233,6 +241,7 @@ void ThreeNodes::compare_tables(Node& node) {
     if (!node.applier->recovered() || index.value % compare_every_entries != 0) return;
     auto tables = node.applier->digest();
     if (!tables) return node.world.on_error("tables", tables.error());
+    if (comparable) tables = comparable(std::move(tables).value());
     const auto [first, is_new] = tables_.try_emplace(index, tables.value());
     if (!is_new) tally_["tables compared"]++;
     if (first->second != tables.value()) node.world.fail("the tables differ at index " + std::to_string(index.value));

@@ -49,6 +49,9 @@ class ThreeNodes {
     std::function<void(Node&)> on_leader;  // at each step of a node that takes events
     // Set: finish() checks this instead, and tables are not compared. Rewrites make them differ between nodes.
     std::function<std::string()> own_check;
+    // Set: tables are compared in spite of own_check, as far as this leaves them in a digest.
+    std::function<std::string(std::string)> comparable;
+    bool frees_names = false;  // of views that apply refuses, as the catalog does
 
   private:
     struct Stall {  // of a thread, or of the whole process
