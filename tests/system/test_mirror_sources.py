@@ -333,7 +333,7 @@ def test_mirror_sources_in_another_shard_on_the_postgres_port_and_under_a_limite
         env = settings(None, pg=postgres.url)
         postgres.rows("CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (1)")
         with PostgresServer(env=env) as server, connect(server.postgres) as session:
-            Case(postgres, server, "db").is_refused("shard", statement="CREATE SOURCE @ FROM pg('a') SHARD 1")
+            assert b"there is no shard 1" in server.sql_answer("CREATE SOURCE db FROM pg('public.*') SHARD 1")[2]
             session.execute("CREATE SOURCE db FROM pg('public.*') PREFIX db_;"
                             "CREATE MATERIALIZED VIEW v AS SELECT count(*) AS n FROM db_a")
             becomes(lambda: session.execute("SELECT n FROM v").fetchall(), [(1,)], "the view")

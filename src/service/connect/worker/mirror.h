@@ -78,8 +78,8 @@ class Mirror {
     std::uint64_t flushes_ = 0;  // of the store, when that map was begun
 };
 
-// SlotPosition::copied for a table whose columns that `is_read` says were copied. It is stored, and version 0.3 reads
-// it, so another formula would copy all tables again.
+// Returns SlotPosition::copied for a copy of the columns that `is_read` marks. It is stored, and version 0.3 reads it,
+// so another formula would copy all tables again.
 std::uint32_t copied_version(const target::PostgresTable& table, bool is_mirror, const std::vector<bool>& is_read);
 
 }  // namespace weir::connect

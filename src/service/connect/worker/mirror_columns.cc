@@ -1,6 +1,5 @@
 #include "connect/worker/mirror_columns.h"
 
-#include "base/ascii.h"
 #include "base/text.h"
 #include "sql/tokens.h"
 

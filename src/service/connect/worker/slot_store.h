@@ -34,8 +34,8 @@ struct SlotTable {
 
 class SlotStore {
   public:
-    // Each job outlives the store. The result does not move.
-    void add_source(Job& job) { saved_[&job] = job.progress; }
+    void add_source(Job& job) { saved_[&job] = job.progress; }  // which outlives the store
+    // The result does not move.
     SlotTable& add_table(Job& job, std::size_t index, const SourceTable& state);
 
     // `key`: lines with equal ones go to the same partition. Either each line of a table has one, or none has.
