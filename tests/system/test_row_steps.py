@@ -199,7 +199,9 @@ def test_row_steps_a_view_stops_at_its_limits():
 
 def test_row_steps_refusals_say_where_why_and_what_works():
     with Server() as server:
-        define(server, {"member": "SELECT count(*) AS n FROM s WHERE j.current_timestamp > 1 FROM NOW"})
+        define(server, {})
+        server.sql("CREATE STREAM loose (payload JSON FROM '$')")
+        create(server, "no_clock", "SELECT count(*) AS n FROM loose WHERE payload.current_timestamp > 1 FROM NOW")
         for select, where, words in [
                 ("SELECT id FROM a WHERE at = now()", "now", "can only compare"),
                 ("SELECT id FROM a WHERE at > now() OR n = 1", "now", "joined by AND"),
