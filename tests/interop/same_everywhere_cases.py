@@ -228,8 +228,8 @@ def milliseconds(text):
 #   - NULL sorts first, and the rows of a view have no order (sql.md), so `compare` ignores the order.
 #   - Text sorts by its bytes, and JSON not as jsonb does (postgres.md), so TYPES has COLLATE "C", and `select`
 #     compares JSON only with =.
-#   - A deleted id stays known, and DELETE names the totals and targets that it does not reach (personal.md).
-#   - A file that is written keeps the old name of a column (streams.md), so `compare` reads both names.
+#   - A deleted id stays known, and DELETE names the totals and targets that it does not reach (deleting.md).
+#   - A file that is written keeps the old name of a column (sinks.md), so `compare` reads both names.
 EXCUSES = {
     "TIMESTAMP keeps milliseconds (streams.md)": Excuse(lambda c: c.type == "TIMESTAMP", sent=milliseconds),
     "a computed condition is 1 or 0 (sql.md)": Excuse(

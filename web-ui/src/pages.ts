@@ -33,7 +33,7 @@ export const pages: Page[] = [
   { id: "traces", title: "Traces", path: "/traces/", rail: "trace", group: "Data", key: "x", about: "slow and failed requests, their spans and logs", manual: "exploring#traces" },
   { id: "sql", title: "SQL", path: "/sql", rail: "sql", group: "Data", key: "q", about: "ask anything", manual: "sql" },
   { id: "queries", title: "Saved queries", path: "/queries", tabOf: "sql", key: "b", about: "queries that were kept", manual: "sql#saved-queries" },
-  { id: "query-log", title: "Query log", path: "/query-log", tabOf: "sql", key: "l", about: "running and recent queries; cancel a slow one", manual: "sql#slow-queries" },
+  { id: "query-log", title: "Query log", path: "/query-log", tabOf: "sql", key: "l", about: "running and recent queries; cancel a slow one", manual: "speed#slow-queries" },
   { id: "dashboards", title: "Dashboards", path: "/dashboards/", rail: "dashboard", group: "Data", key: "a", about: "charts side by side, for the team and the wall", manual: "dashboards" },
   { id: "pipeline", title: "Pipeline", path: "/pipeline", rail: "pipeline", group: "Pipeline", key: "p", about: "what feeds what, with rates and lag", manual: "monitoring" },
   { id: "views", title: "Views", path: "/views", rail: "views", group: "Pipeline", key: "v", about: "windows that are counted and summed", manual: "windows" },

@@ -43,7 +43,7 @@ export function IcebergCatalog({ sinks }: { sinks: { name: string; connection: s
       <div class="panel-head">
         <h2>Iceberg catalog</h2>
         <span class="spring" />
-        <Link to="/manual/connectors#the-iceberg-catalog">How to connect</Link>
+        <Link to="/manual/iceberg#the-iceberg-catalog">How to connect</Link>
       </div>
       <p class="pad connectors-text">
         Trino, Spark, DuckDB and pyiceberg find {tables.map((s) => `${s.connection}.${s.name}`).join(", ")} at <code>{location.origin}/iceberg</code>.
