@@ -173,6 +173,8 @@ def test_row_joins_refusals_say_where_why_and_what_works():
         define(server, {})
         for select, where, words in [
                 ("SELECT (SELECT n FROM b WHERE b.k = a.k) AS n FROM a", "(SELECT n", "LIMIT 1"),
+                ("SELECT a.id, a.t, count(*) AS n FROM a JOIN b ON b.k = a.id GROUP BY a.id", "a.t",
+                 "add it to GROUP BY"),
                 ("SELECT (SELECT n FROM c WHERE c.id = a.k) AS n FROM a", "(SELECT n", "whole key"),
                 ("SELECT (SELECT max(n) FROM b WHERE b.k < a.k) AS n FROM a", "b.k <", "only by ="),
                 ("SELECT (SELECT max(n + a.n) FROM b) AS n FROM a", "a.n)", "conditions of its WHERE"),
@@ -257,6 +259,26 @@ def test_row_joins_follow_renamed_columns_and_delete():
         assert server.sql("SELECT * FROM seen ORDER BY id") == [[None, 1], [2, 2]]
         server.sql("DELETE FROM b WHERE id = 1")
         assert server.sql("SELECT * FROM w ORDER BY 1") == [[1, None], [2, None]]
+
+
+def test_row_joins_star_in_exists_reads_no_column():
+    select = "SELECT id FROM a WHERE NOT EXISTS (SELECT * FROM b WHERE b.k = a.id)"
+    with Server() as server:
+        define(server, {"v": select, "w": "SELECT id FROM a WHERE EXISTS (SELECT b.* FROM b WHERE b.k = a.id)"})
+        server.sql("CREATE VIEW plain AS " + select)
+        server.sql("INSERT INTO a (id) VALUES (1), (2), (3)")
+        server.sql("INSERT INTO b (id, k, n, t) VALUES (1, 1, 5, 'x'), (2, 2, 6, 'y')")
+        server.sql("ALTER TABLE b RENAME COLUMN n TO amount")
+        server.sql("ALTER TABLE b RENAME COLUMN k TO owner")
+        server.sql("ALTER TABLE b DROP COLUMN t")
+        assert "reads the column owner" in refusal(server, "ALTER TABLE b DROP COLUMN owner")[0]
+        server.sql("INSERT INTO b (id, owner) VALUES (1, 3)")
+        assert server.sql("SELECT * FROM v") == server.sql("SELECT * FROM plain") == [[1]]
+        server.kill()
+        server.start()
+        server.sql("DELETE FROM b WHERE id = 2")
+        assert server.sql("SELECT * FROM v ORDER BY 1") == server.sql("SELECT * FROM plain ORDER BY 1") == [[1], [2]]
+        assert server.sql("SELECT * FROM w") == [[3]]
 
 
 def test_row_joins_reach_sinks_with_the_keys_of_both_sides():

@@ -181,6 +181,7 @@ class Binder {
         is_view_ = is_view;
         Outputs outputs;
         query(whole, nullptr, outputs);
+        forget_stars_of_exists();
         return std::move(*reads_);
     }
 
@@ -201,6 +202,21 @@ class Binder {
 
     void note_read(const Source& source, const Column& column, ColumnRead::By by, syntax::TokenSpan span) {
         if (reads_) reads_->columns.push_back({source.table, source.qualifier, column.name, by, text_span(span)});
+    }
+
+    // EXISTS (SELECT * ...) reads no column, unless DISTINCT, a compound or a term such as ORDER BY 2 can use one.
+    void forget_stars_of_exists() {
+        for (const Expr& expr : tree_.exprs) {
+            if (expr.kind != Kind::exists || expr.query->selects.size() != 1) continue;
+            const Select& one = *expr.query->selects[0];
+            if (one.items.size() != 1 || one.items[0].value != nullptr || one.is_distinct || !one.distinct_on.empty() ||
+                one.groups_by_all || !one.group_by.empty() || !expr.query->order_by.empty())
+                continue;
+            const TextSpan star = text_span(one.items[0].span);
+            std::erase_if(reads_->columns, [&star](const ColumnRead& read) {
+                return read.by == ColumnRead::By::star && read.name == star;
+            });
+        }
     }
 
     // Whether a table whose columns are not known could have the name, in a SELECT within that of `source`.

@@ -181,7 +181,9 @@ Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::ve
         return error;
     }
     if (ungrouped)
-        return cursor_.error(token, "'" + cursor_.text(name.span) + "' is neither an aggregate nor in GROUP BY");
+        return cursor_.error(token, concat("'", cursor_.text(name.span),
+                                           "' is neither an aggregate nor in GROUP BY: add it to GROUP BY. A view "
+                                           "needs that even if it groups by the table's primary key"));
     const RowColumn& payload = *std::ranges::find_if(columns, is_payload);
     use(payload);
     const bool is_qualified = name.path.size() > 1 && same_word(name.path[0].text, payload.table);

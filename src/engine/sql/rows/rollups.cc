@@ -74,7 +74,8 @@ Status RowViewPlanner::plan_rollup() {
     if (group == nullptr)
         return refuse(0,
                       "KEEP needs a window, or a view that only filters and groups one view with TUMBLE or HOP: create "
-                      "that view first, and read it in this one");
+                      "that view first, and read it in this one. A rollup cannot read another rollup, so let both "
+                      "read the view with the windows");
     if (!rollup)
         return refuse(0,
                       concat("with KEEP, one term of GROUP BY must be bucket() or date_trunc() of the window_start of ",
