@@ -284,6 +284,53 @@ def test_definitions_of_every_kind_change_nothing_and_make_an_equal_server():
         assert definitions(other) == script
 
 
+def test_apply_goes_on_after_a_rename_under_a_derived_stream_with_a_star():
+    script = """CREATE STREAM s (k TEXT, n INTEGER) PARTITIONS 1;
+                CREATE STREAM big AS SELECT * FROM s WHERE n > 1;
+                CREATE MATERIALIZED VIEW total AS SELECT sum(n) AS n FROM big;"""
+    with Server() as server, Server() as other:
+        applies(server, script)
+        script = edited(script, "n INTEGER", "amount INTEGER FROM '$.n'", "n > 1", "amount > 1")
+        assert applies(server, script) == ["ALTER STREAM s RENAME COLUMN n TO amount"]
+        applies(other, matches_its_definitions(server))
+        assert definitions(other) == definitions(server)
+        script = edited(script, "'$.n'", "'$.n', z TEXT")
+        assert applies(server, script) == ["ALTER STREAM s ADD COLUMN z TEXT", "alter big"]
+        script = edited(script, "amount > 1", "amount > 2")
+        assert applies(server, script) == ["alter big"] and applies(server, script) == []
+        server.post("s", '[{"k":"a","n":2,"z":"x"},{"k":"b","n":3,"z":"y"}]')
+        assert server.sql("SELECT k, big.n, z, total.n FROM big, total") == [["b", 3, "y", 3]]
+        refuses(server, edited(script, "z TEXT", "z TEXT, n TEXT FROM '$.other'"), "big", "two columns called n")
+        refuses(server, edited(script, "SELECT *", "SELECT k"), "big", "Create another stream")
+
+
+def test_apply_warns_of_a_star_that_lacks_a_column_and_or_replace_adds_it():
+    view = "MATERIALIZED VIEW v AS SELECT * FROM t"
+    script = f"CREATE TABLE t (id INTEGER PRIMARY KEY); CREATE {view};"
+    with Server() as server:
+        applies(server, script + "CREATE MATERIALIZED VIEW w AS SELECT count(*) AS n FROM v")
+        server.sql("INSERT INTO t VALUES (1)")
+        script = edited(script, "KEY)", "KEY, b INTEGER DEFAULT 3)")
+
+        def notes():
+            return [note for step in apply(server, script)[2] if step["name"] == "v" for note in step["notes"]]
+        assert "added later" in notes()[0] and server.sql("SELECT * FROM v") == [[1]]
+        server.sql("CREATE OR REPLACE " + view)
+        wait_for(lambda: server.sql("SELECT * FROM v, w") == [[1, 3, 1]], "the new column")
+        changes = server.sql("SELECT count(*) FROM sys.changes")
+        server.sql("CREATE OR REPLACE " + view)
+        assert notes() == [] and server.sql("SELECT count(*) FROM sys.changes") == changes
+
+
+def test_apply_by_hand_shows_the_warnings_of_a_change_in_every_format():
+    with Server() as server:
+        server.sql("CREATE STREAM s (k TEXT, n INTEGER)")
+        server.post("s", '{"k":"a"}')
+        for n, form in enumerate(("table", "csv", "ndjson")):
+            ran = server.cli("sql", f"ALTER STREAM s ALTER COLUMN n SET DEFAULT {n}", "-o", form)
+            assert ran.returncode == 0 and b"also changes the stored events" in ran.stderr, ran
+
+
 def test_apply_keeps_the_columns_that_a_schema_has_added():
     with Server() as server:
         schema = {"type": "record", "name": "r",

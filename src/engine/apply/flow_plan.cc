@@ -518,6 +518,25 @@ Result<record::Stream> settle_selects(sql::CreateStream& statement, const sql::F
     return model;
 }
 
+// The columns of a SELECT * keep the names that they have in `own`, although their source has renamed them since.
+Status keep_own_names(sql::CreateStream& statement, const record::Schema& own) {
+    std::vector<record::Column>& columns = statement.schema.columns;
+    for (std::size_t c = 0; c < std::min(columns.size(), own.columns.size()); ++c) {
+        const record::Column& old = own.columns[c];
+        if (old.source == columns[c].source && old.path == columns[c].path && old.header == columns[c].header)
+            columns[c].name = old.name;
+    }
+    for (const record::Column& column : columns) {
+        const auto has_its_name = [&column](const record::Column& other) {
+            return sql::same_word(other.name, column.name);
+        };
+        if (std::ranges::count_if(columns, has_its_name) > 1)
+            return refusal_at(-1, statement.name, " would have two columns called ", column.name,
+                              ", because its columns keep their names: rename the newer one in its source");
+    }
+    return {};
+}
+
 // A definition as the server shows it can be sent again, with its columns.
 Status keep_stated_columns(sql::CreateStream& statement, const record::Schema& stated) {
     std::vector<record::Column>& columns = statement.schema.columns;
@@ -525,6 +544,7 @@ Status keep_stated_columns(sql::CreateStream& statement, const record::Schema& s
     if (statement.query->is_whole_event() && count < columns.size() &&
         std::max(statement.schema.event_time, statement.schema.partition_by) < static_cast<int>(count))
         columns.resize(count);
+    if (statement.query->is_whole_event()) TRY(keep_own_names(statement, stated));
     const auto is_same = [](const record::Column& a, const record::Column& b) {
         return a.name == b.name && a.declared_type() == b.declared_type();
     };
@@ -550,6 +570,8 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
 
     const bool states_columns = !sent.schema.columns.empty();
     if (states_columns) TRY(keep_stated_columns(statement, sent.schema));
+    if (!states_columns && replaces && query.is_whole_event() && present->query->is_whole_event())
+        TRY(keep_own_names(statement, present->schema));
     const sql::CreateStream* model = states_columns ? &sent : present;
     const record::Schema& times = model != nullptr ? model->schema : source.schema;
     statement.schema.delay_ms = times.delay_ms;

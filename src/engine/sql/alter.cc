@@ -523,6 +523,7 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
         return refuse(from.query ? "a table keeps its key and its SELECT, and can only gain columns at the end"
                                  : "a table keeps its key, and only ALTER TABLE changes its columns");
     const auto needs_alter = [&](const std::string& why, const std::string& clause) {
+        if (from.query) return refuse(why);  // ALTER cannot change the columns of a SELECT
         return make_error(Errc::conflict, "stream ", from.name, " cannot be changed this way: ", why,
                           ". If that is intended, use ALTER ", from.is_table ? "TABLE " : "STREAM ",
                           quoted_if_needed(from.name), clause);

@@ -8,6 +8,7 @@
 #include "base/number_text.h"
 #include "base/utf8.h"
 #include "base/wire.h"
+#include "catalog/stars.h"
 #include "log/entry.h"
 #include "obs/log.h"
 #include "os/clock.h"
@@ -252,9 +253,9 @@ std::string definition_of(const std::string& statement) {
 }
 
 // Whether a view's definition is what the statement says, by the defaults that it was created with.
-bool is_unchanged(const std::string& definition, sql::CreateView statement) {
+bool is_unchanged(const CatalogSnapshot& catalog, const std::string& definition, sql::CreateView statement) {
     auto present = sql::stored_view(definition);
-    if (!present) return false;
+    if (!present || has_grown_star(catalog, present.value())) return false;
     sql::settle(statement, present.value().semantics);
     statement.printed = present.value().printed;
     return sql::definition(std::move(present).value()) == sql::definition(std::move(statement));
@@ -653,10 +654,12 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
             const ViewDefinition& view = *taken->value;
             // OR REPLACE by what is there already, or is being built, leaves it alone.
             const bool is_replaced = !view.replacement.is_null();
-            const bool same = statement.or_replace &&
-                              is_unchanged(is_replaced ? view.replacement_statement : view.statement, as_written);
+            const bool same =
+                statement.or_replace &&
+                is_unchanged(*present, is_replaced ? view.replacement_statement : view.statement, as_written);
             if (statement.if_not_exists || same) return Changed{false, view.id, shard_->visible()};
-            if (statement.or_replace && is_unchanged(view.statement, as_written)) {  // apply ends the other build
+            if (statement.or_replace &&
+                is_unchanged(*present, view.statement, as_written)) {  // apply ends the other build
                 statement = as_written;
                 const sql::CreateView running = TRY(sql::stored_view(view.statement));
                 sql::settle(statement, running.semantics);

@@ -5,6 +5,7 @@
 #include "sql/definition_text.h"
 #include "statement/detail/pipeline.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 #include <variant>
@@ -12,7 +13,7 @@
 namespace weir::statement {
 namespace {
 
-// A derived stream or table lists its columns only if its SELECT alone would give it other settings, or more columns.
+// A derived stream or table lists its columns only if its SELECT alone would give it other settings or columns.
 std::string derived_text(const catalog::CatalogSnapshot& present, const sql::CreateStream& stored) {
     std::string brief = sql::written_text(stored, false);
     const Result<sql::Statement> parsed = sql::parse(brief);
@@ -24,7 +25,10 @@ std::string derived_text(const catalog::CatalogSnapshot& present, const sql::Cre
         return std::tie(stream.retain_ms, stream.retain_bytes, stream.schema.delay_ms, stream.schema.max_future_ms,
                         stream.schema.idle_after_ms, stream.schema.topic_configs);
     };
-    if (!fresh || settings_of(fresh.value()) == settings_of(stored)) return brief;
+    if (!fresh) return brief;
+    const bool has_same_names = std::ranges::equal(fresh.value().schema.columns, stored.schema.columns, {},
+                                                   &record::Column::name, &record::Column::name);
+    if (has_same_names && settings_of(fresh.value()) == settings_of(stored)) return brief;
     return sql::written_text(stored, true);
 }
 

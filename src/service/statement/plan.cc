@@ -3,6 +3,7 @@
 #include "apply/registry.h"
 #include "base/ascii.h"
 #include "base/text.h"
+#include "catalog/stars.h"
 #include "catalog/trial.h"
 #include "cluster/shard_calls.h"
 #include "sql/definition_text.h"
@@ -344,6 +345,10 @@ class Planner {
         const bool is_same = is_same_view(present, TRY(sql::stored_view(latest_statement(view))), wanted);
         goal.notes.clear();
         note_state(goal, present.flow(view.name));
+        if (is_same && catalog::has_grown_star(present, TRY(sql::stored_view(latest_statement(view)))))
+            goal.notes.emplace_back(
+                "its * does not have the columns that were added later: list the columns in the file, or send its "
+                "CREATE OR REPLACE");
         // Apply would refuse this, but not in a trial, which has no events.
         const record::StreamPtr source = present.root_stream(wanted.stream);
         if (!is_same && wanted.from_now && source != nullptr && trial_.has_had_events(source->id))

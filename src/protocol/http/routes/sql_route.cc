@@ -73,7 +73,9 @@ class AnswerSink : public query::ResultSink {
         }
         if (!is_read_) {
             writer_.end(end, text_);
-            return Answer{.content_type = content_type_of(format_), .body = std::move(text_)};
+            return Answer{.content_type = content_type_of(format_),
+                          .headers = end.warnings.empty() ? "" : end_fields(format_, end),
+                          .body = std::move(text_)};
         }
         if (!reply_.began()) {
             Answer answer = whole_answer(format_, writer_, end, std::move(text_));
