@@ -45,8 +45,8 @@ const char* exit_codes_text() {
            "    4  not authorised\n"
            "    5  not found\n"
            "    6  conflict, or no quorum\n"
-           "    7  partial success (produce: events were rejected; sql: rows are missing; apply: a dry run found "
-           "changes)\n"
+           "    7  partial success (produce: events were rejected; sql: rows are missing;\n"
+           "       apply: a dry run found changes)\n"
            "   74  disk error, or disk full\n"
            "  124  timeout: the outcome may be unknown\n"
            "  130  interrupted (Ctrl-C)\n";

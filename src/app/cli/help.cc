@@ -108,7 +108,9 @@ std::string command_list(const std::vector<CommandInfo>& commands) {
         if (!command.is_minor) {
             lines.push_back({"  " + command.name, command.summary});
         } else {
-            others += (others.empty() ? "  " : ", ") + command.name;
+            const std::size_t column = others.size() - (others.rfind('\n') + 1);
+            const bool fits = column + command.name.size() + 3 <= 80;  // with its separator and the next comma
+            others += (others.empty() ? "  " : fits ? ", " : ",\n  ") + command.name;
         }
     }
     return concat("Commands (`weir COMMAND --help` shows examples and options)\n", aligned(lines), others, "\n");

@@ -61,7 +61,7 @@ TEST_CASE("programs read what a command can do, and its options") {
     }
     CHECK(beyond_reading ==
           "serve: write\ndemo: write\nconfig reload: write\nkey add: write\nkey rm: destroy\nsql: destroy\nproduce: "
-          "write\n"
+          "write\napply: destroy\n"
           "dead-letters resend: write\nquery save: write\n"
           "query rm: destroy\nschema register: write\ndashboard import: write\ndashboard rm: destroy\n"
           "connection test: write\nsink verify: write\nsink resend: write\nsink discard: destroy\n"
