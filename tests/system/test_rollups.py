@@ -192,13 +192,14 @@ def test_rollups_create_says_when_keep_is_missing_or_cannot_work():
         create(server, "visits", "SELECT window_start, count(*) AS n FROM SESSION(s, 1m) GROUP BY 1 KEEP 5m")
         assert "KEEP FOREVER" in warnings_of(server, "CREATE MATERIALIZED VIEW follows AS " + COUNTS)
         assert not warnings_of(server, f"CREATE MATERIALIZED VIEW keeps AS {COUNTS} KEEP FOREVER")
+        create(server, "hourly", "SELECT bucket(window_start, '1h') AS h, sum(n) AS n FROM minutes GROUP BY 1 KEEP 9d")
         for select, words in [
                 (COUNTS + " KEEP 1m", "at least as long"),
                 ("SELECT sum(n) AS n FROM minutes GROUP BY g KEEP 1d", "bucket(window_start"),
                 ("SELECT sum(n) AS n FROM minutes GROUP BY window_start KEEP 1d", "bucket(window_start"),
                 (COUNTS + " ORDER BY 2 LIMIT 3 KEEP 1d", "only filters and groups"),
                 ("SELECT sum(n) AS n FROM s GROUP BY bucket(ts, '1d') KEEP 1d", "KEEP needs a window"),
-                ("SELECT count(*) AS n FROM keeps KEEP FOREVER", "cannot read another rollup"),
+                ("SELECT sum(n) AS n FROM hourly GROUP BY bucket(h, '1d') KEEP FOREVER", "cannot read another rollup"),
                 ("SELECT sum(n) AS n FROM visits GROUP BY bucket(window_start, '1d') KEEP 1d", "TUMBLE or HOP")]:
             detail = refusal(server, "CREATE MATERIALIZED VIEW v AS " + select)[0]
             assert words in detail, (select, detail)
