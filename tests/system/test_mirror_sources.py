@@ -204,6 +204,17 @@ def columns_stay(t):
     t.is_in("running")
 
 
+def no_longer_generated(t):
+    begin(t, "CREATE TABLE a (id int PRIMARY KEY, twice int GENERATED ALWAYS AS (2 * id) STORED, n int,"
+             "last int GENERATED ALWAYS AS (3 * id) STORED); INSERT INTO a (id, n) VALUES (1, 7)")
+    t.there("UPDATE @.a SET n = 8; ALTER TABLE @.a ALTER twice DROP EXPRESSION")
+    agrees(t, "a", "id, twice, n")
+    t.pause()
+    t.there("ALTER TABLE @.a ALTER last DROP EXPRESSION")
+    t.here("RESUME SOURCE @")
+    becomes(lambda: t.here("SELECT id, twice, n, last FROM @_a"), [[1, 2, 8, 3]], "the values that were generated")
+
+
 def odd_values(t):
     rows = """INSERT INTO @.a VALUES ({0} + 1, 'infinity', '-infinity', 'NaN', 'NaN', 'x'),
         ({0} + 2, '0044-03-15 BC', '10000-01-01', 'Infinity', 1, 'x'); INSERT INTO @.k VALUES ('infinity', {0});"""
@@ -226,7 +237,7 @@ def odd_values(t):
 
 
 def test_mirror_sources_follow_migrations_and_replace_odd_values():
-    side_by_side(columns_follow, columns_stay, odd_values, alone=[migrated_at_once])
+    side_by_side(columns_follow, columns_stay, no_longer_generated, odd_values, alone=[migrated_at_once])
 
 
 def whole_transactions(t):
@@ -326,6 +337,15 @@ def test_mirror_sources_need_only_select_and_replication_with_a_publication():
         t.here("DROP SOURCE @")
         assert t.there("SELECT count(*) FROM pg_publication UNION ALL SELECT count(*) FROM pg_replication_slots") == [
             "3", "0"]
+
+
+def test_mirror_sources_get_rows_that_were_loaded_while_the_table_was_unlogged():
+    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        t = Case(postgres, server, "bulk")
+        t.there("CREATE PUBLICATION everything FOR ALL TABLES")
+        begin(t, "CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (1)", "PUBLICATION 'everything'")
+        t.there("BEGIN; ALTER TABLE @.a SET UNLOGGED; UPDATE @.a SET id = 2; ALTER TABLE @.a SET LOGGED; COMMIT")
+        becomes(lambda: t.here("SELECT id FROM @_a"), [[2]], "the mirror")
 
 
 def test_mirror_sources_in_another_shard_on_the_postgres_port_and_under_a_limited_key():

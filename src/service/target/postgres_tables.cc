@@ -154,8 +154,8 @@ WHERE locktype = 'transactionid' AND mode = 'ExclusiveLock' AND virtualtransacti
 
 std::string lacks_replicated_key(const std::string& table) {
     return table +
-           " has no key that PostgreSQL replicates, so publishing it would make its UPDATEs fail. Add a primary key, "
-           "or set its REPLICA IDENTITY to an index or to FULL";
+           " has no key that PostgreSQL replicates, so publishing it would make its UPDATEs fail. Add a primary key "
+           "that is not DEFERRABLE, or set its REPLICA IDENTITY to an index or to FULL";
 }
 
 std::string name_array(const std::vector<TablePattern>& patterns, bool of_schemas) {
@@ -220,7 +220,8 @@ Status PostgresReader::describe_in_snapshot(PostgresTable& table) {
     table.may_publish = found[6] == "t";
     table.dropped_columns = leading_number<std::int32_t>(found[7]);
     if ((found[1] != "r" && !table.is_partitioned) || found[3] != "p") {
-        table.fault = concat("PostgreSQL cannot replicate ", table.name, ": it is no logged table");
+        table.fault = concat("PostgreSQL cannot replicate ", table.name, ", because it is ",
+                             found[3] == "u" ? "unlogged" : "not an ordinary table");
         return {};
     }
     const Texts cells = TRY(sql_->run(concat(with_leaves, select_source_columns), {id, identity}));

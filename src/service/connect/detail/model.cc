@@ -45,6 +45,7 @@ void members_of_source_table(auto& t, const auto& visit) {
     visit("warning", t.warning), visit("is_filled", t.is_filled), visit("copies", t.copies);
     visit("copied_rows", t.copied_rows), visit("estimated_rows", t.estimated_rows), visit("refused", t.refused);
     visit("published", t.published), visit("dropped_columns", t.dropped_columns);
+    visit("generated_columns", t.generated_columns);
     visit("dropped_lsn", t.dropped_lsn), visit("file", t.file), visit("altered", t.altered);
     visit("partitions", t.partitions), visit("enum_labels", t.enum_labels);
 }

@@ -135,7 +135,7 @@ struct SourceTable {
     std::string published = {};  // changes when changes of it may have gone unpublished
     std::vector<MirroredColumn> columns = {};
     std::vector<std::int32_t> first_numbers = {};  // until it has `columns`: of those that its mirror was created with
-    std::int32_t dropped_columns = 0;
+    std::int32_t dropped_columns = 0, generated_columns = 0;
     std::uint64_t dropped_lsn = 0;  // earlier commits may still have one of those
     std::uint32_t file = 0;
     std::uint32_t altered = 0, partitions = 0, enum_labels = 0;  // checksums

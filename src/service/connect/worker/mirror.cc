@@ -88,15 +88,20 @@ Status Mirror::notice_silent_changes(const target::PostgresTable& now, bool has_
         altered = crc32c(altered, concat(column.number, ' ', column.altered_by, ' '));
     const auto labels = count_added_parts(now.enum_labels, state.enum_labels);
     const auto partitions = count_added_parts(now.partitions, state.partitions);
-    if (now.dropped_columns != state.dropped_columns) state.dropped_lsn = TRY(parts_.reader.wal_mark());
+    // After DROP EXPRESSION, a generated column looks like a new one. But it has values, and may be between others.
+    const auto generated = static_cast<std::int32_t>(now.generated.size());
+    const bool has_lost_columns = now.dropped_columns != state.dropped_columns || generated < state.generated_columns;
+    if (has_lost_columns) state.dropped_lsn = TRY(parts_.reader.wal_mark());
     // ALTER COLUMN ... USING can keep the type, but it rewrites the table. SET DEFAULT and GRANT do not, and TRUNCATE
-    // and VACUUM FULL alter no column.
-    const bool is_rewritten = altered != state.altered && now.file != state.file;
+    // and VACUUM FULL alter no column. Neither does SET UNLOGGED, which hides changes. PostgreSQL refuses that only for
+    // a table that a publication names, as the source's own does.
+    const bool may_have_been_unlogged = !table_.job.definition.said.publication.empty();
+    const bool is_rewritten = now.file != state.file && (altered != state.altered || may_have_been_unlogged);
     // While nobody inspected, a new label may have been used and then renamed.
     const bool has_renamed_labels = !labels || (*labels > 0 && !has_inspected_);
     // A change may have the dropped column in the place of the new one, with the same name and type.
     const bool may_confuse_columns = has_new_columns && table_.job.progress.slot.lsn < state.dropped_lsn;
-    const bool has_replaced_columns = has_new_columns && now.dropped_columns != state.dropped_columns;
+    const bool has_replaced_columns = has_new_columns && has_lost_columns;
     if (is_rewritten || has_renamed_labels || may_confuse_columns || has_replaced_columns || !partitions) {
         need_copy();
     } else if (state.state == "running" || copy_ || !new_partitions_.empty()) {
@@ -108,6 +113,7 @@ Status Mirror::notice_silent_changes(const target::PostgresTable& now, bool has_
         if (!filled.empty() && needs_no_other) new_partitions_ = std::move(filled);
     }
     state.dropped_columns = now.dropped_columns;
+    state.generated_columns = generated;
     state.file = now.file;
     state.altered = altered;
     state.partitions = checksum_of_parts(now.partitions);
