@@ -58,6 +58,30 @@ class AlteringHistory {
         return node_->definitions->stream("s")->version + node_->definitions->stream("t")->version - 2;
     }
 
+    // The entry that defines `reader` was proposed while `v` read `a`, and is applied when `v` reads `b`.
+    void define_reader_late() {
+        restart(true);
+        node_->control(log::RaiseFormat{Format::v5}, true);
+        create("CREATE STREAM a (k INTEGER)", "");
+        create("CREATE STREAM b (k INTEGER)", "");
+        create("CREATE MATERIALIZED VIEW v AS SELECT k, count(*) AS n FROM a GROUP BY k", "");
+        const ObjectId a = node_->definitions->stream("a")->id;
+        create("CREATE OR REPLACE MATERIALIZED VIEW v AS SELECT k, count(*) AS n FROM b GROUP BY k", "");
+        node_->control(log::CatalogDrop{node_->definitions->loose.at(0).id}, true);
+        const std::string reader = "CREATE MATERIALIZED VIEW reader AS SELECT sum(n) AS n FROM v";
+        node_->control(creation_of(reader, *node_->definitions).value(), true);
+        settle();
+        const apply::Definitions::Loose loose = node_->definitions->loose.at(0);
+        node_->control(log::DefineView{loose.id, a, loose.name, loose.statement});
+        node_->control(log::DropStream{a}, true);
+        settle();
+        REQUIRE(node_->definitions->stream("a") == nullptr);
+        REQUIRE(node_->checkpoint());
+        restart(true);
+        REQUIRE(node_->definitions->view("reader") != nullptr);
+        CHECK(node_->definitions->view("reader")->stream == node_->definitions->stream("b")->id);
+    }
+
   private:
     void settle() {
         const bool is_quiet = node_->run_until_quiet();
@@ -151,6 +175,11 @@ TEST_CASE("rule: a derived row is the log's alone: columns change at random unde
         changes += AlteringHistory(seed).run();
     }
     CHECK(changes > 30);
+}
+
+TEST_CASE("a new reader of a view that has just moved to another stream does not need the old stream") {
+    obs::set_log_level(obs::Level::error);
+    AlteringHistory(1).define_reader_late();
 }
 
 }  // namespace weir::sim

@@ -36,6 +36,15 @@ void add_sources_first(ObjectId flow, std::map<ObjectId, const std::vector<Objec
     order.push_back(flow);
 }
 
+// Returns the stream that a new view belongs to. If it reads a view, that may have been replaced by one over another
+// stream since the entry was proposed. The proposed stream could then be dropped, and recovery would miss it.
+record::StreamPtr current_root(const Definitions& present, const sql::CreateView& create, record::StreamPtr proposed) {
+    const record::StreamPtr source = present.source(create.stream);
+    if (present.format < Format::v5 || source == nullptr || !source->view) return proposed;
+    record::StreamPtr root = present.root_stream(create.stream);
+    return root != nullptr ? root : proposed;
+}
+
 // Of a stream or a view, in _objects.
 constexpr const char* put_object_row =
     "INSERT OR REPLACE INTO _objects(id, kind, name, stream, version, statement, created_at, state, progress) "
@@ -391,7 +400,8 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     const auto it = streams_.find(define.stream);
     if (it == streams_.end()) return make_error(Errc::not_found, "the stream of view ", define.name, " is gone");
     const sql::CreateView create = TRY(sql::stored_view(define.statement));
-    FlowPlan plan = TRY(plan_flow(*it->second->def, create, flows_->find_by_name()));
+    const record::StreamPtr root = current_root(present_, create, it->second->def);
+    FlowPlan plan = TRY(plan_flow(*root, create, flows_->find_by_name()));
 
     const auto* named = present_.views.find(define.name);
     View* replaced = create.or_replace && named != nullptr ? views_.at(named->value->id).get() : nullptr;
@@ -399,7 +409,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     if (replaced != nullptr && replaced->replacement != nullptr && replaced->statement == sql::definition(create)) {
         // Back to the definition that is still running. Its catalog entry goes as that of a dropped view does.
         mark_defined(define.id);
-        record_change(define.stream, define.name, define.author);
+        record_change(root->id, define.name, define.author);
         return drop_view(replaced->replacement->id);
     }
     TRY(replaced != nullptr ? flows_->check_replaceable(*replaced, create, plan) : flows_->check_count());
@@ -408,7 +418,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     if (replaced != nullptr && create.keeps_history)
         view->history.kept_before_ms = TRY(Flows::kept_before_ms(*replaced));
     view->id = define.id;
-    view->stream = define.stream;
+    view->stream = root->id;
     view->name = define.name;
     view->statement = sql::definition(create);
     view->created_at_ms = append_ms;
@@ -451,12 +461,13 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
                                                                : ", NULL)"));
     }
     // By value: the view may be dropped again before the next row commit.
-    write_later([define, statement = present.statement, append_ms, building, stands_by](store::Database& database) {
+    write_later([define, stream = root->id, statement = present.statement, append_ms, building,
+                 stands_by](store::Database& database) {
         return database.run(put_object_row, define.id.packed(), stands_by ? "replacement" : "view",
-                            stands_by ? replacement_name(define.name) : define.name, define.stream.packed(), 1,
-                            statement, append_ms, building ? "building" : "live", building ? 0.0 : 1.0);
+                            stands_by ? replacement_name(define.name) : define.name, stream.packed(), 1, statement,
+                            append_ms, building ? "building" : "live", building ? 0.0 : 1.0);
     });
-    record_change(define.stream, define.name, define.author);
+    record_change(root->id, define.name, define.author);
     tell_view(present);
     TRY(flows_->seed(present));
     return stands_by && !building ? finish_replacement(present) : Status();

@@ -160,7 +160,8 @@ Result<std::int64_t> Applier::Flows::kept_before_ms(const View& old) {
 
 Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::Restated>& restated) {
     const auto move_all = [&]() -> Status {
-        const std::string old_rows = seed_name(old) + "_all", next_rows = seed_name(next) + "_all";
+        // One entry may replace `next` in turn, and it may have other rows by then.
+        const std::string old_rows = seed_name(old) + "_last", next_rows = seed_name(next) + "_first";
         if (old.op) old.op->release_rows();
         TRY(make_seed(old_rows, old));
         if (next.history.has_kept_rows()) TRY(keep_history(old, next, old_rows));
