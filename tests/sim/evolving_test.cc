@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
@@ -58,7 +59,7 @@ class EvolvingHistory {
         three_.on_leader = [this](Node& node) { use(node); };
         three_.own_check = [this] { return check(); };
         three_.comparable = [this](std::string tables) { return comparable(std::move(tables)); };
-        three_.frees_names = true;
+        three_.acts_as_catalog = true;
         for (std::size_t number = 0; number < cluster::voters_min; number++)
             three_.machine(number).world.changes_ids = true;
     }
@@ -117,14 +118,22 @@ class EvolvingHistory {
             to_create_, [&present](const NamedText& one) { return present.source(one.first) == nullptr; });
         if (missing == to_create_.end())
             is_complete_ = is_complete_ || !is_busy(present);
-        else if (present.loose.empty() && prng_.chance(0.02))
+        else if (present.loose.empty() && unanswered() == 0 && prng_.chance(0.1))
             create(node, missing->second);
         if (present.view("keyed") == nullptr) return;
         note_changes(present);
         if (prng_.chance(0.02)) send(node, prng_.chance(0.7) ? "w" : "x");
         if (prng_.chance(0.02)) send_id(node);
-        if (changes_ && prng_.chance(0.02)) change(node);
+        if (changes_ && unanswered() < 2 && prng_.chance(0.05)) change(node);
     }
+
+    // Each statement takes an entry of its own. Without a limit they would come faster than they are committed, and the
+    // second half of each would wait behind an ever longer backlog.
+    void propose(Node& node, const log::Section& section) {
+        node.to_admission.push_back(
+            replica::message::Control{log::encode_section(section), [held = token_](LogIndex, const Status&) {}, true});
+    }
+    long unanswered() const { return token_.use_count() - 1; }
 
     void note_changes(const apply::Definitions& present) {
         for (const char* name : {"windowed", "keyed"})
@@ -147,15 +156,17 @@ class EvolvingHistory {
         }
         const Result<log::CatalogPut> put = creation_of(text, *node.definitions);
         if (!put) return node.world.fail(text + ": " + put.error().detail);
-        node.control(put.value(), true);
+        propose(node, put.value());
     }
 
     void send(Node& node, const std::string& name) {
         std::string lines;
-        for (std::uint64_t left = prng_.below(3) + 1; left > 0; left--, sent_++)
-            append_all(lines, R"({"unread":7,"k":)", prng_.below(5), ",\"n\":", sent_ % 100,
-                       ",\"ts\":", 1'000'000'000'000 + 1'000 * sent_ - prng_.below(5'000),
+        for (std::uint64_t left = prng_.below(3) + 1; left > 0; left--, sent_++) {
+            const std::uint64_t key = prng_.below(5), late_ms = prng_.below(5'000);  // in one order for all compilers
+            append_all(lines, R"({"unread":7,"k":)", key, ",\"n\":", sent_ % 100,
+                       ",\"ts\":", 1'000'000'000'000 + 1'000 * sent_ - late_ms,
                        name == "x" && prng_.chance(0.15) ? ",\"_deleted\":true}\n" : "}\n");
+        }
         node.send(
             lines, [](replica::IngestOutcome&&) {}, name);
     }
@@ -182,14 +193,14 @@ class EvolvingHistory {
         if (forgets_ids() && state && state.value().end_offset > 4 && prng_.chance(0.5)) {
             const auto offset =
                 static_cast<std::int64_t>(prng_.below(static_cast<std::uint64_t>(state.value().end_offset - 4)));
-            return node.control(log::Remove{stream->id, 0, {{offset + 2, offset + 4}}, true}, true);
+            return propose(node, log::Remove{stream->id, 0, {{offset + 2, offset + 4}}, true});
         }
         const char* const key = stream->schema.dedup_key.size() == 1 ? "(k, id)" : "(id)";
         const auto define =
             alteration_of(prng_.chance(0.2) ? "ALTER STREAM z ALTER COLUMN m TYPE REAL"
                                             : concat("ALTER STREAM z SET DEDUP KEY ", key, " WITHIN 1d"),
                           *node.definitions);
-        if (define) node.control(define.value(), true);
+        if (define) propose(node, define.value());
     }
 
     // Apply refuses some of these, for example while a flow is being built. All nodes must refuse the same.
@@ -238,7 +249,7 @@ class EvolvingHistory {
         const auto define = alteration_of(
             concat(stream.is_table() ? "ALTER TABLE " : "ALTER STREAM ", stream.name, " ", changes[prng_.below(3)]),
             *node.definitions);
-        if (define) node.control(define.value(), true);
+        if (define) propose(node, define.value());
     }
 
     std::string check() {
@@ -258,7 +269,8 @@ class EvolvingHistory {
     std::uint64_t seed_;
     Prng prng_;
     ThreeNodes three_;
-    std::vector<NamedText> to_create_;  // each when those before it exist
+    std::shared_ptr<int> token_ = std::make_shared<int>();  // a statement holds it until its answer or a crash
+    std::vector<NamedText> to_create_;                      // each when those before it exist
     bool is_complete_ = false, changes_ = false, is_trimmed_ = false;
     std::uint64_t sent_ = 0, next_id_ = 0, stored_again_ = 0;
     std::vector<std::uint64_t> acknowledged_;  // ids in z
@@ -269,15 +281,14 @@ class EvolvingHistory {
 
 }  // namespace
 
-// By hand: sim_test "*views are replaced*". It is not in the default run, because seed 4 fails for an unknown reason:
-// after the changes, it waits in vain for the new views.
-TEST_CASE("three nodes: views are replaced and columns change at random, and all nodes stay equal", "[.][many]") {
+// More histories: WEIR_FIRST_SEED=1 WEIR_SEEDS=100 sim_test "*views are replaced*"
+TEST_CASE("three nodes: views are replaced and columns change at random, and all nodes stay equal") {
     obs::set_log_level(obs::Level::error);
     const char* const seeds = std::getenv("WEIR_SEEDS");
     const char* const first_seed = std::getenv("WEIR_FIRST_SEED");
-    const std::uint64_t first = first_seed == nullptr ? 1 : std::stoull(first_seed);
+    const std::uint64_t first = first_seed == nullptr ? 3 : std::stoull(first_seed);
     Tally sum;
-    for (std::uint64_t seed = first; seed < first + (seeds == nullptr ? 12 : std::stoull(seeds)); seed++) {
+    for (std::uint64_t seed = first; seed < first + (seeds == nullptr ? 4 : std::stoull(seeds)); seed++) {
         EvolvingHistory history(seed);
         const ThreeNodes& three = history.run();
         INFO("seed " << seed);

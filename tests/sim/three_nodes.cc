@@ -10,6 +10,7 @@ namespace weir::sim {
 namespace {
 
 constexpr std::uint64_t patience_steps = 120'000;
+constexpr std::uint64_t repeat_after_steps = 2'000;
 constexpr std::uint64_t compare_every_entries = 32;
 
 }  // namespace
@@ -183,11 +184,14 @@ void ThreeNodes::use(Node& node) {
 void ThreeNodes::define(Node& node) {
     const apply::Definitions& present = *node.definitions;
     for (const auto& loose : present.loose) {
+        std::uint64_t& repeat_at = repeat_at_[{loose.id, loose.dropping}];
+        if (acts_as_catalog && now_ < repeat_at) continue;
+        repeat_at = now_ + repeat_after_steps;
         if (loose.dropping) {
             node.control(log::CatalogDrop{loose.id});
         } else if (loose.kind == log::ObjectKind::stream) {
             node.control(log::DefineStream{loose.id, 1, loose.name, loose.statement});
-        } else if (frees_names && loose.name != "v") {
+        } else if (acts_as_catalog && loose.name != "v") {
             const ObjectId root = present.root_stream(sql::stored_view(loose.statement).value().stream)->id;
             const auto free_name = [&node, id = loose.id](LogIndex, const Status& defined) {
                 if (!defined) node.control(log::CatalogDrop{id});

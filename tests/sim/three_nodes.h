@@ -18,6 +18,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::sim {
@@ -51,7 +52,9 @@ class ThreeNodes {
     std::function<std::string()> own_check;
     // Set: tables are compared in spite of own_check, as far as this leaves them in a digest.
     std::function<std::string(std::string)> comparable;
-    bool frees_names = false;  // of views that apply refuses, as the catalog does
+    // Set: as the catalog does, it repeats the second half of a statement only once a second, and frees the name of a
+    // view that apply refuses.
+    bool acts_as_catalog = false;
 
   private:
     struct Stall {  // of a thread, or of the whole process
@@ -100,6 +103,7 @@ class ThreeNodes {
     std::map<LogIndex, std::string> tables_;  // as the first node had them there
     Term handing_over_;                       // the term whose leader has begun to
     std::optional<log::DefineView> last_view_;
+    std::map<std::pair<ObjectId, bool>, std::uint64_t> repeat_at_;  // by Loose::id and Loose::dropping
     std::map<ObjectId, LogIndex> dropped_views_;
 };
 
