@@ -24,7 +24,9 @@ step "Start PostgreSQL, MongoDB, Redis, a webhook and three nodes"
 start_neighbours
 pg "CREATE TABLE customers (id int PRIMARY KEY, country text);
           INSERT INTO customers SELECT i, ('{BR,DE,JP,US}'::text[])[i % 4 + 1] FROM generate_series(1, 100) i"
-mkdir lake
+pg "CREATE TABLE countries (code text PRIMARY KEY, region text);
+          INSERT INTO countries VALUES ('BR', 'west'), ('DE', 'east'), ('FR', 'east'), ('JP', 'east'), ('US', 'west')"
+mkdir lake vault
 sed "s|FOLDER|$PWD|" "$here/weir.toml" > weir.toml
 for node in n1 n2 n3; do start_node $node; done
 expect "the cluster is highly available" true cluster highly_available
@@ -65,6 +67,8 @@ printf 'country,orders,cents\n%s\n' "$books" | tr , '\t'
 expect "Weirhouse" "$books" totals rows 'SELECT country, orders, cents FROM revenue_1m'
 expect "the view over that view, read by psql" "$books" \
   psql postgresql://analyst@127.0.0.1:18071/weir -XAt -F, -c 'SELECT country, orders, cents FROM revenue ORDER BY 1'
+expect "the view that joins a mirror" "$(totals sed -E 's/^(BR|US)/west/; s/^(DE|FR|JP)/east/' orders.csv)" \
+  totals rows 'SELECT region, orders, cents FROM revenue_by_region'
 expect "PostgreSQL" "$books" totals pg 'SELECT country, orders, cents FROM revenue'
 expect "MongoDB" "$books" totals mongodb revenue country orders cents
 expect "Redis" "$books" totals redis revenue country orders cents
@@ -77,6 +81,8 @@ expect "its new column" 100 jq -Rn '[inputs | split(",")[3] | tonumber] | add' h
 fired='[FIRING] checkout_fails: errors='  # an alert whose query fails also fires, but with another text
 expect "the webhook has the alert" "$fired" grep -m1 -oF "$fired" webhook.log
 grep -m1 -F "$fired" webhook.log
+expect "the archive has caught up" running rows 'SELECT state FROM sys.archive WHERE lag_ms = 0'
+weir archive verify vault --config weir.toml
 
 step "Every target has the same totals"
 weir sql "SELECT stream, received, stored, duplicate FROM sys.counters WHERE stream IN ('clicks', 'orders')"

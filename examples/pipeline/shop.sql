@@ -1,4 +1,4 @@
--- In: clicks over HTTP, orders as Avro from a Kafka client, and customers as a mirror of a PostgreSQL table.
+-- In: clicks over HTTP, orders as Avro from a Kafka client, and mirrors of two PostgreSQL tables.
 CREATE STREAM clicks (
   id TEXT, customer_id INTEGER, page TEXT, status INTEGER, ts TIMESTAMP,
   EVENT TIME ts DELAY 1m, DEDUP KEY (id) WITHIN 1d
@@ -7,7 +7,7 @@ CREATE STREAM orders (
   id TEXT, customer_id INTEGER, cents INTEGER, ts TIMESTAMP,
   EVENT TIME ts DELAY 1m, DEDUP KEY (id) WITHIN 7d
 ) SCHEMA 'orders-value';
-CREATE SOURCE customers_cdc FROM postgres('public.customers') INTO customers;
+CREATE SOURCE shop_db FROM postgres('public.customers', 'public.countries');
 
 -- Enrich: an event gets the country that its customer has when it arrives.
 CREATE STREAM sales AS
@@ -25,6 +25,11 @@ CREATE MATERIALIZED VIEW traffic_1m AS
 -- A view over a view: the totals follow every change of the minutes.
 CREATE MATERIALIZED VIEW revenue AS
   SELECT country, sum(orders) AS orders, sum(cents) AS cents FROM revenue_1m GROUP BY country;
+
+-- A view that joins a mirror: when a country moves to another region, its revenue moves with it.
+CREATE MATERIALIZED VIEW revenue_by_region AS
+  SELECT c.region, sum(r.orders) AS orders, sum(r.cents) AS cents
+  FROM revenue r JOIN countries c ON c.code = r.country GROUP BY c.region;
 
 -- Out. The connections are in the server's settings.
 CREATE SINK revenue_to_postgres FROM revenue_1m INTO postgres('revenue');

@@ -349,6 +349,7 @@ def test_apply_takes_the_examples_and_leaves_mirrors_to_their_source():
     with LogicalPostgres() as postgres, tempfile.TemporaryDirectory() as folder:
         postgres.rows("CREATE TABLE customers (id int PRIMARY KEY, country text);"
                       "INSERT INTO customers VALUES (1, 'DE');"
+                      "CREATE TABLE countries (code text PRIMARY KEY, region text);"
                       "CREATE SCHEMA crm; CREATE TABLE crm.leads (id int PRIMARY KEY)")
         nowhere = "127.0.0.1:1"  # the sinks and the alert have nothing to send
         urls = {"postgres": postgres.url, "lake": f"file://{folder}/lake", "mongodb": f"mongodb://{nowhere}/shop",
