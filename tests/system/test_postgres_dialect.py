@@ -198,3 +198,24 @@ def test_postgres_dialect_sends_intervals_with_months() -> None:
         assert sent("SELECT INTERVAL '-1 month 1 day'", False) == b"-1 mons +1 day"
         session.execute("SET intervalstyle = iso_8601")
         assert [sent(question, False), sent("SELECT INTERVAL '1 year'", False)] == [b"P1Y2M3DT5H", b"P1Y"]
+
+
+def test_postgres_dialect_has_semi_anti_and_asof_joins() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE STREAM orders (id INTEGER, sku TEXT, day DATE)")
+        server.sql("CREATE STREAM prices (sku TEXT, since TIMESTAMP, cents INTEGER)")
+        server.sql("INSERT INTO orders VALUES (1, 'a', '2026-01-02'), (2, 'a', '2026-01-09'), (3, 'b', '2026-01-02'), "
+                   "(4, NULL, '2026-01-02')")
+        server.sql("INSERT INTO prices VALUES ('a', '2026-01-01', 10), ('a', '2026-01-05', 20), "
+                   "(NULL, '2026-01-01', 30)")
+        valid = "prices p ON p.sku = o.sku AND p.since <= o.day"
+        for text, rows in (
+                ("id FROM orders ANTI JOIN prices USING (sku)", [(3,), (4,)]),
+                ("id, sku FROM orders o LEFT SEMI JOIN prices p ON p.sku = o.sku", [(1, "a"), (2, "a")]),
+                ("* FROM (SELECT id, sku FROM orders) o SEMI JOIN prices USING (sku)", [(1, "a"), (2, "a")]),
+                ("anti.id FROM orders anti JOIN prices USING (sku)", [(1,), (1,), (2,), (2,)]),
+                (f"id, cents FROM orders o ASOF JOIN {valid}", [(1, 10), (2, 20)]),
+                (f"id, cents FROM orders o ASOF LEFT JOIN {valid}", [(1, 10), (2, 20), (3, None), (4, None)])):
+            assert session.execute(f"SELECT {text} ORDER BY 1").fetchall() == rows, text
+        assert state(session, f"SELECT id FROM orders o ASOF RIGHT JOIN {valid}") == "0A000"
+        assert state(session, "SELECT cents FROM orders SEMI JOIN prices USING (sku)") == "42703"

@@ -434,7 +434,7 @@ class Parser {
         return sees("WINDOW", ahead) && can_be_name(peek(ahead + 1)) && sees("AS", ahead + 2);
     }
     bool sees_semi_or_anti(std::size_t ahead) const {
-        return has_additions_ && !is_postgres_ && (sees("SEMI", ahead) || sees("ANTI", ahead));
+        return has_additions_ && (sees("SEMI", ahead) || sees("ANTI", ahead));
     }
     bool sees_join(std::size_t ahead) const {
         while (ahead < 5 && (peek(ahead).is_one_of(join_words) || sees("ASOF", ahead) || sees_semi_or_anti(ahead)))

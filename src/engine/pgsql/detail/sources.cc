@@ -10,6 +10,7 @@ namespace weir::pgsql::detail {
 namespace {
 
 using syntax::Join;
+using syntax::Keeps;
 using syntax::Table;
 
 constexpr std::size_t fields_max = 10'000;  // of all tables of one FROM
@@ -27,6 +28,15 @@ std::string_view without_schema(std::string_view name) {
 
 Value column_value(std::string sql, const Column& column) {
     return {.sql = std::move(sql), .type = column.type, .modifier = column.modifier};
+}
+
+// Returns the words that join the table to those before it.
+std::string_view join_words_of(const Table& table, bool has_condition, bool is_asof) {
+    if (table.keeps != Keeps::pairs) return table.keeps == Keeps::matched ? " SEMI JOIN " : " ANTI JOIN ";
+    if (table.join == Join::left) return is_asof ? " ASOF LEFT JOIN " : " LEFT JOIN ";
+    if (table.join == Join::right) return " RIGHT JOIN ";
+    if (table.join == Join::full) return " FULL JOIN ";
+    return is_asof ? " ASOF JOIN " : has_condition ? " JOIN " : ", ";
 }
 
 }  // namespace
@@ -47,23 +57,25 @@ Source Translator::from(const std::vector<Table>& tables, Scope& scope) {
         const bool keeps_left = table.join == Join::left || table.join == Join::full;
         for (std::size_t i = first; i < scope.fields.size(); ++i)
             if (i < right ? keeps_right : keeps_left) scope.fields[i].is_optional = true;
-        if (table.is_asof || (keeps_right && has_comma))
+        if (table.is_asof && (keeps_right || table.on == nullptr))
+            lack(table.join_span.first, "0A000", "ASOF can only be a JOIN or a LEFT JOIN with ON");
+        if (keeps_right && has_comma)
             lack(table.join_span.first, "0A000", "this join is not supported here: put it into a subquery");
         if (table.join == Join::comma) first = right;
         has_comma = has_comma || (table.join == Join::comma && !out.sql.empty());
         const std::optional<Problem> lack_before = lack_;
+        // Only the condition of a SEMI or ANTI JOIN sees its table.
+        const bool only_filters = table.keeps != Keeps::pairs;
+        std::vector<Field> before(scope.fields.begin(),
+                                  scope.fields.begin() + static_cast<std::ptrdiff_t>(only_filters ? right : 0));
         const std::string on = join_condition(table, scope, first, right);
-        if (table.join == Join::left && next.is_empty) {
+        if (only_filters) scope.fields = std::move(before);
+        if (next.is_empty && (only_filters ? table.keeps == Keeps::unmatched : table.join == Join::left)) {
             lack_ = lack_before;
             continue;
         }
         const bool is_first = out.sql.empty();
-        if (!is_first)
-            out.sql += table.join == Join::left    ? " LEFT JOIN "
-                       : table.join == Join::right ? " RIGHT JOIN "
-                       : table.join == Join::full  ? " FULL JOIN "
-                       : on.empty()                ? ", "
-                                                   : " JOIN ";
+        if (!is_first) out.sql += join_words_of(table, !on.empty(), table.is_asof && !out.is_empty && !next.is_empty);
         out.sql += table.form == Table::Form::group && !is_first ? "(" + next.sql + ")" : next.sql;
         if (!on.empty()) out.sql += " ON " + on;
         out.is_empty = table.join == Join::right  ? next.is_empty
