@@ -142,7 +142,9 @@ CHANGES = {
                                                            trial.alter("DROP COLUMN extra", "v"))),
     "new-dedup-key": lambda batch: batch.each(lambda trial: [trial.alter(f"SET DEDUP KEY ({key}) WITHIN 1d", "v")
                                                              for key in ("id", "v")]),
+    "wider-type": lambda batch: batch.each(lambda trial: trial.widen("DECIMAL(20,2)")),
     "delete": lambda batch: batch.each(lambda trial: trial.delete()),
+    "forget-ids": lambda batch: batch.each(lambda trial: trial.delete(forgets_ids=True)),
     "copy-events": lambda batch: batch.each(lambda trial: trial.copy("SELECT *")),
     "copy-columns": lambda batch: batch.each(lambda trial: trial.copy("(id, sec, v) SELECT id, sec, v")),
     "restore": lambda batch: batch.node.restore(),
@@ -198,6 +200,9 @@ NOT_APPLICABLE = {
     "no other type compares with it": lambda c: c.role == "mixed-join" and not TYPES[c.type].partner,
     "a stream has no primary key": lambda c: c.role == "primary-key" and c.ends_in_stream(),
     "only a DEDUP KEY can be set anew": lambda c: c.change == "new-dedup-key" and c.role != "dedup-key",
+    "only a DEDUP KEY has ids to forget": lambda c: c.change == "forget-ids" and c.role != "dedup-key",
+    "only this type widens with all its values unchanged":
+        lambda c: c.change == "wider-type" and c.type != "DECIMAL(12,2)",
     "a table has no DEDUP KEY": lambda c: c.role == "dedup-key" and c.carrier == "table",
     "a query gives computed JSON as TEXT":
         lambda c: (c.type, c.role, c.way_out) == ("JSON", "computed", "http-query") and c.reader_has_role(),

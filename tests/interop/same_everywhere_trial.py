@@ -294,11 +294,22 @@ class Trial:
         except Refused as error:
             self.refusals.append(str(error))
 
-    def delete(self):
-        """Deletes row 0 by its value. The twin only marks it, so that its DEDUP KEY stays known."""
+    def widen(self, kind):
+        """After the change, the later rows also have a value that only the wider type holds."""
+        refusals = len(self.refusals)
+        self.alter(f"ALTER COLUMN v TYPE {kind}", "v")
+        if len(self.refusals) > refusals or self.case.way_in == "mirror":  # Its source keeps the narrow type.
+            return
+        self.oracle(f"ALTER TABLE {self.base.twin} ALTER COLUMN v TYPE {kind}")
+        self.second.append((self.second[-1][0] + 1, "123456789012345678.91"))
+
+    def delete(self, forgets_ids=False):
+        """Deletes row 0 by its value. The twin only marks it if its DEDUP KEY is to stay known."""
         form, v = "port" if "port" in self.case.way_in + self.case.way_out else "http", self.first[0][1]
-        self.sql(f"DELETE FROM {self.base.name} WHERE v = {spell(self.case.type, v, form)} CASCADE", form)
-        self.oracle(f"UPDATE {self.base.twin} SET gone = true WHERE v = %s", [v], ZONE if form == "port" else "UTC")
+        clauses = "CASCADE FORGET IDS" if forgets_ids else "CASCADE"
+        self.sql(f"DELETE FROM {self.base.name} WHERE v = {spell(self.case.type, v, form)} {clauses}", form)
+        removal = f"DELETE FROM {self.base.twin}" if forgets_ids else f"UPDATE {self.base.twin} SET gone = true"
+        self.oracle(f"{removal} WHERE v = %s", [v], ZONE if form == "port" else "UTC")
 
     def copy(self, how):
         old, self.base = self.base, dataclasses.replace(self.base, name=f"copy{self.n}")
