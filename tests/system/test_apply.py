@@ -298,7 +298,7 @@ def test_apply_goes_on_after_a_rename_under_a_derived_stream_with_a_star():
         assert applies(server, script) == ["ALTER STREAM s ADD COLUMN z TEXT", "alter big"]
         script = edited(script, "amount > 1", "amount > 2")
         assert applies(server, script) == ["alter big"] and applies(server, script) == []
-        server.post("s", '[{"k":"a","n":2,"z":"x"},{"k":"b","n":3,"z":"y"}]')
+        server.post("s", '{"k":"a","n":2,"z":"x"}\n{"k":"b","n":3,"z":"y"}')
         assert server.sql("SELECT k, big.n, z, total.n FROM big, total") == [["b", 3, "y", 3]]
         refuses(server, edited(script, "z TEXT", "z TEXT, n TEXT FROM '$.other'"), "big", "two columns called n")
         refuses(server, edited(script, "SELECT *", "SELECT k"), "big", "Create another stream")
