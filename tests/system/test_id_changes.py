@@ -1,5 +1,7 @@
 """SET DEDUP KEY and DELETE ... FORGET IDS."""
+import glob
 import json
+import os
 import threading
 
 from harness import Server, wait_for, wait_live
@@ -50,6 +52,24 @@ def test_ids_a_new_key_knows_the_stored_events():
         assert counts(server, orders([1, 1])) == (1, 1)
         assert server.metric("weir_dedup_changes_waiting") == 0
         doctor(server)
+
+
+def test_ids_a_rebuilt_file_hides_no_event_behind_one_from_before_the_key():
+    with Server() as server:
+        server.sql("CREATE STREAM s (id INTEGER) PARTITIONS 1 RETAIN 30d")
+        assert counts(server, orders(range(400))) == (400, 0)
+        server.sql("ALTER STREAM s SET DEDUP KEY (id) WITHIN 30d FROM NOW")
+        assert counts(server, orders(range(400))) == (400, 0)
+        server.stop()
+        runs = glob.glob(server.data + "/d/shards/0/streams/*/dedup/*.dd")
+        assert runs
+        for run in runs:
+            os.truncate(run, 10)
+        server.start()
+        assert counts(server, orders(range(400))) == (0, 400)
+        server.stop()
+        server.start()
+        assert server.sql("SELECT _offset FROM s WHERE id = 7 ORDER BY 1") == [[7], [407]]
 
 
 def test_ids_forgotten_events_can_be_sent_again():

@@ -228,6 +228,13 @@ Status leave_out_ids(os::Disk& disk, const RepairJob& job, std::uint64_t& next_r
     return {};
 }
 
+// Says whether an event below the offset `below` may have been appended at `since_ms` or later.
+bool has_events_since(const log::PartitionState& partition, std::int64_t below, std::int64_t since_ms) {
+    return std::ranges::any_of(partition.segments, [&](const log::SegmentState& segment) {
+        return segment.base_offset < below && segment.last_append_ms >= since_ms;
+    });
+}
+
 }  // namespace
 
 void join_ranges(std::vector<PlaceRange>& ranges) {
@@ -304,15 +311,21 @@ Status Applier::begin_repair() {
             const dedup::RunState& lost = run->state();
             if (!run->is_damaged() || stream->unmendable.contains(lost.number)) continue;
             const record::Stream& def = *stream->def;
-            const std::int64_t within_ms = def.schema.dedup_within_ms;
+            const std::int64_t within_ms = def.schema.dedup_within_ms, width_ms = dedup::bucket_width_ms(within_ms);
             // A change of WITHIN may have counted ids to the next bucket, and a checkpoint what had expired to its
             // last.
             const std::int64_t oldest_bucket = lost.bucket - std::int64_t{stream->buckets_behind};
             const std::int64_t first_bucket = std::max(oldest_bucket, stream->expired_bucket + 1);
             TRY(flush_logs());
             // What has expired of it is of use to look-ups alone.
-            if (first_bucket > oldest_bucket)
-                forget_past_runs(*stream, first_bucket * dedup::bucket_width_ms(within_ms) - 1);
+            if (first_bucket > oldest_bucket) forget_past_runs(*stream, first_bucket * width_ms - 1);
+            // The new run has each id once, so an event from before SET DEDUP KEY could hide a later one from look-ups.
+            for (std::size_t p = 0; stream->key_version != 0 && p < stream->known.size(); p++) {
+                if (!has_events_since(stream->partitions[p]->state(), stream->known[p].from, first_bucket * width_ms))
+                    continue;
+                forget_past_runs(*stream, (lost.bucket + 1) * width_ms - 1);
+                break;
+            }
             obs::log(obs::Level::warning, "dedup_run_damaged",
                      {{"stream", def.name}, {"file", run->path()}, {"what", "it is rebuilt from the events"}});
             RepairJob job = repair_job(*stream, applied_);
