@@ -261,6 +261,20 @@ def test_row_joins_follow_renamed_columns_and_delete():
         assert server.sql("SELECT * FROM w ORDER BY 1") == [[1, None], [2, None]]
 
 
+def test_row_joins_keep_their_stored_rows_when_an_unread_column_is_dropped():
+    views = {"turned": "SELECT a.id, rank() OVER (ORDER BY a.m) AS r FROM a JOIN b ON b.k = a.id",
+             "outer_join": "SELECT a.id, b.m, c.id AS c FROM a RIGHT JOIN b ON b.k = a.k LEFT JOIN c ON c.k = a.id"}
+    with Server() as server:
+        define(server, views)
+        change(server, 1, 20)
+        for table in "ab":
+            server.sql(f"ALTER TABLE {table} DROP COLUMN n")
+        server.stop()
+        server.start()
+        change(server, 2, 20)
+        assert check(server.sql, views) == 2
+
+
 def test_row_joins_star_in_exists_reads_no_column():
     select = "SELECT id FROM a WHERE NOT EXISTS (SELECT * FROM b WHERE b.k = a.id)"
     with Server() as server:

@@ -216,6 +216,8 @@ def test_row_steps_refusals_say_where_why_and_what_works():
                  "RANGE without a distance"),
                 ("SELECT id, median(n) OVER (ORDER BY n) AS r FROM a", "median", "whole partition"),
                 ("SELECT id, lag(n, k) OVER (ORDER BY n) AS r FROM a", "k)", "whole number"),
+                ("SELECT " + " + ".join(f"rank() OVER (ORDER BY n + {i})" for i in range(60)) + " AS r FROM a",
+                 "rank() OVER (ORDER BY n + 50)", "at most 100 steps"),
                 ("SELECT id, rank() OVER w AS r FROM a", "rank", "no such window"),
                 ("SELECT id FROM a WHERE rank() OVER (ORDER BY n) = 1", "rank", "QUALIFY"),
                 ("SELECT max(n) OVER (ROWS UNBOUNDED FOLLOWING) AS r FROM a", "max", "cannot begin"),

@@ -166,9 +166,10 @@ class RowViewPlanner::From {
     }
 
     // Gives the scope's rows the columns of the names, in their order, which a star shows. Helper columns go.
+    // A dropped column has only the name of its table. It stays, because the stored rows of later steps have it.
     void restore_names() {
         RowRelation& rows = scope_.rows;
-        const auto is_named = [](const RowColumn& column) { return !column.name.empty(); };
+        const auto is_named = [](const RowColumn& column) { return !column.name.empty() || !column.table.empty(); };
         Mapping written;
         for (const RowColumn& name : names_.columns) {
             const std::optional<std::size_t> column = rows.place_of(name.id);

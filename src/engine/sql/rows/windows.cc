@@ -197,6 +197,9 @@ Status RowViewPlanner::plan_windows(RowScope& scope, const syntax::Select& selec
         return plan_rank(scope, left[0], bound, where);
     TRY(require_sixth(distinct[0]->token, "a window function other than one row_number() with a bound"));
     while (!left.empty()) {
+        if (plan_.steps.size() > row_steps_max)
+            return refuse(left[0].call->token,
+                          "a view has at most 100 steps, and each different OVER adds some: split it into several");
         const std::string key = order_key_of(scope, left[0].window);
         const auto others = std::stable_partition(
             left.begin(), left.end(), [&](const WindowedCall& one) { return order_key_of(scope, one.window) == key; });
