@@ -252,8 +252,7 @@ class Trial:
         if case.carrier == "column-files":  # A partition gets a column file from 2,000 events on.
             filling = [(1099 + 100 * i, self.first[1][1]) for i in range(2100)]
             self.write(self.base, "mirror" if case.way_in == "mirror" else "http-json", filling)
-        forbids_rename = case.change == "rename-column" and CARRIERS[case.carrier]  # as every flow does
-        if "copy" not in case.change and not forbids_rename:
+        if "copy" not in case.change:
             self.build()
 
     def build(self):

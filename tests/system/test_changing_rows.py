@@ -168,6 +168,14 @@ def test_changing_rows_need_a_table_of_their_own():
         has_rows(server, "lake", 1)
 
 
+def test_changing_rows_a_sink_warns_of_a_decimal_that_its_files_round():
+    with Folder() as files, Server(env=settings(None, out=files.url)) as server:
+        server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, rate DECIMAL, price DECIMAL(10, 2))")
+        answer = json.loads(server.sql_answer("CREATE SINK lake FROM t INTO out('t') FORMAT ICEBERG")[2])
+        [warning] = answer["warnings"]
+        assert "column rate" in warning and "9 places" in warning, warning
+
+
 def test_changing_rows_a_tombstone_deletes_its_row_in_postgres():
     with PostgresTarget() as postgres, KafkaServer(env=settings(None, pg=postgres.url)) as server:
         def warnings(statement):

@@ -8,6 +8,7 @@
 #include "connect/detail/model.h"
 #include "connect/detail/runner.h"
 #include "os/bell.h"
+#include "record/exact_number.h"
 #include "record/json.h"
 #include "sql/tokens.h"
 #include "target/file_store.h"
@@ -215,6 +216,24 @@ std::vector<std::string> warnings_of_tombstones(const Parts& parts, const Change
                    ". To delete the row of its key instead, create the sink with KEY (...) DELETE ON TOMBSTONE")};
 }
 
+// Returns a warning for each DECIMAL without a scale, if the new sink's files must give it one.
+std::vector<std::string> warnings_of_rounding(const Parts& parts, const Definition& definition) {
+    const record::StreamPtr relation = parts.catalog.snapshot()->source(definition.said.relation);
+    const Result<Kind> kind = kind_of_endpoint(parts, definition.said);
+    if (definition.said.is_source || relation == nullptr || !kind || !has_files(kind.value()) ||
+        definition.file_format() == target::FileFormat::ndjson)
+        return {};
+    std::vector<std::string> warnings;
+    for (const record::Column& column : relation->schema.columns) {
+        const record::DecimalType type{column.precision, column.scale};
+        if (!column.is_exact() || type.scale != record::DecimalType::no_scale) continue;
+        warnings.push_back(concat("column ", column.name, " is a DECIMAL without a scale, and files need one, so its ",
+                                  "values are rounded to ", int{type.in_files().scale},
+                                  " places there. To keep more, give it a scale or make it TEXT"));
+    }
+    return warnings;
+}
+
 Status check_format(const Change& statement, Format in_force) {
     if (statement.deletes_on_tombstone) return require_format(in_force, Format::v5, "DELETE ON TOMBSTONE");
     if (statement.is_source && (!statement.tables.empty() || !statement.publication.empty()))
@@ -336,8 +355,10 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
     catalog::Changed changed = TRY(put_revised(parts.catalog, definition_kind, statement.name,
                                                {definition.revision, definition.id, encode_definition(definition)}));
     changed.warnings = std::move(warnings);
-    if (statement.verb == Change::Verb::create)
+    if (statement.verb == Change::Verb::create) {
         std::ranges::move(warnings_of_tombstones(parts, statement), std::back_inserter(changed.warnings));
+        std::ranges::move(warnings_of_rounding(parts, definition), std::back_inserter(changed.warnings));
+    }
     if (statement.is_source && statement.from == Change::From::now && !parts.is_trial)
         TRY(await_position(parts, definition));
     return changed;
