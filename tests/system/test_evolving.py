@@ -1,5 +1,6 @@
 """Changing a running pipeline: DEFAULT from now on, RENAME COLUMN under its readers, and ALTER TABLE."""
 import glob
+import http.client
 import json
 import os
 import tempfile
@@ -26,8 +27,16 @@ def warnings_of(server, statement):
 
 
 def send(server, stream, *events):
+    """Returns when the flows show the events, which can take longer than a query waits by itself."""
     status, answer = server.post(stream, "\n".join(map(json.dumps, events)))
     assert status == 200 and answer["rejected"] == 0, answer
+    server.sql("SELECT 1", min_index=answer["applied_index"])
+
+
+def settled(server):
+    """Waits until nothing is being built."""
+    builds = "SELECT name FROM sys.views WHERE state <> 'live' OR replacement_progress IS NOT NULL"
+    becomes(lambda: server.sql(builds), [], "the builds")
 
 
 def statement_of(server, stream):
@@ -101,6 +110,7 @@ def test_evolving_a_rebuild_after_a_compaction_needs_from_retained():
             server.sql(view.format(name))
             becomes(lambda: columns_of(server, "v"), [name], "the view")
         server.sql("ALTER STREAM t COMPACT")
+        becomes(lambda: server.sql("SELECT count(*) FROM t"), [[1]], "the compaction")
         assert "compacted" in refusal(server, view.format("total"))
         assert server.sql("SELECT * FROM v") == [[10]]
         server.sql(view.format("total") + " FROM RETAINED")
@@ -142,6 +152,7 @@ def create_pipeline(server, p):
     server.sql(f"CREATE TABLE {p}t (k TEXT PRIMARY KEY, label TEXT)")
     for reader in READERS:
         server.sql("CREATE " + reader.format(p=p, s=p + "s", t=p + "t"))
+        settled(server)
 
 
 def assert_same_pipelines(server):
@@ -286,6 +297,7 @@ def test_evolving_a_table_changes_under_its_readers():
         assert "ALTER STREAM" in refusal(server, "ALTER TABLE s ADD e TEXT", 404)
         server.sql("ALTER TABLE t ADD label TEXT FROM '$.other'")
         server.sql("CREATE MATERIALIZED VIEW fresh AS SELECT c, count(*) AS n FROM t GROUP BY c")
+        settled(server)
         doctor(server)
         go_on()
         assert server.sql("SELECT * FROM fresh ORDER BY c") == server.sql("SELECT c, count(*) FROM t GROUP BY c")
@@ -450,7 +462,7 @@ def test_evolving_three_nodes_stay_equal_while_senders_go_on_and_leaders_die():
                         if node.post("s", json.dumps({"id": len(stored), "g": len(stored) % 2}))[0] == 200:
                             stored.append(len(stored))
                             break
-                    except OSError:
+                    except (OSError, http.client.HTTPException):
                         continue
 
         def more_events():

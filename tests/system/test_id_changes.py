@@ -142,8 +142,11 @@ def test_ids_change_under_kafka_clients_and_extra_places_are_logged():
         server.sql("ALTER STREAM s SET DEDUP KEY (amount) WITHIN 1h")
         produce("1.50", "1.005")
         assert kcat(server.kafka, "-C", "-t", "s", "-e", "-f", "%o %s\n").splitlines()[2:] == [b'2 {"amount":1.005}']
-        with open(server.log.name) as log:
-            assert any("decimal_digits" in line and "kept them all" in line for line in log)
+
+        def is_logged():
+            with open(server.log.name) as log:
+                return any("decimal_digits" in line and "kept them all" in line for line in log)
+        wait_for(is_logged, "the warning in the log")
 
 
 def test_ids_change_on_three_nodes_while_a_sender_goes_on():

@@ -7,7 +7,7 @@ from harness import Server, wait_for, wait_live
 from sharded import Sharded
 from targets import Folder, PostgresTarget, becomes, settings
 from test_alter import refusal
-from test_evolving import columns_of, doctor, send, warnings_of
+from test_evolving import columns_of, doctor, send, settled, warnings_of
 from test_keys import Client, keys_variable
 from test_live import Tail
 from test_postgres_port import PostgresServer, connect
@@ -17,12 +17,6 @@ HOUR = 3_600_000
 START = 1_700_000_000_000 // HOUR * HOUR
 EVENTS = "CREATE STREAM {} (g INTEGER, h INTEGER, n INTEGER) PARTITIONS 1"
 TIMED_EVENTS = EVENTS.replace(")", ", ts TIMESTAMP, EVENT TIME ts)")
-
-
-def settled(server):
-    """Waits until nothing is being built."""
-    builds = "SELECT name FROM sys.views WHERE state <> 'live' OR replacement_progress IS NOT NULL"
-    becomes(lambda: server.sql(builds), [], "the builds")
 
 
 def replace(server, name, query):
@@ -99,6 +93,7 @@ def test_replacing_streams_join_the_new_rows_from_then_on():
         server.sql("CREATE STREAM below AS SELECT a.n, total FROM asks a ASOF JOIN v ON v.g <= a.g")
         server.sql("CREATE MATERIALIZED VIEW summed AS SELECT word, sum(total) AS total FROM asks a JOIN v "
                    "ON v.g = a.g GROUP BY word")
+        settled(server)
         send(server, "s", {"g": 1, "n": 1}, {"g": 2, "n": 2})
         send(server, "asks", {"g": 1, "n": 1}, {"g": 2, "n": 2})
         # The new view is younger than its readers, and reads their stream too. They must see its rows of that entry.
@@ -197,6 +192,7 @@ def test_replacing_a_rebuild_forgets_deleted_events_and_takes_the_present_table(
             server.sql("ALTER MATERIALIZED VIEW V REBUILD")
             assert tail.next()[1]["row"] == {"due": 20}
         server.sql("ALTER MATERIALIZED VIEW total REBUILD")
+        settled(server)
         assert server.sql("SELECT * FROM v, total") == [[1, 20, 20]]
         assert server.sql("SELECT count(*) FROM sys.changes WHERE statement LIKE '%REBUILD'") == [[2]]
         # CASCADE reaches a reader that is older than the view.
@@ -381,10 +377,11 @@ def test_replacing_stays_within_a_keys_scope_and_works_on_each_port_and_shard():
         ops.sql("DROP VIEW hidden")
         admin.sql("CREATE MATERIALIZED VIEW shop_sum AS SELECT sum(n) AS n FROM shop_v")
         for _ in range(2):  # the second time, the reader is older than the view
-            admin.sql(rebuild)
-            admin.sql("ALTER MATERIALIZED VIEW shop_sum REBUILD")
-            admin.sql(rebuild)
+            for statement in rebuild, "ALTER MATERIALIZED VIEW shop_sum REBUILD", rebuild:
+                admin.sql(statement)
+                settled(ops)
         ops.sql("CREATE OR REPLACE MATERIALIZED VIEW shop_v AS SELECT k, n FROM secret")
+        settled(ops)
         assert admin.sql("SELECT name FROM sys.views") == [["shop_t"]]
         assert admin.attempt("DROP VIEW shop_sum")[0] == 404
     with PostgresServer() as server, connect(server.postgres) as session:

@@ -3,11 +3,11 @@ import json
 
 import generated_steps
 from generated_steps import HOUR
-from harness import Server, wait_for
+from harness import Server, wait_for, wait_live
 from targets import Receiver, becomes, settings
 from test_keys import Client, keys_variable
 from test_live import Tail
-from test_row_views import create, refusal
+from test_row_views import create, refusal, send
 from three_nodes import Cluster
 
 # Forms that the generator does not make.
@@ -27,13 +27,6 @@ SPELLINGS = {
     "last_day": "SELECT id FROM a WHERE at > ago('1d') AND at < current_timestamp + 1d",
     "no_later": "SELECT id FROM a WHERE NOT EXISTS (SELECT 1 FROM s WHERE s.k = a.id AND s.at > now() + 1h)",
 }
-
-
-def send(server, source, rows):
-    """Returns when the views show the rows, which can take longer than a query waits by itself."""
-    status, answer = server.post(source, "\n".join(map(json.dumps, rows)))[:2]
-    assert status == 200, answer
-    server.sql("SELECT 1", min_index=answer["applied_index"])
 
 
 def now_ms(server):
@@ -176,6 +169,7 @@ def test_row_steps_create_warns_of_expensive_changes_and_sys_views_counts_them()
                 ("listed", "SELECT id FROM t WHERE id NOT IN (SELECT n FROM t)", None)]:
             said = warnings_of(server, f"CREATE MATERIALIZED VIEW {name} AS {select}")
             assert words in said and "expensive_changes" in said if words else not said, (name, said)
+            wait_live(server, name)
         costs = "SELECT name, expensive_changes, expensive_rows FROM sys.views"
         before = {name: cost for name, *cost in server.sql(costs)}
         send(server, "t", [{"id": 5, "n": 1}, {"id": 6, "n": 0}])

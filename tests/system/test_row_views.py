@@ -70,7 +70,11 @@ def create_views(server, suffix=""):
 
 
 def send(server, stream, events):
-    assert not events or server.post(stream, "\n".join(map(json.dumps, events)))[0] == 200
+    """Returns when the views show the events, which can take longer than a query waits by itself."""
+    if events:
+        status, answer = server.post(stream, "\n".join(map(json.dumps, events)))
+        assert status == 200, answer
+        server.sql("SELECT 1", min_index=answer["applied_index"])
 
 
 def random_changes(seed, count=150):

@@ -367,7 +367,10 @@ def test_sql_a_page_of_a_view_is_the_same_in_the_server_and_in_a_worker():
                    "FROM TUMBLE(visits, 1h) GROUP BY window_start, who")
         whos = ["ann", "O'Neil", "bär", "1", "10", "", "2024-01-01", None]
         events = [json.dumps({"ts": "2024-01-01T0%d:%02d:00Z" % (i % 3, i % 60), "who": whos[i % 8], "bytes": 2**53 + i, "ratio": i / 7}) for i in range(400)]
-        assert server.post("visits", "\n".join(events))[1]["accepted"] == 400
+        wait_live(server, "people")
+        sent = server.post("visits", "\n".join(events))[1]
+        assert sent["accepted"] == 400
+        server.sql("SELECT 1", min_index=sent["applied_index"])
         conditions = ["", "window_start = '2024-01-01'", "window_start >= '2024-01-01T01:00:00Z'", "window_start > 1704067200000", "window_start = 'soon'", "who = 'O''Neil'",
                       "who > 'a'", "who = 1", "who = '1'", "who < 10", "n = 17", "n = '17'", "n >= 17 AND who > ''", "bytes > 9007199254740993", "first < '2024-01-01T00:30:00+01:00'",
                       "mean > 1.5", "mean > 28", "absent = 1", "WHO = 'bär'"]
@@ -384,12 +387,22 @@ def test_sql_a_page_of_a_view_is_the_same_in_the_server_and_in_a_worker():
             body = re.sub(rb'"(elapsed|elapsed_ms)":[0-9.]+', b"", told.read())
             return told.status, body, {name: value for name, value in told.getheaders() if name not in ("Date", "Content-Length")}
 
+        def applied_index():
+            return json.loads(server.sql_answer("SELECT 1")[2])["applied_index"]
+
+        index = applied_index()
         for i, statement in enumerate(asked):
             form = ("", "ndjson", "csv", "JSON")[i % 4]
-            *here, fields = answer(statement, form)
-            *in_a_worker, worker_fields = answer(statement + " " * 5000, form)  # so long ones are for workers
-            # Rows that take their time are sent before their end is known, and what is said of them behind them.
-            late = {"Transfer-Encoding", "Trailer", *", ".join((fields.get("Trailer", ""), worker_fields.get("Trailer", ""))).split(", ")}
-            differing = {name for name, _ in fields.items() ^ worker_fields.items()} - late
-            assert here == in_a_worker and not differing, (statement, form, here, fields, in_a_worker, worker_fields)
+            while True:
+                *here, fields = answer(statement, form)
+                *in_a_worker, worker_fields = answer(statement + " " * 5000, form)  # so long ones are for workers
+                # Rows that take their time are sent before their end is known, and what is said of them behind them.
+                trailers = ", ".join((fields.get("Trailer", ""), worker_fields.get("Trailer", ""))).split(", ")
+                late = {"Transfer-Encoding", "Trailer", *trailers}
+                differing = {name for name, _ in fields.items() ^ worker_fields.items()} - late
+                if here == in_a_worker and not differing:
+                    break
+                # An answer has the log's index, which the server's own entries can move between the two.
+                earlier, index = index, applied_index()
+                assert index != earlier, (statement, form, here, fields, in_a_worker, worker_fields)
         connection.close()

@@ -5,7 +5,7 @@ from harness import Server
 from targets import Folder, PostgresTarget, becomes, settings
 from test_alter import refusal
 from test_connectors import stops
-from test_evolving import doctor, send, warnings_of
+from test_evolving import doctor, send, settled, warnings_of
 from three_nodes import Cluster
 
 HOUR = 3_600_000
@@ -39,6 +39,7 @@ def create_pipeline(server, prefix, whole, decimal):
     server.sql(f"CREATE TABLE {prefix}t (k INTEGER PRIMARY KEY, w {whole})")
     for flow in FLOWS.values():
         server.sql("CREATE " + flow.replace("@", prefix))
+        settled(server)
 
 
 def send_to_both(server, chance, hour, fraction=0, groups=5):
@@ -100,6 +101,7 @@ def test_widening_is_refused_whole_where_results_would_change():
         server.sql("CREATE MATERIALIZED VIEW fine AS SELECT g, sum(n) AS total, sum(d) AS d FROM s GROUP BY g")
         for flow in in_the_way:
             server.sql("CREATE " + flow)
+            settled(server)
         send(server, "s", {"g": 1, "n": 3})
         said = refusal(server, "ALTER STREAM s ALTER n TYPE REAL")
         for flow, why in in_the_way.items():
