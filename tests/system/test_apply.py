@@ -4,7 +4,7 @@ import json
 import os
 import tempfile
 
-from harness import ROOT, Server, wait_for
+from harness import ROOT, Server, wait_for, free_ports
 from sharded import Sharded
 from targets import settings
 from test_mirrors import LogicalPostgres
@@ -351,7 +351,7 @@ def test_apply_takes_the_examples_and_leaves_mirrors_to_their_source():
                       "INSERT INTO customers VALUES (1, 'DE');"
                       "CREATE TABLE countries (code text PRIMARY KEY, region text);"
                       "CREATE SCHEMA crm; CREATE TABLE crm.leads (id int PRIMARY KEY)")
-        nowhere = "127.0.0.1:1"  # the sinks and the alert have nothing to send
+        nowhere = f"127.0.0.1:{free_ports(1)[0]}"  # the sinks and the alert have nothing to send
         urls = {"postgres": postgres.url, "lake": f"file://{folder}/lake", "mongodb": f"mongodb://{nowhere}/shop",
                 "redis": f"redis://{nowhere}", "ops": f"http://{nowhere}/hook"}
         with Server(env=settings(folder, **urls)) as server:
