@@ -4,7 +4,7 @@ import json
 import os
 import tempfile
 
-from harness import ROOT, Server, wait_for, free_ports
+from harness import ROOT, Server, free_ports, wait_for
 from sharded import Sharded
 from targets import settings
 from test_mirrors import LogicalPostgres
