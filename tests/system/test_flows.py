@@ -291,11 +291,10 @@ def test_a_statement_that_cannot_work_is_refused_with_its_position() -> None:
                 (join + "JOIN products p ON p.sku = o.sku ^COLLATE NOCASE", "compared exactly"),
                 (join + "JOIN products p ON p.sku = ^o.nope", "no such column: o.nope"),
                 (join + "ASOF JOIN products p ON ^p.sku = o.sku", "add p.sku <= a value"),
-                (join + "^RIGHT JOIN products p ON p.sku = o.sku", "not supported"),
-                ("CREATE MATERIALIZED VIEW x AS SELECT count(*) AS n FROM orders, ^json_each(items)",
-                 "derived stream")]:
+                (join + "^RIGHT JOIN products p ON p.sku = o.sku", "not supported")]:
             answer = server.sql_answer(statement.replace("^", ""))
             assert problem(answer)[2] == statement.index("^") and why in answer[2].decode(), (statement, answer)
+        server.sql("CREATE MATERIALIZED VIEW x AS SELECT count(*) AS n FROM orders, json_each(items)")
         for i in range(9):
             status = server.sql_answer(f"CREATE STREAM c{i} AS SELECT * FROM {f'c{i - 1}' if i else 'orders'}")[0]
             assert (status == 200) == (i < 8)
