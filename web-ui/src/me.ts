@@ -13,6 +13,7 @@ export interface Caller {
 
 // Undefined on a server without keys, and until the server has answered.
 export const me = computed(() => (cluster.value as { caller?: Caller } | undefined)?.caller);
+export const isCallerKnown = computed(() => cluster.value !== undefined);
 
 // write: send events, resend dead letters, reset a consumer group. save: dashboards and saved queries.
 // admin: CREATE, ALTER and DROP of streams, views and alerts. operate: sinks, sources, links, nodes and settings.

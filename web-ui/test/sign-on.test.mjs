@@ -197,7 +197,11 @@ test("the page starts again after a refusal, and the next user sees no earlier S
   await page.context().clearCookies(); // as after 12 hours
   provider.claims = { sub: "8", name: "eight", groups: ["shop"] };
   await page.goto(`${it.node.url}/sql`);
-  await press(page, "Log in with single sign-on");
+  const button = page.getByRole("button", { name: "Log in with single sign-on" });
+  await button.waitFor();
+  // The screen is there before the server has said who has logged in.
+  await page.route("**/v1/cluster*", (route) => page.locator(".editor-text").waitFor().then(() => route.continue()).catch(() => undefined));
+  await button.click();
   await page.getByTitle("Log out: eight, reader").waitFor();
   await page.locator("main h1").waitFor({ state: "attached" });
   assert.doesNotMatch((await kept(page)) + (await page.locator("main").innerHTML()), /private/);

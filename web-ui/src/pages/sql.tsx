@@ -1,7 +1,7 @@
 // SQL: an editor, what there is to ask, and the answer as it comes.
 import { useSignal } from "@preact/signals";
 import { useEffect, useMemo, useRef } from "preact/hooks";
-import { may, me } from "../me.ts";
+import { isCallerKnown, may, me } from "../me.ts";
 import { apiKey, get, usePart, useResource } from "../api.ts";
 import { AddToDashboard } from "../dashboard/add.tsx";
 import { clock, day, durationMs, full, seconds, withUnit, zoneName } from "../format.ts";
@@ -36,9 +36,10 @@ const timeChoices: [string, number][] = [["10 s", 10_000], ["1 m", 60_000], ["10
 
 // What a key may is known only once it got more than a reader does.
 const mayTakeAll = (r: Result) => !(apiKey.value || me.value) || r.rows.length > readerRows;
+// Until the server has said who the caller is, the draft may be an earlier user's.
 const stored = () => {
   try {
-    return sessionStorage.getItem(draft) ?? "";
+    return (isCallerKnown.peek() && sessionStorage.getItem(draft)) || "";
   } catch {
     return "";
   }
@@ -93,12 +94,15 @@ export default function Sql() {
     if (statement && onlyReads(statement.text)) void start(statement);
   }, [asked]);
   useEffect(() => {
+    if (asked === null) text.value ||= stored();
+  }, [isCallerKnown.value]);
+  useEffect(() => {
     try {
-      sessionStorage.setItem(draft, hasDelete(text.value) ? "" : text.value);
+      if (isCallerKnown.value) sessionStorage.setItem(draft, hasDelete(text.value) ? "" : text.value);
     } catch {
       // It is only not there after a reload.
     }
-  }, [text.value]);
+  }, [text.value, isCallerKnown.value]);
   useEffect(() => () => cancel(), []);
   useEffect(() => {
     if (!refresh || !visible.value || now?.state !== "done" || !onlyReads(now.statement)) return;
