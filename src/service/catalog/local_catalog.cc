@@ -452,7 +452,7 @@ void LocalCatalog::finish_drops(const Promise& promise, Changed outcome, bool dr
     const auto present = snapshot();
     for (const Loose& loose : present->loose)
         if (loose.dropping && loose.id != outcome.id && !finishing_.get()->contains(loose.id)) ids.push_back(loose.id);
-    if (ids.empty()) return promise->set_value(outcome);
+    if (ids.empty()) return promise->set_value(std::move(outcome));
     note_finishing(ids);
     // What came last goes first: views before the stream that they read. The last one's answer is the statement's.
     std::ranges::sort(ids, std::greater<>());

@@ -36,8 +36,8 @@ TEST_CASE("a definition is read back, and shown as a statement that says the sam
     for (const std::string text :
          {"CREATE SINK \"a-b\" FROM orders INTO lake('it''s') FORMAT iceberg EVERY 1m FROM '2026-01-31T00:00:00.000Z'",
           "CREATE SINK a FROM orders INTO hook FROM NOW", "CREATE SOURCE a FROM lake('*.csv') INTO orders",
-          "CREATE SOURCE a FROM db('public.*', 'b.t') EXCEPT ('public.s') PREFIX db_ OVERWRITE PUBLICATION 'p' ON "
-          "ERROR STOP",
+          "CREATE SOURCE a FROM db('public.*', 'b.t') EXCEPT ('public.s') PREFIX db_ OVERWRITE",
+          "CREATE SOURCE a FROM db('public.*') PUBLICATION 'p' ON ERROR STOP",
           "CREATE SOURCE a FROM db('t') INTO t PUBLICATION 'p' ON ERROR CONTINUE"}) {
         Definition definition;
         definition.said = std::get<sql::ChangeConnector>(test::ok(sql::parse(text)));

@@ -238,9 +238,8 @@ class RandomWorld {
              "(SELECT sum(id) * 1000 + min(id) AS id, n, count(*) AS r, max(t) AS t, '{}' AS doc" + from + where +
                  " GROUP BY n)",
              "(SELECT 1 AS id, count(*) AS n, max(r) AS r, min(t) AS t, '{}' AS doc" + from + where + ")",
-             "(SELECT x.id * 1000 + coalesce(y.id, 0) AS id, coalesce(y.n, 2) AS n, y.r, x.t, x.doc FROM o x LEFT JOIN "
-             "o y "
-             "ON y.n = x.n AND y.ok)",
+             concat("(SELECT x.id * 1000 + coalesce(y.id, 0) AS id, coalesce(y.n, 2) AS n, y.r, x.t, x.doc ",
+                    "FROM o x LEFT JOIN o y ON y.n = x.n AND y.ok)"),
              rows + "n, r, t, doc FROM o UNION ALL SELECT -1 - id, n, r, t, doc" + from + where + ")"});
     }
 
