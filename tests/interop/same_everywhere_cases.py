@@ -141,7 +141,7 @@ CHANGES = {
     "drop-column": lambda batch: batch.each(lambda trial: (trial.alter("ADD COLUMN extra TEXT DEFAULT 'x'", "v"),
                                                            trial.alter("DROP COLUMN extra", "v"))),
     "new-dedup-key": lambda batch: batch.each(lambda trial: [trial.alter(f"SET DEDUP KEY ({key}) WITHIN 1d", "v")
-                                                             for key in ("id", "v")]),
+                                                             for key in ("id", trial.case.dedup_key())]),
     "wider-type": lambda batch: batch.each(lambda trial: trial.widen("DECIMAL(20,2)")),
     "delete": lambda batch: batch.each(lambda trial: trial.delete()),
     "forget-ids": lambda batch: batch.each(lambda trial: trial.delete(forgets_ids=True)),
@@ -178,6 +178,10 @@ class Case(NamedTuple):
 
     def ends_in_stream(self):
         return self.carrier in ("stream", "column-files", "derived-stream")
+
+    def dedup_key(self):
+        """Rows that only fill a file or close a window repeat a value, and must not be duplicates."""
+        return "v, sec" if self.carrier == "column-files" or self.has_windows() else "v"
 
     def has_windows(self):
         return (self.carrier, self.way_out) == ("view", "parquet-sink")  # Files take only final windows.

@@ -136,7 +136,7 @@ class Trial:
         if self.case.has_windows():
             columns += f", ts TIMESTAMP FROM '${inside}.sec', EVENT TIME ts"
         if relation.key == "dedup":
-            key = "v, sec" if self.case.carrier == "column-files" or self.case.has_windows() else "v"
+            key = self.case.dedup_key()
             columns += f", DEDUP KEY ({key}) WITHIN 1d"
         self.sql(f"CREATE STREAM {relation.name} ({columns}) PARTITIONS 1")
 
