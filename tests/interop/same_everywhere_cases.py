@@ -207,6 +207,7 @@ NOT_APPLICABLE = {
     "only a DEDUP KEY has ids to forget": lambda c: c.change == "forget-ids" and c.role != "dedup-key",
     "only this type widens with all its values unchanged":
         lambda c: c.change == "wider-type" and c.type != "DECIMAL(12,2)",
+    "a mirror keeps a JSON key as TEXT": lambda c: (c.type, c.way_in, c.role) == ("JSON", "mirror", "primary-key"),
     "a table has no DEDUP KEY": lambda c: c.role == "dedup-key" and c.carrier == "table",
     "a query gives computed JSON as TEXT":
         lambda c: (c.type, c.role, c.way_out) == ("JSON", "computed", "http-query") and c.reader_has_role(),
