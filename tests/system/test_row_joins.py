@@ -68,11 +68,11 @@ def change(server, seed, count):
              "apply catches up", 120)
 
 
-def follow_changes(views):
+def follow_changes(views, define=define, change=change, check=check, first_changes=20):
     early, late = dict(list(views.items())[::2]), dict(list(views.items())[1::2])
     with Server() as server:
         define(server, early)
-        change(server, 1, 20)
+        change(server, 1, first_changes)
         for name, select in late.items():
             create(server, name, select)
         assert check(server.sql, views) > len(views) / 2

@@ -2,6 +2,7 @@
 import json
 
 import generated_steps
+import test_row_joins
 from generated_steps import HOUR
 from harness import Server, wait_for, wait_live
 from targets import Receiver, becomes, settings
@@ -59,23 +60,7 @@ def check(ask, views):
 
 
 def follow_changes(views):
-    early, late = dict(list(views.items())[::2]), dict(list(views.items())[1::2])
-    with Server() as server:
-        define(server, early)
-        change(server, 1, 25)
-        for name, select in late.items():
-            create(server, name, select)
-        assert check(server.sql, views) > len(views) / 2
-        for seed in range(2, 8):
-            change(server, seed, 2)
-        check(server.sql, views)
-        server.kill()
-        server.start()
-        change(server, 8, 30)
-        check(server.sql, views)
-        server.stop()
-        doctor = server.cli("doctor", "--data", server.data + "/d")
-        assert doctor.returncode == 0 and b"not compared" not in doctor.stdout, doctor.stdout + doctor.stderr
+    test_row_joins.follow_changes(views, define, change, check, first_changes=25)
 
 
 def test_row_steps_generated_views_equal_their_queries():

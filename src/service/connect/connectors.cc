@@ -177,7 +177,7 @@ Result<catalog::Changed> Connectors::change(const sql::ChangeConnector& statemen
                                 ask, statement);
     Result<catalog::Changed> changed = change_connector(parts, ask, statement);
     supervisor_->bell.ring();
-    // Whoever has paused a sink may change its target next, or send events that it must not write yet.
+    // After the answer, the caller may change the target, or send events that the sink must not write yet.
     using enum sql::ChangeConnector::Verb;
     if (changed && (statement.verb == pause || statement.verb == drop)) supervisor_->await_outdated_runners();
     return changed;

@@ -1,4 +1,4 @@
-// `weir sink verify | resend | discard NAME` and `weir source verify NAME`: an ALTER, and what came of it.
+// `weir sink verify | resend | discard` and `weir source verify` each send an ALTER and print its result.
 #include "base/encodings.h"
 #include "base/json_text.h"
 #include "base/number_text.h"

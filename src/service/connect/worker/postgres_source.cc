@@ -306,7 +306,7 @@ class SlotReader {
         return is_following_ && first != UINT64_MAX ? reader_.confirm(first, wants_reply) : Status();
     }
 
-    Job& job_;  // of the first source, for what all have in common
+    Job& job_;  // the first source's job, which has the settings that all sources share
     PostgresReader& reader_;
     PublicationGuard& guard_;
     SlotStore store_;
