@@ -60,6 +60,8 @@ Status CatalogReader::begin(const QueryRequest& request) {
     tables_.clear();
     stream_rows_.clear();
     pass_keys_ = {};
+    pushed_names_.clear();
+    pushed_scans_.clear();
     if (streams_.size() > kept_definitions_max) streams_.clear();
     if (view_shapes_.size() > kept_definitions_max) view_shapes_.clear();
     applied_ = TRY(read_applied(reader_));

@@ -31,6 +31,8 @@
 
 namespace weir::query {
 
+class TermEvaluator;
+
 class CatalogReader {
   public:
     // All outlive this object. `fingerprint_key`: of the shard's log.
@@ -59,10 +61,13 @@ class CatalogReader {
     Status add_tables(const std::vector<std::string>& names);
 
     // Behind add_tables(): a statement that leaves more of the work to scans, whose tables are added too. Nothing:
-    // there is none, or SQLite refuses the query. The parameters' texts must outlive the query.
+    // there is none, or SQLite refuses the query. The parameters' texts must outlive the query. A second call
+    // takes the tables of the first away.
     Result<std::optional<sql::Pushdown>> push_down(const sql::RewrittenQuery& query,
-                                                   const std::vector<store::Value>& parameters);
-    // The ReadLimits::prepare of that statement, which reduces the streams of its joins. It can be taken once.
+                                                   const std::vector<store::Value>& parameters,
+                                                   bool allows_lookups = true);
+    // The ReadLimits::prepare of that statement, which reduces the streams of its joins and reads its lookups. It can
+    // be taken once.
     std::function<Status()> take_preparation() { return std::exchange(pass_keys_, {}); }
     bool met_damaged_column_file() const { return met_damage_; }      // since begin()
     Result<StreamTableParts> parts_of_stream(std::string_view name);  // Errors: not_found, corrupt, io
@@ -133,6 +138,9 @@ class CatalogReader {
     Status decide_caching(const std::vector<std::string>& names);
     Result<StreamTableParts> parts_of(const Table& table);
     std::optional<std::int64_t> stored_rows(const std::string& name);  // of what was added; pushed_query.cc
+    // False: the plan cannot be used.
+    Result<bool> add_pushed_tables(const sql::Pushdown& plan, const sql::RewrittenQuery& query,
+                                   const std::vector<store::Value>& parameters);
     Status add_view(const Table& table);
     Status add_with_keys(const Table& table);
     Status add_system_table(const std::string& name);
@@ -156,6 +164,8 @@ class CatalogReader {
     std::map<std::string, std::optional<Table>, std::less<>> tables_;         // by the name that was asked for
     std::map<std::string, std::shared_ptr<store::TableSource>> stream_rows_;  // added, by the stream's name
     std::function<Status()> pass_keys_;
+    std::vector<std::string> pushed_names_;                   // of the tables that push_down() has added
+    std::vector<std::weak_ptr<TermEvaluator>> pushed_scans_;  // which those tables own
     std::vector<TableRows> server_tables_;
     sql::StreamScope scope_;
     std::string leader_;

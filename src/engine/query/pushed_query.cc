@@ -31,6 +31,14 @@ struct PushedQuery {
     Status pass_keys_of(const std::string& subquery) const {
         return is_explained ? Status() : pass_keys(plan, subquery, scans, context);
     }
+    Status prepare() const {
+        for (const auto& scan : scans)
+            TRY(TermEvaluator::check_lookups_pay(scan));
+        TRY(pass_keys_of(""));
+        for (const auto& scan : scans)
+            TRY(scan->read_lookups());
+        return {};
+    }
 };
 
 class SubqueryTable final : public store::TableSource {
@@ -101,7 +109,12 @@ std::optional<std::int64_t> CatalogReader::stored_rows(const std::string& name) 
 }
 
 Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::RewrittenQuery& query,
-                                                              const std::vector<store::Value>& parameters) {
+                                                              const std::vector<store::Value>& parameters,
+                                                              bool allows_lookups) {
+    for (const std::string& name : std::exchange(pushed_names_, {}))
+        reader_.withdraw(name);
+    for (const std::weak_ptr<TermEvaluator>& earlier : std::exchange(pushed_scans_, {}))
+        if (const auto scan = earlier.lock()) scan->forget_rows();
     const auto stream = [this](const std::string& name) -> std::optional<sql::PushdownCatalog::Stream> {
         const auto rows = stream_rows_.find(name);
         if (rows == stream_rows_.end()) return std::nullopt;
@@ -116,45 +129,62 @@ Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::Rewritt
         return std::optional<sql::Pushdown>();
     auto plan =
         sql::push_down(query.sql, {[this](std::string_view name) { return find(name); }, stream, is_stable_scalar,
-                                   [this](const std::string& name) { return stored_rows(name); }});
+                                   [this](const std::string& name) { return stored_rows(name); }, allows_lookups});
     // The authoriser sees the user's statement, and not the parts that scans evaluate.
     if (!plan || !compile_query(reader_, query.sql, parameters)) return std::optional<sql::Pushdown>();
+    if (TRY(add_pushed_tables(*plan, query, parameters))) return plan;
+    return plan->has_lookups ? push_down(query, parameters, false) : std::optional<sql::Pushdown>();
+}
+
+Result<bool> CatalogReader::add_pushed_tables(const sql::Pushdown& plan, const sql::RewrittenQuery& query,
+                                              const std::vector<store::Value>& parameters) {
     const auto has_groups = [](const sql::PushedScan& scan) {
         return scan.mode != sql::PushedScan::Mode::rows || scan.top;
     };
-    const auto grouping = static_cast<std::size_t>(std::ranges::count_if(plan->scans, has_groups));
+    const auto grouping = static_cast<std::size_t>(std::ranges::count_if(plan.scans, has_groups));
     // The keys take their memory before the groups do, and then leave only the lists of rows.
     const auto pushed = std::make_shared<PushedQuery>(PushedQuery{
-        *plan, {&reader_, parameters, scan_options_.threads, scan_options_.group_bytes_max / 2, &met_damage_}});
+        plan, {&reader_, parameters, scan_options_.threads, scan_options_.group_bytes_max / 2, &met_damage_}});
     pushed->is_explained = notes_ != nullptr;
     PushedContext context = pushed->context;
+    // All lookups together get half of what groups get. A KeyTable holds less than 4 GiB.
+    const auto looking_up = static_cast<std::size_t>(
+        std::ranges::count_if(plan.scans, [](const sql::PushedScan& scan) { return !scan.lookups.empty(); }));
+    context.lookup_bytes_max =
+        std::min<std::size_t>(scan_options_.group_bytes_max / 2 / std::max<std::size_t>(looking_up, 1), INT32_MAX);
     context.group_bytes_max = scan_options_.group_bytes_max / std::max<std::size_t>(grouping, 1);
-    for (const sql::PushedScan& scan : plan->scans) {
+    for (const sql::PushedScan& scan : plan.scans) {
         StreamTableParts parts = TRY(parts_of_stream(scan.stream));
-        if (parts.is_mostly_gaps() && scan.join_keys.empty()) return std::optional<sql::Pushdown>();
+        if (parts.is_mostly_gaps() && scan.join_keys.empty()) return false;
         const auto evaluator = TermEvaluator::make(std::move(parts), scan, context);
+        pushed_names_.insert(pushed_names_.end(), {scan.name, scan.name + " inputs"});
         // A stream may have a column with one of the names that were made up.
-        if (!evaluator ||
-            !add_source(scan.name, scan.stream,
-                        make_pushed_table(evaluator.value(), key_sources_of(*plan, pushed->scans.size()))))
-            return std::optional<sql::Pushdown>();
+        if (!evaluator || !add_source(scan.name, scan.stream,
+                                      make_pushed_table(evaluator.value(), key_sources_of(plan, pushed->scans.size()))))
+            return false;
         pushed->scans.push_back(evaluator.value());
+        pushed_scans_.push_back(evaluator.value());
     }
     std::int64_t rows = 1;  // nobody knows those of a subquery
-    for (const std::string& name : plan->subqueries.empty() ? std::vector<std::string>() : query.tables)
+    for (const std::string& name : plan.subqueries.empty() ? std::vector<std::string>() : query.tables)
         rows = std::max(rows, stored_rows(name).value_or(0));
     for (const sql::PushedSubquery& subquery : pushed->plan.subqueries) {
-        std::vector<store::Value> used = parameters;
-        used.resize(sql::parameter_count(subquery.sql));
-        TRY(keep_joined_views(subquery.sql, used));
+        pushed_names_.push_back(subquery.name);
+        TRY(keep_joined_views(subquery.sql, context.parameters_of(subquery.sql)));
         // This also shows the authoriser that its names mean nothing else outside of the statement.
-        const auto columns = compile_query(reader_, subquery.sql, used);
+        const auto columns = context.compile(subquery.sql);
         if (!columns || !reader_.add_source(subquery.name,
                                             std::make_shared<SubqueryTable>(pushed, subquery, columns.value(), rows)))
-            return std::optional<sql::Pushdown>();
+            return false;
     }
-    pass_keys_ = [pushed] { return pushed->pass_keys_of(""); };
-    return plan;
+    for (const sql::PushedScan& scan : plan.scans) {
+        for (const sql::PushedScan::Lookup& lookup : scan.lookups) {
+            TRY(keep_joined_views(lookup.sql, context.parameters_of(lookup.sql)));
+            if (!context.compile(lookup.sql)) return false;
+        }
+    }
+    pass_keys_ = [pushed] { return pushed->prepare(); };
+    return true;
 }
 
 }  // namespace weir::query

@@ -1,5 +1,6 @@
 #include "query/pushed_table.h"
 
+#include "query/explain.h"
 #include "query/row_source.h"
 #include "query/scan/groups.h"
 #include "query/scan/terms.h"
@@ -245,6 +246,7 @@ class PushedTable final : public store::TableSource {
                                                    const std::vector<store::Constraint>& constraints) override {
         if (is_look_up(constraints)) return evaluator_->log_table().open_scan(used, constraints);
         std::vector<Filter> filters = TRY(filters_of(constraints));
+        TRY(evaluator_->read_lookups());
         if (scan_.mode != PushedMode::rows)
             return std::unique_ptr<store::Scan>(std::make_unique<GroupRows>(
                 evaluator_, std::move(filters), terms_of(used), TRY(shares()), scan_.is_joined ? &kept_ : nullptr));
@@ -272,6 +274,13 @@ class PushedTable final : public store::TableSource {
         for (const std::string& source : key_sources_)
             append_all(words, &source == key_sources_.data() ? "; may skip the rows without a partner in " : ", ",
                        source);
+        for (const sql::PushedScan::Lookup& lookup : scan_.lookups) {
+            append_all(words,
+                       &lookup == scan_.lookups.data() ? "; if their keys are unique, looks up the rows of " : ", ",
+                       lookup.name);
+            // Its scans describe themselves when they are opened.
+            if (const auto rows = evaluator_->context().open_rows(lookup.sql)) (void)rows.value()->next();
+        }
         if (scan_.top)
             words += concat("; finds the first rows of ", scan_.top->partition.empty() ? "the order" : "each group",
                             " before it reads the rest of them");
@@ -313,6 +322,8 @@ class PushedTable final : public store::TableSource {
             filters.push_back({{PushedOrder::Kind::compares, input_terms_[static_cast<std::size_t>(constraint.column)],
                                 false, orders_of(constraint.op)},
                                own(constraint.value)});
+        for (Filter& joined : TRY(evaluator_->joined_filters()))
+            filters.push_back(std::move(joined));
         return filters;
     }
 
@@ -326,7 +337,7 @@ class PushedTable final : public store::TableSource {
         for (const Filter& filter : filters) {
             if (filter.narrows) continue;
             const sql::PushedScan::Term& term = scan_.terms[filter.condition.term];
-            if (term.kind != sql::PushedScan::Term::Kind::input) continue;
+            if (term.kind != sql::PushedScan::Term::Kind::input || term.inputs[0] >= used.size()) continue;
             using store::Comparison;
             for (const Comparison op : {Comparison::eq, Comparison::gt, Comparison::ge, Comparison::lt, Comparison::le})
                 if (orders_of(op) == filter.condition.orders && log.can_prune(static_cast<int>(term.inputs[0]), op))
@@ -374,10 +385,18 @@ class PushedTable final : public store::TableSource {
 
 }  // namespace
 
-Result<std::unique_ptr<store::Scan>> PushedContext::open_rows(const std::string& sql) const {
+std::vector<store::Value> PushedContext::parameters_of(const std::string& sql) const {
     std::vector<store::Value> used = parameters;
     used.resize(sql::parameter_count(sql));
-    return reader->open_rows(sql, used);
+    return used;
+}
+
+Result<std::unique_ptr<store::Scan>> PushedContext::open_rows(const std::string& sql) const {
+    return reader->open_rows(sql, parameters_of(sql));
+}
+
+Result<std::vector<store::ResultColumn>> PushedContext::compile(const std::string& sql) const {
+    return compile_query(*reader, sql, parameters_of(sql));
 }
 
 std::shared_ptr<store::TableSource> make_pushed_table(std::shared_ptr<TermEvaluator> evaluator,

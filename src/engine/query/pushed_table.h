@@ -20,12 +20,16 @@ namespace weir::query {
 struct PushedContext {
     store::Reader* reader = nullptr;
     std::vector<store::Value> parameters;
-    os::TaskPool* threads = nullptr;  // may be null
-    std::size_t group_bytes_max = 0;  // above it, groups come in parts, or the stream is read several times
-    bool* met_damage = nullptr;       // set if a column file is damaged
+    os::TaskPool* threads = nullptr;   // may be null
+    std::size_t group_bytes_max = 0;   // above it, groups come in parts, or the stream is read several times
+    bool* met_damage = nullptr;        // set if a column file is damaged
+    std::size_t lookup_bytes_max = 0;  // for the lookups of one scan
 
     // Runs a text of the sql::Pushdown with its parameters.
     Result<std::unique_ptr<store::Scan>> open_rows(const std::string& sql) const;
+    // Only compiles it, as the user's own statement, which the authoriser judges.
+    Result<std::vector<store::ResultColumn>> compile(const std::string& sql) const;
+    std::vector<store::Value> parameters_of(const std::string& sql) const;
 };
 
 class TermEvaluator;

@@ -496,6 +496,18 @@ class QueryWorker {
             return !ran && ((pushed && pushed->keeps_order) || !sink.has_rows()) &&
                    ran.error().code != Errc::deadline && ran.error().code != Errc::too_large;
         };
+        if (pushed && pushed->has_lookups && may_repeat()) {
+            const auto joined = TRY(catalog_->push_down(query, parameters, false));
+            first_limits.prepare = catalog_->take_preparation();
+            if (joined && !(by_members && joined->misses_join_key)) {
+                first_parameters = parameters;
+                first_parameters.resize(sql::parameter_count(joined->sql));
+                TRY(catalog_->keep_joined_views(joined->sql, first_parameters));
+                ran = reader_->run(joined->sql, first_parameters, first_limits, sink);
+            } else if (!by_members) {
+                TRY(catalog_->keep_joined_views(query.sql, parameters));
+            }
+        }
         if (pushed && by_members && may_repeat()) ran = reader_->run(*by_members, parameters, read_limits, sink);
         if (is_changed && may_repeat()) ran = reader_->run(query.sql, parameters, read_limits, sink);
         if (!ran && ran.error().detail == "out of memory") return out_of_query_memory();

@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/number_text.h"
 #include "sql/detail/edits.h"
+#include "sql/detail/lookups.h"
 #include "sql/detail/pushed_statement.h"
 #include "sql/detail/scan_terms.h"
 #include "sql/tokens.h"
@@ -12,6 +13,7 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <iterator>
 #include <map>
 #include <utility>
 
@@ -33,19 +35,20 @@ struct PlannedScans {
     std::vector<Edit> edits;
     std::vector<JoinEquality> equalities = {};
     std::map<const syntax::Table*, std::size_t> scans = {};
+    std::map<std::size_t, LookupPlanner> lookups = {};  // by scan
 };
 
 // Tries to read one table of a SELECT in one mode.
 class ScanPlanner {
   public:
     ScanPlanner(const PushedStatement& statement, const ScannedSelect& select, const syntax::Table& table,
-                const TableShape& shape, PushedScan& scan)
+                const TableShape& shape, PushedScan& scan, const JoinedColumns* joined = nullptr)
         : statement_(statement),
           select_(select),
           table_(table),
           shape_(shape),
           scan_(scan),
-          terms_(statement.scanned(select, table, shape), statement.catalog, scan) {}
+          terms_(statement.scanned(select, table, shape, joined), statement.catalog, scan) {}
 
     // Adds to `out`. False: not in this mode.
     bool plan(const std::vector<int>& key, bool is_nested, PlannedScans& out) {
@@ -66,6 +69,27 @@ class ScanPlanner {
             if (!fits || scan_.outputs.size() > pushed_outputs_max) return false;
             for (const ScanNode test : restricting_)
                 add_join_key(test, out.equalities);
+        }
+        out.edits.insert(out.edits.end(), edits_.begin(), edits_.end());
+        return true;
+    }
+
+    // The same for the mode `groups`, with the other tables as lookups.
+    bool plan(const LookupPlanner& lookups, const PushdownCatalog::Stream& stream, bool is_nested, PlannedScans& out) {
+        const LookUp look_up = look_up_of(stream.key);
+        const bool needs_few_events = lookups.has_conditions() || lookups.largest_rows() < stream.rows / 16;
+        if (terms_.has_other_names() || look_up == LookUp::by_offset || (look_up == LookUp::by_key && needs_few_events))
+            return false;
+        edit({select_.select.from[0].span.first, select_.select.from_end},
+             concat(quoted_name(scan_.name), " AS ", quoted_name(table_.alias.value_or(shape_.name))));
+        if (!lookups.add_to(scan_, terms_, stream.rows) || !plan_groups(is_nested) ||
+            scan_.outputs.size() > pushed_outputs_max)
+            return false;
+        for (const syntax::Item& item : select_.select.items) {
+            const JoinedColumn* column = terms_[scan_node(item.value)].joined;
+            const std::size_t end = statement_.tree.end(item.span);
+            if (column != nullptr && !item.alias)
+                edits_.push_back({Edit::Order::names, end, end, " AS " + quoted_name(column->name)});
         }
         out.edits.insert(out.edits.end(), edits_.begin(), edits_.end());
         return true;
@@ -341,6 +365,7 @@ class ScanPlanner {
         return scan_.outputs.emplace_back(std::move(wanted)).name;
     }
     std::string key_name(ScanNode node) {
+        if (terms_[node].lookup != none) return output({.term = terms_.term(node), .name = terms_.member_name(node)});
         const std::size_t column = terms_[node].column;
         return output({.term = terms_.term(node), .name = column == none ? "" : shape_.columns[column].first});
     }
@@ -361,6 +386,9 @@ class ScanPlanner {
             if (scan_.mode == Mode::groups && !is_grouped(node)) return false;
             const std::string name = key_name(node);
             if (terms_[node].column == none) edits_.push_back(terms_.replace(node, terms_.stand_in(node, name)));
+            // A column of a lookup may give its name to an item, which ORDER BY would prefer.
+            else if (terms_[node].joined != nullptr)
+                edit(node->span, concat(quoted_name(table_.alias.value_or(shape_.name)), ".", quoted_name(name)));
             return true;
         }
         return rewrite_inside(node);
@@ -440,11 +468,51 @@ std::vector<PushedStream> streams_of(const PushedStatement& statement, const syn
     return streams;
 }
 
-void push_select_down(const PushedStatement& statement, const syntax::Query& query, const syntax::Select& written,
-                      Pushdown& out, PlannedScans& planned) {
+// Plans the whole join as one scan of its largest stream, if it can. The other streams get scans that the lookups read.
+bool push_join_down(const PushedStatement& statement, const SubqueryPlanner& subqueries, const ScannedSelect& select,
+                    Pushdown& out, PlannedScans& planned) {
+    const std::vector<PushedStream> streams = streams_of(statement, select.select);
+    if (streams.empty() || streams[0].stream.is_small || out.scans.size() + streams.size() > pushed_scans_max)
+        return false;
+    const PushedStream& largest = streams[0];
+    LookupPlanner lookups(statement, subqueries, select, *largest.table);
+    if (!lookups.plan(largest.stream.rows)) return false;
+    std::vector<PushedScan> scans;
+    std::map<const syntax::Table*, std::size_t> numbers;
+    for (const PushedStream& each : streams) {
+        PushedScan scan;
+        scan.stream = each.shape.name;
+        scan.name = concat(pushed_prefix, out.scans.size() + scans.size());
+        scan.is_joined = &each != &largest;
+        if (scan.is_joined) {
+            PlannedScans own;
+            if (each.stream.is_small ||
+                !ScanPlanner(statement, select, *each.table, each.shape, scan).plan({}, true, own))
+                continue;
+            lookups.read_by_scan(*each.table, std::move(own.edits), !each.stream.key.empty());
+        }
+        numbers[each.table] = out.scans.size() + scans.size();
+        scans.push_back(std::move(scan));
+    }
+    scans[0].mode = PushedScan::Mode::groups;
+    if (!ScanPlanner(statement, select, *largest.table, largest.shape, scans[0], &lookups.joined())
+             .plan(lookups, largest.stream, select.query.span.first > 0, planned))
+        return false;
+    planned.lookups.emplace(out.scans.size(), std::move(lookups));
+    planned.scans.merge(numbers);
+    std::ranges::move(scans, std::back_inserter(out.scans));
+    return true;
+}
+
+void push_select_down(const PushedStatement& statement, const SubqueryPlanner& subqueries,
+                      const QueryNames::Scope& scope, Pushdown& out, PlannedScans& planned) {
+    const syntax::Query& query = scope.query;
+    const syntax::Select& written = scope.select;
     using Mode = PushedScan::Mode;
     const std::optional<ScannedSelect> select = ScannedSelect::of(query, written);
     if (!select || written.from.size() > 1 || select->is_compound) out.keeps_order = false;
+    if (select && statement.catalog.allows_lookups && push_join_down(statement, subqueries, *select, out, planned))
+        return;
     const bool is_nested = query.span.first > 0;
     bool may_group = true;  // only one table of a join can stand for several rows
     for (const PushedStream& each : streams_of(statement, written)) {
@@ -532,11 +600,14 @@ std::optional<Pushdown> push_down(const std::string& sql, const PushdownCatalog&
     Pushdown out;
     PlannedScans planned;
     for (const auto& [first, scope] : in_text_order)
-        push_select_down(statement, scope->query, scope->select, out, planned);
+        push_select_down(statement, subqueries, *scope, out, planned);
     if (!out.scans.empty()) plan_join_keys(statement, planned.scans, subqueries, out);
     drop_unread_stars(tree, planned.edits);
     add_equalities(statement, planned);
     out.subqueries = subqueries.finish(planned.edits);
+    for (const auto& [scan, lookups] : planned.lookups)
+        lookups.finish(out.scans[scan], planned.edits);
+    out.has_lookups = !planned.lookups.empty();
     if (out.scans.empty() && out.subqueries.empty()) return std::nullopt;
     out.sql = apply_edits(sql, 0, sql.size(), planned.edits).sql;
     return out;

@@ -12,6 +12,9 @@
 //           filters and adds up those. A group may come in any number of parts. The other streams of a join
 //           come as rows.
 //
+// A join also gets the mode `groups` if the scan of its largest stream can look the other tables up by their keys
+// (detail/lookups.cc). Their columns are then inputs of that scan.
+//
 // The tables of a join pass their keys to each other before SQLite starts, and scans leave out the rows that have no
 // partner (detail/join_keys.cc). Some subqueries run as statements of their own (detail/subqueries.cc).
 //
@@ -38,8 +41,17 @@ struct PushedScan {
         std::string name;
         std::size_t column = 0;
         std::vector<std::string> path;
-        bool is_truth = false;  // json_type(column -> path) instead, but only where that is 'true' or 'false'
-        bool is_json = false;   // column -> path instead
+        bool is_truth = false;      // json_type(column -> path) instead, but only where that is 'true' or 'false'
+        bool is_json = false;       // column -> path instead
+        std::size_t lookup = none;  // it is not the stream's, but the value `sql` of this lookup's row
+        std::string sql = {};
+    };
+    // A joined table, which must have at most one row for each key. Without a partner its members are NULL.
+    struct Lookup {
+        std::string name;                    // for people
+        std::vector<std::size_t> keys = {};  // terms, which read only earlier lookups
+        std::string sql = {};                // gives its keys, and then its members
+        std::string types_sql = {};          // has the declared types of those, and reads no table of the Pushdown
     };
     // A deterministic expression over inputs. SQLite can evaluate every one; the kind says where that is not needed.
     struct Term {
@@ -145,6 +157,9 @@ struct PushedScan {
     std::vector<Condition> conditions;
     std::vector<Output> outputs;  // the table's columns, in the mode `rows` behind the inputs
     std::optional<Top> top;
+    std::vector<Lookup> lookups;
+    std::vector<Condition> joined_conditions;  // those that read lookups
+    std::int64_t lookups_pay_from = 0;         // if fewer rows pass `conditions`, SQLite joins them sooner
 };
 
 // A table of the statement that gives the keys of its rows to others, or takes theirs.
@@ -184,6 +199,7 @@ struct Pushdown {
     std::vector<KeyPass> passes;
     bool keeps_order = true;       // its rows come in the order in which the original's do
     bool misses_join_key = false;  // it joins a stream on an expression for which the stream has no column
+    bool has_lookups = false;      // if it fails, the plan without lookups is the next to try
 };
 
 struct PushdownCatalog {
@@ -197,6 +213,7 @@ struct PushdownCatalog {
     std::function<bool(const std::string& name)> is_deterministic_scalar;
     // Of a stream, a table or a view. nullopt: it is something else.
     std::function<std::optional<std::int64_t>(const std::string& name)> stored_rows;
+    bool allows_lookups = true;
 };
 
 // `sql` came from rewrite_query(). nullopt: there is nothing to move. The result means the same only if SQLite accepts

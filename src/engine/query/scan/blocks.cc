@@ -74,7 +74,8 @@ BlockReader::BlockReader(StreamTableParts parts, std::vector<store::SourceColumn
     for (const store::SourceColumn& column : columns_)
         keys_.emplace_back(column.name, std::vector<std::string>());
     for (const sql::PushedScan::Member& member : members_)
-        keys_.emplace_back(columns_[member.column].name, member.path, member.is_truth, member.is_json);
+        keys_.emplace_back(is_looked_up(keys_.size()) ? "" : columns_[member.column].name, member.path, member.is_truth,
+                           member.is_json);
     for (const Bound& bound : bounds_) {
         if (static_cast<int>(bound.input) != parts_.stream->schema.event_time || bound.lets_nulls_pass) continue;
         const bool has_equal = (bound.orders & order_bit(0)) != 0;
@@ -190,7 +191,7 @@ bool BlockReader::load_from_file(Block& block, std::size_t input) const {
 Status BlockReader::load(Block& block, std::span<const std::size_t> inputs,
                          const std::function<Status()>& go_on) const {
     for (const std::size_t input : inputs) {
-        if (block.inputs[input] || input == append_time_ || block.rows.empty()) continue;
+        if (block.inputs[input] || input == append_time_ || is_looked_up(input) || block.rows.empty()) continue;
         if (is_position(input))
             block.inputs[input] = positions(block, input);
         else if (!load_from_file(block, input))

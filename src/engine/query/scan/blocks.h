@@ -45,6 +45,7 @@ struct Block {
     std::vector<std::optional<Vector>> terms = {};   // likewise
     std::size_t text_bytes = 0;                      // from the log, and of terms
     bool met_damage = false;
+    std::vector<std::vector<std::uint32_t>> partners = {};  // by lookup, as LookupTable::find() gave them
 };
 
 // How a value must stand to a constant, in bits of sql::PushedScan::Condition::Order.
@@ -77,13 +78,16 @@ class BlockReader {
     // load().
     Status open(Block& block, const std::function<Status()>& go_on) const;
     bool may_pass(const Block& block, const Bound& bound) const;
-    // Reads those of `inputs` that it lacks, except _append_time. Errors: overloaded; unsupported (JSON is malformed);
-    // those of the log and of `go_on`. Rows that the log lacks leave the selection.
+    // Reads those of `inputs` that it lacks, except _append_time and lookups. Errors: overloaded; unsupported (JSON is
+    // malformed); those of the log and of `go_on`. Rows that the log lacks leave the selection.
     Status load(Block& block, std::span<const std::size_t> inputs, const std::function<Status()>& go_on) const;
 
   private:
     bool is_position(std::size_t input) const {
         return input == partition_ || input == offset_ || input == append_time_;
+    }
+    bool is_looked_up(std::size_t input) const {
+        return input >= columns_.size() && members_[input - columns_.size()].lookup != sql::PushedScan::none;
     }
     Vector positions(const Block& block, std::size_t input) const;
     bool load_from_file(Block& block, std::size_t input) const;

@@ -17,25 +17,6 @@ using OutputKind = sql::PushedScan::Output::Kind;
 
 constexpr std::uint32_t other_pass = UINT32_MAX;  // in the place of a group
 
-// Changes a REAL that equals an integer into that. Returns whether it did.
-bool make_whole(store::Value& value) {
-    if (value.type != store::ValueType::real || value.real != std::floor(value.real) || value.real < -0x1p63 ||
-        value.real >= 0x1p63)
-        return false;
-    value = store::Value::of(static_cast<std::int64_t>(value.real));
-    return true;
-}
-
-// As put_value() does, with one append for everything but the text.
-void append_key_value(std::string& out, const store::Value& value) {
-    char head[9] = {static_cast<char>(value.type)};
-    const le64 bits(value.type == store::ValueType::real      ? std::bit_cast<std::uint64_t>(value.real)
-                    : value.type == store::ValueType::integer ? static_cast<std::uint64_t>(value.integer)
-                                                              : value.text.size());
-    std::memcpy(head + 1, &bits, sizeof bits);
-    out.append(head, value.is_number() ? 9 : value.type == store::ValueType::null ? 1 : 5).append(value.text);
-}
-
 bool is_sum(OutputKind kind) {
     return kind >= OutputKind::sum && kind <= OutputKind::avg;
 }
@@ -112,6 +93,23 @@ Selection pickable_rows(const sql::PushedScan::Output& pick, const FilteredBlock
 
 }  // namespace
 
+bool make_whole(store::Value& value) {
+    if (value.type != store::ValueType::real || value.real != std::floor(value.real) || value.real < -0x1p63 ||
+        value.real >= 0x1p63)
+        return false;
+    value = store::Value::of(static_cast<std::int64_t>(value.real));
+    return true;
+}
+
+void append_key_value(std::string& out, const store::Value& value) {
+    char head[9] = {static_cast<char>(value.type)};
+    const le64 bits(value.type == store::ValueType::real      ? std::bit_cast<std::uint64_t>(value.real)
+                    : value.type == store::ValueType::integer ? static_cast<std::uint64_t>(value.integer)
+                                                              : value.text.size());
+    std::memcpy(head + 1, &bits, sizeof bits);
+    out.append(head, value.is_number() ? 9 : value.type == store::ValueType::null ? 1 : 5).append(value.text);
+}
+
 std::pair<std::uint32_t, bool> KeyTable::insert(std::string_view wanted, std::uint64_t hash) {
     if (size() * 2 >= slots_.size()) {
         const std::vector<std::uint64_t> old = std::exchange(slots_, std::vector<std::uint64_t>(slots_.size() * 2));
@@ -133,6 +131,15 @@ std::pair<std::uint32_t, bool> KeyTable::insert(std::string_view wanted, std::ui
     starts_.push_back(static_cast<std::uint32_t>(bytes_.size()));
     slots_[at] = short_hash << 32 | size();
     return {static_cast<std::uint32_t>(size() - 1), true};
+}
+
+std::uint32_t KeyTable::find(std::string_view wanted, std::uint64_t hash) const {
+    const std::uint64_t short_hash = hash & UINT32_MAX;
+    for (std::size_t at = short_hash; slots_[at &= slots_.size() - 1] != 0; ++at)
+        if (const auto found = static_cast<std::uint32_t>(slots_[at]);
+            slots_[at] >> 32 == short_hash && key(found - 1) == wanted)
+            return found;
+    return 0;
 }
 
 void KeyTable::prefetch(std::uint64_t late, std::uint64_t middle, std::uint64_t early) const {

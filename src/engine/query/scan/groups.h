@@ -24,11 +24,17 @@
 
 namespace weir::query {
 
+// Changes a REAL that equals an integer into that. Returns whether it did.
+bool make_whole(store::Value& value);
+// As put_value() does, with one append for everything but the text.
+void append_key_value(std::string& out, const store::Value& value);
+
 // Numbers byte strings in the order in which they first come.
 class KeyTable {
   public:
     // Its number, and whether it is new.
     std::pair<std::uint32_t, bool> insert(std::string_view key, std::uint64_t hash);
+    std::uint32_t find(std::string_view key, std::uint64_t hash) const;  // its number plus 1, or else 0
     // An insert reads a slot, a start and a key, each found through the one before. So they are fetched in three steps,
     // for the hashes of a late, a middle and an early one of the coming inserts.
     void prefetch(std::uint64_t late, std::uint64_t middle, std::uint64_t early) const;

@@ -1,6 +1,7 @@
 #include "query/scan/terms.h"
 
 #include "query/row_source.h"
+#include "query/scan/lookup.h"
 #include "query/scan/vector.h"
 #include "sql/tokens.h"
 #include "store/native_functions.h"
@@ -109,6 +110,21 @@ Result<std::shared_ptr<TermEvaluator>> TermEvaluator::make(StreamTableParts part
     out->inputs_ = out->log_table_->columns();
     for (const sql::PushedScan::Member& member : out->scan_.members)
         out->inputs_.push_back({member.name, "", true});
+    for (const sql::PushedScan::Lookup& lookup : out->scan_.lookups) {
+        const std::size_t number = out->keys_take_text_.size();
+        const auto columns = TRY(out->context_.compile(lookup.types_sql));
+        const auto keeps_text = [](const std::string& type) { return type.empty() || type == "TEXT"; };
+        std::vector<bool>& takes_text = out->keys_take_text_.emplace_back();
+        auto column = columns.begin();
+        for (const std::size_t key : lookup.keys) {
+            const ScanTerm& term = out->scan_.terms[key];
+            takes_text.push_back(
+                keeps_text((column++)->declared_type) &&
+                (term.kind != ScanTerm::Kind::input || keeps_text(out->inputs_[term.inputs[0]].sql_type)));
+        }
+        for (std::size_t input = 0; input < out->inputs_.size(); ++input)
+            if (out->lookup_of(input) == number) out->inputs_[input].sql_type = (column++)->declared_type;
+    }
     out->values_ = std::make_shared<DistinctValues>(out->inputs_);
     TRY(out->context_.reader->add_source(out->scan_.name + " inputs", out->values_));
     return out;
@@ -128,45 +144,116 @@ Result<OwnedValue> TermEvaluator::constant(const std::string& sql) const {
     return TRY(row->next()) ? own(row->column(0)) : OwnedValue();
 }
 
+std::size_t TermEvaluator::lookup_of(std::size_t input) const {
+    const std::size_t columns = inputs_.size() - scan_.members.size();
+    return input < columns ? sql::PushedScan::none : scan_.members[input - columns].lookup;
+}
+
+Result<Filter> TermEvaluator::filter_of(const sql::PushedScan::Condition& condition) const {
+    Filter filter{condition};
+    if (condition.kind == FilterKind::is_present) return filter;
+    filter.constant = TRY(constant(condition.constant));
+    const store::ValueType type = filter.constant.type;
+    const ScanTerm& term = scan_.terms[condition.term];
+    bool is_native = type != store::ValueType::null;
+    if (condition.kind == FilterKind::is_like) {
+        if (type == store::ValueType::text) filter.matches = store::like_matcher(filter.constant.text);
+        is_native = filter.matches != nullptr;
+    } else if (term.kind == ScanTerm::Kind::input &&
+               (term.inputs[0] < log_table_->columns().size() || lookup_of(term.inputs[0]) != sql::PushedScan::none)) {
+        is_native = compares_unconverted(inputs_[term.inputs[0]].sql_type, type);
+    }
+    if (!is_native) filter.condition = {FilterKind::is_present, condition.general};
+    return filter;
+}
+
 Result<std::vector<Filter>> TermEvaluator::filters(const Reduction& reduction) const {
     std::vector<Filter> all = reduction.before;
     if (reduction.has_conditions) return all;
-    for (const sql::PushedScan::Condition& condition : scan_.conditions) {
-        Filter& filter = all.emplace_back(Filter{condition});
-        if (condition.kind == FilterKind::is_present) continue;
-        filter.constant = TRY(constant(condition.constant));
-        const store::ValueType type = filter.constant.type;
-        const ScanTerm& term = scan_.terms[condition.term];
-        bool is_native = type != store::ValueType::null;
-        if (condition.kind == FilterKind::is_like) {
-            if (type == store::ValueType::text) filter.matches = store::like_matcher(filter.constant.text);
-            is_native = filter.matches != nullptr;
-        } else if (term.kind == ScanTerm::Kind::input && term.inputs[0] < log_table_->columns().size()) {
-            is_native = compares_unconverted(inputs_[term.inputs[0]].sql_type, type);
-        }
-        if (!is_native) filter.condition = {FilterKind::is_present, condition.general};
-    }
+    for (const sql::PushedScan::Condition& condition : scan_.conditions)
+        all.push_back(TRY(filter_of(condition)));
     all.insert(all.end(), reduction.after.begin(), reduction.after.end());
     return all;
+}
+
+Result<std::vector<Filter>> TermEvaluator::joined_filters() const {
+    std::vector<Filter> all;
+    for (const sql::PushedScan::Condition& condition : scan_.joined_conditions)
+        all.push_back(TRY(filter_of(condition)));
+    return all;
+}
+
+// Counts the rows that pass in at most an eighth of the stream. Files that their statistics rule out cost nothing.
+Status TermEvaluator::check_lookups_pay(const std::shared_ptr<const TermEvaluator>& evaluator) {
+    const std::int64_t wanted = evaluator->scan_.lookups_pay_from, all = evaluator->log_table_->estimated_rows();
+    if (wanted == 0 || evaluator->scan_.conditions.empty()) return {};
+    std::int64_t seen = 0, passed = 0;
+    Filter sample{{FilterKind::is_present, sql::PushedScan::none}};
+    sample.narrows = [&seen, all](Block& block, BlockQueue&) -> Status {
+        if (seen > all / 8) return Error{Errc::cancelled, ""};
+        seen += static_cast<std::int64_t>(block.rows.size());
+        return {};
+    };
+    FilteredBlocks blocks(evaluator, TRY(evaluator->filters({.before = {sample}})), {}, {.reads_ahead = false});
+    while (passed < wanted) {
+        const Result<bool> read = blocks.next();
+        if (!read && read.error().code != Errc::cancelled) return read.error();
+        if (!read && passed >= wanted / std::max<std::int64_t>(all / seen, 1)) break;
+        if (!read || !read.value()) return Error{Errc::unsupported, "few rows need the lookups"};
+        passed += static_cast<std::int64_t>(blocks.block().rows.size());
+    }
+    return {};
+}
+
+Status TermEvaluator::read_lookups() {
+    while (lookups_.size() < scan_.lookups.size()) {
+        const std::size_t number = lookups_.size();
+        const auto columns = std::ranges::count(scan_.members, number, &sql::PushedScan::Member::lookup);
+        auto table = std::make_shared<LookupTable>(keys_take_text_[number], static_cast<std::size_t>(columns),
+                                                   parts_.fingerprint_key);
+        std::size_t room = context_.lookup_bytes_max;
+        for (const auto& earlier : lookups_)
+            room -= std::min(room, earlier->memory_bytes());
+        const auto rows = TRY(context_.open_rows(scan_.lookups[number].sql));
+        TRY(table->fill(*rows, room));
+        lookups_.push_back(std::move(table));
+    }
+    return {};
+}
+
+void TermEvaluator::forget_rows() {
+    lookups_.clear();
+    reduction_ = {};
+}
+
+// Recurses once for each lookup of a chain.
+void TermEvaluator::add_needed(std::size_t term, std::vector<std::size_t>& needed) const {
+    if (term == sql::PushedScan::none) return;
+    for (const std::size_t input : scan_.terms[term].inputs) {
+        if (std::ranges::find(needed, input) != needed.end()) continue;
+        needed.push_back(input);
+        if (const std::size_t lookup = lookup_of(input); lookup != sql::PushedScan::none)
+            for (const std::size_t key : scan_.lookups[lookup].keys)
+                add_needed(key, needed);
+    }
 }
 
 std::shared_ptr<const BlockReader> TermEvaluator::reader(const std::vector<Filter>& filters,
                                                          const std::vector<std::size_t>& terms) const {
     std::vector<std::size_t> needed;
     std::vector<Bound> bounds;
-    const auto need = [&](std::size_t term) {
-        if (term == sql::PushedScan::none) return;
-        for (const std::size_t input : scan_.terms[term].inputs)
-            if (std::ranges::find(needed, input) == needed.end()) needed.push_back(input);
-    };
     for (const Filter& filter : filters) {
-        need(filter.condition.term);
+        add_needed(filter.condition.term, needed);
         if (filter.condition.kind != FilterKind::compares) continue;
         if (const ScanTerm& term = scan_.terms[filter.condition.term]; term.kind == ScanTerm::Kind::input)
             bounds.push_back(
                 {term.inputs[0], filter.condition.orders, borrow(filter.constant), filter.lets_nulls_pass});
     }
-    std::ranges::for_each(terms, need);
+    for (const std::size_t term : terms)
+        add_needed(term, needed);
+    const auto is_looked_up = [this](std::size_t input) { return lookup_of(input) != sql::PushedScan::none; };
+    std::erase_if(needed, is_looked_up);
+    std::erase_if(bounds, [&](const Bound& bound) { return is_looked_up(bound.input); });
     return std::make_shared<BlockReader>(parts_, log_table_->columns(), scan_.members, std::move(needed),
                                          std::move(bounds));
 }
@@ -176,9 +263,30 @@ Result<const Vector*> TermEvaluator::evaluate(std::size_t term, Block& block, Bl
     std::optional<Vector>& result = block.terms[term];
     if (result) return &*result;
     TRY(blocks.load(block, scan_.terms[term].inputs));
+    for (const std::size_t input : scan_.terms[term].inputs)
+        if (lookup_of(input) != sql::PushedScan::none && !block.inputs[input]) TRY(look_up(input, block, blocks));
     if (block.rows.empty()) return &result.emplace();  // the log has none of them
     Operand values = TRY(compute(term, block.rows, block));
     return values.borrowed != nullptr ? values.borrowed : &result.emplace(std::move(values.own));
+}
+
+// Recurses through evaluate(), once for each lookup of a chain.
+Status TermEvaluator::look_up(std::size_t input, Block& block, BlockQueue& blocks) const {
+    const std::size_t lookup = lookup_of(input);
+    block.partners.resize(lookups_.size());
+    if (block.partners[lookup].empty()) {
+        std::vector<const Vector*> keys;
+        for (const std::size_t key : scan_.lookups[lookup].keys)
+            keys.push_back(TRY(evaluate(key, block, blocks)));
+        if (block.rows.empty()) return {};
+        block.partners[lookup] = TRY(lookups_[lookup]->find(keys, block.rows));
+    }
+    std::size_t column = 0;
+    for (std::size_t earlier = 0; earlier < input; ++earlier)
+        column += lookup_of(earlier) == lookup ? 1U : 0U;
+    const Vector& values = block.inputs[input].emplace(
+        lookups_[lookup]->column(column, block.partners[lookup], block.rows, block_text_bytes_max));
+    return count_text(values.bytes.size(), block);
 }
 
 // Recurses as deep as the expression is, which the parser limits. `rows` is not empty.

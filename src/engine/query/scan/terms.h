@@ -21,6 +21,7 @@
 namespace weir::query {
 
 class DistinctValues;
+class LookupTable;
 
 // A condition with the value of its constant.
 struct Filter {
@@ -57,6 +58,14 @@ class TermEvaluator {
     const Reduction& reduction() const { return reduction_; }
     void reduce(Reduction reduction) { reduction_ = std::move(reduction); }
     Result<std::vector<Filter>> filters(const Reduction& reduction) const;
+    Result<std::vector<Filter>> joined_filters() const;  // to apply after those, once the lookups are read
+
+    // Errors: unsupported (too few rows pass the conditions); as evaluate().
+    static Status check_lookups_pay(const std::shared_ptr<const TermEvaluator>& evaluator);
+    // Reads them unless it has. Errors: as LookupTable::fill().
+    Status read_lookups();
+    void forget_rows();  // of its lookups and its reduction, to free their memory
+
     // For a pass that applies `filters`, which must outlive it, and then reads `terms`.
     std::shared_ptr<const BlockReader> reader(const std::vector<Filter>& filters,
                                               const std::vector<std::size_t>& terms) const;
@@ -73,6 +82,10 @@ class TermEvaluator {
         Vector own = {};
         const Vector& get() const { return borrowed != nullptr ? *borrowed : own; }
     };
+    std::size_t lookup_of(std::size_t input) const;  // none: the stream has it
+    Result<Filter> filter_of(const sql::PushedScan::Condition& condition) const;
+    void add_needed(std::size_t term, std::vector<std::size_t>& needed) const;
+    Status look_up(std::size_t input, Block& block, BlockQueue& blocks) const;
     Result<Operand> compute(std::size_t term, const Selection& rows, Block& block) const;
     // nullopt: an operand has values that SQLite would convert first.
     Result<std::optional<Operand>> operate(const sql::PushedScan::Term& term, const Selection& rows,
@@ -89,6 +102,8 @@ class TermEvaluator {
     std::shared_ptr<store::TableSource> log_table_;
     std::vector<store::SourceColumn> inputs_;
     std::shared_ptr<DistinctValues> values_;
+    std::vector<std::vector<bool>> keys_take_text_;  // by lookup; see LookupTable
+    std::vector<std::shared_ptr<LookupTable>> lookups_;
     mutable std::vector<std::optional<OwnedValue>> constants_;  // by term, once it was needed
 };
 

@@ -7,12 +7,12 @@
 namespace weir::sql {
 
 void keep_names(const syntax::Tree& tree, std::vector<Edit>& edits) {
-    std::set<std::size_t> changed;
+    std::set<std::size_t> changed, named;
     for (const Edit& edit : edits)
-        changed.insert(edit.from);
+        (edit.order == Edit::Order::names ? named : changed).insert(edit.from);
     for (const syntax::Select& select : tree.selects) {
         for (const syntax::Item& item : select.items) {
-            if (item.value == nullptr || item.alias) continue;
+            if (item.value == nullptr || item.alias || named.contains(tree.end(item.span))) continue;
             const std::size_t to = tree.end(item.span);
             if (const auto first = changed.lower_bound(tree.begin(item.span)); first != changed.end() && *first < to)
                 edits.push_back({Edit::Order::names, to, to, " AS " + quoted_name(tree.text(item.span))});

@@ -27,8 +27,9 @@ struct PushedStatement {
     const QueryNames& names;
     ScanConstants constants = {};
 
-    ScannedTable scanned(const ScannedSelect& select, const syntax::Table& table, const TableShape& shape) const {
-        return {sql, tree, select, shape, table.alias.value_or(shape.name), table, constants};
+    ScannedTable scanned(const ScannedSelect& select, const syntax::Table& table, const TableShape& shape,
+                         const JoinedColumns* joined = nullptr) const {
+        return {sql, tree, select, shape, table.alias.value_or(shape.name), table, constants, joined};
     }
     // Says whether it is a call whose result may depend on more than its arguments in one row.
     bool is_unstable_call(const syntax::Expr& part) const {
@@ -62,17 +63,14 @@ class SubqueryPlanner {
     // Returns the name of the innermost value or set that has this token. Empty: there is none.
     std::string name_around(std::size_t token) const;
 
+    // Says whether a statement of its own, with the WITH of the whole statement, reads the same rows from the table.
+    bool can_run_apart(const syntax::Table& table) const;
+    std::optional<Affinity> affinity_of(const QueryNames::Column& column, std::size_t depth = 0) const;
+
     // Adds its edits to those of the scans, and gives the items that change their old names.
     std::vector<PushedSubquery> finish(std::vector<Edit>& edits);
 
   private:
-    // What SQLite converts the other side of a comparison to. A table of ours can only have that of a stored column.
-    struct Affinity {
-        enum class Kind : std::uint8_t { stored, none, cast } kind = Kind::none;
-        std::string type = {};
-        bool operator==(const Affinity&) const = default;
-        std::string given_to(const std::string& column) const;
-    };
     struct Hint {
         ScanNode test, own, other;
         unsigned orders = 0;
@@ -90,7 +88,6 @@ class SubqueryPlanner {
     using Affinities = std::map<const QueryNames::Column*, Affinity>;
 
     std::optional<Affinity> affinity_of(const syntax::Query& query, std::size_t place, std::size_t depth = 0) const;
-    std::optional<Affinity> affinity_of(const QueryNames::Column& column, std::size_t depth = 0) const;
     bool can_take(const syntax::Query& query) const;
     const Taken* take_operand(Taken::Kind kind, const syntax::Query& query);
     bool is_own(ScanNode value, const syntax::Table& table) const;

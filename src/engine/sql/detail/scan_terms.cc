@@ -224,13 +224,21 @@ void ScanTerms::resolve(ScanNode node) {
     const bool may_be_shared = table_.written.is_natural ||
                                (table_.select.has_right_join && table_.select.shares_names) ||
                                find_named(table_.written.using_columns, name);
-    const bool is_column =
-        column != columns.end() &&
-        (is_bare ? !may_be_shared : node->path.size() == 2 && same_word(node->path[0].text, table_.alias));
+    bool is_column = column != columns.end() &&
+                     (is_bare ? !may_be_shared : node->path.size() == 2 && same_word(node->path[0].text, table_.alias));
     const bool is_item = item != nullptr && node->span.first >= select.items_end;
     const bool is_sorted = std::ranges::count(table_.select.order_by, node) > 0;
     Facts& facts = facts_.at(node);
-    if (is_item && (is_sorted || !is_column)) {
+    if (table_.joined != nullptr) {
+        const auto found = table_.joined->columns.find(node);
+        is_column = found != table_.joined->columns.end();
+        if (is_column) facts.joined = &found->second;
+    }
+    if (facts.joined != nullptr && facts.joined->lookup != none) {
+        facts.lookup = facts.joined->lookup;
+        facts.is_member = facts.has_input = true;
+        if (facts.joined->affinity.type == "JSON" || facts.joined->name == "_value") facts.root = facts.joined->place;
+    } else if (is_item && (is_sorted || !is_column)) {
         facts.item = static_cast<std::size_t>(item - select.items.data());
         facts.is_own = false;
     } else if (is_column) {
@@ -250,6 +258,7 @@ void ScanTerms::find_truth(ScanNode type) {
     Facts& facts = facts_.at(type);
     facts.root = json.root;
     facts.path = json.path;
+    facts.lookup = json.lookup;
     facts.is_member = facts.is_truth = true;
 }
 
@@ -258,7 +267,7 @@ void ScanTerms::find_member(ScanNode node) {
     if ((!is_call && !node->is(NodeOp::member) && !node->is(NodeOp::member_value)) || node->args.size() != 2) return;
     const Facts& json = facts_.at(operand_at(node, 0));
     const ScanNode right = operand_at(node, 1);
-    if (json.root == none || (json.is_member && !json.is_json) || right->kind != NodeKind::string) return;
+    if (json.root == none || (!json.path.empty() && !json.is_json) || right->kind != NodeKind::string) return;
     std::vector<std::string> path = json.path;
     if (const auto steps = record::parse_sql_path(right->text); steps && !steps->empty()) {
         for (const record::JsonStep& step : *steps) {
@@ -274,6 +283,7 @@ void ScanTerms::find_member(ScanNode node) {
     }
     facts_.at(node).root = json.root;
     facts_.at(node).path = std::move(path);
+    facts_.at(node).lookup = json.lookup;
     facts_.at(node).is_member = true;
     facts_.at(node).is_json = node->is(NodeOp::member);
 }
@@ -285,14 +295,25 @@ bool ScanTerms::is_term(ScanNode node) const {
 std::size_t ScanTerms::input_of(ScanNode node) {
     const Facts& facts = facts_.at(node);
     if (!facts.is_member) return facts.column;
-    std::size_t known = 0;
-    while (known < scan_.members.size() &&
-           (scan_.members[known].column != facts.root || scan_.members[known].path != facts.path ||
-            scan_.members[known].is_truth != facts.is_truth || scan_.members[known].is_json != facts.is_json))
-        ++known;
-    if (known == scan_.members.size())
-        scan_.members.push_back(
-            {concat(scan_.name, " member ", known), facts.root, facts.path, facts.is_truth, facts.is_json});
+    PushedScan::Member member{"", facts.root, facts.path, facts.is_truth, facts.is_json, facts.lookup};
+    if (facts.joined != nullptr) {
+        member.column = facts.joined->place;
+        member.sql = quoted_name(facts.joined->name);
+    } else if (facts.lookup != none) {
+        std::vector<Edit> edits = table_.joined->edits[facts.lookup];
+        member.sql = apply_edits(table_.sql, table_.tree.begin(node->span), table_.tree.end(node->span), edits).sql;
+    }
+    return member_input(std::move(member));
+}
+
+std::size_t ScanTerms::member_input(PushedScan::Member wanted) {
+    const auto found = std::ranges::find_if(scan_.members, [&wanted](const PushedScan::Member& member) {
+        return member.column == wanted.column && member.path == wanted.path && member.is_truth == wanted.is_truth &&
+               member.is_json == wanted.is_json && member.lookup == wanted.lookup;
+    });
+    const auto known = static_cast<std::size_t>(found - scan_.members.begin());
+    wanted.name = concat(scan_.name, " member ", known);
+    if (known == scan_.members.size()) scan_.members.push_back(std::move(wanted));
     return table_.shape.columns.size() + known;
 }
 
@@ -310,6 +331,7 @@ std::vector<ScanNode> ScanTerms::inputs_in(ScanNode node) const {
 }
 
 std::string ScanTerms::stand_in(ScanNode node, const std::string& column) const {
+    if (const JoinedColumn* joined = facts_.at(node).joined) return joined->affinity.given_to(quoted_name(column));
     ScanNode inner = node;
     while (inner->kind == NodeKind::cast || inner->is(NodeOp::unary_plus))
         inner = operand_at(inner, 0);
@@ -410,8 +432,9 @@ std::size_t ScanTerms::term(ScanNode node) {
 std::size_t ScanTerms::comparison_term(ScanNode left, NodeOp op, ScanNode right) {
     const auto converts = [this](ScanNode side) {
         const std::size_t column = facts_.at(side).column;
-        if (column == none) return false;
-        const std::string& name = table_.shape.columns[column].second;
+        const JoinedColumn* joined = facts_.at(side).joined;
+        if (joined != nullptr ? joined->affinity.kind != Affinity::Kind::stored : column == none) return false;
+        const std::string& name = joined != nullptr ? joined->affinity.type : table_.shape.columns[column].second;
         const std::optional<types::Type> type = types::type_named(name.substr(0, name.find_first_of("(?")));
         return !type || types::stored_as(*type) == record::ColumnType::json;
     };
@@ -468,6 +491,20 @@ std::size_t ScanTerms::computed_term(ScanNode node) {
 
 std::size_t ScanTerms::column_term(std::size_t column) {
     return combined_term({TermKind::input, "(" + quoted_name(table_.shape.columns[column].first) + ")", {column}});
+}
+
+std::size_t ScanTerms::joined_term(const JoinedColumn& column) {
+    if (column.lookup == none) return column_term(column.place);
+    const std::size_t input =
+        member_input({"", column.place, {}, false, false, column.lookup, quoted_name(column.name)});
+    const std::string name = quoted_name(scan_.members[input - table_.shape.columns.size()].name);
+    return combined_term({TermKind::input, "(" + column.affinity.given_to(name) + ")", {input}});
+}
+
+void ScanTerms::require_partner(std::size_t lookup) {
+    const std::size_t input = member_input({"", none, {}, false, false, lookup, "1"});
+    const std::string name = quoted_name(scan_.members[input - table_.shape.columns.size()].name);
+    scan_.conditions.push_back({ScanCondition::Kind::is_present, combined_term({TermKind::input, name, {input}})});
 }
 
 std::size_t ScanTerms::number_term(ScanNode node) {

@@ -46,6 +46,26 @@ struct ScannedSelect {
     std::vector<ScanNode> nodes = {};  // all outside of subqueries, each after its operands
 };
 
+// What SQLite converts the other side of a comparison to. A table of ours can only have that of a stored column.
+struct Affinity {
+    enum class Kind : std::uint8_t { stored, none, cast } kind = Kind::none;
+    std::string type = {};
+    bool operator==(const Affinity&) const = default;
+    std::string given_to(const std::string& column) const;
+};
+
+struct JoinedColumn {
+    std::size_t lookup = PushedScan::none;  // none: it is the scanned table's
+    std::size_t place = 0;                  // in its table
+    std::string name;
+    Affinity affinity;
+};
+// What the names of a SELECT mean if its other tables are lookups of the scan.
+struct JoinedColumns {
+    std::map<ScanNode, JoinedColumn> columns;
+    std::vector<std::vector<Edit>> edits;  // by lookup: those of the scan that reads its table
+};
+
 struct ScannedTable {
     const std::string& sql;
     const syntax::Tree& tree;
@@ -54,6 +74,7 @@ struct ScannedTable {
     std::string alias;
     const syntax::Table& written;
     const ScanConstants& constants;
+    const JoinedColumns* joined = nullptr;
 };
 
 class ScanTerms {
@@ -70,6 +91,8 @@ class ScanTerms {
         bool is_own = true;  // it follows from a row of the table alone
         bool has_input = false, has_collation = false;
         bool is_aggregate = false;
+        std::size_t lookup = none;             // it is a member of this lookup
+        const JoinedColumn* joined = nullptr;  // it names this column, of a lookup or of the table
     };
 
     // Members, terms and conditions are added to `scan`, which has its name.
@@ -86,8 +109,10 @@ class ScanTerms {
     std::string text(ScanNode node);  // over the table of all inputs
     std::size_t term(ScanNode node);
     std::size_t column_term(std::size_t column);
-    std::size_t number_term(ScanNode node);  // what sum() makes of it
-    std::size_t truth_term(ScanNode node);   // NULL where it does not hold
+    std::size_t joined_term(const JoinedColumn& column);
+    void require_partner(std::size_t lookup);  // adds the condition of an inner join
+    std::size_t number_term(ScanNode node);    // what sum() makes of it
+    std::size_t truth_term(ScanNode node);     // NULL where it does not hold
     void add_condition(ScanNode node);
     // Of an OR, returns the conjuncts of each branch that follow from the table alone. Empty: some branch has none.
     std::vector<std::vector<ScanNode>> own_branches(ScanNode node) const;
@@ -106,6 +131,7 @@ class ScanTerms {
     void find_member(ScanNode node);
     void find_truth(ScanNode type);
     std::size_t input_of(ScanNode node);
+    std::size_t member_input(PushedScan::Member wanted);
     std::vector<ScanNode> inputs_in(ScanNode node) const;
     std::size_t add_term(ScanNode node, const std::string& sql, PushedScan::Term::Kind kind,
                          std::vector<std::size_t> operands = {});

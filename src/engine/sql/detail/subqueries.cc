@@ -35,7 +35,7 @@ ScanNode negated_unless_null(const syntax::Tree& tree, ScanNode test) {
 
 }  // namespace
 
-std::string SubqueryPlanner::Affinity::given_to(const std::string& column) const {
+std::string Affinity::given_to(const std::string& column) const {
     if (kind == Kind::stored) return column;
     return kind == Kind::none ? concat("(+", column, ")") : concat("CAST(", column, " AS ", type, ")");
 }
@@ -50,8 +50,8 @@ SubqueryPlanner::SubqueryPlanner(const PushedStatement& statement) : statement_(
 }
 
 // These two recurse through subqueries. nullopt: it is not known.
-std::optional<SubqueryPlanner::Affinity> SubqueryPlanner::affinity_of(const syntax::Query& query, std::size_t place,
-                                                                      std::size_t depth) const {
+std::optional<Affinity> SubqueryPlanner::affinity_of(const syntax::Query& query, std::size_t place,
+                                                     std::size_t depth) const {
     // The SELECTs of a UNION multiply the work, so they count as depth.
     depth += query.selects.size() > 1 ? 2 * query.selects.size() : 1;
     if (depth > affinity_depth_max) return std::nullopt;
@@ -74,8 +74,7 @@ std::optional<SubqueryPlanner::Affinity> SubqueryPlanner::affinity_of(const synt
     return common;
 }
 
-std::optional<SubqueryPlanner::Affinity> SubqueryPlanner::affinity_of(const QueryNames::Column& column,
-                                                                      std::size_t depth) const {
+std::optional<Affinity> SubqueryPlanner::affinity_of(const QueryNames::Column& column, std::size_t depth) const {
     const QueryNames::Source& source = names_.source_of(*column.table);
     if (source.query != nullptr) return affinity_of(*source.query, names_.place_of(column), depth);
     // System tables may compute their columns.
@@ -201,18 +200,23 @@ bool SubqueryPlanner::can_share(const ScannedSelect& select, const QueryNames::C
     return true;
 }
 
-// Adds the columns of the table that are not stored ones to `computed`, unless it returns false.
-bool SubqueryPlanner::can_join(const ScannedSelect& select, const syntax::Table& table, Affinities& computed) const {
+bool SubqueryPlanner::can_run_apart(const syntax::Table& table) const {
     const QueryNames::Source& source = names_.source_of(table);
-    const FromColumns& from = source.scope->from;
-    if (source.query == nullptr || source.scope->may_have_other_columns || !can_take(*source.query)) return false;
+    if (source.query == nullptr) return may_take_ && source.shape;
+    if (!can_take(*source.query) || std::ranges::count(taken_, &table, &Taken::table) > 0) return false;
     const auto is_of_root = [this](const syntax::CommonTable* common) {
         return !names_.is_recursive(*common) &&
                find_named(statement_.root.with, common->name, &syntax::CommonTable::name) == common;
     };
-    if (source.common != nullptr ? !is_of_root(source.common)
-                                 : !std::ranges::all_of(names_.commons_around(*source.query), is_of_root))
-        return false;
+    return source.common != nullptr ? is_of_root(source.common)
+                                    : std::ranges::all_of(names_.commons_around(*source.query), is_of_root);
+}
+
+// Adds the columns of the table that are not stored ones to `computed`, unless it returns false.
+bool SubqueryPlanner::can_join(const ScannedSelect& select, const syntax::Table& table, Affinities& computed) const {
+    const QueryNames::Source& source = names_.source_of(table);
+    const FromColumns& from = source.scope->from;
+    if (source.query == nullptr || source.scope->may_have_other_columns || !can_run_apart(table)) return false;
     Affinities own;
     for (const QueryNames::Column& column : from.columns) {
         if (column.table != &table) continue;
