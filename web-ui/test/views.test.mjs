@@ -87,6 +87,6 @@ test("derived streams and tables are listed with the views, and lead to their ro
   await page.goto(`${node.url}/s/goods`);
   await page.getByRole("link", { name: "Show its rows" }).click();
   await page.getByRole("cell", { name: "hammer" }).waitFor();
-  assert.deepEqual(await page.getByRole("columnheader").allTextContents(), ["sku key", "kind"]);
+  assert.deepEqual(await page.getByRole("columnheader").allTextContents(), ["sku (key)", "kind"]);
   await page.context().close();
 });

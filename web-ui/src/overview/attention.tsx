@@ -33,8 +33,11 @@ UNION ALL SELECT 'alert', name || coalesce(' for ' || object, ''), state, messag
 
 export const stateInWords = ({ state }: Fault) => (state === "stopped" ? "has stopped" : `is ${state}`);
 
+// Cuts a long message, at the end of a word if one is near.
+const shortened = (message: string) => (message.length <= 200 ? message : `${message.slice(0, 200).replace(/\s\S{0,30}$/, "")}…`);
+
 function itemOf(fault: Fault): Item {
-  const text = `${stateInWords(fault)}${fault.message ? `: ${fault.message.slice(0, 160)}` : "."}`;
+  const text = `${stateInWords(fault)}${fault.message ? `: ${shortened(fault.message)}` : "."}`;
   if (fault.kind === "alert") return { icon: "bell", subject: fault.name, text, button: "Show alerts", to: "/alerts" };
   return { icon: "warn", subject: fault.name, text, button: `Show the ${fault.kind}`, to: "/connectors" };
 }
@@ -49,7 +52,7 @@ async function deadLetters(stream: string, signal: AbortSignal): Promise<Item[]>
   const reasons = await rows<{ n: number; example: string }>(sql, { signal, timeoutMs: 2000 }).catch(() => undefined);
   if (!reasons) return item("has dead letters.");
   const n = reasons.reduce((sum, r) => sum + r.n, 0);
-  return n === 0 ? [] : item(`got ${f.full(n, "dead letters")} in the last ${f.period(spans[span].ms).replace(/^1 /, "")}. Example: ${reasons[0]!.example.slice(0, 160)}`);
+  return n === 0 ? [] : item(`got ${f.full(n, "dead letters")} in the last ${f.period(spans[span].ms).replace(/^1 /, "")}. Example: ${shortened(reasons[0]!.example)}`);
 }
 
 // Seconds until the disk is full at the pace of `history`; nothing if it does not fill, or it is too early to say.

@@ -159,8 +159,8 @@ function Notices({ info }: { info: StreamInfo }) {
 
 const Summary = ({ info }: { info: StreamInfo }) => (
   <span class="dim row below">
-    <span><Count of={info.counters.stored} /> stored</span>
-    <span>{f.percent(info.counters.duplicate, info.counters.received)} duplicates</span>
+    <span><Count of={info.counters.stored} /> stored,</span>
+    <span>{f.percent(info.counters.duplicate, info.counters.received)} duplicates,</span>
     <Link to={`/dead-letters?stream=${encodeURIComponent(info.name)}&range=all`} class={isAlarming(info.counters.dead_lettered, info.counters.received) ? "warn-text" : "dim"}><Count of={info.counters.dead_lettered} /> {f.noun(info.counters.dead_lettered, "dead letters")}</Link>
   </span>
 );

@@ -137,7 +137,7 @@ function RowTable({ p, d, name, linksWindows }: { p: Page; d: Definition; name: 
     <Wide name="Rows">
       <table class="table live-rows">
         <thead>
-          <tr>{p.columns.map((c) => <th key={c.name} class={isNumber(c.type) ? "right" : ""} title={c.declared ?? c.type}>{c.name}{c.type === "TIMESTAMP" && ` (${f.zoneName()})`}{isKey(d, c.name) && <span class="dim"> key</span>}</th>)}</tr>
+          <tr>{p.columns.map((c) => <th key={c.name} class={isNumber(c.type) ? "right" : ""} title={c.declared ?? c.type}>{c.name}{c.type === "TIMESTAMP" && ` (${f.zoneName()})`}{isKey(d, c.name) && <span class="dim"> (key)</span>}</th>)}</tr>
         </thead>
         <tbody>
           {p.rows.map((row, i) => (
