@@ -66,7 +66,7 @@ if len(sys.argv) > 5:  # until the view held everything
     rate = ours["conditions"]["events"] / (ours["conditions"]["events"] / rate + ours["view_caught_up_ms"] / 1000)
 def latency(x):
     return f"{x['p50_ms']:.1f}/{x['p99_ms']:.1f}" if "p50_ms" in x and len(sys.argv) == 5 else "-"
-print(f"{peer:<18} {shape:<34} {rate:>11,.0f} {theirs['events_per_s']:>11,.0f} {rate / max(theirs['events_per_s'], 1):>7.1f}x"
+print(f"{peer:<18} {shape:<34} {rate:>11,.0f} {theirs['events_per_s']:>11,.0f} {rate / max(theirs['events_per_s'], 1):>7.2f}x"
       f" {latency(ours):>13} {latency(theirs):>13}")
 PY
 }
@@ -118,7 +118,7 @@ redis_streams() {
     for _ in $(seq 100); do "$bin/redis-cli" -p "$port" ping > /dev/null 2>&1 && break; sleep 0.1; done
     payload=$(head -n 1 events.ndjson)
     redis_run() { # SHAPE-FILE requests connections pipeline
-        within 60 "$bin/redis-benchmark" -p "$port" -c "$3" -P "$4" -n "$2" --csv XADD events '*' event "$payload" > redis.csv 2> redis.err ||
+        within 240 "$bin/redis-benchmark" -p "$port" -c "$3" -P "$4" -n "$2" --csv XADD events '*' event "$payload" > redis.csv 2> redis.err ||
             return 1
         python3 - "$1" <<'PY'
 import json, re, sys

@@ -16,6 +16,7 @@ WEIR, QUICK = sys.argv[1], "--quick" in sys.argv
 RESTART_GB = 0.05 if QUICK else float(os.environ.get("RESTART_GB", "10"))  # log of the restart; 12 GB of disk
 DIVIDE = int(os.environ.get("DIVIDE", "100" if QUICK else "1"))  # events of every bench are so many times fewer
 RUNS = 1 if QUICK else int(os.environ.get("RUNS", "3"))  # of which the median is shown
+ROWS = os.environ.get("ROWS")  # names of the functions below, separated by commas; without it, all run
 COLD_GB = 0.05 if QUICK else 1
 
 
@@ -45,6 +46,8 @@ def row(work, read, floor, holds, bound):
 def each(*rows):
     """A row that cannot be taken does not take the others with it."""
     for take in rows:
+        if ROWS and take.__name__ not in ROWS.split(","):
+            continue
         try:
             take()
         except Exception as why:

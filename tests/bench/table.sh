@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Takes every row of the table in web-ui/manual/figures.md again and prints it: what was read, the floor, and what bounds it.
+# Measures the rates, latencies and start times of one node. Each row has the result, its floor, and what limits it.
 #
 #   tests/bench/table.sh [--quick] [path/to/weir]        in a folder on the disk that is to be measured
 #
