@@ -166,6 +166,11 @@ def join_questions() -> Questions:
                                   "ON o.user_id = seen.user_id AND o.ts > since GROUP BY 1", ""),
         "join: IN": ("SELECT status, count(*) FROM access WHERE user_id IN "
                      "(SELECT user_id FROM orders WHERE price > 200) GROUP BY 1", ""),
+        "join: a grouped subquery": ("SELECT o.n, count(*), sum(bytes) FROM access a LEFT JOIN (SELECT user_id, "
+                                     "count(*) AS n FROM orders GROUP BY 1) o ON o.user_id = a.user_id GROUP BY 1", ""),
+        "join: a star": ("SELECT meaning, o.country, count(DISTINCT path), sum(bytes * o.n) FROM access a "
+                         "JOIN codes c ON c.status = a.status JOIN (SELECT user_id, min(country) AS country, "
+                         "count(*) AS n FROM orders GROUP BY 1) o ON o.user_id = a.user_id GROUP BY 1, 2", ""),
         "join: cohorts": ("WITH cohorts AS (SELECT user_id, min(date_part('hour', ts)) AS cohort FROM access "
                           "GROUP BY 1) SELECT cohort, date_part('hour', ts), count(DISTINCT a.user_id) FROM access a "
                           "JOIN cohorts c ON c.user_id = a.user_id GROUP BY 1, 2", ""),

@@ -12,6 +12,7 @@
 #include <cstdio>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::query::test {
@@ -58,7 +59,9 @@ class BothPaths {
         bool is_grouped = false;        // the first scan gives finished groups
         bool compares_vectors = false;  // in that scan
         std::size_t passes = 0, subqueries = 0;
-        std::uint64_t work = 0;  // of the second, if there is a deadline: mostly thousands of SQLite's instructions
+        std::size_t lookups = 0;   // that gave the answer
+        std::string refusal = {};  // why lookups were planned, and did not
+        std::uint64_t work = 0;    // of the second, if there is a deadline: mostly thousands of SQLite's instructions
     };
     Answers run(const std::string& text, const std::vector<store::Value>& parameters = {}) {
         must(reader_->begin_snapshot());
@@ -67,15 +70,22 @@ class BothPaths {
         const auto query =
             must(sql::rewrite_query(text, [this](std::string_view name) { return catalog_.find(name); }));
         must(catalog_.add_tables(query.tables));
-        const auto pushed = must(catalog_.push_down(query, parameters));
+        auto pushed = must(catalog_.push_down(query, parameters));
         Answers answers{runs_plain ? answer(query.sql, parameters) : "", ""};
         *counters_ = {};
         clock_reads_ = 0;
+        if (pushed && pushed->has_lookups) {
+            answers.pushed = answer(*pushed, parameters);
+            if (answers.pushed.starts_with("error")) {
+                answers.refusal = std::exchange(answers.pushed, "");
+                pushed = must(catalog_.push_down(query, parameters, false));
+            }
+        }
         if (pushed) {
             answers.is_grouped = !pushed->scans.empty() && pushed->scans[0].mode == sql::PushedScan::Mode::groups;
-            std::vector<store::Value> used = parameters;
-            used.resize(sql::parameter_count(pushed->sql));
-            answers.pushed = answer(pushed->sql, used, catalog_.take_preparation());
+            if (!pushed->has_lookups) answers.pushed = answer(*pushed, parameters);
+            for (const sql::PushedScan& scan : pushed->scans)
+                answers.lookups += scan.lookups.size();
             answers.compares_vectors = !pushed->scans.empty() &&
                                        std::ranges::count(pushed->scans[0].terms, sql::PushedScan::Term::Kind::compare,
                                                           &sql::PushedScan::Term::kind) > 0;
@@ -94,6 +104,10 @@ class BothPaths {
     bool runs_plain = true;
 
   private:
+    std::string answer(const sql::Pushdown& pushed, std::vector<store::Value> parameters) {
+        parameters.resize(sql::parameter_count(pushed.sql));
+        return answer(pushed.sql, parameters, catalog_.take_preparation());
+    }
     std::string answer(const std::string& sql, const std::vector<store::Value>& parameters,
                        std::function<Status()> prepare = {}) {
         ExactText rows;

@@ -13,7 +13,7 @@ using namespace weir::sql;
 
 namespace {
 
-std::optional<Pushdown> pushed_down(const std::string& text) {
+std::optional<Pushdown> pushed_down(const std::string& text, bool allows_lookups = false) {
     static const TableShape events = {"s",
                                       {{"id", "TEXT"},
                                        {"ts", "TIMESTAMP"},
@@ -29,7 +29,7 @@ std::optional<Pushdown> pushed_down(const std::string& text) {
                                 return name == "s" ? std::optional(PushdownCatalog::Stream{9, {0}}) : std::nullopt;
                             },
                             [](const std::string& name) { return name != "random" && name != "group_concat"; },
-                            [](const std::string&) { return std::optional<std::int64_t>(9); }});
+                            [](const std::string&) { return std::optional<std::int64_t>(9); }, allows_lookups});
 }
 
 // "groups", "rows top", "parts, rows"; "": nothing is moved.
@@ -120,4 +120,30 @@ TEST_CASE("pushdown: other statements stay as they are") {
                              "SELECT count(*) FROM s WHERE", ""})
         is_scanned_as(text, "");
     is_scanned_as("SELECT count(*) FROM s WHERE " + std::string(500, '(') + "n" + std::string(500, ')'), "");
+}
+
+TEST_CASE("pushdown: the other tables of a grouped join become lookups of its largest stream") {
+    const auto lookups = [](const std::string& text) {
+        std::string all;
+        for (const PushedScan& scan : pushed_down(text, true).value_or(Pushdown{}).scans)
+            for (const PushedScan::Lookup& lookup : scan.lookups)
+                all += lookup.sql + ";";
+        return all;
+    };
+    CHECK(lookups("SELECT name, sum(n) FROM s JOIN c ON code = n WHERE code > 1 GROUP BY 1") ==
+          R"(SELECT "code", 1, "name" FROM c WHERE (code > 1);)");
+    CHECK(lookups("SELECT count(*) FROM s LEFT JOIN c ON code = n AND code > 1 WHERE name IS NULL") ==
+          R"(SELECT "code", "name" FROM c WHERE (code > 1);)");
+    CHECK(lookups("SELECT max(y.name) FROM c y, c x, s WHERE y.code = x.code + 1 AND x.name = path") ==
+          R"(SELECT "name", 1, "code" FROM c AS "x";SELECT "code", 1, "name" FROM c AS "y";)");
+    for (const std::string text :
+         {"SELECT name FROM s JOIN c ON code = n", "SELECT count(*) FROM c LEFT JOIN s ON code = n",
+          "SELECT count(*) FROM s JOIN c ON code < n", "SELECT count(*) FROM s LEFT JOIN c ON code = n AND n > 1",
+          "SELECT count(*) FROM s FULL JOIN c ON code = n", "SELECT count(*) FROM s a JOIN s b ON a.n = b.n",
+          "SELECT count(*) FROM s JOIN c ON name = path COLLATE NOCASE",
+          "SELECT count(*) FROM s NOT INDEXED JOIN c ON code = n",
+          "SELECT 1 UNION ALL SELECT * FROM (SELECT count(*) FROM s JOIN c ON code = n)"}) {
+        INFO(text);
+        CHECK(lookups(text).empty());
+    }
 }

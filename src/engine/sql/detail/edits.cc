@@ -8,8 +8,10 @@ namespace weir::sql {
 
 void keep_names(const syntax::Tree& tree, std::vector<Edit>& edits) {
     std::set<std::size_t> changed, named;
-    for (const Edit& edit : edits)
-        (edit.order == Edit::Order::names ? named : changed).insert(edit.from);
+    for (const Edit& edit : edits) {
+        changed.insert(edit.from);
+        if (edit.order == Edit::Order::names) named.insert(edit.from);
+    }
     for (const syntax::Select& select : tree.selects) {
         for (const syntax::Item& item : select.items) {
             if (item.value == nullptr || item.alias || named.contains(tree.end(item.span))) continue;

@@ -22,7 +22,7 @@ struct Edit {
 };
 
 // A column without a name is called by its text, which is the user's and not what became of it: where an edit changes
-// one, its text as it was becomes its name.
+// one, its text as it was becomes its name, unless an edit names it.
 void keep_names(const syntax::Tree& tree, std::vector<Edit>& edits);
 
 Edit replacing(const syntax::Tree& tree, TokenSpan span, std::string text);
