@@ -186,8 +186,7 @@ void Plan::lay_out() {
             std::uint32_t at = hash(head, size);
             while (members_[node.table + (at & node.mask)].node != 0)
                 ++at;
-            members_[node.table + (at & node.mask)] =
-                Member{head, size > 8 ? key.data() + 8 : nullptr, static_cast<std::uint32_t>(size), i};
+            members_[node.table + (at & node.mask)] = Member{head, key.data(), static_cast<std::uint32_t>(size), i};
         }
     }
 }

@@ -74,8 +74,7 @@ class Plan {
         for (std::uint32_t i = hash(head, size);; ++i) {
             const Member& m = members_[parent.table + (i & parent.mask)];
             if (m.node == 0) return 0;
-            if (m.head == head && m.size == size && (size <= 8 || std::memcmp(key + 8, m.tail, size - 8) == 0))
-                return m.node;
+            if (m.head == head && m.size == size && has_same_tail(key, m.key, size)) return m.node;
         }
     }
     std::uint32_t element(std::uint32_t node, std::int32_t index) const {
@@ -95,7 +94,7 @@ class Plan {
     };
     struct Member {
         std::uint64_t head = 0;
-        const char* tail = nullptr;  // bytes from the ninth on
+        const char* key = nullptr;
         std::uint32_t size = 0;
         std::uint32_t node = 0;  // 0: an empty entry
     };
@@ -115,6 +114,12 @@ class Plan {
 
     static std::uint32_t hash(std::uint64_t head, std::size_t size) {
         return static_cast<std::uint32_t>((head + size) * 0x9E3779B97F4A7C15ull >> 40);
+    }
+    // Compares two keys of `size` bytes from their ninth byte on, a word at a time.
+    static bool has_same_tail(const char* a, const char* b, std::size_t size) {
+        for (std::size_t left = size; left > 8; left -= 8)
+            if (key_head(a + left - 8, 8) != key_head(b + left - 8, 8)) return false;
+        return true;
     }
     std::uint32_t place(const std::vector<PathStep>& path);
     void lay_out();
