@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <deque>
+#include <new>
 
 namespace weir::query {
 namespace {
@@ -90,8 +91,9 @@ class ColumnFileBuilder {
     // False: the file is full.
     bool add_row(store::Scan& scan) {
         const auto cell = [&scan](std::size_t column) { return scan.column(static_cast<int>(column)); };
+        // In place, because copying a value that was just written stalls the processor.
         for (BuiltInput& input : plain_)
-            input.present = cell(input.column);
+            new (&input.present) store::Value(cell(input.column));
         const store::Value event = cell(value_);
         for (JsonRoot& root : roots_)
             add_members(root, root.column == value_ ? event : cell(root.column));
