@@ -24,13 +24,13 @@
 namespace weir::query {
 namespace {
 
-constexpr std::chrono::seconds compactor_pause{2};
+constexpr std::int64_t compactor_pause_us = 2'000'000;
 constexpr std::int64_t revisit_after_us = 60'000'000;  // a stream that has not changed, or that met an error
 constexpr int compactor_nice = 10;                     // a tenth of a core that others want too
 constexpr std::size_t files_per_visit = 6;             // of a partition; about the events of a segment
-// A burst of ingest gets the whole disk. If it lasts longer, the work goes on beside it.
+// A burst of ingest gets the whole disk, until the work has been behind for burst_us_max. Then it goes on beside it.
 constexpr std::uint64_t burst_bytes_per_us = 32;
-constexpr std::int64_t burst_us_max = 30'000'000, burst_measured_us = 500'000;
+constexpr std::int64_t burst_us_max = 30'000'000, burst_measured_us = 250'000;
 constexpr auto column_file_events = static_cast<std::int64_t>(parquet::group_rows_max);
 
 std::string differences_path(const std::string& shard_dir) {
@@ -53,7 +53,8 @@ class ShardCompactor final : public Compactor {
         thread_ = os::start_thread("weir-compact", [this] {
             os::lower_thread_priority(compactor_nice);
             for (bool has_more = false; !is_stopping_;) {
-                if (!has_more) bell_.wait_for(compactor_pause);
+                if (!has_more)
+                    bell_.wait_for(std::chrono::microseconds(is_burst_ ? burst_measured_us : compactor_pause_us));
                 const Result<bool> stepped = step();
                 has_more = stepped && stepped.value();
                 if (!stepped) report(stepped.error());
@@ -97,6 +98,7 @@ class ShardCompactor final : public Compactor {
             if (!visited) stream.is_due = true;
             has_more = has_more || (visited && stream.is_due);
         }
+        if (!has_more) caught_up_us_ = now_us;
         TRY(write_differences(revisits));
         TRY(std::move(all));
         return has_more;
@@ -129,9 +131,9 @@ class ShardCompactor final : public Compactor {
         if (now_us - measured_us_ >= burst_measured_us) {
             const auto passed_us = static_cast<std::uint64_t>(now_us - std::exchange(measured_us_, now_us));
             const std::uint64_t bytes = shard_.logged_bytes - std::exchange(logged_bytes_, shard_.logged_bytes);
-            if (bytes / passed_us < burst_bytes_per_us) calm_us_ = now_us;
+            is_burst_ = bytes / passed_us >= burst_bytes_per_us;
         }
-        return calm_us_ < measured_us_ && now_us - calm_us_ < burst_us_max;
+        return is_burst_ && now_us - caught_up_us_ < burst_us_max;
     }
 
     void report(const Error& error) {
@@ -421,7 +423,9 @@ class ShardCompactor final : public Compactor {
     LogIndex listed_at_;
     std::int64_t revisit_us_ = INT64_MIN;
     std::atomic<std::int64_t> report_us_{INT64_MIN};
-    std::int64_t measured_us_ = clock_.monotonic_us(), calm_us_ = measured_us_;  // of the rate of ingest
+    std::int64_t measured_us_ = clock_.monotonic_us();  // when the rate of ingest was last measured
+    std::int64_t caught_up_us_ = measured_us_;          // when the last step began that left no work
+    bool is_burst_ = false;
     std::uint64_t logged_bytes_ = 0;
     std::string written_differences_;
     Counters counters_;

@@ -80,6 +80,23 @@ TEST_CASE("compactor: it waits for the end of a burst of ingest, but not for eve
     CHECK(files_after(2, 100'000'000) == "0-40 40-80");
 }
 
+TEST_CASE("compactor: a short pause in a long burst does not begin the wait again") {
+    CompactedStream s;
+    const auto has_more_after = [&s](std::int64_t seconds, std::uint64_t bytes_per_s) {
+        s.files.clock.advance_ms(seconds * 1'000);
+        s.files.state.logged_bytes += static_cast<std::uint64_t>(seconds) * bytes_per_s;
+        return s.files.compactor->step().value();
+    };
+    for (int entry = 0; entry < 10; ++entry)
+        s.send(400);
+    s.files.catch_up();
+    s.files.state.checkpointed = LogIndex(1'000);  // each step now compresses one of the segments
+    CHECK_FALSE(has_more_after(20, 100'000'000));
+    CHECK(has_more_after(1, 0));
+    CHECK_FALSE(has_more_after(5, 100'000'000));
+    CHECK(has_more_after(5, 100'000'000));
+}
+
 TEST_CASE("compactor: what a file lacks is read from the log") {
     CompactedStream s;
     std::string many =
