@@ -10,6 +10,20 @@ def codes(answer):
     return {warning["code"]: warning.get("count") for warning in answer.get("warnings", [])}
 
 
+def test_reading_skips_a_row_of_totals_with_currencies():
+    tables = ('name,amount\na,"$1,115.25"\nb,$(5.00)\nc,$480.00\nTotal,"$1,590.25"\n',
+              "name;amount;share\na;1.234,50 €;50%\nb;-12,00 €;47,5%\nc;99,90 €;2,5%\nSumme;1.322,40 €;100%\n")
+    with Server() as server:
+        server.sql("CREATE STREAM declared (name TEXT, amount REAL FORMAT 'money')")
+        for stream in "declared", "undeclared":
+            for table in tables:
+                answer = server.post(stream, table, "text/csv")[1]
+                assert answer["accepted"] == 3 and codes(answer).get("skipped_rows") == 1, answer
+            answer = server.post(stream, "name,amount\na,$1.00\nb,$2.00\nTotal,$4.00\n", "text/csv")[1]
+            assert answer["accepted"] == 3 and "may be a row of totals" in str(answer), answer
+        assert server.sql("SELECT round(sum(amount), 2) FROM declared") == [[2919.65]]
+
+
 def test_reading_tables_over_http():
     with Server() as server:
         server.sql("CREATE STREAM t (name TEXT, n INTEGER)")

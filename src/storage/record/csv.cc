@@ -457,9 +457,10 @@ struct CsvReader::State {
             if (text.empty()) continue;
             const auto number =
                 member.values.is_number() ? member.values.number_in(text, splitter->line(), table) : std::nullopt;
-            if (!number) return false;
+            const std::optional<double> amount = member.values.value_of_amount(text, table);
+            if (!number && !amount) return false;
             has_number = true;
-            const double value = leading_number<double>(*number);
+            const double value = number ? leading_number<double>(*number) : amount.value_or(0);
             const bool is_sum = member.summed >= 2 && std::abs(value - member.sum) <= std::abs(value) * 1e-12;
             has_only_sums = has_only_sums && is_sum;
         }
@@ -539,8 +540,10 @@ struct CsvReader::State {
         if (field.text.empty() && (!field.is_quoted || has_quoted_header)) return false;
         const std::size_t begin = json.size();
         if (!member.values.append(field.text, splitter->line(), table, json)) return false;
-        const double value =
-            member.values.is_number() ? leading_number<double>(std::string_view(json).substr(begin)) : 0;
+        const std::string_view written = std::string_view(json).substr(begin);
+        const double value = member.values.is_number() && !written.starts_with('"')
+                                 ? leading_number<double>(written)
+                                 : member.values.value_of_amount(field.text, table).value_or(0);
         member.sum += value;
         member.summed += value != 0 ? 1 : 0;
         return true;

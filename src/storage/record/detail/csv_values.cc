@@ -1,5 +1,6 @@
 #include "record/detail/csv_values.h"
 
+#include "base/number_text.h"
 #include "record/detail/number_format.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
@@ -33,6 +34,8 @@ CsvValues::CsvValues(std::string name, std::optional<ColumnType> type, NumberFor
 }
 
 void CsvValues::choose_kind() {
+    has_amounts_ = format_ != NumberFormat::plain || !digits_of_formatted(profile_.first).empty() ||
+                   from_accounting(profile_.first).has_value();
     if (!type_) {
         if (profile_.values == 0) return;
         kind_ = profile_.is_number() ? Kind::number : profile_.is_boolean() ? Kind::boolean : Kind::text;
@@ -123,6 +126,15 @@ std::optional<std::string> CsvValues::number_in(std::string_view text, std::int6
     if (auto number = number_of(text, mark, true)) return number;
     if (!has_signed_exponent(text)) return std::nullopt;
     return is_json(text) ? std::string(text) : column_number_of(text, mark);
+}
+
+std::optional<double> CsvValues::value_of_amount(std::string_view text, const CsvConventions& table) const {
+    if (!has_amounts_) return std::nullopt;
+    const std::string amount = from_accounting(text).value_or(std::string(text));
+    for (const NumberFormat format : {NumberFormat::money, NumberFormat::percent})
+        if (const auto number = formatted_number(format, amount, amount_mark(table)))
+            return leading_number<double>(*number);
+    return std::nullopt;
 }
 
 // False: it has to stay text.

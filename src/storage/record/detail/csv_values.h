@@ -46,6 +46,8 @@ class CsvValues {
     bool append(std::string_view text, std::int64_t line, CsvConventions& table, std::string& json);
     // For a column of numbers: `text` as a JSON number.
     std::optional<std::string> number_in(std::string_view text, std::int64_t line, CsvConventions& table);
+    // For a column of amounts or percentages, even one that is stored as text: the number that `text` shows.
+    std::optional<double> value_of_amount(std::string_view text, const CsvConventions& table) const;
 
   private:
     enum class Kind : std::uint8_t { unknown, text, number, boolean, json, other };
@@ -61,6 +63,7 @@ class CsvValues {
     FieldProfile profile_;
     Kind kind_ = Kind::unknown;
     std::optional<char> mark_;  // by which 1.234 is read; 0: it stays text; nullopt: there was no such number yet
+    bool has_amounts_ = false;
     bool has_noted_misfit_ = false;
 };
 
