@@ -7,7 +7,7 @@ from typing import Any
 
 from harness import wait_for
 from test_decimals import wait_for_column_files
-from test_postgres_port import ENDLESS, PATIENCE, PostgresServer, connect, refusal, state
+from test_postgres_port import ENDLESS, PATIENCE, PostgresServer, connect, driver, refusal, state
 
 IS_NEW = "age({}.xmin) <= coalesce(nullif(greatest(age('1'::varchar::xid), -1), -1), 2147483647)"
 
@@ -54,7 +54,8 @@ def test_postgres_tools_pgadmin_and_datagrip_list_the_streams() -> None:
                 ("SELECT round(extract(epoch FROM pg_postmaster_start_time() AT TIME ZONE 'UTC')) "
                  "BETWEEN 1e9 AND extract(epoch FROM now()) + 1", [(True,)]),
                 ("SELECT datname FROM pg_database WHERE oid > 16383::oid", [("weir",)]),
-                ("SELECT name FROM pg_timezone_names UNION DISTINCT SELECT abbrev FROM pg_timezone_abbrevs", []),
+                ("SELECT name FROM pg_timezone_names UNION DISTINCT SELECT abbrev FROM pg_timezone_abbrevs "
+                 "ORDER BY 1 LIMIT 1", [("Africa/Abidjan",)]),
                 ("SELECT (txid_current() % 4294967296)::varchar::bigint > 0", [(True,)]),
                 ("SELECT transactionid::varchar::bigint FROM pg_locks ORDER BY age(transactionid) DESC LIMIT 1", []),
                 ("SELECT nspname FROM pg_namespace n WHERE n.xmin > 0 AND n.oid = 2200", [("public",)]),
@@ -65,6 +66,62 @@ def test_postgres_tools_pgadmin_and_datagrip_list_the_streams() -> None:
                  f"WHERE {IS_NEW.format('t')}", [("r", "s", None)]),
                 (f"SELECT attname FROM pg_attribute a WHERE {IS_NEW.format('a')}", [("n",)])):
             assert rows(session, statement) == want, statement
+
+
+def test_postgres_tools_list_the_time_zones() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        zones = {name: (offset / datetime.timedelta(hours=1), is_dst)
+                 for name, offset, is_dst in rows(session, "SELECT name, utc_offset, is_dst FROM pg_timezone_names")}
+        assert len(zones) > 500 and zones["UTC"] == (0, False) and zones["Asia/Kolkata"] == (5.5, False)
+        assert zones["America/New_York"] in ((-5, False), (-4, True))
+        assert zones["Australia/Sydney"] in ((10, False), (11, True))
+
+
+def test_postgres_tools_migrate_a_table() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        for statement, tag in (
+                ("CREATE TABLE t (id INT, constraint TEXT, a INT, b INT, CONSTRAINT t_pk PRIMARY KEY (id))",
+                 "CREATE TABLE"),
+                ("INSERT INTO t (id, a) VALUES (1, 5)", "INSERT 0 1"),
+                ("CREATE MATERIALIZED VIEW v AS SELECT sum(a) AS a FROM t", "CREATE MATERIALIZED VIEW"),
+                ("ALTER TABLE public.t ADD COLUMN n INTEGER DEFAULT '-100' NOT NULL", "ALTER TABLE"),
+                ("""ALTER TABLE IF EXISTS ONLY "public"."t" ADD COLUMN r REAL DEFAULT '1.5'""", "ALTER TABLE"),
+                ("ALTER TABLE ONLY t ADD yes BOOLEAN DEFAULT 'true', ADD code TEXT DEFAULT '007'", "ALTER TABLE"),
+                ('ALTER TABLE t DROP COLUMN b CASCADE, DROP COLUMN "constraint" RESTRICT', "ALTER TABLE"),
+                ("ALTER MATERIALIZED VIEW public.v REBUILD", "ALTER MATERIALIZED VIEW"),
+                ("CREATE TABLE only (constraint TEXT PRIMARY KEY)", "CREATE TABLE"),
+                ("ALTER TABLE only ADD COLUMN n INT", "ALTER TABLE")):
+            assert session.execute(statement).statusmessage == tag, statement
+        for statement, advice in (
+                ("ALTER TABLE t DROP COLUMN a CASCADE", " v"),
+                ("ALTER TABLE t ADD COLUMN m INTEGER DEFAULT '1.5'", "'1.5' is not a valid INTEGER"),
+                ("ALTER TABLE t ADD COLUMN m SERIAL", "as INTEGER"),
+                ("INSERT INTO t (id) VALUES (1) ON CONFLICT (id) DO UPDATE SET a = 1", "leave it out"),
+                ("UPDATE t SET a = 1", "INSERT the whole row"),
+                ("TRUNCATE t", "DELETE FROM name WHERE true")):
+            try:
+                session.execute(statement)
+                raise AssertionError(statement)
+            except driver().Error as error:
+                assert advice in error.diag.message_primary, error
+        session.execute("INSERT INTO t (id) SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM t WHERE id = 1)")
+        assert rows(session, "SELECT * FROM t") == [(1, 5, -100, 1.5, True, "007")]
+        wait_for(lambda: server.sql("SELECT state FROM sys.views WHERE name = 'v'") == [["live"]], "the view", PATIENCE)
+        assert rows(session, "SELECT a FROM v") == [(5,)]
+        assert session.execute("DELETE FROM t WHERE true").statusmessage == "DELETE 1"
+
+
+def test_postgres_tools_fill_the_gaps_of_a_chart() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute("CREATE STREAM m (v REAL, ts TIMESTAMP)")
+        session.execute("INSERT INTO m VALUES (1, '2026-03-01 00:01Z'), (3, '2026-03-01 00:17Z')")
+        assert rows(session, """
+            SELECT count(v), last_value(avg(v)) IGNORE NULLS OVER w, last_value(avg(v)) RESPECT NULLS OVER w,
+                   lead(avg(v) IGNORE NULLS) OVER w
+            FROM generate_series(timestamptz '2026-03-01 00:00Z', '2026-03-01 00:15Z', '5 minutes') AS t
+            LEFT JOIN m ON bucket(ts, '5m') = t GROUP BY t WINDOW w AS (ORDER BY t) ORDER BY t""") == [
+            (1, 1, 1, 3), (0, 1, None, 3), (0, 1, None, 3), (1, 3, 3, None)]
+        assert state(session, "SELECT sum(v) IGNORE NULLS OVER () FROM m") is not None
 
 
 def test_postgres_tools_settings_are_obeyed_or_harmless() -> None:

@@ -389,7 +389,7 @@ def test_replacing_stays_within_a_keys_scope_and_works_on_each_port_and_shard():
         session.execute("CREATE MATERIALIZED VIEW v AS SELECT k, n FROM t")
         session.execute("CREATE MATERIALIZED VIEW total AS SELECT sum(n) AS n FROM v")
         session.execute("CREATE OR REPLACE MATERIALIZED VIEW v AS SELECT n * 2 AS n, k FROM t")
-        assert session.execute("ALTER MATERIALIZED VIEW v REBUILD").statusmessage.startswith("ALTER MATERIALIZED")
+        assert session.execute("ALTER MATERIALIZED VIEW v REBUILD").statusmessage == "ALTER MATERIALIZED VIEW"
         assert session.execute("SELECT n FROM total").fetchall() == [(4,)]
     with Sharded((1, 1)) as cluster:
         cluster.start()

@@ -297,6 +297,8 @@ Result<AlterStream::ColumnChange> parse_column_change(Cursor& cursor) {
         change.kind = TRY(parse_change_kind(cursor));
         if (has_value) change.to = TRY(parse_column_part(cursor, change.kind, change.name));
         change.from_now = change.kind == ChangeKind::default_value && cursor.accept({"FROM", "NOW"});
+    } else if (!cursor.accept({"CASCADE"})) {  // some tools always send it, so it must not drop a flow
+        (void)cursor.accept({"RESTRICT"});
     }
     change.to.position = position;
     return change;

@@ -191,8 +191,9 @@ Result<Insert> parse_insert(Cursor& cursor) {
         if (token.is_word("RETURNING")) return cursor.unsupported("INSERT has RETURNING only on the PostgreSQL port");
         if (cursor.sees({"ON", "CONFLICT"}))
             return cursor.unsupported(
-                "INSERT has no ON CONFLICT: it replaces a table's row of the same key, and a stream's "
-                "DEDUP KEY drops repeats");
+                "ON CONFLICT is not supported. For an upsert, leave it out and give all columns: INSERT replaces a "
+                "table's whole row of the same key. To keep the old row, use INSERT ... SELECT ... WHERE NOT EXISTS, "
+                "or a stream with a DEDUP KEY");
         is_copy = is_copy && !token.is_one_of(clauses);
     }
     insert.query = cursor.written_since(cursor.token(first));

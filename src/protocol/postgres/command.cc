@@ -183,7 +183,10 @@ class CommandParser {
     }
 
     Problem not_for_writing() const {
-        return in_.here("0A000", "the PostgreSQL port changes rows only with INSERT, COPY and DELETE ... WHERE");
+        if (in_.is("truncate")) return in_.here("0A000", "TRUNCATE is not supported: use DELETE FROM name WHERE true");
+        return in_.here("0A000", upper_ascii(Words(in_).next()) +
+                                     " is not supported: to change a table's row, INSERT the whole row again with the "
+                                     "same key. A stream's events cannot be changed");
     }
 
     Checked<> own(const std::string& verb) {
@@ -196,14 +199,17 @@ class CommandParser {
             return {};
         }
         command_.text = text_;
-        const bool had_schema = (verb == "drop" || verb == "describe") && blank_out_schema();
-        if (verb == "create" || verb == "alter" || (verb == "drop" && !had_schema)) TRY(check_no_schema());
+        const bool had_schema = (verb == "drop" || verb == "alter" || verb == "describe") && blank_out_qualifiers();
+        if (verb == "create" || ((verb == "drop" || verb == "alter") && !had_schema)) TRY(check_no_schema());
         const bool is_read =
             verb == "show" || (verb == "explain" && !in_.is("delete")) || verb == "describe" || verb == "desc";
         command_.kind = is_read ? Kind::own_read : Kind::own_change;
         command_.is_destructive = verb == "drop" || verb == "alter" || verb == "insert" || verb == "delete";
         if (in_.take("or")) command_.is_destructive = in_.take("replace");
-        if (verb == "create" || verb == "drop" || verb == "alter") command_.tag += ' ' + upper_ascii(in_.next());
+        if (verb == "create" || verb == "drop" || verb == "alter") {
+            if (in_.take("materialized")) command_.tag += " MATERIALIZED";
+            command_.tag += ' ' + upper_ascii(in_.next());
+        }
         if (verb == "insert") command_.tag += " 0";
         command_.is_translated = verb == "insert" || verb == "delete" || (verb == "explain" && !is_read);
         bool has_values = false, has_query = false;  // outside of parentheses
@@ -220,10 +226,16 @@ class CommandParser {
         return in_.at_end() ? Checked<>() : returning();
     }
 
-    // Puts spaces in the place of `public.` before the statement's name. Returns whether it was there.
-    bool blank_out_schema() {
+    // Puts spaces in the place of ONLY and `public.` before the statement's name. Returns whether the schema was there.
+    bool blank_out_qualifiers() {
         Words words = in_;
         while (words.take_any({"materialized", "view", "table", "stream", "if", "exists"})) {
+        }
+        // No table inherits from another, so ONLY changes nothing. A table may also be called `only`.
+        if (command_.tag == "ALTER" && words.is("only") && !sql::parse(text_)) {
+            const std::size_t size = std::string_view("only").size();
+            command_.text.replace(words.position(), size, size, ' ');
+            words.next();
         }
         const std::size_t begin = words.position();
         Checked<std::string> schema = words.name();

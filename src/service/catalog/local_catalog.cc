@@ -186,6 +186,18 @@ std::optional<record::ExactNumber> number_in(std::string_view text) {
     return record::ExactNumber::parse(text);
 }
 
+// Migration tools put each DEFAULT in quotes, as in INTEGER DEFAULT '0'. Removes them if that gives a number or a
+// boolean that fits the column.
+void unquote_default(record::Column& column) {
+    using record::ColumnType;
+    const ColumnType type = column.written_type();
+    if (type != ColumnType::integer && type != ColumnType::real && type != ColumnType::boolean) return;
+    const sql::Token literal = sql::next_token(column.default_sql, 0);
+    if (literal.kind != sql::TokenKind::string || literal.text != column.default_sql) return;
+    std::string inside = sql::token_value(literal);
+    if (!trimmed(inside).empty() && record::default_fault(type, inside).empty()) column.default_sql = std::move(inside);
+}
+
 // A DEFAULT is a constant: it is evaluated here, once, and the log has its value. So no version of anything reads it
 // otherwise later. Errors: invalid_argument, forbidden and too_large, with the place in the statement.
 Status settle_defaults(sql::CreateStream& statement) {
@@ -202,6 +214,7 @@ Status settle_defaults(sql::CreateStream& statement) {
             column.default_sql = number->digits();
             continue;
         }
+        unquote_default(column);
         const auto value = store::constant_literal(column.default_sql);
         if (!value) {
             const bool reads = value.error().detail.starts_with("no such column");

@@ -1059,7 +1059,7 @@ class Parser {
     }
 
     void treatment_of_nulls(Expr& call) {
-        if (!has_additions_ || is_postgres_ || call.nulls_token != 0) return;
+        if (!has_additions_ || call.nulls_token != 0) return;
         if (!(sees("IGNORE") || sees("RESPECT")) || !sees("NULLS", 1)) return;
         call.ignores_nulls = sees("IGNORE");
         call.nulls_token = std::exchange(at_, at_ + 2);

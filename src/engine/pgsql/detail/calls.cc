@@ -255,6 +255,7 @@ std::string Translator::printed_call(std::string_view form, const Expr& expr, co
             out += whole[i];
         } else if (const char which = whole[++i]; which == '>') {
             if (expr.filter != nullptr) out += " FILTER (WHERE " + condition(*expr.filter, scope) + ")";
+            if (expr.ignores_nulls) out += " IGNORE NULLS";
             if (expr.over != nullptr) out += " OVER " + window(*expr.over, scope);
         } else if (which == '0') {
             out += (expr.is_distinct ? "DISTINCT " : expr.has_star ? "*" : "") + joined(args);

@@ -3,14 +3,17 @@
 #include "base/number_text.h"
 #include "pgsql/detail/translator.h"
 #include "record/time.h"
+#include "record/time_math.h"
+#include "record/zone_names.h"
 
 #include <algorithm>
 
 namespace weir::pgsql::detail {
 namespace {
 
-// In `from`, $1 is type_table(), $2 `of_columns`, $3 the settings and $4 `activity_table`. In `columns`, $1 is the
-// database and $2 the user. A column that it does not name is NULL, but in pg_catalog 0 or false if its type has that.
+// In `from`, $1 is type_table(), $2 `of_columns`, $3 the settings, $4 `activity_table` and $5 zone_table(). In
+// `columns`, $1 is the database and $2 the user. A column that it does not name is NULL, but in pg_catalog 0 or false
+// if its type has that.
 struct Filled {
     std::string_view name;
     std::string_view from;
@@ -60,6 +63,13 @@ constexpr Filled filled_relations[] = {
     {"pg_settings", "$3",
      "name=column1;setting=column2;context='user';vartype='string';source='default';boot_val=column2;"
      "reset_val=column2"},
+    // A zone has daylight saving time if its clock is further ahead now than it is in January or in July.
+    {"pg_timezone_names", "$5",
+     "name=column1;utc_offset=weir_local(now(), column1) - now();"
+     "is_dst=weir_local(now(), column1) - now() > min("
+     "weir_local(date_trunc('year', now()), column1) - date_trunc('year', now()), "
+     "weir_local(date_trunc('year', now()) + INTERVAL '181 days', column1) - "
+     "(date_trunc('year', now()) + INTERVAL '181 days'))"},
     {"pg_tables", "$2 WHERE position = 1 AND NOT is_view", "schemaname='public';tablename=rel;tableowner=$2"},
     {"pg_views", "$2 WHERE position = 1 AND is_view", "schemaname='public';viewname=rel;viewowner=$2"},
     {"information_schema.character_sets", "(SELECT 1)",
@@ -98,6 +108,13 @@ std::string type_table() {
         if (row.array != 0) rows += fill(",($1,'_$2','ARRAY',-1,'A',$3,0,'array_')", {array, row.name, oid});
     }
     return "(VALUES " + rows.substr(1) + ")";
+}
+
+std::string zone_table() {
+    std::string rows;
+    for (const std::string_view name : record::zone_names(record::sql_zone_table))
+        append_all(rows, rows.empty() ? "(" : ",(", syntax::quote_string(name), ")");
+    return "(VALUES " + rows + ")";
 }
 
 std::string column_type_oid() {
@@ -213,9 +230,9 @@ std::optional<Source> Translator::catalog_source(std::string_view name, const st
     for (const auto& [key, value] : session_.settings)
         settings += concat(", (", syntax::quote_string(key), ", ", syntax::quote_string(value), ")");
     out.sql += " FROM " +
-               fill(rows->from,
-                    {type_table(), fill(of_columns, {column_type_oid()}),
-                     "(VALUES " + (settings.empty() ? "(NULL, NULL)" : settings.substr(2)) + ")", activity_table}) +
+               fill(rows->from, {type_table(), fill(of_columns, {column_type_oid()}),
+                                 "(VALUES " + (settings.empty() ? "(NULL, NULL)" : settings.substr(2)) + ")",
+                                 activity_table, name == "pg_timezone_names" ? zone_table() : ""}) +
                ")";
     return out;
 }

@@ -69,6 +69,9 @@ Status parse_time_digits(Cursor& cursor, record::Column& column) {
 Status parse_column_type(Cursor& cursor, record::Column& column) {
     const Token& name = cursor.peek();
     const std::optional<types::Type> type = name.kind == TokenKind::word ? types::type_named(name.text) : std::nullopt;
+    if (name.is_one_of({"SERIAL", "BIGSERIAL", "SMALLSERIAL"}))
+        return cursor.error_near(
+            concat("there are no sequences: declare column ", column.name, " as INTEGER, and send its values"));
     if (!type) {
         const std::string hint = name.is_word("long")
                                      ? "; did you mean INTEGER?"
@@ -191,6 +194,10 @@ class StreamParser {
     // One thing between the parentheses.
     Status item() {
         if (cursor_.sees({"EVENT", "TIME"}) || cursor_.sees({"DEDUP", "KEY"})) return clause();
+        // The name of a key is not kept. Without the parenthesis, this is a column called `constraint`.
+        if (stream_.is_table && cursor_.sees({"CONSTRAINT"}) && cursor_.peek(1).is_name() &&
+            cursor_.peek(2).is_word("PRIMARY") && cursor_.peek(4).is("("))
+            cursor_.back_to(cursor_.at() + 2);
         if (stream_.is_table && TRY(cursor_.accept_once({"PRIMARY", "KEY"}))) {
             primary_key_ = TRY(parse_primary_key(cursor_));
             return {};

@@ -4,6 +4,7 @@
 #include "base/name_map.h"
 #include "base/number_text.h"
 #include "record/detail/civil.h"
+#include "record/zone_names.h"
 
 #include <algorithm>
 #include <iterator>
@@ -113,6 +114,20 @@ std::shared_ptr<const Zone> Zone::find(std::string_view table, std::string_view 
         }
     }
     return nullptr;
+}
+
+std::vector<std::string_view> zone_names(std::string_view table) {
+    std::vector<std::string_view> all;
+    const ZoneTable* const from = table_of(table);
+    if (from == nullptr) return all;
+    for (std::string_view lines(from->begin, static_cast<std::size_t>(from->end - from->begin)); !lines.empty();) {
+        std::string_view line = take_until(lines, '\n');
+        if (line.starts_with('#')) continue;
+        for (std::string_view names = take_until(line, ' '); !names.empty();)
+            all.push_back(take_until(names, ','));
+    }
+    std::ranges::sort(all);
+    return all;
 }
 
 // What follows the names.
