@@ -182,6 +182,17 @@ test("a CSV file becomes a chart, and a schema", async () => {
   await end();
 });
 
+test("a CSV file goes into a table, whose rows do not expire", async () => {
+  await node.sql("CREATE TABLE prices (sku TEXT PRIMARY KEY, cost REAL)");
+  const { page, click, end } = await visitor("/s/prices/send");
+  await page.locator("input[type=file]").setInputFiles({ name: "prices.csv", mimeType: "text/csv", buffer: Buffer.from("sku;cost\nMUG-1;4.5\nPOT-2;18\n") });
+  await page.getByText("The other rows stay, and rows do not expire.").waitFor();
+  await click("Send 2 events");
+  await page.getByText("Stored 2 events").first().waitFor();
+  assert.deepEqual((await node.sql("SELECT sum(cost) FROM prices")).rows, [[22.5]]);
+  await end();
+});
+
 test("a dead letter, and all like it", async () => {
   await node.sql("CREATE STREAM access (n INTEGER, status INTEGER)");
   await node.send("access", [{ n: -1, status: "?" }, ...Array.from({ length: 74 }, (_, n) => ({ n, status: "OK" }))]);

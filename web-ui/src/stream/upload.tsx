@@ -50,6 +50,7 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
   const path = () => `/v1/streams/${encodeURIComponent(name.value)}`;
   const existing = useResource((signal) => get<StreamInfo>(path(), { signal }).catch((e: Problem) => (e.status === 404 ? "new" as const : Promise.reject(e))));
   const info = existing.error.value ? undefined : existing.data.value;
+  const isTable = typeof info === "object" && Boolean(info.settings.table); // RETAIN removes a table's changes, never its rows
   const isDeclaring = field("declare") !== "";
   const source = useResource((signal) => sourceOf(file, field("sheet"), signal));
   const proposed = useResource((signal) => source.data.value && proposalFor(name.value, source.data.value, { header: field("header"), order: field("order"), each: field("each") }, signal));
@@ -126,8 +127,8 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
         <div class="upload stack">
           <FirstRows all={all} />
           <Verdict dry={dry} failure={tried.error.value} />
-          {typeof info === "object" && info.settings["retain_bytes"] !== undefined && <p>The stream deletes its oldest rows beyond {f.bytes(info.settings["retain_bytes"] as number)}.</p>}
-          {info && <p>{expiry(info === "new" ? "7d" : String(info.settings["retain"]))}</p>}
+          {typeof info === "object" && !isTable && info.settings["retain_bytes"] !== undefined && <p>The stream deletes its oldest rows beyond {f.bytes(info.settings["retain_bytes"] as number)}.</p>}
+          {info && <p>{isTable ? "Each row replaces the table's row with the same key. The other rows stay, and rows do not expire." : expiry(info === "new" ? "7d" : String(info.settings["retain"]))}</p>}
         </div>
       )}
     </FormDialog>
