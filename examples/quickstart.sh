@@ -120,7 +120,7 @@ if [ "$stream" = access ]; then
   query "SELECT window_start, sum(n) AS n, sum(bytes) AS bytes FROM access_1h GROUP BY window_start ORDER BY 1"
 else
   query "SELECT event_time, payload FROM events LIMIT 3"
-  echo "(event_time is the member 'timestamp' if it can be read as a time; to use another one, see web-ui/manual/streams.md)" >&2
+  echo "(event_time comes from a member such as 'timestamp' or 'time'; to choose another one, see web-ui/manual/streams.md)" >&2
   query "SELECT bucket(event_time, '1h') AS hour, count(*) AS n FROM events GROUP BY 1 ORDER BY 1"
 fi
 
