@@ -93,7 +93,7 @@ def test_postgres_tools_migrate_a_table() -> None:
                 ("ALTER TABLE only ADD COLUMN n INT", "ALTER TABLE")):
             assert session.execute(statement).statusmessage == tag, statement
         for statement, advice in (
-                ("ALTER TABLE t DROP COLUMN a CASCADE", " v"),
+                ("ALTER TABLE t DROP COLUMN a CASCADE", "v reads the column a"),
                 ("ALTER TABLE t ADD COLUMN m INTEGER DEFAULT '1.5'", "'1.5' is not a valid INTEGER"),
                 ("ALTER TABLE t ADD COLUMN m SERIAL", "as INTEGER"),
                 ("INSERT INTO t (id) VALUES (1) ON CONFLICT (id) DO UPDATE SET a = 1", "leave it out"),

@@ -201,6 +201,10 @@ KeyLookUp key_look_up(const Placed& value, std::string_view value_type, std::str
         look_up.warning = concat("the key ", key_name, " is TEXT, and is joined with a ", is_number ? "number" : "time",
                                  ". Several keys can equal one value, as '7' and '07' do, and the join finds only the "
                                  "one that is written as the value is shown; give both sides one type");
+    if (to == Type::blob && (from == Type::text || from == Type::any))
+        look_up.warning = concat("the key ", key_name,
+                                 " is a BLOB, which never equals text, so the join finds no rows; join on "
+                                 "CAST(value AS BLOB)");
     return look_up;
 }
 

@@ -1030,7 +1030,8 @@ class Parser {
         if (!node.has_star && !sees(")")) arguments(node);
         treatment_of_nulls(node);
         expect(")");
-        treatment_of_nulls(node);
+        // In lag(avg(x) IGNORE NULLS), the words belong to the outer call.
+        if (!sees(")", 2)) treatment_of_nulls(node);
         if (has_additions_ && node.text.starts_with("quantile") && node.args.size() == 1 && take("(")) {
             node.call_form = CallForm::two_lists;
             node.args.push_back(expression());
