@@ -504,8 +504,8 @@ class QueryWorker {
                 first_parameters.resize(sql::parameter_count(joined->sql));
                 TRY(catalog_->keep_joined_views(joined->sql, first_parameters));
                 ran = reader_->run(joined->sql, first_parameters, first_limits, sink);
-            } else if (!by_members) {
-                TRY(catalog_->keep_joined_views(query.sql, parameters));
+            } else {
+                TRY(catalog_->keep_joined_views(by_members.value_or(query.sql), parameters));
             }
         }
         if (pushed && by_members && may_repeat()) ran = reader_->run(*by_members, parameters, read_limits, sink);

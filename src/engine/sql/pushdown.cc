@@ -88,8 +88,13 @@ class ScanPlanner {
         for (const syntax::Item& item : select_.select.items) {
             const JoinedColumn* column = terms_[scan_node(item.value)].joined;
             const std::size_t end = statement_.tree.end(item.span);
-            if (column != nullptr && !item.alias)
-                edits_.push_back({Edit::Order::names, end, end, " AS " + quoted_name(column->name)});
+            if (column == nullptr || item.alias) continue;
+            // ORDER BY would take this item for the one that has the name now.
+            const auto has_name = [column](const syntax::Item& other) {
+                return other.alias && same_word(*other.alias, column->name);
+            };
+            if (std::ranges::any_of(select_.select.items, has_name)) return false;
+            edits_.push_back({Edit::Order::names, end, end, " AS " + quoted_name(column->name)});
         }
         out.edits.insert(out.edits.end(), edits_.begin(), edits_.end());
         return true;

@@ -64,7 +64,8 @@ class JoinWorld {
                 return with + "SELECT " + sums + " FROM " + from;
             case 1:
                 return with + "SELECT count(*), count(k), count(k = '1' OR NULL), count(k > 1 OR NULL) FROM (SELECT " +
-                       key + " AS k, " + sums + " FROM " + from + " GROUP BY 1)";
+                       pick({"b.n", "b.digits", "b.few", "b.doc->>'mixed'", "+b.digits"}) + " AS k, " + sums +
+                       " FROM " + from + " GROUP BY 1)";
             case 2:
                 return with + "SELECT " + key + ", b.few, " + sums + " FROM " + from + " GROUP BY b.few, " + key +
                        " HAVING count(*) > 1 ORDER BY b.few DESC, 1 LIMIT 5";
@@ -190,7 +191,9 @@ TEST_CASE("lookups: generated joins, with keys that are NULL, missing, repeated 
         INFO(text);
         BothPaths::Answers answers = (i % 8 == 0 ? cramped : i % 2 == 0 ? mixed : roomy).run(text);
         CHECK_FALSE(answers.plain.starts_with("error"));
-        if (answers.pushed.empty()) continue;
+        // A worker runs the original statement in both cases.
+        if (answers.pushed.empty() || answers.pushed.ends_with("one group needs more memory than a query has"))
+            continue;
         with_one += answers.lookups == 1 ? 1 : 0;
         with_several += answers.lookups > 1 ? 1 : 0;
         repeated += answers.refusal.ends_with("repeats") ? 1 : 0;
@@ -221,6 +224,8 @@ TEST_CASE("lookups: names, types and parameters are those of the original") {
         CHECK(answers.lookups > 0);
         CHECK(answers.pushed == answers.plain);
     }
+    const BothPaths::Answers twins = both.run("SELECT u.n, -u.n AS n FROM e JOIN u USING (t) GROUP BY 1 ORDER BY n");
+    CHECK(twins.pushed == twins.plain);
 }
 
 TEST_CASE("lookups: a large table is not read for a few events") {
