@@ -46,12 +46,13 @@ rm "$leader.pid"
 echo "killed $leader"
 wait $morning
 
-step "Noon: orders get a coupon, and ten customers move"
+step "Noon: orders get a coupon, ten customers move, and Germany changes its region"
 jq '.fields += [{name: "coupon", type: ["null", "string"], default: null}]' "$here/order.avsc" > order-v2.avsc
 weir schema register orders-value order-v2.avsc
 sed 's/cents INTEGER, ts TIMESTAMP,/& coupon TEXT,/; s/o.cents, c.country$/&, o.coupon/' "$here/shop.sql" > shop-v2.sql
 weir apply shop-v2.sql
 pg "UPDATE customers SET country = 'FR' WHERE id <= 10"
+pg "UPDATE countries SET region = 'west' WHERE code = 'DE'"
 expect "the source has read the moves" "$(customers)" rows 'SELECT * FROM customers ORDER BY id'
 
 step "Afternoon: $leader returns, and the checkout fails now and then"
@@ -67,7 +68,7 @@ printf 'country,orders,cents\n%s\n' "$books" | tr , '\t'
 expect "Weirhouse" "$books" totals rows 'SELECT country, orders, cents FROM revenue_1m'
 expect "the view over that view, read by psql" "$books" \
   psql postgresql://analyst@127.0.0.1:18071/weir -XAt -F, -c 'SELECT country, orders, cents FROM revenue ORDER BY 1'
-expect "the view that joins a mirror" "$(totals sed -E 's/^(BR|US)/west/; s/^(DE|FR|JP)/east/' orders.csv)" \
+expect "the view that joins a mirror" "$(totals sed -E 's/^(BR|DE|US)/west/; s/^(FR|JP)/east/' orders.csv)" \
   totals rows 'SELECT region, orders, cents FROM revenue_by_region'
 expect "PostgreSQL" "$books" totals pg 'SELECT country, orders, cents FROM revenue'
 expect "MongoDB" "$books" totals mongodb revenue country orders cents
