@@ -33,10 +33,9 @@ def test_lookups_of_tables_views_and_subqueries_keep_the_answers() -> None:
 
 
 def test_lookups_answer_on_the_postgres_port() -> None:
-    driver = driver()
     with PostgresServer() as server:
         load(server)
-        with driver.connect(host="127.0.0.1", port=server.postgres, user="weir", autocommit=True) as session:
+        with driver().connect(host="127.0.0.1", port=server.postgres, user="weir", autocommit=True) as session:
             for text, count in ((STAR, 2), (QUERIES[-2], 1)):
                 want = sorted((row[0], row[count]) for row in answer(server, text.format(x="NOT INDEXED"))[1])
                 assert sorted((row[0], row[count]) for row in session.execute(text.format(x=""))) == want, text
