@@ -511,6 +511,10 @@ class QueryWorker {
         if (pushed && by_members && may_repeat()) ran = reader_->run(*by_members, parameters, read_limits, sink);
         if (is_changed && may_repeat()) ran = reader_->run(query.sql, parameters, read_limits, sink);
         if (!ran && ran.error().detail == "out of memory") return out_of_query_memory();
+        if (!ran && ran.error().detail == "malformed JSON")
+            return Error{ran.error().code,
+                         "malformed JSON: a JSON operator or function was given text that is not JSON. To get NULL for "
+                         "such rows, test the text first, as in CASE WHEN json_valid(log) THEN log ->> 'level' END"};
         if (!ran) return in_text_of(query, std::move(ran).error());
         if (!sink.fault().empty()) return Error{Errc::too_large, sink.fault()};
         sink.finish();

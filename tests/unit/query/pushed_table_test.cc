@@ -758,5 +758,5 @@ TEST_CASE("pushed scans: only the original statement decides whether a query fai
     CHECK(worker_answer(shard, "SELECT k, sum(v) FROM s GROUP BY k HAVING k = 2") == "2|-5;");
     // The first row has been sent when the second block fails.
     CHECK(worker_answer(shard, "SELECT _offset FROM s WHERE text->>'a' > 0 LIMIT 2") == "5;4100;");
-    CHECK(worker_answer(shard, "SELECT _offset FROM s WHERE text->>'a' > 0") == "malformed JSON");
+    CHECK(worker_answer(shard, "SELECT _offset FROM s WHERE text->>'a' > 0").starts_with("malformed JSON: "));
 }
