@@ -835,9 +835,10 @@ void JsonDecoder::State::run_checks(ColumnCheck& check) {
             message = detail::within_limit("CHECK cannot be evaluated: " + status.error().detail);
         } else if (const std::size_t c = static_cast<std::size_t>(failed[row]); c < schema.columns.size()) {
             column = failed[row];
-            const bool present = out.columns.columns[c].present[row] != 0;
-            message = detail::check_message(
-                schema.columns[c], present ? value_text(out.columns, c, schema.columns[c], row, key_part) : "null");
+            std::optional<std::string_view> value;
+            if (out.columns.columns[c].present[row] != 0)
+                value = value_text(out.columns, c, schema.columns[c], row, key_part);
+            message = detail::check_message(schema.columns[c], value);
         }
         reject(begin, begin + out.raw[row].size, out.index[row], Reject::check_failed, column, std::move(message));
     }

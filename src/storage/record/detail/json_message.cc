@@ -276,9 +276,19 @@ std::string fitting_type(const Column& column, const Token& token) {
     return "TEXT";
 }
 
-std::string check_message(const Column& column, std::string_view value) {
+std::string check_message(const Column& column, std::optional<std::string_view> value) {
+    std::string_view check = column.stated_check();
+    // A deletion has only the key, so the parser puts the NOT NULL of a table's column in front of its CHECK.
+    for (const std::string_view quote : {"", "\""}) {
+        const std::string not_null = concat("_deleted IS TRUE OR ", quote, column.name, quote, " IS NOT NULL");
+        const std::string before_own = not_null + " AND (";
+        const bool has_own = check.starts_with(before_own) && check.ends_with(')');
+        if (!value && (has_own || check == not_null))
+            return within_limit(where(column) + ": NOT NULL, but it has no value");
+        if (has_own) check = check.substr(before_own.size(), check.size() - before_own.size() - 1);
+    }
     return within_limit(
-        concat(where(column), ": CHECK (", check_text(column.stated_check()), ") does not hold for ", shown(value)));
+        concat(where(column), ": CHECK (", check_text(check), ") does not hold for ", shown(value.value_or("null"))));
 }
 
 }  // namespace weir::record::detail

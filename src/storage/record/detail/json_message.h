@@ -7,6 +7,7 @@
 #include "record/schema.h"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -29,7 +30,7 @@ std::string future_message(const Column& column, std::int64_t time_ms, std::int6
 std::string wrong_type_message(const Column& column, const Token& token);
 std::string fitting_type(const Column& column, const Token& token);  // as SQL writes it
 // `value` is the column's value as text.
-std::string check_message(const Column& column, std::string_view value);
+std::string check_message(const Column& column, std::optional<std::string_view> value);
 
 // Why `text` is no time, and what to declare. A FORMAT that it names reads `text`.
 std::string time_fault(std::string_view text);
