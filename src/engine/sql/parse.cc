@@ -2,6 +2,7 @@
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "sql/detail/cursor.h"
+#include "sql/detail/parse_conflict.h"
 #include "sql/detail/parsers.h"
 #include "sql/rewrite.h"
 #include "sql/statement.h"
@@ -167,7 +168,8 @@ Result<Statement> parse_cancel(Cursor& cursor) {
     return Statement(CancelQuery{*id});
 }
 
-// INSERT INTO name [(columns)] query. The query is bound when it runs.
+// INSERT INTO name [(columns)] query [ON CONFLICT ...]. The query is bound when it runs, and check_on_conflict()
+// then compares the clause with the stream or table.
 Result<Insert> parse_insert(Cursor& cursor) {
     Insert insert;
     TRY(cursor.expect({"INTO"}));
@@ -178,29 +180,34 @@ Result<Insert> parse_insert(Cursor& cursor) {
             insert.columns.push_back(column.name);
     if (!begins_query(cursor)) return cursor.unexpected({"SELECT", "WITH", "VALUES"});
     const std::size_t first = cursor.at();
-    bool is_copy = insert.columns.empty() && cursor.sees({"SELECT"}) && cursor.peek(1).is("*") &&
-                   cursor.peek(2).is_word("FROM") && cursor.peek(3).is_name();
+    const bool is_star = insert.columns.empty() && cursor.sees({"SELECT"}) && cursor.peek(1).is("*") &&
+                         cursor.peek(2).is_word("FROM") && cursor.peek(3).is_name();
     constexpr auto clauses = std::to_array<std::string_view>(
         {"group", "having", "window", "qualify", "order", "limit", "offset", "fetch", "union", "except", "intersect"});
+    bool has_clause = false;
     int depth = 0;
     for (; !cursor.at_end(); cursor.next()) {
         const Token& token = cursor.peek();
         depth += token.is("(") ? 1 : token.is(")") ? -1 : 0;
         if (depth < 0) return cursor.error(token, "')' without '('");
         if (depth > 0) continue;
-        if (token.is_word("RETURNING")) return cursor.unsupported("INSERT has RETURNING only on the PostgreSQL port");
-        if (cursor.sees({"ON", "CONFLICT"}))
-            return cursor.unsupported(
-                "ON CONFLICT is not supported. For an upsert, leave it out and give all columns: INSERT replaces a "
-                "table's whole row of the same key. To keep the old row, use INSERT ... SELECT ... WHERE NOT EXISTS, "
-                "or a stream with a DEDUP KEY");
-        is_copy = is_copy && !token.is_one_of(clauses);
+        if (token.is_word("RETURNING") || begins_conflict_clause(cursor)) break;
+        has_clause = has_clause || token.is_one_of(clauses);
     }
     insert.query = cursor.written_since(cursor.token(first));
     insert.query_position = static_cast<std::int64_t>(cursor.token(first).position);
     const std::size_t count = cursor.at() - first;
+    if (begins_conflict_clause(cursor)) {
+        // A query's rows are stored in batches, so they cannot all be checked first.
+        if (has_clause || !cursor.token(first).is_word("VALUES"))
+            return cursor.unsupported(
+                "ON CONFLICT is supported only after VALUES. After a query, leave it out: INSERT replaces a table's "
+                "whole row of the same key, and a stream's DEDUP KEY drops duplicates");
+        TRY(parse_conflict_clause(cursor));
+    }
+    if (cursor.sees({"RETURNING"})) return cursor.unsupported("INSERT has RETURNING only on the PostgreSQL port");
     const bool has_condition = count > 5 && cursor.token(first + 4).is_word("WHERE");
-    if (!is_copy || (count != 4 && !has_condition)) return insert;
+    if (!is_star || has_clause || (count != 4 && !has_condition)) return insert;
     insert.source = token_value(cursor.token(first + 3));
     if (has_condition) insert.condition = cursor.written_since(cursor.token(first + 5));
     return insert;

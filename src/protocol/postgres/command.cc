@@ -603,9 +603,10 @@ std::vector<std::string> halves_of_insert(std::string_view statement) {
         skip_group();
         ends.push_back(in.position());
     } while (in.take(","));
-    if (!in.at_end() || begins.size() < 2) return {};
+    if (!(in.at_end() || in.is("on")) || begins.size() < 2) return {};
+    const std::string_view conflict_clause = in.at_end() ? "" : statement.substr(in.position());
     const std::size_t middle = begins.size() / 2;
-    return {std::string(statement.substr(0, ends[middle - 1])),
+    return {concat(statement.substr(0, ends[middle - 1]), conflict_clause),
             concat(statement.substr(0, begins[0]), statement.substr(begins[middle]))};
 }
 

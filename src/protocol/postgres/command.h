@@ -86,7 +86,7 @@ std::size_t statement_size(std::string_view script);
 bool is_blank(std::string_view script);  // it has only white space, comments and semicolons
 Checked<Command> parse_command(std::string_view statement);
 // Returns two INSERTs that have the rows of this INSERT ... VALUES between them. None: it has only one row, or a clause
-// after its rows.
+// other than ON CONFLICT after its rows.
 std::vector<std::string> halves_of_insert(std::string_view statement);
 // Puts blanks in the place of `public.` before each table of a query with our meaning for which `is_ours` says true.
 std::string without_public(std::string statement, const std::function<bool(const std::string&)>& is_ours);

@@ -191,6 +191,7 @@ Problem problem_of(const Error& error) {
     const std::size_t reason_at = error.detail.find(". The first: ");
     if (error.code == Errc::invalid_argument && reason_at != std::string::npos)
         return {state_of_rejection(std::string_view(error.detail).substr(reason_at)), error.detail};
+    if (error.detail.starts_with("ON CONFLICT DO UPDATE cannot affect")) return {"21000", error.detail};
     const bool lacks_column = error.code == Errc::not_found && error.detail.starts_with("no such column");
     return {lacks_column ? "42703" : state_of(error.code), error.detail, error.position};
 }

@@ -39,6 +39,10 @@ Checked<> check_command(const Command& command) {
     const std::optional<Problem> problem = command.has_query() || command.is_translated
                                                ? pgsql::syntax_error(command.text, command.is_translated)
                                                : std::nullopt;
+    // The translator does not read an ON CONFLICT clause.
+    if (command.is_insert() && !problem && lower_ascii(command.text).find("conflict") != std::string::npos)
+        if (const auto ours = sql::parse(command.text); !ours && ours.error().code == Errc::unsupported)
+            return problem_of(ours.error());
     if (!is_own(command) || (command.is_translated && !problem)) return problem ? Checked<>(*problem) : Checked<>();
     if (command.is_translated) return check_ours_instead(command.text, *problem);
     const Result<sql::Statement> parsed = sql::parse_whole(command.text);

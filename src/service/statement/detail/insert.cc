@@ -11,6 +11,7 @@
 #include "cluster/directory.h"
 #include "query/row_source.h"
 #include "record/batch.h"
+#include "sql/on_conflict.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
 #include "statement/detail/arrival_order.h"
@@ -25,6 +26,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -128,12 +130,46 @@ std::vector<std::size_t> microseconds_cast_places(std::string_view query,
     return places;
 }
 
+// PostgreSQL's upsert would store the NULL, and ours would store the DEFAULT.
+Status check_upsert_nulls(std::span<const record::Column* const> columns, const std::vector<Value>& row) {
+    for (std::size_t c = 0; c < row.size(); ++c)
+        if (row[c].type == ValueType::null && !columns[c]->default_sql.empty())
+            return make_error(Errc::unsupported, "ON CONFLICT DO UPDATE cannot write NULL or DEFAULT to column ",
+                              columns[c]->name, ", because its DEFAULT would replace a NULL. Give a value, or leave ",
+                              "the column out of the INSERT's column list to get the default. To store NULL, use ",
+                              "ALTER COLUMN ... DROP DEFAULT");
+    return {};
+}
+
+// Refuses two rows with one key, as PostgreSQL's upsert does. Keys are compared as the table's columns read them.
+Status check_upsert_keys(const Context& context, const record::StreamPtr& table, const std::string& lines) {
+    const std::optional<replica::IngestRequest> decoded = TRY(context.decode(table, lines));
+    if (!decoded) return {};
+    const record::DecodedEvents& events = *decoded->events;
+    std::set<std::vector<std::string>> keys;
+    for (std::size_t row = 0; row < events.index.size(); ++row) {
+        std::vector<std::string> key;
+        for (const int column : table->primary_key) {
+            const auto c = static_cast<std::size_t>(column);
+            key.push_back(record::is_sliced(table->schema.columns[c].type)
+                              ? std::string(events.columns.text(c, row))
+                              : std::to_string(events.columns.columns[c].number[row]));
+        }
+        if (!keys.insert(std::move(key)).second)
+            return make_error(Errc::invalid_argument, "ON CONFLICT DO UPDATE cannot affect a row a second time: two ",
+                              "rows of this INSERT have the same key of ", table->name,
+                              ". Send each key once, or leave the clause out so that the last row wins");
+    }
+    return {};
+}
+
 class Inserter {
   public:
-    Inserter(const Run& run, const sql::Insert& insert, record::StreamPtr stream)
+    Inserter(const Run& run, const sql::Insert& insert, record::StreamPtr stream, bool is_upsert = false)
         : run_(run),
           insert_(insert),
           stream_(std::move(stream)),
+          is_upsert_(is_upsert),
           listed_(run.context.queries.log(), run.context.clock, asker_of(run.caller), without_values(insert),
                   run.request.arrived_us) {}
 
@@ -260,6 +296,7 @@ class Inserter {
         const RowEvents events = TRY(RowEvents::make(*stream_, insert_.columns, run_.request.time_zone));
         const std::size_t count = events.columns().size();
         const bool holds = run_.request.held != nullptr;
+        const bool is_one_batch = holds || is_upsert_;
         std::string lines;
         std::size_t waiting = 0;
         RowTaker rows = taker([&](const std::vector<Value>& row) -> Status {
@@ -267,17 +304,19 @@ class Inserter {
                 return make_error(Errc::invalid_argument, "INSERT has ",
                                   people_count_of(static_cast<std::int64_t>(count), "column"), ", and each row has ",
                                   people_count_of(std::ssize(row), "value"));
+            if (is_upsert_) TRY(check_upsert_nulls(events.columns(), row));
             events.append(lines, rows.described, row);
             ++waiting;
-            if (holds && lines.size() > HeldRows::bytes_max)
+            if (is_one_batch && lines.size() > HeldRows::bytes_max)
                 return make_error(Errc::too_large, "the rows of this INSERT have more than ",
                                   people_bytes(HeldRows::bytes_max), "; send fewer at once");
-            if (holds || (waiting % insert_batch_rows != 0 && lines.size() < insert_batch_bytes)) return {};
+            if (is_one_batch || (waiting % insert_batch_rows != 0 && lines.size() < insert_batch_bytes)) return {};
             return store(std::exchange(lines, {}));
         });
         TRY(read_own_query(events, rows));
         warn_of_positions(rows.described);
         if (lines.empty()) return {};
+        if (is_upsert_ && waiting > 1) TRY(check_upsert_keys(run_.context, stream_, lines));
         return holds ? hold(std::move(lines)) : store(std::move(lines));
     }
 
@@ -427,6 +466,7 @@ class Inserter {
     const Run& run_;
     const sql::Insert& insert_;
     const record::StreamPtr stream_;
+    const bool is_upsert_;  // it has ON CONFLICT DO UPDATE
     const std::shared_ptr<const catalog::CatalogSnapshot> present_ = run_.context.catalog.snapshot();
     query::QueryLog::Running listed_;
     query::QuerySummary summary_{run_.context.catalog.home().visible()};  // its rows are the events that were stored
@@ -476,7 +516,9 @@ Outcome perform(const Run& run, const sql::Insert& insert) {
     if (!run.context.insert) return Error{Errc::unsupported, "this server has no INSERT"};
     // Another node may just have created or altered the stream.
     TRY(wait_for_writes(run.context, run.request, run.request.timeout_ms));
-    Outcome outcome = Inserter(run, insert, TRY(writable_stream(run.context, run.caller, insert.name))).run();
+    record::StreamPtr stream = TRY(writable_stream(run.context, run.caller, insert.name));
+    const sql::ConflictAction action = TRY(sql::check_on_conflict(run.request.text, insert, *stream));
+    Outcome outcome = Inserter(run, insert, std::move(stream), action == sql::ConflictAction::do_update).run();
     if (outcome.summary && run.sink.columns({{"inserted", "INTEGER"}}))
         (void)run.sink.row({Value::of(outcome.summary.value().rows)});
     return outcome;
