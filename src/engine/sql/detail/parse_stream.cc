@@ -68,11 +68,11 @@ Status parse_time_digits(Cursor& cursor, record::Column& column) {
 // Sets the type and the subtype of `column`, which has its name.
 Status parse_column_type(Cursor& cursor, record::Column& column) {
     const Token& name = cursor.peek();
-    const std::optional<types::Type> type = name.kind == TokenKind::word ? types::type_named(name.text) : std::nullopt;
+    const std::optional<types::Type> type = types::type_named(name.text);
     if (name.is_one_of({"SERIAL", "BIGSERIAL", "SMALLSERIAL"}))
         return cursor.error_near(
             concat("there are no sequences: declare column ", column.name, " as INTEGER, and send its values"));
-    if (!type) {
+    if (name.kind != TokenKind::word || !type) {
         const std::string hint = name.is_word("long")
                                      ? "; did you mean INTEGER?"
                                      : suggestion(name.text, {"TEXT", "INTEGER", "REAL", "BOOLEAN", "TIMESTAMP", "JSON",
