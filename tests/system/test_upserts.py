@@ -90,7 +90,7 @@ def test_upserts_that_postgres_would_answer_differently_are_refused():
             assert server.sql(f"SELECT count(*) FROM {name}") == [[0]]
 
 
-def test_upserts_name_a_missing_not_null_column():
+def test_error_names_a_tables_missing_not_null_column():
     with PostgresServer() as server, connect(server.postgres) as session:
         server.sql('CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT NOT NULL CHECK (length(name) > 4), '
                    '"the doc" JSON NOT NULL, at TIMESTAMP NOT NULL, price DECIMAL(6, 2) NOT NULL)')
@@ -106,11 +106,12 @@ def test_upserts_name_a_missing_not_null_column():
         assert server.post("t", '{"id": 1, "_deleted": true}')[1]["accepted"] == 1
 
 
-def test_upserts_error_for_text_that_is_not_json_gives_advice_that_works():
+def test_error_for_text_that_is_not_json_gives_advice_that_works():
     with PostgresServer() as server, connect(server.postgres) as session:
         server.sql("CREATE STREAM lines (log TEXT)")
         server.sql("""INSERT INTO lines VALUES ('{"level": "warn"}'), ('starting')""")
-        check_refused(server, session, "SELECT log ->> 'level' FROM lines", "22P02", "malformed JSON: ")
-        advice = failure(session, "SELECT count(*) FROM lines WHERE log ->> 'level' = 'warn'")[1].split("as in ")[1]
-        query = f"SELECT {advice} FROM lines ORDER BY log"
+        check_refused(server, session, "SELECT log::json ->> 'level' FROM lines", "22P02", "malformed JSON: ")
+        message = failure(session, "SELECT count(*) FROM lines WHERE log::jsonb ->> 'level' = 'warn'")[1]
+        assert json.loads(server.sql_answer("SELECT log ->> 'level' FROM lines")[2])["detail"] == message
+        query = f"SELECT {message.split('as in ')[1]} FROM lines ORDER BY log"
         assert server.sql(query) == [[None], ["warn"]] and session.execute(query).fetchall() == [(None,), ("warn",)]

@@ -514,7 +514,8 @@ class QueryWorker {
         if (!ran && ran.error().detail == "malformed JSON")
             return Error{ran.error().code,
                          "malformed JSON: a JSON operator or function was given text that is not JSON. To get NULL for "
-                         "such rows, test the text first, as in CASE WHEN json_valid(log) THEN log ->> 'level' END"};
+                         "such rows, test the text first, as in "
+                         "CASE WHEN json_valid(log) THEN log::json ->> 'level' END"};
         if (!ran) return in_text_of(query, std::move(ran).error());
         if (!sink.fault().empty()) return Error{Errc::too_large, sink.fault()};
         sink.finish();
