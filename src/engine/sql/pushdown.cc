@@ -83,7 +83,7 @@ class ScanPlanner {
         edit({select_.select.from[0].span.first, select_.select.from_end},
              concat(quoted_name(scan_.name), " AS ", quoted_name(table_.alias.value_or(shape_.name))));
         if (!lookups.add_to(scan_, terms_, stream.rows) || !plan_groups(is_nested) ||
-            scan_.outputs.size() > pushed_outputs_max)
+            scan_.outputs.size() > pushed_outputs_max || lookups.prefers_parts(scan_, stream.rows))
             return false;
         for (const syntax::Item& item : select_.select.items) {
             const JoinedColumn* column = terms_[scan_node(item.value)].joined;

@@ -210,6 +210,11 @@ bool LookupPlanner::add_to(PushedScan& scan, ScanTerms& terms, std::int64_t scan
             terms.add_condition(test);
         }
     }
+    // With conditions at both ends of a longer join, the passed keys leave SQLite few rows.
+    const auto filters_much = [](const Lookup& lookup) {
+        return !is_optional(*lookup.table) && !lookup.conditions.empty() && lookup.rows > cheap_lookup_rows;
+    };
+    if (lookups_.size() > 1 && !scan.conditions.empty() && std::ranges::any_of(lookups_, filters_much)) return false;
     std::vector<PushedScan::Condition> before = std::exchange(scan.conditions, {});
     for (const Lookup& lookup : lookups_) {
         PushedScan::Lookup added{lookup.table->qualifier().empty() ? "a subquery" : lookup.table->qualifier()};
@@ -231,6 +236,22 @@ bool LookupPlanner::add_to(PushedScan& scan, ScanTerms& terms, std::int64_t scan
     for (const ScanNode test : joined)
         terms.add_condition(test);
     scan.joined_conditions = std::exchange(scan.conditions, std::move(before));
+    return true;
+}
+
+bool LookupPlanner::prefers_parts(const PushedScan& scan, std::int64_t scanned_rows) const {
+    for (const Lookup& lookup : lookups_)
+        if (lookup.rows == 0 || lookup.rows > std::min(cheap_lookup_rows, scanned_rows / 1'000)) return false;
+    const std::size_t columns = names_.source_of(scanned_).shape->columns.size();
+    const auto is_looked_up = [&](std::size_t input) {
+        return input >= columns && scan.members[input - columns].lookup != PushedScan::none;
+    };
+    for (const PushedScan::Output& output : scan.outputs) {
+        if (output.kind == PushedScan::Output::Kind::key) continue;
+        if (output.kind > PushedScan::Output::Kind::max || output.distinct != PushedScan::none) return false;
+        for (const std::size_t term : output.terms())
+            if (term != PushedScan::none && std::ranges::any_of(scan.terms[term].inputs, is_looked_up)) return false;
+    }
     return true;
 }
 

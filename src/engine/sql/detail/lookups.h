@@ -26,6 +26,8 @@ class LookupPlanner {
     const JoinedColumns& joined() const { return joined_; }
     // Adds the lookups and all conditions to the scan. False: it cannot evaluate them, or SQLite would be faster.
     bool add_to(PushedScan& scan, ScanTerms& terms, std::int64_t scanned_rows) const;
+    // Says whether the scan, with its outputs, should give parts instead, because SQLite would join only a few.
+    bool prefers_parts(const PushedScan& scan, std::int64_t scanned_rows) const;
     // Writes the statements of the lookups, once all `edits` of the subqueries that they read are known.
     void finish(PushedScan& scan, const std::vector<Edit>& edits) const;
 
