@@ -313,8 +313,12 @@ def test_sql_views_are_joined_on_a_part_of_their_key():
         for tables in ("a JOIN b", "a LEFT JOIN b", "a x JOIN a y", "visits LEFT JOIN b", "b LEFT JOIN visits"):
             query = f"SELECT count(*), count(DISTINCT who) FROM {tables} USING (who)"
             plan = "\n".join(line for line, in server.sql("EXPLAIN " + query))
-            assert "BY AN INDEX MADE FOR THE QUERY" in plan, (query, plan)
+            is_looked_up = tables == "visits LEFT JOIN b"  # inside the scan, because the query has aggregates
+            assert ("looks up the rows of b" if is_looked_up else "BY AN INDEX MADE FOR THE QUERY") in plan, (query, plan)
             assert server.sql(query) == [[3000, 3000]], query
+        rows = "SELECT who, n FROM visits LEFT JOIN b USING (who)"
+        assert "BY AN INDEX MADE FOR THE QUERY" in str(server.sql("EXPLAIN " + rows))
+        assert sorted(server.sql(rows)) == sorted([f"w{i}", 1] for i in range(3000))
         plan = "\n".join(line for line, in server.sql("EXPLAIN SELECT count(*) FROM a JOIN b USING (window_start, who)"))
         assert "_by_key (c0=? AND c1=?)" in plan, plan
 
