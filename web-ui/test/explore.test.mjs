@@ -182,7 +182,7 @@ test("a CSV file becomes a chart, and a schema", async () => {
   await end();
 });
 
-test("a CSV file goes into a table, whose rows do not expire", async () => {
+test("a CSV file goes into a table, whose rows do not expire and whose changes are listed", async () => {
   await node.sql("CREATE TABLE prices (sku TEXT PRIMARY KEY, cost REAL)");
   const { page, click, end } = await visitor("/s/prices/send");
   await page.locator("input[type=file]").setInputFiles({ name: "prices.csv", mimeType: "text/csv", buffer: Buffer.from("sku;cost\nMUG-1;4.5\nPOT-2;18\n") });
@@ -190,6 +190,13 @@ test("a CSV file goes into a table, whose rows do not expire", async () => {
   await click("Send 2 events");
   await page.getByText("Stored 2 events").first().waitFor();
   assert.deepEqual((await node.sql("SELECT sum(cost) FROM prices")).rows, [[22.5]]);
+  await node.send("prices", [{ sku: "MUG-1", cost: 5.25 }]);
+  await visit(page, "/s/prices");
+  const changes = page.getByRole("listbox", { name: "Events of prices" });
+  await changes.getByText("4.5", { exact: true }).waitFor();
+  await changes.getByText("5.25", { exact: true }).waitFor();
+  await click("sku");
+  await page.getByRole("dialog").getByText("POT-2").waitFor();
   await end();
 });
 

@@ -17,7 +17,7 @@ import { type Field, fieldsOf, sampleSize } from "../stream/fields.ts";
 import { Histogram } from "../stream/histogram.tsx";
 import { Produce } from "../stream/produce.tsx";
 import { Chip, RangeChip, RangeChoice } from "../stream/range.tsx";
-import { addChip, allOf, chips, eventTimeSql, isNarrowed, partsOf, rangeSql, setChips, shownOf, timeNow, whereOf } from "../stream/scope.ts";
+import { addChip, allOf, chips, eventsName, eventTimeSql, isNarrowed, partsOf, rangeSql, setChips, shownOf, timeNow, whereOf } from "../stream/scope.ts";
 import { filterSql, hitsOf } from "../stream/search.ts";
 import type { Measure } from "../stream/statements.ts";
 import { type ListEvent, pageEvents } from "../stream/stored.ts";
@@ -140,7 +140,7 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
 // A range that has an end is a query. Any other is also followed.
 function eventForms(info: StreamInfo): CopyForms {
   const conditions = [...rangeSql(info), ...chips()];
-  const statement = `SELECT * FROM ${ident(info.name)}${whereOf(conditions)} ORDER BY ${eventTimeSql(info)} DESC LIMIT ${pageEvents}`;
+  const statement = `SELECT * FROM ${ident(eventsName(info))}${whereOf(conditions)} ORDER BY ${eventTimeSql(info)} DESC LIMIT ${pageEvents}`;
   if (timeNow("to_ms") !== undefined) return formsOf(statement);
   const [from, where] = [fromNow()?.replace(/^end$/, ""), allOf(conditions)];
   const asked = Object.entries({ from, where }).map(([k, v]) => (v ? ` --data-urlencode ${shell(`${k}=${v}`)}` : "")).join("");
@@ -217,7 +217,7 @@ function Events({ info, fields, declare, chosen }: { info: StreamInfo; fields: F
           )}
         </Tail>
         {counting.value && <Later>{({ CountBy }) => <CountBy stream={name} {...counting.value!} onClose={() => (counting.value = undefined)} />}</Later>}
-        {chosen && <EventPanel key={chosen} stream={name} id={chosen} known={opened.value && `${opened.value.partition}/${opened.value.offset}` === chosen ? opened.value : undefined} hits={hits} onClose={close} onPick={pick} onAround={() => setQuery({ around: "1" })} />}
+        {chosen && <EventPanel key={chosen} stream={name} sqlName={eventsName(info)} id={chosen} known={opened.value && `${opened.value.partition}/${opened.value.offset}` === chosen ? opened.value : undefined} hits={hits} onClose={close} onPick={pick} onAround={() => setQuery({ around: "1" })} />}
         {chosen && query.value.has("around") && <Later>{({ Around }) => <Around key={`${chosen} ${fields.length}`} info={info} fields={fields} id={chosen} hits={hits} onClose={() => setQuery({ around: undefined })} />}</Later>}
       </div>
     </div>

@@ -9,7 +9,7 @@ import { Shown } from "../ui/states.tsx";
 import type { StreamInfo } from "./about.tsx";
 import { levelOf } from "./cells.ts";
 import { charsMost, conditionOf, type Field, literal, shortText, tokenAt, wholeText } from "./fields.ts";
-import { eventTimeSql, timeColumns } from "./scope.ts";
+import { eventsName, eventTimeSql, timeColumns } from "./scope.ts";
 
 const step = 20;
 const linesMost = 200; // on each side
@@ -32,7 +32,7 @@ async function read(statement: string, signal: AbortSignal): Promise<Line[]> {
 // Logs often have one time for many lines, so their arrival decides among those.
 async function readAround(info: StreamInfo, id: string, same: Field[], counts: { before: number; after: number }, signal: AbortSignal) {
   const [partition, offset] = id.split("/").map(Number);
-  const select = (time: string) => `SELECT ${time} AS _time, _append_time, _partition, _offset, substr(_value, 1, ${charsMost}) FROM ${ident(info.name)}`;
+  const select = (time: string) => `SELECT ${time} AS _time, _append_time, _partition, _offset, substr(_value, 1, ${charsMost}) FROM ${ident(eventsName(info))}`;
   const [hit] = await read(`${select(eventTimeSql(info))} WHERE _partition = ${partition} AND _offset = ${offset}`, signal);
   if (!hit) throw new Problem(404, "not_found", "this event is no longer stored");
   const alike = same.map((field) => conditionOf(field, tokenAt(hit.value, field.path) ?? "null"));

@@ -7,7 +7,7 @@ import { Shown } from "../ui/states.tsx";
 import type { StreamInfo } from "./about.tsx";
 import { type Change, changesOf, eventsLeast } from "./changes.ts";
 import { conditionOf, type Field, shortText } from "./fields.ts";
-import { addChip, ageNow, ageSql, allOf, chips, eventTimeSql, isNarrowed, rangeSql, whereOf } from "./scope.ts";
+import { addChip, ageNow, ageSql, allOf, chips, eventsName, eventTimeSql, isNarrowed, rangeSql, whereOf } from "./scope.ts";
 
 const columnsMost = 10;
 const sampled = 4_500; // events of each side, so that both fit into one result
@@ -23,14 +23,14 @@ export function Compare({ info, shown }: { info: StreamInfo; shown: Field[] }) {
     // Five minutes hold no "before" for the last ten.
     const range = ageNow(info) === "5m" && !isSelected ? [`${time} >= ago('1h')`] : ageSql(info);
     const scope = [...chips(), ...(isSelected && range[0] ? [`${range[0]} OR ${here}`] : range)];
-    const [inside, all] = (await sql(`SELECT total(${here}), count(*) FROM ${ident(info.name)}${whereOf(scope)}`, { signal })).rows[0]!.map(Number) as [number, number];
+    const [inside, all] = (await sql(`SELECT total(${here}), count(*) FROM ${ident(eventsName(info))}${whereOf(scope)}`, { signal })).rows[0]!.map(Number) as [number, number];
     const outside = all - inside;
     if (Math.min(inside, outside) < eventsLeast || columns.length === 0) return { inside, outside, changes: undefined };
     // Offsets times the golden ratio spread evenly, whatever period the events have.
     const share = (n: number) => Math.ceil(Math.min(sampled / n, 1) * 1_000_003);
     const sample = `_offset % 1000003 * 618034 % 1000003 < iif(${here}, ${share(inside)}, ${share(outside)})`;
     const values = columns.map((c) => (c.kind === "text" && c.type !== "BOOLEAN" ? `iif(length(${c.sql}) > 200, char(1), ${c.sql})` : c.sql));
-    const { rows } = await tokens(`SELECT ${values.join(", ")}, iif(${here}, 1, 0) FROM ${ident(info.name)}${whereOf([...scope, sample])}`, { signal });
+    const { rows } = await tokens(`SELECT ${values.join(", ")}, iif(${here}, 1, 0) FROM ${ident(eventsName(info))}${whereOf([...scope, sample])}`, { signal });
     const side = (mark: string) => rows.filter((row) => row.at(-1) === mark);
     return { inside, outside, changes: changesOf(side("1"), side("0"), columns.map((c) => c.isMeasure)).filter((c) => c.value !== tooLong) };
   });

@@ -36,6 +36,7 @@ function TraceLink({ data }: { data: Data }) {
 
 interface Props {
   stream: string;
+  sqlName?: string; // under which SQL reads the events, if that is not `stream`
   id: string; // partition/offset
   known?: ListEvent;
   hits?: RegExp; // to highlight
@@ -46,10 +47,10 @@ interface Props {
 
 // `known`: of the list, which has it already if it came live. Of a large one only the beginning is asked for all the same: to count the bytes
 // of 9 MB of text takes longer than that.
-export function EventPanel({ stream, id, known, hits, onClose, onPick, onAround }: Props) {
+export function EventPanel({ stream, sqlName = stream, id, known, hits, onClose, onPick, onAround }: Props) {
   const [partition, offset] = id.split("/") as [string, string];
   const path = `/v1/streams/${encodeURIComponent(stream)}/event?partition=${partition}&offset=${offset}`;
-  const statement = `SELECT *, _append_time FROM ${ident(stream)} WHERE _partition = ${partition} AND _offset = ${offset}`;
+  const statement = `SELECT *, _append_time FROM ${ident(sqlName)} WHERE _partition = ${partition} AND _offset = ${offset}`;
   const found = useResource<Opened>(async (s) => {
     if (known?.cursor && known.value.length <= preview) return { data: known.value, append_time: known.append_time, cursor: known.cursor };
     if (!/^\d+\/\d+$/.test(id)) throw new Problem(404, "not_found", `${id} is no partition and offset`);

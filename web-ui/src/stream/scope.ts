@@ -5,6 +5,9 @@ import { ident } from "../sql/ident.ts";
 import type { StreamInfo } from "./about.tsx";
 import { type Field, literal } from "./fields.ts";
 
+// The name under which SQL reads the events. A table's own name reads its rows, which have no offsets or arrival times.
+export const eventsName = (info: StreamInfo) => (info.settings.table ? `${info.name} (changes)` : info.name);
+
 export const chips = () => query.value.getAll("where");
 export const setChips = (where: string[], { replace = false } = {}) => setQuery({ where }, { replace });
 export const addChip = (condition: string) => chips().includes(condition) || setChips([...chips(), condition]);
@@ -53,7 +56,7 @@ export interface Part {
   from: string;
 }
 export const partsOf = (info: StreamInfo, conditions: string[]): Part[] =>
-  timeColumns(info).map(({ time, only }) => ({ time, from: `FROM ${ident(info.name)} WHERE ${[...only, ...rangeSql(info, time), ...conditions].map((c) => `(${c})`).join(" AND ") || "true"}` }));
+  timeColumns(info).map(({ time, only }) => ({ time, from: `FROM ${ident(eventsName(info))} WHERE ${[...only, ...rangeSql(info, time), ...conditions].map((c) => `(${c})`).join(" AND ") || "true"}` }));
 export const unionOf = (parts: Part[], select: (part: Part) => string) => parts.map(select).join(" UNION ALL ");
 
 export function shownOf(fields: Field[]): Field[] {

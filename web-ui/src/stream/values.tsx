@@ -11,7 +11,7 @@ import { Icon } from "../ui/icons.tsx";
 import { Shown } from "../ui/states.tsx";
 import type { StreamInfo } from "./about.tsx";
 import { conditionOf, type Field, measuresOf, shortText } from "./fields.ts";
-import { addChip, chips, rangeSql, shownOf, toggleColumn, whereOf } from "./scope.ts";
+import { addChip, chips, eventsName, rangeSql, shownOf, toggleColumn, whereOf } from "./scope.ts";
 import { chartSql, events, type Measure, measureLabel, measureSql, numberSql, timeSql } from "./statements.ts";
 
 const valuesMost = 8;
@@ -71,7 +71,7 @@ interface Props {
 }
 
 export function TopValues({ info, fields, field, left, onCount, onClose }: Props) {
-  const from = ident(info.name);
+  const from = ident(eventsName(info));
   const choices = field.isMeasure ? [] : measuresOf(fields).flatMap((of): Measure[] => [{ of, how: "avg" }, { of, how: "sum" }]);
   const chosen = useSignal(0);
   const measure = choices[chosen.value];
@@ -95,7 +95,7 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
       const rows = found.data.value?.rows ?? [];
       // Lines for the values that are listed: a chart has room for no more.
       const listed = by && Number(span) >= 10_000 && Number(rows[0]?.[4]) > valuesMost ? [rows.map(([token]) => conditionOf(by, token)).join(" OR ")] : [];
-      go(`${sqlPath(chartSql(info.name, whereOf([...scope, ...chips(), ...listed]), time, Number(span), by, what))}&view=chart${what.of && what.how === "sum" && !(by && Number(span) < 10_000) ? "&chart=columns" : ""}`);
+      go(`${sqlPath(chartSql(eventsName(info), whereOf([...scope, ...chips(), ...listed]), time, Number(span), by, what))}&view=chart${what.of && what.how === "sum" && !(by && Number(span) < 10_000) ? "&chart=columns" : ""}`);
     } catch (e) {
       say(`The chart failed: ${(e as Problem).detail}`);
     }
