@@ -14,6 +14,9 @@ QUERIES = [
     "SELECT count(*) FROM sales {x} JOIN early ON early.id = _value->>'shop'",
     "SELECT total, count(*) FROM sales {x} JOIN (SELECT shop, sum(price) AS total FROM sales GROUP BY 1) USING (shop) "
     "WHERE price * 60 > total GROUP BY 1 ORDER BY 1",
+    # The value would be too large, but only for a row that has no partner.
+    "SELECT sum(town) FROM sales {x} LEFT JOIN shops s ON s.id = shop + 1 "
+    "AND length(repeat('x', CASE WHEN s.id = 0 THEN 2000000000 ELSE 1 END)) > 0",
     # The key repeats, and then it needs converting.
     "SELECT name, count(*) FROM sales {x} JOIN shops ON town = city_id GROUP BY 1 ORDER BY 1",
     "SELECT name, count(*) FROM sales {x} JOIN shops ON shops.id = code GROUP BY 1 ORDER BY 1",

@@ -214,8 +214,11 @@ Status TermEvaluator::read_lookups() {
         std::size_t room = context_.lookup_bytes_max;
         for (const auto& earlier : lookups_)
             room -= std::min(room, earlier->memory_bytes());
-        const auto rows = TRY(context_.open_rows(scan_.lookups[number].sql));
-        TRY(table->fill(*rows, room));
+        const auto rows = context_.open_rows(scan_.lookups[number].sql);
+        Status filled = rows ? table->fill(*rows.value(), room) : Status(rows.error());
+        // The value may be in a row without a partner, which an ordinary join never computes.
+        if (!filled && filled.error().code == Errc::too_large) return Error{Errc::unsupported, filled.error().detail};
+        TRY(std::move(filled));
         lookups_.push_back(std::move(table));
     }
     return {};
