@@ -217,8 +217,8 @@ TEST_CASE("lookups: names, types and parameters are those of the original") {
           "SELECT u.few AS n, count(*) AS r FROM e JOIN u ON u.t = e.t AND u.n > ?1 GROUP BY u.few ORDER BY r, n",
           "SELECT m AS k, sum(n) FROM e, (SELECT t AS name, few AS m FROM u WHERE n > ?1) WHERE name = t GROUP BY k",
           "SELECT v.few, count(*) + ?1 FROM e LEFT JOIN v ON v.n = e.n GROUP BY 1 HAVING v.few = '2' OR v.few IS NULL",
-          "SELECT y.c, count(*) FROM e JOIN (SELECT u.few, count(*) AS c FROM e JOIN u USING (t) GROUP BY 1) y "
-          "USING (few) WHERE n > ?1 GROUP BY 1"}) {
+          ("SELECT y.c, count(*) FROM e JOIN (SELECT u.few, count(*) AS c FROM e JOIN u USING (t) GROUP BY 1) y "
+           "USING (few) WHERE n > ?1 GROUP BY 1")}) {
         INFO(text);
         const BothPaths::Answers answers = both.run(text, {store::Value::of(std::int64_t{2})});
         CHECK(answers.lookups > 0);
