@@ -53,8 +53,7 @@ class ShardCompactor final : public Compactor {
         thread_ = os::start_thread("weir-compact", [this] {
             os::lower_thread_priority(compactor_nice);
             for (bool has_more = false; !is_stopping_;) {
-                if (!has_more)
-                    bell_.wait_for(std::chrono::microseconds(is_burst_ ? burst_measured_us : compactor_pause_us));
+                if (!has_more) pause();
                 const Result<bool> stepped = step();
                 has_more = stepped && stepped.value();
                 if (!stepped) report(stepped.error());
@@ -126,6 +125,16 @@ class ShardCompactor final : public Compactor {
         Status status = {};
         std::map<std::string, std::int64_t> differences = {};
     };
+
+    // Ends early during a burst, to see when that is over, and once a checkpoint lets segments be compressed.
+    void pause() {
+        for (std::int64_t left_us = compactor_pause_us; left_us > 0 && !is_stopping_; left_us -= burst_measured_us) {
+            bell_.wait_for(std::chrono::microseconds(burst_measured_us));
+            shard_ = options_.shard();
+            const auto has_work = [this](const auto& listed) { return can_seal(listed.second); };
+            if (is_burst_ || std::ranges::any_of(streams_, has_work)) return;
+        }
+    }
 
     bool yields_to_burst(std::int64_t now_us) {
         if (now_us - measured_us_ >= burst_measured_us) {
