@@ -199,7 +199,7 @@ test("the page starts again after a refusal, and the next user sees no earlier S
   await page.goto(`${it.node.url}/sql`);
   const button = page.getByRole("button", { name: "Log in with single sign-on" });
   await button.waitFor();
-  // The screen is there before the server has said who has logged in.
+  // Delay the answer that names the user until the SQL editor is shown.
   await page.route("**/v1/cluster*", (route) => page.locator(".editor-text").waitFor().then(() => route.continue()).catch(() => undefined));
   await button.click();
   await page.getByTitle("Log out: eight, reader").waitFor();

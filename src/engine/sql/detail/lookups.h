@@ -17,7 +17,7 @@ class LookupPlanner {
     LookupPlanner(const PushedStatement& statement, const SubqueryPlanner& subqueries, const ScannedSelect& select,
                   const syntax::Table& scanned);
 
-    // Finds the keys and the conditions of each table. False: the SELECT is no such join.
+    // Finds the keys and the conditions of each table. Returns false if the join cannot run inside the scan.
     bool plan(std::int64_t scanned_rows);
     bool has_conditions() const;  // other than the equalities of the keys
     std::int64_t largest_rows() const;
