@@ -18,9 +18,10 @@ enum class Format : std::uint32_t {
     v2 = 2,  // everything that version 0.1 reads
     v3 = 3,  // version 0.2
     v4 = 4,  // version 0.3
-    v5 = 5,
+    v5 = 5,  // version 0.4
+    v6 = 6,
 };
-constexpr Format format_newest = Format::v5;
+constexpr Format format_newest = Format::v6;
 
 inline std::string format_text(Format format) {
     return concat("format ", static_cast<std::uint32_t>(format));

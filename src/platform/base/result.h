@@ -40,11 +40,17 @@ enum class Errc : std::uint8_t {
 // Stable lower-case name of a code, as logs and problem answers show it ("not_found").
 const char* errc_name(Errc code);
 
+// Why it failed, for code that must tell errors with the same Errc apart. base/reason.h has the values, so that a new
+// one does not compile the whole program again.
+enum class Reason : std::uint8_t;
+
 struct [[nodiscard]] Error {
     Errc code = Errc::invalid_argument;
     std::string detail;          // for people: what was tried, on what, why it failed, what to do
     int os_errno = 0;            // errno, 0 where the kernel was not involved
     std::int64_t position = -1;  // byte offset in the text that was parsed (SQL), -1 where there is none
+    Reason reason = {};          // Reason::none if the code says enough, or if an older node sent the error
+    std::string subject = {};    // the name or the path that the reason is about; base/reason.h says which
 };
 
 [[gnu::cold]] Error error_of_parts(Errc code, std::initializer_list<TextPart> parts);
