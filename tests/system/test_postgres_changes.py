@@ -60,6 +60,16 @@ def test_postgres_changes_delete_removes_what_select_shows() -> None:
         assert "DELETE" in str(logged) and "test" not in str(logged), logged
 
 
+def test_postgres_changes_delete_refuses_a_name_that_no_event_has() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.post("users", "\n".join(json.dumps({"user_id": n}) for n in range(5)))
+        said = failure(session, "DELETE FROM users WHERE customer_id IS NULL")
+        assert said.startswith("42703") and "payload ->> '$.customer_id'" in said, said
+        assert "42703" in failure(session, "DELETE FROM users WHERE gone IS NULL AND user_id > %s", [[1]])
+        assert session.execute("DELETE FROM users WHERE user_id = %s", [1]).rowcount == 1
+        assert session.execute("DELETE FROM users WHERE payload ->> '$.customer_id' IS NULL").rowcount == 4
+
+
 def test_postgres_changes_insert_reads_times_in_the_sessions_zone() -> None:
     with PostgresServer() as server, connect(server.postgres, options="-c TimeZone=America/New_York") as session:
         session.execute("CREATE STREAM s (n INTEGER, at TIMESTAMP, own TIMESTAMP ZONE 'Europe/Berlin', "

@@ -88,7 +88,30 @@ def test_statements_delete_samples_the_members_of_the_events_that_stay() -> None
         assert answer_of(server, "SELECT count(*) FROM logs WHERE plan = 'free'") == ([[20]], [])
 
 
-def test_statements_delete_refuses_only_a_likely_typo() -> None:
+def test_statements_delete_refuses_to_match_by_a_member_that_no_event_has() -> None:
+    with Server() as server:
+        server.post("users", "\n".join(json.dumps({"user_id": n, "note": None}) for n in range(12)))
+        server.sql("CREATE MATERIALIZED VIEW totals AS SELECT user_id, count(*) AS n FROM users GROUP BY user_id")
+        for where in ("gone IS NULL", 'users."gone" ISNULL AND user_id = 1', "NOT (gone IS NOT NULL) CASCADE",
+                      "gone IS DISTINCT FROM 'x'", "(gone = 1) IS NOT TRUE", "coalesce(gone, user_id) = 1",
+                      "coalesce(note, gone) IS NULL", "typeof(gone) = 'null'", "CASE WHEN gone THEN 0 ELSE 1 END",
+                      "NOT EXISTS (SELECT 1 FROM users AS u WHERE u.gone = users.user_id)",
+                      "user_id IN (SELECT count(*) FROM users WHERE gone = 1)",
+                      "user_id IN (SELECT user_id FROM totals WHERE gone IS NULL)"):
+            said = refusal(server, "DELETE FROM users WHERE " + where, 400)
+            assert "Nothing was deleted. If the name is right, write payload ->> '$.gone'" in said, (where, said)
+        assert server.sql("EXPLAIN DELETE FROM users WHERE gone IS NULL")[0][2] == 12
+        assert server.sql("DELETE FROM users WHERE gone IS NULL AND user_id = 99")[0][2] == 0
+        for n, where in enumerate(("gone = 'x' OR user_id = ?", "gone IS NOT NULL OR user_id = ?",
+                                   "NOT (gone IS NULL) OR gone IS TRUE OR user_id = ?", "coalesce(user_id, gone) = ?",
+                                   "lower(gone) NOT LIKE 'a%' OR user_id = ?", "note IS NULL AND user_id = ?",
+                                   "user_id IN (SELECT user_id FROM users WHERE gone = 1 OR user_id = ?)",
+                                   "payload ->> '$.gone' IS NULL AND user_id = ?")):
+            assert server.sql("DELETE FROM users WHERE " + where.replace("?", str(n)))[0][2] == 1, where
+        assert server.sql("SELECT count(*) FROM users") == [[4]]
+
+
+def test_statements_delete_refuses_a_likely_typo() -> None:
     with Server() as server:
         server.post("logs", '{"user":"ann","tag":1}\n{"user":"bob"}\n{"user":"cy"}')
         for where in "usr IS NULL", "User IS NULL", "user NOT IN (SELECT coalesce(usr, '') FROM logs)":
@@ -96,7 +119,7 @@ def test_statements_delete_refuses_only_a_likely_typo() -> None:
             assert rows[0][2] == 3 and "did you mean user?" in warnings[0], (rows, warnings)
             assert "did you mean user? Nothing was deleted" in refusal(server, "DELETE FROM logs WHERE " + where, 400)
         assert "did you mean user?" in warnings_of(server, "DELETE FROM logs WHERE usr = 'ann'")
-        assert "sys.fields" in warnings_of(server, "DELETE FROM logs WHERE unheard_of IS NULL AND user = 'cy'")
+        assert "sys.fields" in warnings_of(server, "DELETE FROM logs WHERE unheard_of = 1 OR user = 'cy'")
         assert server.sql("DELETE FROM logs WHERE payload ->> '$.usr' IS NULL AND user = 'bob'")[0][2] == 1
         # Those have replaced the sample of members.
         assert "did you mean user?" in refusal(server, "DELETE FROM logs WHERE usr IS NULL", 400)

@@ -60,5 +60,11 @@ test("the dialog shows the warnings about its condition", async () => {
   await page.getByRole("button", { name: "Delete these events", exact: true }).click();
   await page.getByRole("dialog").getByText("did you mean user?").waitFor();
   noFaults(page);
+  await visit(page, `/s/visits?where=${encodeURIComponent("customer_id IS NULL")}`);
+  await page.getByRole("button", { name: "Delete these events", exact: true }).click();
+  await page.getByLabel("Type visits to confirm").fill("visits");
+  await page.getByRole("button", { name: "Delete 1 event", exact: true }).click();
+  await page.getByRole("dialog").getByText("payload ->> '$.customer_id'").waitFor();
+  assert.deepEqual(await rows("SELECT count(*) FROM visits"), [[1]]);
   await page.context().close();
 });

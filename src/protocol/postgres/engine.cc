@@ -1,5 +1,6 @@
 #include "postgres/engine.h"
 
+#include "base/reason.h"
 #include "sql/script.h"
 #include "sql/tokens.h"
 #include "statement/execute.h"
@@ -192,7 +193,8 @@ Problem problem_of(const Error& error) {
     if (error.code == Errc::invalid_argument && reason_at != std::string::npos)
         return {state_of_rejection(std::string_view(error.detail).substr(reason_at)), error.detail};
     if (error.detail.starts_with("ON CONFLICT DO UPDATE cannot affect")) return {"21000", error.detail};
-    const bool lacks_column = error.code == Errc::not_found && error.detail.starts_with("no such column");
+    const bool lacks_column = error.reason == Reason::no_such_column ||
+                              (error.code == Errc::not_found && error.detail.starts_with("no such column"));
     return {lacks_column ? "42703" : state_of(error.code), error.detail, error.position};
 }
 

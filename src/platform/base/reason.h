@@ -1,0 +1,79 @@
+// Why something failed, for code that must tell errors with the same Errc apart. No code searches an error's text.
+//
+// Set a reason where the error is made, and only if some code asks for it. To add words to an error, change its
+// `detail` or use prefixed(), because a new Error has no reason. pgsql/reasons.cc gives the SQLSTATEs.
+// Include this file only in .cc files, so that a new value compiles few of them again.
+#pragma once
+
+#include "base/result.h"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace weir {
+
+// Nodes send these numbers to each other, so add new values at the end. A newer node may send a value that is not
+// listed here, and an older one sends none.
+enum class Reason : std::uint8_t {
+    none = 0,
+
+    // Names in SQL. The subject is the name, as the statement has it.
+    no_such_table,
+    no_such_column,
+    no_such_function,
+    no_such_parameter,
+
+    // The text of a statement.
+    syntax_error,
+    missing_expression,  // a syntax error where an expression must begin
+    incomplete_input,    // SQLite met the end of the text too early
+    unsupported_syntax,
+    wrong_argument_count,
+    misplaced_aggregate,  // also a misplaced window function
+    too_many_terms,       // too many columns, tables, arguments or clauses
+    too_complex,
+    not_a_condition,     // a value that cannot be a boolean is used as a condition
+    mismatched_literal,  // a text is used as a boolean or a number, and is neither
+
+    // Values that a statement computes or stores.
+    invalid_value,  // it cannot be read as its type
+    invalid_utf8,
+    numeric_overflow,
+    malformed_json,
+    bad_json_path,  // subject: the part of the path from the mistake on
+    bad_regex,
+    bad_escape,  // the ESCAPE of a LIKE
+    pattern_too_long,
+    no_such_time_zone,
+    null_violation,
+    check_violation,
+    repeated_key,  // two rows of one upsert have the same key
+    out_of_memory,
+
+    // Files.
+    bad_file,        // subject: the path of the file or folder that is damaged, missing or unusable
+    no_temp_folder,  // TMPDIR cannot be written to
+
+    // TLS, as a client sees it.
+    peer_without_tls,
+    certificate_of_other_host,
+    certificate_out_of_date,  // expired, or not valid yet
+
+    has_advice,         // the detail says what to do, so a caller adds no advice of its own
+    nothing_to_check,   // a check of `weir doctor` is skipped
+    log_changed,        // a cursor is from another history of the log. Subject: the cursor to resume from
+    position_lost,      // a sink or source can only go on FROM BEGINNING
+    keys_on_hold,       // the stored keys cannot be changed yet
+    shard_unavailable,  // the detail names the shard
+};
+
+// with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", name), name)
+inline Error with_reason(Reason reason, Error error, std::string_view subject = {}) {
+    error.reason = reason;
+    error.subject = subject;
+    return error;
+}
+
+}  // namespace weir
