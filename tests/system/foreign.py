@@ -5,7 +5,7 @@ import socket
 import struct
 import tempfile
 
-from neighbours import free_port, program, running
+from neighbours import free_port, rsyslog_for_elasticsearch, running
 
 START_NS = 1_700_000_000_000_000_000
 
@@ -36,7 +36,7 @@ def export_request(records, service="shop"):
 @contextlib.contextmanager
 def rsyslog(http_port, key, options=""):
     """Yields a function that logs `message N` for each of some numbers."""
-    rsyslogd, port = program("rsyslogd", "rsyslog"), free_port()
+    rsyslogd, port = rsyslog_for_elasticsearch(), free_port()
     with tempfile.TemporaryDirectory(prefix="weir-rsyslog-") as folder:
         config = os.path.join(folder, "rsyslog.conf")
         with open(config, "w") as f:

@@ -1,20 +1,48 @@
-"""Real programs that run next to a server in tests (nginx, rsyslog), and certificates for them."""
+"""Real programs that run next to a server in tests, such as PostgreSQL and nginx, and certificates for them.
+
+Every test asks here whether such a neighbour is installed, and is skipped if it is not. For the page's tests,
+`neighbours.py postgres` prints the folder of PostgreSQL's programs, or fails with the reason.
+"""
 import contextlib
+import glob
 import os
 import shutil
 import socket
 import subprocess
+import sys
 
 from harness import Skip, wait_for
 
 HOST = "weir.example.com"
 
 
-def program(name, package):
-    path = shutil.which(name, path=os.environ["PATH"] + ":/usr/sbin")
-    if path is None:
+def found(path, name, package):
+    if not path:
         raise Skip(f"{name} is not installed (Debian package {package})")
     return path
+
+
+def program(name, package):
+    return found(shutil.which(name, path=os.environ["PATH"] + ":/usr/sbin"), name, package)
+
+
+def postgres_programs():
+    """The folder with the server's programs. The client's package has that folder too, but no initdb in it."""
+    paths = glob.glob(os.environ.get("POSTGRES_BIN", "/usr/lib/postgresql/*/bin") + "/initdb")
+    return os.path.dirname(found(max(paths, default=None), "PostgreSQL", "postgresql"))
+
+
+def rsyslog_for_elasticsearch():
+    found(glob.glob("/usr/lib/*/rsyslog/omelasticsearch.so"), "omelasticsearch", "rsyslog-elasticsearch")
+    return program("rsyslogd", "rsyslog")
+
+
+def python_with(module, package):
+    """Debian's Python, because another one does not see Debian's packages."""
+    python = "/usr/bin/python3"
+    has_it = os.path.exists(python) and not subprocess.run([python, "-c", f"import {module}"],
+                                                           capture_output=True).returncode
+    return found(has_it and python, module, package)
 
 
 def certificate(folder, name="server", host=HOST, days=2):
@@ -69,3 +97,10 @@ def curl(url, *words):
                           capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     return int(done.stdout[-3:]), done.stdout[:-3]
+
+
+if __name__ == "__main__":
+    try:
+        print({"postgres": postgres_programs}[sys.argv[1]]())
+    except Skip as why:
+        sys.exit(str(why))

@@ -1,12 +1,12 @@
 """examples/export_postgres.py against a real PostgreSQL: each event arrives once, whichever process is killed."""
-import glob
 import json
 import os
 import shutil
 import subprocess
 import tempfile
 
-from harness import ROOT, Server, Skip, wait_for
+from harness import ROOT, Server, wait_for
+from neighbours import postgres_programs, python_with
 
 EXAMPLE = os.path.join(ROOT, "examples", "export_postgres.py")
 
@@ -15,12 +15,8 @@ class Postgres:
     """A database of its own, reachable only through a socket in its folder. POSTGRES_BIN names other programs."""
 
     def __init__(self):
-        found = sorted(glob.glob(os.environ.get("POSTGRES_BIN", "/usr/lib/postgresql/*/bin") + "/initdb"))
-        if not found:
-            raise Skip("PostgreSQL is not installed (Debian: postgresql)")
-        if subprocess.run(["/usr/bin/python3", "-c", "import psycopg"], capture_output=True).returncode != 0:
-            raise Skip("psycopg 3 is not installed (Debian: python3-psycopg)")
-        self.programs = os.path.dirname(found[-1])
+        self.programs = postgres_programs()
+        python_with("psycopg", "python3-psycopg")
         self.user = "postgres" if os.geteuid() == 0 else None  # it refuses to run as root
         self.folder = tempfile.mkdtemp(prefix="weir-postgres-")
         if self.user:

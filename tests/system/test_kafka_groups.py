@@ -8,8 +8,9 @@ from typing import Any
 
 import harness
 import kafka_port as kafka
-from harness import Server, Skip, becomes_true, wait_for
+from harness import Server, becomes_true, wait_for
 from kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, one_partition, pack
+from neighbours import python_with
 from three_nodes import Cluster, Node
 
 
@@ -26,9 +27,7 @@ def group_command(server: Server, *words: str) -> Any:
 
 def run_with_debian_python(test: str) -> None:
     """Another Python does not see Debian's packages."""
-    python = "/usr/bin/python3"
-    if not os.path.exists(python) or subprocess.run([python, "-c", "import confluent_kafka"]).returncode != 0:
-        raise Skip("confluent_kafka is not installed (Debian package python3-confluent-kafka)")
+    python = python_with("confluent_kafka", "python3-confluent-kafka")
     done = subprocess.run([python, os.path.join(os.path.dirname(__file__), "run.py"), harness.WEIR, test],
                           capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr

@@ -5,8 +5,9 @@ import os
 import struct
 import subprocess
 
-from harness import Skip, wait_for
+from harness import wait_for
 from kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat
+from neighbours import python_with
 from test_kafka_produce import batch, new_producer, produce, retried, varint
 from test_registry import COUNT, avro, json_schema, register, registry
 from three_nodes import Cluster
@@ -39,10 +40,9 @@ def agrees(ours, theirs):
 
 
 def test_schemas_the_avro_reader_agrees_with_apaches_on_random_schemas():
-    if subprocess.run(["/usr/bin/python3", "-c", "import avro"], capture_output=True).returncode != 0:
-        raise Skip("Apache's Avro library is not installed (Debian: python3-avro)")
+    python = python_with("avro", "python3-avro")
     script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "avro_cases.py")
-    cases = json.loads(subprocess.check_output(["/usr/bin/python3", script, os.environ.get("SEED", "1"), "100"]))
+    cases = json.loads(subprocess.check_output([python, script, os.environ.get("SEED", "1"), "100"]))
     with KafkaServer() as server:
         registry(server, "PUT", "config", {"compatibility": "NONE"})
         values = []

@@ -1,13 +1,12 @@
 """OTLP, Elasticsearch and Influx requests, and envelopes. tests/interop/senders.py runs the real programs."""
 import base64
 import contextlib
-import glob
 import gzip
 import json
 import urllib.parse
 
 from foreign import START_NS, export_request, field, log_record, rsyslog
-from harness import Server, Skip, wait_for
+from harness import Server, wait_for
 from test_keys import keys_variable
 from three_nodes import Cluster
 
@@ -169,8 +168,6 @@ def test_senders_through_a_follower():
 
 
 def test_senders_rsyslog():
-    if not glob.glob("/usr/lib/*/rsyslog/omelasticsearch.so"):
-        raise Skip("Debian's package rsyslog-elasticsearch is not installed")
     with Server(env=keys_variable()) as server, contextlib.ExitStack() as stack:
         for stream, options, count in (("system", "", 5), ("syslog", 'bulkmode="on" searchIndex="syslog"', 500)):
             stack.enter_context(rsyslog(server.port, "till", options))(range(count))

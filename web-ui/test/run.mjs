@@ -15,6 +15,7 @@ const others = files.filter((f) => !timed.includes(f));
 const server = await chromium.launchServer(how);
 let passed = 0;
 let failed = 0;
+let skipped = 0;
 async function run(file) {
   const began = Date.now();
   let said = "";
@@ -24,6 +25,8 @@ async function run(file) {
   const count = (name) => Number(new RegExp(`^# ${name} (\\d+)$`, "m").exec(said)?.[1] ?? 0);
   passed += count("pass");
   failed += count("fail") || (code === 0 ? 0 : 1);
+  skipped += count("skipped");
+  for (const [, name, why] of said.matchAll(/^ *ok \d+ - (.*) # SKIP ?(.*)$/gm)) console.log(`SKIPPED ${name}: ${why}`);
   console.log(`${((Date.now() - began) / 1000).toFixed(1).padStart(6)} s  ${path.basename(file)}`);
   if (code !== 0) console.log(said.match(/^ *not ok[^]*?^ *\.\.\.$/gm)?.join("\n") ?? said);
   for (const [line] of said.matchAll(/^# (?!Subtest|tests|suites|pass|fail|cancelled|skipped|todo|duration_ms).+$/gm)) console.log(line);
@@ -34,5 +37,5 @@ const worker = async () => {
 await Promise.all([worker(), worker()]);
 for (const file of timed) await run(file);
 await server.close();
-console.log(`${passed} passed, ${failed} failed`);
+console.log(`${passed} passed, ${failed} failed${skipped ? `, ${skipped} skipped` : ""}`);
 process.exitCode = failed === 0 ? 0 : 1;
