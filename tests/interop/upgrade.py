@@ -18,15 +18,16 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "system"))
 
 import harness  # noqa: E402
-from harness import Server, wait_for  # noqa: E402
+from harness import FORMAT, Server, wait_for  # noqa: E402
 from run import run_all  # noqa: E402
 from sharded import Sharded  # noqa: E402
 from targets import settings  # noqa: E402
 from test_mirrors import CHANGES, Case, LogicalPostgres  # noqa: E402
 from three_nodes import PATIENCE, Cluster, Load, Node  # noqa: E402
 
-RELEASE = "d9b18bf9"
+RELEASE = "14ec06f6"
 HOLD = "WEIR_STORAGE_HOLD_FORMAT"
+WAITS = f"needs data format {FORMAT}".encode()
 
 # Both programs accept these, and must give the same rows for them. {} is a prefix for the names.
 SHARED_STATEMENTS = [
@@ -46,20 +47,14 @@ SHARED_STATEMENTS = [
     "CREATE STREAM {}exact (amount DECIMAL(30, 2), at TIMESTAMP(6))",
     "CREATE STREAM {}hashed AS SELECT md5(id) AS hash, ln(price) AS scale FROM {}typed",
     "CREATE VIEW {}dear AS SELECT * FROM {}typed WHERE price > 2",
-]
-# Only the new program knows these. They must wait for format 5.
-NEW_STATEMENTS = [
     "ALTER TABLE {}latest SET RETAIN 30d",
     "ALTER STREAM {}typed ALTER COLUMN later SET DEFAULT 'new' FROM NOW",
     "ALTER MATERIALIZED VIEW IF EXISTS {}absent REBUILD KEEP HISTORY",
     "CREATE TABLE {}by_key FROM TOPIC {}typed",
-    "CREATE SINK {}lake FROM {}latest INTO lake('{}latest') FORMAT ICEBERG",
-    "CREATE SINK {}stock_out FROM {}stock INTO absent('{}stock') KEY (sku) DELETE ON TOMBSTONE",
     "CREATE STREAM {}uuids (id UUID EXACT)",
     "CREATE MATERIALIZED VIEW {}dearest AS SELECT last(n ORDER BY price) AS n FROM {}typed",
     "CREATE STREAM {}ledger (amount DECIMAL(12, 2) EXACT)",
     "CREATE STREAM {}trades (at TIMESTAMP(6) EXACT)",
-    "CREATE MATERIALIZED VIEW {}fifth AS SELECT count(*) AS n FROM {}typed SEMANTICS 5",
     "ALTER STREAM {}exact SET DEDUP KEY (at) WITHIN 1h",
     "DELETE FROM {}exact WHERE amount = 123456 FORGET IDS",
     "CREATE MATERIALIZED VIEW {}paired AS SELECT count(*) AS n FROM {}latest a FULL JOIN {}latest b ON true",
@@ -68,6 +63,12 @@ NEW_STATEMENTS = [
     "KEEP FOREVER",
     "CREATE MATERIALIZED VIEW {}ranks AS SELECT id, rank() OVER (ORDER BY price) AS place FROM {}latest",
     "CREATE MATERIALIZED VIEW {}twice AS SELECT id FROM {}latest UNION ALL SELECT id FROM {}latest",
+    "ALTER STREAM {}typed RENAME COLUMN later TO afterwards",
+]
+# Only the new program knows these. They must wait for the new format.
+NEW_STATEMENTS = [
+    "ALTER MATERIALIZED VIEW {}sums ADD COLUMN largest AS max(n)",
+    "ALTER MATERIALIZED VIEW {}hops RENAME COLUMN part TO quarter",
 ]
 
 JSON_EVENTS = """\
@@ -150,7 +151,7 @@ def use_new_features(server: Server, prefix: str) -> Iterator[tuple[int, dict[st
 
 def new_features_wait(server: Server, prefix: str) -> None:
     for status, headers, body in use_new_features(server, prefix):
-        assert status == 503 and "retry-after" in headers and b"needs data format 5" in body, (status, body)
+        assert status == 503 and "retry-after" in headers and WAITS in body, (status, body)
 
 
 def new_features_work(server: Server, prefix: str) -> None:
@@ -164,10 +165,10 @@ def old_program_refuses(data: str, backup: str) -> None:
         return {path: path.stat().st_mtime_ns for path in Path(data).rglob("*") if path.name != "LOCK"}
     before = files()
     ran = old_program("serve", "--data", data, "--http", "127.0.0.1:0")
-    assert ran.returncode != 0 and "has data format 5" in ran.stderr, ran
+    assert ran.returncode != 0 and f"has data format {FORMAT}" in ran.stderr, ran
     assert files() == before
     ran = old_program("backup", "restore", backup, "--data", backup + ".restored")
-    assert ran.returncode != 0 and "has format 5" in ran.stderr, ran
+    assert ran.returncode != 0 and f"has format {FORMAT}" in ran.stderr, ran
 
 
 def test_a_single_node_can_go_back_while_it_holds_the_format() -> None:
@@ -199,43 +200,6 @@ def test_a_single_node_can_go_back_while_it_holds_the_format() -> None:
             assert new.cli("backup", "create", data + "/raised").returncode == 0
         old_program_refuses(data + "/d", data + "/raised")
         check_health(data + "/d", Programs.new)
-
-
-def test_old_decimals_and_microseconds_keep_their_values_ids_and_flows() -> None:
-    event = '{"id":123456789012345678,"amount":%s,"at":"2026-03-05T08:15:00.%sZ"}'
-    queries = [f"SELECT * FROM {name} ORDER BY 1, 2" for name in ("s", "total", "doubled", "latest")]
-    with tempfile.TemporaryDirectory(prefix="weir-test-") as data:
-        with running(Programs.old), Server(data) as old:
-            old.sql("CREATE STREAM s (id DECIMAL(20, 0), amount DECIMAL(12, 2), at TIMESTAMP(6), "
-                    "DEDUP KEY (id, at) WITHIN 1d)")
-            old.sql("CREATE MATERIALIZED VIEW total AS SELECT sum(amount) AS amount, max(at) AS at FROM s")
-            old.sql("CREATE STREAM doubled AS SELECT amount * 2 AS amount, at + INTERVAL '1 day' AS due FROM s")
-            old.sql("CREATE TABLE latest (at TIMESTAMP(6), amount DECIMAL(12, 2), PRIMARY KEY (at))")
-            old.sql("CREATE STREAM plain (at TIMESTAMP(6))")
-            old.post("plain", event % ("0", "001001"))
-            for name in "s", "latest":
-                lines = event % ("0.1", "001001") + "\n" + event % ("0.205", "002001")
-                assert old.post(name, lines)[1]["accepted"] == 2
-            for flow in "total", "doubled":
-                harness.wait_live(old, flow)
-            rows = [old.sql(query) for query in queries]
-            old.kill()
-        with Server(data) as new:
-            wait_for(lambda: new.sql("SELECT format FROM sys.nodes") == [[5]], "format 5", PATIENCE)
-            assert [new.sql(query) for query in queries] == rows
-            assert new.post("s", event % ("0.1", "001001"))[1]["duplicates"] == 1
-            assert new.post("s", event % ("0.2", "003001"))[1]["accepted"] == 1
-            assert new.sql("SELECT * FROM total") == [[0.505, "2026-03-05T08:15:00.003Z"]]
-            new.sql("CREATE STREAM copied (id DECIMAL(20, 0), amount DECIMAL(12, 2), at TIMESTAMP(6))")
-            new.sql("INSERT INTO copied SELECT * FROM s")
-            assert new.sql("SELECT min(id), max(at) FROM copied") == [
-                [123456789012345678, "2026-03-05T08:15:00.003001Z"]]
-            assert new.sql("SELECT at FROM plain") == [["2026-03-05T08:15:00.001Z"]]
-            new.sql("ALTER STREAM plain ALTER COLUMN at TYPE TIMESTAMP(6)")
-            assert new.sql("SELECT at FROM plain") == [["2026-03-05T08:15:00.001001Z"]]
-        ran = subprocess.run([Programs.new, "doctor", "--data", data + "/d"], capture_output=True, text=True)
-        notes = [line for line in (ran.stdout + ran.stderr).splitlines() if line.startswith("note: keys of ")]
-        assert ran.returncode == 0 and len(notes) == 3, ran  # id and at of the stream, and at of the table
 
 
 def test_a_cluster_is_upgraded_under_load_one_node_at_a_time() -> None:
@@ -279,7 +243,7 @@ def test_a_cluster_is_upgraded_under_load_one_node_at_a_time() -> None:
         restart(n1, Programs.new)
         restart(n3, Programs.new)
 
-        wait_for(lambda: n1.sql("SELECT min(format) FROM sys.nodes") == [[5]], "format 5 on all nodes", PATIENCE)
+        wait_for(lambda: n1.sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the format", PATIENCE)
         use(through=n3, leader=n2, prefix="f_")
         new_features_work(n2, "d_")
         load.check()
@@ -292,7 +256,7 @@ def test_a_cluster_is_upgraded_under_load_one_node_at_a_time() -> None:
         n3.wipe()  # not even with an empty directory does the old program get in
         with running(Programs.old):
             n3.start()
-        wait_for(lambda: "n3 reads only up to format 4" in n1.view_of(n3)["problem"], "its refusal", PATIENCE)
+        wait_for(lambda: f"up to format {FORMAT - 1}" in n1.view_of(n3)["problem"], "its refusal", PATIENCE)
 
 
 def test_the_format_waits_for_the_old_nodes_of_another_shard() -> None:
@@ -308,7 +272,7 @@ def test_the_format_waits_for_the_old_nodes_of_another_shard() -> None:
         assert first.post("far", '{"n":1}')[1]["accepted"] == 1
         second.stop()
         cluster.start()
-        wait_for(lambda: first.sql("SELECT min(format) FROM sys.nodes") == [[5]], "format 5 on all nodes", PATIENCE)
+        wait_for(lambda: first.sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the format", PATIENCE)
         assert first.sql("SELECT n FROM far") == [[1]]
 
 
@@ -330,19 +294,13 @@ def test_sources_of_postgres_run_on_without_a_copy_also_after_going_back() -> No
                 old.sql(f"CREATE SOURCE {name} FROM pg('public.t') INTO {name}")
                 Case(postgres, old, name).is_in("running")
             add_row(old, 1)
-        whole = "CREATE SOURCE whole FROM pg('public.*') PREFIX whole_"
         with Server(data, env={**env, HOLD: "true"}) as held:
             add_row(held, 2)
-            for statement in whole, "ALTER SOURCE t VERIFY", "RESUME SOURCE t ON ERROR CONTINUE":
-                status, _, body = held.request("POST", "/v1/sql", statement)
-                assert status == 503 and b"needs data format 5" in body, (status, body)
         with running(Programs.old), Server(data, env=env) as old:
             add_row(old, 3)
         with Server(data, env=env) as new:
             add_row(new, 4)
             assert new.sql("SELECT state, copies FROM sys.source_tables") == [["running", 0]] * 2
-            wait_for(lambda: new.request("POST", "/v1/sql", whole)[0] == 200, "format 5", PATIENCE)
-            assert new.sql("SELECT count(DISTINCT slot) FROM sys.sources") == [[3]]
 
 
 def main() -> int:
@@ -351,9 +309,7 @@ def main() -> int:
         return 2
     harness.WEIR = Programs.new = os.path.abspath(sys.argv[1])
     Programs.old = os.path.abspath(sys.argv[2]) if len(sys.argv) == 3 else build_release()
-    with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
-        os.environ.update(settings(None, lake=f"file://{folder}", absent=f"postgresql:///postgres?host={folder}"))
-        return run_all([(name, test) for name, test in globals().items() if name.startswith("test_")], [])
+    return run_all([(name, test) for name, test in globals().items() if name.startswith("test_")], [])
 
 
 if __name__ == "__main__":

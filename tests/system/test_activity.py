@@ -1,6 +1,5 @@
 """Rate limits on each door, sys.usage and sys.audit."""
 import contextlib
-import glob
 import hashlib
 import json
 import os
@@ -13,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from foreign import rsyslog
-from harness import Server, Skip, wait_for
+from harness import FORMAT, Server, wait_for
 from kafka_port import KafkaServer, Wire, one_partition, pack
 from test_kafka_produce import PRODUCE, batch
 from test_keys import Client
@@ -84,8 +83,6 @@ def test_activity_weir_produce_and_rsyslog_lose_nothing_to_a_limit() -> None:
             Path(key.name).write_text("till")
             done = server.cli("produce", "s", "--batch", "100", "--api-key-file", key.name, input=events(0, 500))
         assert done.returncode == 0 and ops.sql("SELECT count(*) FROM s") == [[500]], done
-        if not glob.glob("/usr/lib/*/rsyslog/omelasticsearch.so"):
-            raise Skip("Debian's package rsyslog-elasticsearch is not installed")
         with rsyslog(server.port, "till", 'bulkmode="on"') as send:
             wait_for(lambda: post(server, "till", "/v1/streams/s/events", events(0, 500))[0] == 200, "a debt")
             send(range(100))
@@ -207,8 +204,8 @@ def test_activity_writes_nothing_when_idle_or_in_format_2() -> None:
 def test_activity_of_every_node_reaches_all_nodes_within_its_period() -> None:
     with Cluster(env=keys(till="sender"), headers={"Authorization": "Bearer ops"}) as cluster:
         cluster.start()
-        wait_for(lambda: all(node.sql("SELECT min(format) FROM sys.nodes") == [[5]] for node in cluster.nodes),
-                 "format 5", PATIENCE)
+        wait_for(lambda: all(node.sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]] for node in cluster.nodes),
+                 "the format", PATIENCE)
         for node in cluster.nodes:
             node.sql(f"CREATE STREAM {node.name} (n INTEGER)")
             assert node.post(node.name, events(0, 10), headers={"Authorization": "Bearer till"})[0] == 200

@@ -7,7 +7,7 @@ import tempfile
 from collections.abc import Callable
 from typing import Any
 
-from harness import wait_for
+from harness import FORMAT, wait_for
 from kafka_port import KafkaServer, kafka_address, kcat
 from targets import Folder, settings, workers_of
 from test_damage import flip, segments
@@ -133,7 +133,7 @@ def test_compaction_leaves_the_same_records_on_nodes_that_die_are_away_or_damage
         for node in cluster.nodes:
             node.extra = ["--kafka", "127.0.0.1:0"]
         cluster.start()
-        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[5]], "format 5", PATIENCE)
+        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the raise", PATIENCE)
         topic = Topic(lambda: kafka_address(cluster.leader().output()))
 
         def send(*words: int) -> None:

@@ -9,7 +9,7 @@ import tempfile
 import urllib.request
 from decimal import Decimal
 
-from harness import Server, wait_for
+from harness import FORMAT, Server, wait_for
 from sharded import Sharded
 from targets import PostgresTarget, becomes, settings
 from test_doctor import diagnosis
@@ -409,7 +409,7 @@ def test_decimal_columns_of_version_0_3_keep_their_values_until_they_are_altered
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         unpack(WITH_DELETIONS, "clean", os.path.join(folder, "d"))
         with Server(folder) as server:
-            wait_for(lambda: server.sql("SELECT format FROM sys.nodes") == [[5]], "format 5", PATIENCE)
+            wait_for(lambda: server.sql("SELECT format FROM sys.nodes") == [[FORMAT]], "the format", PATIENCE)
             stated = json.loads(server.request("GET", "/v1/streams/people")[2])["settings"]["statement"]
             server.sql(stated.replace("CREATE STREAM", "CREATE OR REPLACE STREAM"))
             assert send(server, "people", '{"id":"new","price":0.205}') == []

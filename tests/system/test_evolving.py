@@ -6,7 +6,7 @@ import os
 import tempfile
 import threading
 
-from harness import Server, preloaded, wait_for, wait_live
+from harness import FORMAT, Server, preloaded, wait_for, wait_live
 from sharded import Sharded
 from targets import Folder, PostgresTarget, becomes, settings
 from test_alter import refusal
@@ -198,7 +198,7 @@ def test_evolving_flows_of_version_0_3_go_on_after_all_their_columns_are_renamed
         age = unpack(WITH_DELETIONS, "clean", os.path.join(folder, "d"))
         clock = {"LD_PRELOAD": preloaded(folder, CLOCK_SOURCE), "WEIR_TEST_SECONDS_BACK": str(age)}
         with Server(folder, env=clock) as server:
-            wait_for(lambda: server.sql("SELECT format FROM sys.nodes") == [[5]], "format 5", PATIENCE)
+            wait_for(lambda: server.sql("SELECT format FROM sys.nodes") == [[FORMAT]], "the raise", PATIENCE)
             streams = {name: statement_of(server, name) for name, in server.sql("SELECT name FROM sys.streams")}
             declared = {name: "TABLE" if text.startswith("CREATE TABLE") else "STREAM"
                         for name, text in streams.items() if " AS SELECT " not in text}
@@ -444,7 +444,7 @@ def test_evolving_three_nodes_stay_equal_while_senders_go_on_and_leaders_die():
     with PostgresTarget() as postgres, Folder() as folder, \
             Cluster(env=settings(None, pg=postgres.url, lake=folder.url)) as cluster:
         cluster.start()
-        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[5]], "format 5", PATIENCE)
+        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the raise", PATIENCE)
         for statement in ("STREAM s (id INTEGER, g INTEGER, n INTEGER DEFAULT 1, DEDUP KEY (id) WITHIN 1h)",
                           "TABLE t (gone TEXT, k INTEGER PRIMARY KEY, w INTEGER)",
                           "MATERIALIZED VIEW sums AS SELECT sum(n * w) AS total FROM s JOIN t ON k = g",

@@ -4,7 +4,7 @@ import http.client
 import json
 import threading
 
-from harness import wait_for
+from harness import FORMAT, wait_for
 from targets import Folder, PostgresTarget, becomes, settings
 from test_evolving import iceberg_fields
 from test_replacing import settled
@@ -55,7 +55,7 @@ def test_evolving_each_change_leaves_flows_and_sinks_equal_to_the_events():
     with PostgresTarget() as postgres, Folder() as folder, \
             Cluster(env=settings(None, pg=postgres.url, lake=folder.url)) as cluster:
         cluster.start()
-        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[5]], "format 5", PATIENCE)
+        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the raise", PATIENCE)
         for statement in PIPELINE:
             cluster.leader().sql("CREATE " + statement)
         cluster.leader().sql("INSERT INTO rates VALUES ('x', 0, 10), ('y', 1, 100)")

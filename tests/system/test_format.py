@@ -9,7 +9,7 @@ import tempfile
 from pathlib import Path
 
 import harness
-from harness import Server, wait_for
+from harness import FORMAT, Server, wait_for
 from three_nodes import PATIENCE, Cluster, Load
 
 HOLD = "WEIR_STORAGE_HOLD_FORMAT"
@@ -39,26 +39,26 @@ def test_format_of_a_single_node_is_raised_at_its_start_unless_it_is_held() -> N
     with tempfile.TemporaryDirectory(prefix="weir-test-") as data:
         with Server(data, env={HOLD: "true"}) as held:
             save_query(held, "before")
-            assert held.sql("SELECT format, format_max FROM sys.nodes") == [[2, 5]]
+            assert held.sql("SELECT format, format_max FROM sys.nodes") == [[2, FORMAT]]
             assert b"data format 2 is not raised yet: storage.hold_format is set" in held.cli("status").stdout
             assert backup_version(held, data + "/backup2") == 1
         assert directory_format(data) == 1 and "data format 2" in doctor_says(data)
 
         with Server(data) as raised:
-            assert raised.sql("SELECT format FROM sys.nodes") == [[5]] and directory_format(data) == 5
+            assert raised.sql("SELECT format FROM sys.nodes") == [[FORMAT]] and directory_format(data) == FORMAT
             assert b"not raised" not in raised.cli("status").stdout
             save_query(raised, "after")
             raised.kill()
         with Server(data, env={HOLD: "true"}) as held:  # the format never goes down
-            assert held.sql("SELECT format FROM sys.nodes") == [[5]]
+            assert held.sql("SELECT format FROM sys.nodes") == [[FORMAT]]
             assert held.sql("SELECT name FROM sys.queries ORDER BY 1") == [["after"], ["before"]]
-            assert backup_version(held, data + "/backup5") == 5
-            for backup, wanted in ("backup2", 1), ("backup5", 5):
+            assert backup_version(held, data + "/newest") == FORMAT
+            for backup, wanted in ("backup2", 1), ("newest", FORMAT):
                 target = f"{data}/from_{backup}"
                 restore = [harness.WEIR, "backup", "restore", f"{data}/{backup}", "--data", target + "/d"]
                 subprocess.run(restore, env={**os.environ, HOLD: "true"}, check=True, capture_output=True)
                 assert directory_format(target) == wanted
-        assert "data format 5" in doctor_says(data)
+        assert f"data format {FORMAT}" in doctor_says(data)
 
 
 def test_format_of_a_cluster_waits_for_a_node_that_holds_it_or_is_away() -> None:
@@ -81,12 +81,12 @@ def test_format_of_a_cluster_waits_for_a_node_that_holds_it_or_is_away() -> None
                   "`weir node replace n3`")
         del n3.env[HOLD]
         cluster.start()
-        wait_for(lambda: n1.sql("SELECT min(format) FROM sys.nodes") == [[5]], "format 5 on all nodes", PATIENCE)
-        assert [directory_format(node.data) for node in cluster.nodes] == [5, 5, 5]
+        wait_for(lambda: n1.sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the format", PATIENCE)
+        assert [directory_format(node.data) for node in cluster.nodes] == [FORMAT] * 3
         load.check()
 
         n2.wipe()  # its replacement learns the format from its copy
         wait_for(lambda: n1.cli("node", "replace", "n2").returncode == 0, "n2 is removed", PATIENCE)
         cluster.start()
-        assert directory_format(n2.data) == 5
+        assert directory_format(n2.data) == FORMAT
         assert cluster.same_rows("SELECT name FROM sys.queries") == [["before"]]

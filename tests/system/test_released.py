@@ -4,7 +4,7 @@ released/COMMIT/ belongs to the program built from that commit. clean.tar.xz is 
 killed.tar.xz one whose server was killed. answers.json.gz maps statements to the rows that both gave, help.json.gz is `weir --help=json`.
 From 533dc04 on, answers.killed.json.gz is that of the killed server. cluster.tar.xz has the directories n1, n2 and n3 of a cluster and a backup of it,
 with answers.cluster.json.gz. From ab9975a on, after.*.ndjson are events that meet open joins, sessions and windows, and answers.after.json.gz
-has the rows after them.
+has the rows after them. From 14ec06f on, archive.tar.xz has the folder vault of an archive, with answers.archive.json.gz.
 """
 import gzip
 import json
@@ -17,6 +17,7 @@ import time
 
 import harness
 from harness import Server, preloaded
+from targets import settings
 from test_apply import matches_its_definitions
 from three_nodes import Cluster
 
@@ -24,6 +25,7 @@ RELEASED = os.path.join(harness.ROOT, "tests", "system", "released", "efb9b14")
 WITH_CLUSTERS = os.path.join(harness.ROOT, "tests", "system", "released", "533dc04")
 WITH_FLOWS = os.path.join(harness.ROOT, "tests", "system", "released", "ab9975a")
 WITH_DELETIONS = os.path.join(harness.ROOT, "tests", "system", "released", "d9b18bf")
+WITH_ARCHIVE = os.path.join(harness.ROOT, "tests", "system", "released", "14ec06f")
 
 # Answers that a later change altered on purpose: statement -> (the rows now, why).
 CHANGED = {}
@@ -66,12 +68,14 @@ def opens(release, kind, keyed_at, answers="answers.json.gz"):
         serves(release, folder, age, recorded(answers, release), keyed_at)
 
 
-def serves(release, folder, age, answers, keyed_at):
+def serves(release, folder, age, answers, keyed_at, is_held=False):
     """`keyed_at`: the index of the request with an Idempotency-Key."""
     check_health(folder)
     clock = {"LD_PRELOAD": preloaded(folder, CLOCK_SOURCE), "WEIR_TEST_SECONDS_BACK": str(age)}
     with Server(data=folder, env=clock) as server:
         gives_the_recorded_answers(server, answers)
+        if is_held:
+            assert server.cli("archive", "resume", "--yes").returncode == 0
         matches_its_definitions(server)
         knows_its_events(server, keyed_at)
         takes_new_events(server)
@@ -117,7 +121,7 @@ def takes_new_events(server):
 
 
 def continues_its_flows(server, release):
-    if release not in (WITH_FLOWS, WITH_DELETIONS):
+    if release in (RELEASED, WITH_CLUSTERS):
         return
     for stream in "payments", "orders":
         with open(os.path.join(release, f"after.{stream}.ndjson")) as events:
@@ -131,6 +135,7 @@ def test_released_clean_data_open_with_the_same_answers():
     opens(WITH_CLUSTERS, "clean", "0:87")
     opens(WITH_FLOWS, "clean", "0:98")
     opens(WITH_DELETIONS, "clean", "0:98")
+    opens(WITH_ARCHIVE, "clean", "0:99")
 
 
 def test_released_killed_data_open_with_the_same_answers():
@@ -139,6 +144,7 @@ def test_released_killed_data_open_with_the_same_answers():
     opens(WITH_CLUSTERS, "killed", "0:87", "answers.killed.json.gz")
     opens(WITH_FLOWS, "killed", "0:97", "answers.killed.json.gz")
     opens(WITH_DELETIONS, "killed", "0:97", "answers.killed.json.gz")
+    opens(WITH_ARCHIVE, "killed", "0:100", "answers.killed.json.gz")
 
 
 def restores(release, keyed_at):
@@ -157,7 +163,7 @@ def starts_as_a_cluster(release, keyed_at):
             node.env["WEIR_TEST_SECONDS_AHEAD"] = str(-age)
         cluster.start()
         for node in cluster.nodes:
-            harness.wait_for(lambda: node.view_of(node)["format"] == 5, "format 5", 60)
+            harness.wait_for(lambda: node.view_of(node)["format"] == harness.FORMAT, "the newest format", 60)
             gives_the_recorded_answers(node, recorded("answers.cluster.json.gz", release))
         follower = cluster.roles()[1]
         knows_its_events(follower, keyed_at)
@@ -172,17 +178,27 @@ def test_released_backup_is_restored_with_the_same_answers():
     restores(WITH_CLUSTERS, "0:92")
     restores(WITH_FLOWS, "0:101")
     restores(WITH_DELETIONS, "0:102")
+    restores(WITH_ARCHIVE, "0:103")
+
+
+def test_released_archive_is_restored_with_the_same_answers():
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
+        age = unpack(WITH_ARCHIVE, "archive", folder)
+        restore = [harness.WEIR, "archive", "restore", "vault", "--data", os.path.join(folder, "d")]
+        subprocess.run(restore, env={**os.environ, **settings(None, vault=f"file://{folder}/vault")}, capture_output=True, check=True)
+        serves(WITH_ARCHIVE, folder, age, recorded("answers.archive.json.gz", WITH_ARCHIVE), "0:100", is_held=True)
 
 
 def test_released_cluster_starts_with_the_same_answers():
     starts_as_a_cluster(WITH_CLUSTERS, "0:92")
     starts_as_a_cluster(WITH_FLOWS, "0:101")
     starts_as_a_cluster(WITH_DELETIONS, "0:102")
+    starts_as_a_cluster(WITH_ARCHIVE, "0:103")
 
 
 def test_released_commands_and_flags_are_still_known():
     now = {command["name"]: command for command in json.loads(subprocess.run([harness.WEIR, "--help=json"], capture_output=True, check=True).stdout)["commands"]}
-    for command in (command for release in (RELEASED, WITH_CLUSTERS, WITH_FLOWS, WITH_DELETIONS) for command in recorded("help.json.gz", release)["commands"]):
+    for command in (command for release in (RELEASED, WITH_CLUSTERS, WITH_FLOWS, WITH_DELETIONS, WITH_ARCHIVE) for command in recorded("help.json.gz", release)["commands"]):
         assert command["name"] in now, command["name"]
         options = {name: option for option in now[command["name"]]["options"] for name in option["names"]}
         for option in command["options"]:

@@ -3,7 +3,7 @@ import json
 import pathlib
 import random
 
-from harness import Server, wait_for, wait_live
+from harness import FORMAT, Server, wait_for, wait_live
 from sharded import Sharded
 from targets import Folder, PostgresTarget, becomes, settings
 from test_alter import refusal
@@ -295,7 +295,7 @@ def test_replacing_waits_for_format_5_and_bounds_what_was_removed_before():
         server.stop()
         server.env["WEIR_STORAGE_HOLD_FORMAT"] = "false"
         server.start()
-        wait_for(lambda: server.sql("SELECT format FROM sys.nodes") == [[5]], "format 5", PATIENCE)
+        wait_for(lambda: server.sql("SELECT format FROM sys.nodes") == [[FORMAT]], "the format", PATIENCE)
         # Nobody knows the time of the removed event, so all windows up to its arrival must be final.
         rebuild = "ALTER MATERIALIZED VIEW v REBUILD KEEP HISTORY"
         assert "is not final yet" in refusal(server, rebuild)
