@@ -6,11 +6,12 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 
 usage() {
   cat <<'TEXT'
-usage: tests/run.sh [--deep | --threads | --minutes N | --part NAME ...]
+usage: tests/run.sh [--deep | --release | --threads | --minutes N | --part NAME ...]
 
   no option     the parts unit, system and page
-  --deep        all parts but threads
-  --threads     all parts
+  --deep        all parts but interop and threads
+  --release     --deep and interop. It installs the neighbours' servers, and uses PyPI, npm, Maven and Go's modules
+  --threads     --deep and threads
   --minutes N   the parts lint, unit, system, page and clang-tidy. Others are begun until N minutes have passed
   --part NAME   only this part; can be repeated
 
@@ -19,13 +20,15 @@ usage: tests/run.sh [--deep | --threads | --minutes N | --part NAME ...]
   system        the system tests that are not slow
   page          the page's tests, in a browser
   clang-tidy    the C++ files that changed since its last clean pass
+  asan-sim      the simulation under AddressSanitizer and UBSan
   slow          the system tests of tests/system/slow.txt
   packages      builds and tests the Debian package and the portable program
   tsan          the platform's unit tests under ThreadSanitizer
   asan-storage  the unit tests of platform and storage under AddressSanitizer and UBSan
-  asan-engine   the same for engine and replication, and the simulation
+  asan-engine   the same for engine and replication
   asan-service  the same for service, protocol and app
   fuzz          a short, seeded run of each fuzz target
+  interop       the upgrade from the last release, every type through every feature, and other people's clients
   threads       ThreadSanitizer above the platform
 TEXT
 }
@@ -33,25 +36,27 @@ TEXT
 usual=(unit system page)
 always=(lint "${usual[@]}" clang-tidy)
 others=(slow packages tsan asan-storage asan-engine asan-service fuzz)
+deep=("${always[@]}" asan-sim "${others[@]}")
 wanted=()
 optional=()
 minutes=0
 while [ $# -gt 0 ]; do
   case "$1" in
-    --deep) wanted=("${always[@]}" "${others[@]}") ;;
-    --threads) wanted=("${always[@]}" "${others[@]}" threads) ;;
+    --deep) wanted=("${deep[@]}") ;;
+    --release) wanted=("${deep[@]}" interop) ;;
+    --threads) wanted=("${deep[@]}" threads) ;;
     --quick) ;;  # the default, under its earlier name
     --part)
-      [[ " ${always[*]} ${others[*]} threads " == *" ${2:-} "* ]] || { usage >&2; exit 2; }
+      [[ " ${deep[*]} interop threads " == *" ${2:-} "* ]] || { usage >&2; exit 2; }
       wanted+=("$2")
       shift ;;
     --minutes)
       [[ ${2:-} =~ ^[1-9][0-9]*$ ]] || { usage >&2; exit 2; }
       minutes=$2
       wanted=("${always[@]}")
-      # The commit picks the first of the other parts, so that each has its turn when the time is short.
+      # The commit picks which part follows the simulation, so that each has its turn when the time is short.
       first=$((16#$(git rev-parse HEAD | cut -c 1-7) % ${#others[@]}))
-      optional=("${others[@]:first}" "${others[@]:0:first}")
+      optional=(asan-sim "${others[@]:first}" "${others[@]:0:first}")
       shift ;;
     -h | --help) usage; exit 0 ;;
     *) usage >&2; exit 2 ;;
@@ -83,6 +88,11 @@ build() { # preset targets...
   fi
 }
 
+# Reads Catch2's output, and prints one line for each test case that it skipped. Its reason follows two lines below the place.
+skipped_cases() {
+  awk '/: SKIPPED:$/ { place = $1; getline; getline; sub(/^ +/, ""); print "SKIPPED " place " " $0 }'
+}
+
 unit_tests() { # preset programs...
   local preset=$1 log=$logs/ctest.log
   shift
@@ -90,7 +100,11 @@ unit_tests() { # preset programs...
   say "unit tests, $preset"
   # One Catch2 program is one ctest entry and counts as one. Where each block was allocated takes ASan an eighth of the time:
   # that is for whoever failed, who runs again.
-  if ! ASAN_OPTIONS=malloc_context_size=2 ctest --test-dir "build/$preset" --output-on-failure -j 2 -R "^($(IFS='|'; echo "$*"))\$" >"$log" 2>&1; then
+  ASAN_OPTIONS=malloc_context_size=2 ctest --test-dir "build/$preset" --output-on-failure -j 2 -R "^($(IFS='|'; echo "$*"))\$" >"$log" 2>&1
+  local code=$?
+  skipped_cases <"build/$preset/Testing/Temporary/LastTest.log" | tee "$logs/skips"
+  skipped=$((skipped + $(wc -l <"$logs/skips")))
+  if [ "$code" != 0 ]; then
     grep -E '\*\*\*(Failed|Timeout|Exception)|: FAILED:$|SUMMARY: [A-Za-z]+Sanitizer' "$log" | again "$preset"
     tail -n 60 "$log"
     echo "--- those that failed, once more, with whole stacks:"
@@ -135,6 +149,18 @@ page_tests() {
   (cd web-ui && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error) && WEIR=build/release/weir node web-ui/test/run.mjs
 }
 
+# What these need from PyPI is installed into build/interop. Each says at its top what else it needs, or is skipped.
+interop_tests() {
+  local name python=$PWD/build/interop/bin/python
+  say "install the clients"
+  { python3 -m venv build/interop && "$python" -m pip install --quiet -r tests/interop/requirements.txt; } ||
+    { fail "pip cannot install tests/interop/requirements.txt"; return; }
+  script "interop: Kafka's clients" tests/interop/run.sh build/release/weir
+  for name in upgrade same_everywhere tpch postgres_clients groups connectors archive dbt_sources debezium containers; do
+    PATH=$PATH:$PWD/build/interop/bin script "interop: $name" "$python" "tests/interop/$name.py" build/release/weir
+  done
+}
+
 # Runs one part. Returns 1 after a failed linter or build, because further parts would only repeat the failure.
 run_part() {
   local programs failed_before=$failed
@@ -146,6 +172,7 @@ run_part() {
     unit) tests_of_groups platform storage engine replication service protocol app && unit_tests release "${programs[@]}" sim_test ;;
     system) build release weir && script "system tests" python3 tests/system/run.py build/release/weir --quick ;;
     slow) build release weir && script "slow system tests" python3 tests/system/run.py build/release/weir --slow ;;
+    interop) build release weir && interop_tests ;;
     page) build release weir && script page page_tests ;;
     # It needs only the commands of a build, and the list of files that the room page generates.
     clang-tidy) build fuzz weir_page && script clang-tidy python3 tests/tidy/clang_tidy.py --build build/fuzz ;;
@@ -160,7 +187,8 @@ run_part() {
     threads) unit_tests tsan query_test cluster_test shard_test intake_test feed_test tcp_test http_test ;;
     # Clang's build serves the tests and the fuzz targets with the same objects, under ASan and UBSan both.
     asan-storage) tests_of_groups platform storage && unit_tests fuzz "${programs[@]}" ;;
-    asan-engine) tests_of_groups engine replication && unit_tests fuzz "${programs[@]}" sim_test ;;
+    asan-engine) tests_of_groups engine replication && unit_tests fuzz "${programs[@]}" ;;
+    asan-sim) unit_tests fuzz sim_test ;;
     asan-service) tests_of_groups service protocol app && unit_tests fuzz "${programs[@]}" ;;
     fuzz)
       mapfile -t programs < <(basename -s .cmake tests/fuzz/*.cmake)
@@ -174,6 +202,7 @@ cpu_seconds() { sed 's/.*) //' "/proc/$$/stat" | awk -v ticks="$(getconf CLK_TCK
 say "install what is missing"
 needed=(--tests)
 [[ " ${wanted[*]} ${optional[*]} " != *" packages "* ]] || needed+=(--package)
+[[ " ${wanted[*]} " != *" interop "* ]] || needed+=(--neighbours)
 packaging/install-deps.sh "${needed[@]}" || { echo "0 passed, 1 failed"; exit 1; }
 
 times=()
@@ -194,6 +223,6 @@ say "done"
 printf '%s\n' "${times[@]}"
 [ "${#left_out[@]}" = 0 ] || echo "Left out: ${left_out[*]}. To run one: tests/run.sh --part ${left_out[0]}"
 [ ! -s "$logs/again" ] || { echo; echo "What failed:"; cat "$logs/again"; }
-[ "$skipped" = 0 ] || echo "$skipped skipped: the reasons are above"
+[ "$skipped" = 0 ] || echo "$skipped skipped: the reasons are above. This installs the servers that tests need: packaging/install-deps.sh --neighbours"
 echo "$passed passed, $failed failed"
 [ "$failed" = 0 ]

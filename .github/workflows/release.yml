@@ -1,5 +1,5 @@
-# For a tag such as v0.4.0: builds the packages, the portable programs and the images, and attaches them with their
-# checksums to a draft of the release.
+# For a tag such as v0.4.0: runs the tests, builds the packages, the portable programs and the images, and attaches them
+# with their checksums to a draft of the release.
 name: release
 
 on:
@@ -10,6 +10,22 @@ permissions:
   contents: read
 
 jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    steps:
+      # The upgrade test builds the last release from the history.
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      # Tests mount small disks, and make network namespaces.
+      - name: Run all tests
+        run: |
+          docker run --rm --init --privileged -v "$PWD:/source" -w /source \
+            -e GIT_CONFIG_COUNT=1 -e GIT_CONFIG_KEY_0=safe.directory -e GIT_CONFIG_VALUE_0=/source \
+            debian:12 tests/run.sh --release
+
   build:
     strategy:
       matrix:
@@ -52,7 +68,7 @@ jobs:
           if-no-files-found: error
 
   release:
-    needs: build
+    needs: [test, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

@@ -4,8 +4,8 @@
 #   tests/interop/run.sh [path/to/weir]      default build/release/weir
 #
 # A client is a folder with a prepare.sh (exit 77: skipped, its last line says why) and a test.sh URL KAFKA, both run in a copy.
-# archive.py, connectors.py, containers.py, dbt_sources.py, debezium.py, groups.py, keycloak.mjs, openapi.py, postgres_clients.py, senders.py, tpch.py and upgrade.py
-# beside this file start their own servers, and are run by themselves.
+# The scripts beside this file start their own servers. `tests/run.sh --part interop` runs them too, except keycloak.mjs,
+# openapi.py and senders.py, which are run by themselves.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 weir=$(realpath "${1:-../../build/release/weir}")

@@ -187,7 +187,9 @@ def main():
     print(f"\nseed {seed}, {len(trials)} combinations: {count['equal']} equal to PostgreSQL, "
           f"{count['refused']} clearly refused, {count['silently different']} silently different; "
           f"{impossible} pairs not applicable")
-    return 1 if count["silently different"] or not words and count["refused"] > len(trials) / 4 else 0
+    failed = count["silently different"] + (count["refused"] if not words and count["refused"] > len(trials) / 4 else 0)
+    print(f"{len(trials) - failed} passed, {failed} failed")
+    return 1 if failed else 0
 
 
 if __name__ == "__main__":

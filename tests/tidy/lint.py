@@ -16,6 +16,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
+EXEMPTIONS_CLOSED = "14ec06f6"  # No line is added to exempt.txt after this commit.
 
 
 @functools.cache
@@ -28,6 +29,14 @@ def project_files() -> list[str]:
 
 def exempt_files() -> set[str]:
     return {line for line in (HERE / "exempt.txt").read_text().splitlines() if line and not line.startswith("#")}
+
+
+def added_exemptions() -> set[str]:
+    """The lines that exempt.txt has gained, in later commits or in the working tree."""
+    commands = (["log", "--patch", "--format=", f"{EXEMPTIONS_CLOSED}..HEAD"], ["diff", "HEAD"])
+    patches = (subprocess.run(["git", *words, "--", HERE / "exempt.txt"], cwd=ROOT, capture_output=True, text=True)
+               for words in commands)
+    return {line[1:] for patch in patches for line in patch.stdout.splitlines() if line[:1] == "+"} & exempt_files()
 
 
 def language(name: str) -> str | None:
@@ -112,7 +121,10 @@ def main() -> int:
     gone = sorted(exempt - set(project_files()))
     if gone:
         print(f"FAILED tests/tidy/exempt.txt lists files that no longer exist; delete their lines: {' '.join(gone)}")
-    failures.append(" ".join(gone))
+    added = sorted(added_exemptions())
+    if added:
+        print(f"FAILED tests/tidy/exempt.txt has new lines; delete them, and lint these files: {' '.join(added)}")
+    failures += [" ".join(gone), " ".join(added)]
     print(f"{failures.count('')} passed, {len(failures) - failures.count('')} failed")
     return 1 if any(failures) else 0
 
