@@ -103,7 +103,7 @@ class EvolvingHistory {
 
     static bool is_busy(const apply::Definitions& present) {
         return !present.loose.empty() || std::ranges::any_of(present.views, [](const auto& flow) {
-            return flow.value->state == "building" || !flow.value->replacement.is_null();
+            return flow.value->state.is_building() || !flow.value->replacement.is_null();
         });
     }
 

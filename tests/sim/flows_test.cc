@@ -157,7 +157,7 @@ class FlowHistory {
     bool is_live(const char* name) const {
         if (!exists(name)) return false;
         const apply::ViewPtr flow = node_->definitions->flow(name);
-        return flow == nullptr || flow->state == "live";
+        return flow == nullptr || flow->state.is_live();
     }
 
     bool is_building() const {

@@ -407,7 +407,7 @@ void Machine::update_report() {
     std::erase_if(built_views_, [&](ObjectId id) {
         if (!node_->definitions || id.index > report.applied) return false;
         const auto is_built = [id](const auto& flow) {
-            return flow.value->replacement == id || (flow.value->id == id && flow.value->state != "live");
+            return flow.value->replacement == id || (flow.value->id == id && !flow.value->state.is_live());
         };
         const bool is_loose = std::ranges::count(node_->definitions->loose, id, &apply::Definitions::Loose::id) > 0;
         return !is_loose && std::ranges::none_of(node_->definitions->views, is_built);

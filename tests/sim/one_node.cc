@@ -336,7 +336,7 @@ bool Node::step(std::uint64_t choice) {
 
 bool Node::quiet() const {
     const bool building = definitions && std::ranges::any_of(definitions->views, [](const auto& view) {
-                              return view.value->state == "building";
+                              return view.value->state.is_building();
                           });
     return !building && to_admission.empty() && to_raft.empty() && to_flusher.empty() && to_apply.empty() && ready() &&
            admission->idle() && applier->applied() == raft->committed() && applier->visible() == applier->applied();

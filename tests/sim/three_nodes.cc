@@ -263,7 +263,7 @@ bool ThreeNodes::is_at_rest() const {
     };
     if (!std::ranges::all_of(machines_, rests) || !has_all_members()) return false;
     const apply::Definitions& present = *machines_[*leader()]->node()->definitions;
-    return present.loose.empty() && (present.view("v") == nullptr || present.view("v")->state == "live");
+    return present.loose.empty() && (present.view("v") == nullptr || present.view("v")->state.is_live());
 }
 
 // New events, and all that have no answer yet.

@@ -193,7 +193,7 @@ Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& 
                 return std::ranges::count(present->loose, id, &apply::Definitions::Loose::id) > 0 ||
                        std::any_of(present->views.begin(), present->views.end(), [id](const auto& view) {
                            return view.value->replacement == id ||
-                                  (view.value->id == id && view.value->state != "live");
+                                  (view.value->id == id && !view.value->state.is_live());
                        });
             },
         .finish_statements = [this] { names_.finish_abandoned(); },

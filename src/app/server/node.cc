@@ -201,7 +201,7 @@ Status Node::open_directory(Opening& opening) {
     }
     self_ = {.name = settings.node_id,
              .address = {},
-             .role = "leader",
+             .role = cluster::NodeRole::leader,
              .version = WEIR_VERSION,
              .started_at_ms = clock().wall_ms(),
              .sqlite = store::Database::engine_version()};
@@ -224,7 +224,7 @@ cluster::ClusterState Node::cluster_state() const {
 
 std::vector<cluster::ShardState> Node::shard_states() const {
     if (member_) return *member_->shards().states();
-    cluster::ShardState alone{catalog_->home().id(), "ready"};
+    cluster::ShardState alone{catalog_->home().id(), cluster::Availability::ready};
     alone.cluster = cluster_state();
     alone.count(*catalog_->snapshot());
     return {alone};

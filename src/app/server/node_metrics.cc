@@ -158,7 +158,7 @@ void register_cluster_metrics(obs::Metrics& metrics, const std::string& self, co
             return samples;
         });
     };
-    const auto is_up = [](const NodeState& node) { return node.role != "away"; };
+    const auto is_up = [](const NodeState& node) { return node.role != cluster::NodeRole::away; };
     whole("weir_cluster_is_leader", "1 if this node is the leader.", false,
           [self](const ClusterState& now) { return now.leader == self; });
     whole("weir_cluster_has_leader", "1 if this node knows a leader.", false,
@@ -215,7 +215,7 @@ void register_shard_states(obs::Metrics& metrics, const cluster::ReadShards& sha
         });
     };
     by_shard("weir_cluster_shard_up", "1 if this node reaches that shard, and it takes writes.",
-             [](const cluster::ShardState& shard) { return shard.state == "ready"; });
+             [](const cluster::ShardState& shard) { return shard.state == cluster::Availability::ready; });
     by_shard("weir_cluster_shard_streams", "Streams and tables of a shard; 0 while it cannot be reached.",
              [](const cluster::ShardState& shard) { return shard.streams; });
 }

@@ -66,7 +66,7 @@ query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce
             rows.push_back({text_value(key.name), text_value(auth::role_name(key.role)),
                             text_or_null(key.streams.text(",")), text_or_null(key.groups.text(",")),
                             unless_zero(key.limit.events_per_second), unless_zero(key.limit.bytes_per_second),
-                            text_value(one.origin), text_value(one.state), text_or_null(one.user),
+                            text_value(one.origin), text_value(one.state_text()), text_or_null(one.user),
                             unless_zero(one.created_at_ms), unless_zero(one.expires_at_ms), number_value(one.logins),
                             text_or_null(one.made_by), number_value(key.scram.empty() ? 0 : 1)});
         }
@@ -96,7 +96,7 @@ query::ServerTable nodes_table(cluster::ReadShards shards) {
                 Rows rows;
                 for (const cluster::NodeState& node : nodes) {
                     const bool is_known = node.started_at_ms > 0;
-                    rows.push_back({text_value(node.name), text_value(node.address), text_value(node.role),
+                    rows.push_back({text_value(node.name), text_value(node.address), text_value(enum_name(node.role)),
                                     text_value(node.version), number_value(node.started_at_ms, is_known),
                                     number_value(static_cast<std::int64_t>(node.applied)), text_or_null(node.problem),
                                     number_value(static_cast<std::int64_t>(node.lag_entries)),
@@ -123,8 +123,8 @@ query::ServerTable shards_table(cluster::ReadShards shards) {
             for (const cluster::ShardState& shard : shards()) {
                 const auto& nodes = shard.cluster.nodes;
                 const std::int64_t up =
-                    std::ssize(nodes) - std::ranges::count(nodes, "away", &cluster::NodeState::role);
-                rows.push_back({number_value(shard.id.value), text_or_null(shard.state),
+                    std::ssize(nodes) - std::ranges::count(nodes, cluster::NodeRole::away, &cluster::NodeState::role);
+                rows.push_back({number_value(shard.id.value), text_or_null(enum_name(shard.state)),
                                 text_or_null(shard.cluster.leader), number_value(std::ssize(nodes)), number_value(up),
                                 number_value(shard.cluster.spare_voters), number_value(shard.streams, up > 0),
                                 number_value(shard.views, up > 0), text_or_null(shard.problem)});

@@ -243,7 +243,7 @@ void Applier::stop_view(View& view, const std::string& why) {
 }
 
 void Applier::set_stopped(View& view, const std::string& why) {
-    view.state = "stopped: " + why;
+    view.state = FlowState::stopped(why);
     view.state_changed = view.changed = view.touched = true;
     tell_view(view);
     for (const View* reader : view.readers)
@@ -286,7 +286,7 @@ Status Applier::apply_flush(View& view) {
     if (!view.stateful() && !reads_clock)
         return make_error(Errc::conflict, view.name, " has no windows, so there is nothing to FLUSH");
     if (view.build) return make_error(Errc::building, "view ", view.name, " is being built; FLUSH it when it is live");
-    if (view.stopped()) return make_error(Errc::conflict, "view ", view.name, " has stopped: ", view.state);
+    if (view.stopped()) return make_error(Errc::conflict, "view ", view.name, " has stopped: ", view.state.text());
     Stream& stream = *streams_.at(view.stream);
     std::int64_t highest_ms = INT64_MIN;
     for (const auto& partition : stream.partitions) {

@@ -42,8 +42,9 @@ void id_change_fields(auto& wire, auto& record) {
 }
 
 void view_fields(auto& wire, auto& record) {
-    wire(record.stream, record.name, record.statement, record.created_at_ms, record.state, record.built_up_to,
-         record.has_one_delay, record.first_ms);
+    wire(record.stream, record.name, record.statement, record.created_at_ms);
+    wire.coded(record.state, &FlowState::text, &FlowState::parse);
+    wire(record.built_up_to, record.has_one_delay, record.first_ms);
 }
 
 void flow_fields(auto& wire, auto& kind, auto& history) {

@@ -15,6 +15,7 @@
 #pragma once
 
 #include "apply/definitions.h"
+#include "apply/flow_state.h"
 #include "apply/repair.h"
 #include "base/format.h"
 #include "base/ids.h"
@@ -124,7 +125,7 @@ struct ViewRecord {
     std::string name;
     std::string statement;
     std::int64_t created_at_ms = 0;
-    std::string state;          // "live", "building", "stopped: ..."
+    FlowState state;
     LogIndex built_up_to = {};  // while building: the last index that the operator's state has seen
     // Its stream's DELAY and IDLE AFTER have been the same ones since it is there.
     bool has_one_delay = false;

@@ -227,7 +227,7 @@ Status Applier::define_stream(const log::DefineStream& define, std::int64_t appe
     mark_defined(define.id);
     write_later([def](store::Database& database) {
         return database.run(put_object_row, def->id.packed(), "stream", def->name, store::Value::null(), def->version,
-                            def->statement, def->created_at_ms, "live", 1);
+                            def->statement, def->created_at_ms, FlowState::live().text(), 1);
     });
     record_change(def->id, def->name, define.author);
     tell_stream(def);
@@ -465,7 +465,8 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
                  stands_by](store::Database& database) {
         return database.run(put_object_row, define.id.packed(), stands_by ? "replacement" : "view",
                             stands_by ? replacement_name(define.name) : define.name, stream.packed(), 1, statement,
-                            append_ms, building ? "building" : "live", building ? 0.0 : 1.0);
+                            append_ms, (building ? FlowState::building() : FlowState::live()).text(),
+                            building ? 0.0 : 1.0);
     });
     record_change(root->id, define.name, define.author);
     tell_view(present);
@@ -479,7 +480,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
 Status Applier::finish_replacement(View& view) {
     View& old = *view.replaces;
     const Result<std::vector<log::Restated>> readers =
-        view.stopped() ? Error{Errc::conflict, view.state}
+        view.stopped() ? Error{Errc::conflict, view.state.text()}
         : old.readers.empty()
             ? Result<std::vector<log::Restated>>(std::vector<log::Restated>())
             : check_replacement(present_, *present_.flow(old.name), TRY(sql::stored_view(view.statement)));

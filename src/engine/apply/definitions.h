@@ -4,6 +4,7 @@
 #pragma once
 
 #include "apply/catalog_kind.h"
+#include "apply/flow_state.h"
 #include "base/format.h"
 #include "base/ids.h"
 #include "base/name_map.h"
@@ -31,7 +32,7 @@ struct ViewDefinition {
     std::string name;
     ObjectId stream;
     std::string statement;
-    std::string state;  // "live", "building", "stopped: ..."
+    FlowState state;
     // What CREATE OR REPLACE is building to take its place. Null id: nothing.
     ObjectId replacement = {};
     std::string replacement_statement = {};

@@ -52,7 +52,7 @@ Status look_at_state(const std::string& dir, std::uint64_t map_bytes, Parts& par
     TRY(state->scan("v", [&](std::string_view, std::string_view value) {
         const auto view = ViewRecord::decode(value);
         if (!view) status = view.error();
-        parts.has_views = parts.has_views || (view && !view.value().state.starts_with("stopped"));
+        parts.has_views = parts.has_views || (view && !view.value().state.is_stopped());
         return view.has_value() && !parts.has_views;
     }));
     return status;

@@ -133,8 +133,8 @@ class Recompute {
         // A view.db of version 0.2 does not have the table.
         const auto erased =
             view_db_.prepare(concat("SELECT 1 FROM _erased_rows WHERE view = ", input_.view_id.packed()));
-        if (input_.view.state != "live") {
-            found_.why_not = "it is " + input_.view.state;
+        if (!input_.view.state.is_live()) {
+            found_.why_not = "it is " + input_.view.state.text();
         } else if (erased && TRY(erased.value()->step())) {
             found_.why_not = "DELETE has removed some of its rows";
         } else if (input_.view.history.has_kept_rows()) {

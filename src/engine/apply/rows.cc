@@ -319,7 +319,7 @@ Status Applier::write_view_rows(View& view) {
         }));
     }
     if (!std::exchange(view.state_changed, false)) return {};
-    return database_->run("UPDATE _objects SET state = ?2, progress = ?3 WHERE id = ?1", id, view.state,
+    return database_->run("UPDATE _objects SET state = ?2, progress = ?3 WHERE id = ?1", id, view.state.text(),
                           view.build ? view.build->progress() : 1.0);
 }
 

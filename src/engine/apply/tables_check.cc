@@ -110,7 +110,7 @@ class Comparison {
             const bool is_flow = flow != records_.views.end();
             Fields& row = table.rows[fields_of(id)];
             row = fields_of("stream", stream.name, store::Value::null(), stream.version, stream.statement,
-                            stream.created_at_ms, is_flow ? flow->second.state : "live", 1);
+                            stream.created_at_ms, (is_flow ? flow->second.state : FlowState::live()).text(), 1);
             if (is_flow && is_building(flow->second)) row.back() = any_value;
         }
         for (const auto& [id, view] : records_.views) {
@@ -118,7 +118,7 @@ class Comparison {
             Fields& row = table.rows[fields_of(id)];
             row = fields_of(view.is_replacement ? "replacement" : "view",
                             view.is_replacement ? replacement_name(view.name) : view.name, view.stream, 1,
-                            view.statement, view.created_at_ms, view.state, 1);
+                            view.statement, view.created_at_ms, view.state.text(), 1);
             row[3] = any_value;  // a wider type raises the version, and the checkpoint does not count that
             if (is_building(view)) row.back() = any_value;
         }
@@ -183,7 +183,7 @@ class Comparison {
     }
 
     // A build goes on without entries, so its numbers may be those of a later moment than the checkpoint's.
-    static bool is_building(const ViewRecord& view) { return view.state == "building" || view.built_up_to.value != 0; }
+    static bool is_building(const ViewRecord& view) { return view.state.is_building() || view.built_up_to.value != 0; }
 
     WantedTable without_builds(WantedTable table) const {
         for (const auto& [id, flow] : records_.views) {
@@ -248,7 +248,7 @@ class Comparison {
     // Written whenever the view is; a view that has stopped leaves it as it was.
     std::string idle_field(const ViewRecord& view, const StreamRecord& stream, std::int64_t idle_after_ms,
                            PartitionNo partition) const {
-        if (view.state != "live" || stream.last_arrival_ms.empty()) return any_value;
+        if (!view.state.is_live() || stream.last_arrival_ms.empty()) return any_value;
         const Arrivals arrivals{stream.first_arrival_ms, stream.last_arrival_ms, records_.applied.leaps_followed()};
         return field(idle_from_ms(arrivals, partition, idle_after_ms));
     }

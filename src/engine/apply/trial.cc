@@ -87,7 +87,7 @@ Status Applier::adopt(const Definitions& all, const std::map<ObjectId, std::vect
     }
     for (const auto& flow : all.views) {
         const auto copy = views_.find(flow.value->id);
-        if (copy == views_.end() || !flow.value->state.starts_with("stopped")) continue;
+        if (copy == views_.end() || !flow.value->state.is_stopped()) continue;
         copy->second->state = flow.value->state;
         tell_view(*copy->second);
     }

@@ -90,9 +90,9 @@ class Widening {
         widened.copies_reals =
             widened.before.rows ? widened.reads_reals : std::ranges::any_of(widened.before.followed, has_reals);
         if (!widened.reads_reals && !widened.copies_reals && !reads_decimals) return std::optional<WidenedFlow>();
-        if (flow->state == "building" || !flow->replacement.is_null())
+        if (flow->state.is_building() || !flow->replacement.is_null())
             return make_error(Errc::building, flow->name, " is being built: send the statement again when it is live");
-        if (flow->state != "live") return cannot_follow("it has ", flow->state);
+        if (!flow->state.is_live()) return cannot_follow("it has ", flow->state.text());
         if (widened.reads_reals && widened.before.events_wait())
             return cannot_follow("its events wait for a join or for OVER, with their integers");
         if (widened.reads_reals && widened.before.rows && !widened.before.inputs.empty())

@@ -187,8 +187,9 @@ Result<std::optional<CatalogReader::Object>> CatalogReader::object_where(const s
     const OwnedRows rows = TRY(select_rows(reader_, concat(select, condition, " LIMIT 1"), {parameter}));
     if (rows.empty()) return std::optional<Object>();
     const OwnedRow& row = rows[0];
+    const apply::FlowState state = TRY(apply::FlowState::parse(row[7].text));
     return std::optional(Object{id_of(row[0].integer), row[1].text, row[2].text == "view", id_of(row[3].integer),
-                                static_cast<std::uint32_t>(row[4].integer), row[5].text, row[6].integer, row[7].text,
+                                static_cast<std::uint32_t>(row[4].integer), row[5].text, row[6].integer, state,
                                 row[8].real});
 }
 
@@ -297,7 +298,7 @@ Status CatalogReader::add_tables(const std::vector<std::string>& names) {
 
 Status CatalogReader::add(const Table& table) {
     // What has stopped keeps what it had.
-    if (const Object& flow = table.object; flow.state == "building") {
+    if (const Object& flow = table.object; flow.state.is_building()) {
         const char* const kind = table.kind == Kind::view ? "table " : "stream ";
         return make_error(Errc::building, flow.is_view ? "view " : kind, flow.name, " is being built (",
                           static_cast<int>(flow.progress * 100), " %)");

@@ -3,6 +3,7 @@
 // thread.
 #pragma once
 
+#include "apply/flow_state.h"
 #include "base/ids.h"
 #include "base/limits.h"
 #include "base/result.h"
@@ -104,7 +105,7 @@ class CatalogReader {
         std::uint32_t version = 0;
         std::string statement;
         std::int64_t created_at_ms = 0;
-        std::string state;
+        apply::FlowState state;
         double progress = 0;
     };
     struct ViewShape {

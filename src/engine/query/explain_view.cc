@@ -160,8 +160,9 @@ std::string step_text(const sql::RowPlan& plan, const sql::RowStep& step) {
 }
 
 // "totals: building (40 %)"
-std::string state_text(const std::string& name, const std::string& state, double progress) {
-    return concat(name, ": ", state, state == "building" ? concat(" (", static_cast<int>(progress * 100), " %)") : "");
+std::string state_text(const std::string& name, const apply::FlowState& state, double progress) {
+    return concat(name, ": ", state.text(),
+                  state.is_building() ? concat(" (", static_cast<int>(progress * 100), " %)") : "");
 }
 
 }  // namespace

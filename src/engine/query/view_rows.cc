@@ -1,5 +1,6 @@
 #include "query/view_rows.h"
 
+#include "apply/flow_state.h"
 #include "apply/tables.h"
 #include "query/catalog_reader.h"
 #include "query/shown_values.h"
@@ -71,7 +72,7 @@ class ShardViewRows final : public ViewRows {
         for (const OwnedRow& row : TRY(select_rows(*reader_, object, {Value::of(found->name)}))) {
             view.id = id_of(row[0].integer);
             view.version = row[3].integer;
-            if (row[1].text == "building")
+            if (TRY(apply::FlowState::parse(row[1].text)).is_building())
                 return make_error(Errc::building, "view ", name, " is being built (",
                                   static_cast<int>(row[2].real * 100), " %)");
         }

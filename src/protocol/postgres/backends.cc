@@ -20,8 +20,9 @@ query::TableRows Backends::table(const auth::Caller& caller) const {
         if (!reaches(caller, *one)) continue;
         const std::shared_ptr<const Backend::Activity> now = one->activity.get();
         rows.rows.push_back({number(one->pid), text(one->database), text(one->user), text(now->application),
-                             text(one->peer.host), number(one->peer.port), number(one->started_at_ms), text(now->state),
-                             number(now->changed_at_ms), text(now->statement), number(now->statement_at_ms)});
+                             text(one->peer.host), number(one->peer.port), number(one->started_at_ms),
+                             text(enum_name(now->state)), number(now->changed_at_ms), text(now->statement),
+                             number(now->statement_at_ms)});
     }
     return rows;
 }
@@ -32,7 +33,7 @@ bool Backends::signal(const auth::Caller& caller, std::int64_t pid, bool termina
         if (one->pid != pid || !reaches(caller, *one)) continue;
         if (terminates)
             one->is_terminated = true;
-        else if (one->activity.get()->state == "active")
+        else if (one->activity.get()->state == BackendState::active)
             one->is_cancelled = true;
         return true;
     }

@@ -5,10 +5,12 @@
 #pragma once
 
 #include "auth/authenticator.h"
+#include "base/enum_names.h"
 #include "os/address.h"
 #include "os/snapshot.h"
 #include "query/tables.h"
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -17,9 +19,15 @@
 
 namespace weir::postgres {
 
+// The names are those of pg_stat_activity.
+enum class BackendState : std::uint8_t { idle, active, in_transaction, in_failed_transaction };
+constexpr auto enum_names(BackendState /*unused*/) {
+    return std::array{"idle", "active", "idle in transaction", "idle in transaction (aborted)"};
+}
+
 struct Backend {
     struct Activity {
-        std::string state = "idle";  // as pg_stat_activity names it
+        BackendState state = BackendState::idle;
         std::string application = {};
         std::string statement = {};  // the present one, or else the last
         std::int64_t changed_at_ms = 0, statement_at_ms = 0;

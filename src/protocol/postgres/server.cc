@@ -45,7 +45,7 @@ struct Client {
     enum class Place : std::uint8_t { loop, queue, thread } place = Place::loop;
     // Of the session, when the loop last had it.
     std::string application;
-    const char* state = "idle";
+    BackendState state = BackendState::idle;
     std::size_t portals = 0;
     std::int64_t held_rows = 0;
 };
@@ -378,7 +378,7 @@ class Port final : public Server, private net::Protocol {
             const auth::Caller& caller = client.session->caller();
             rows->push_back({number(client.pid), text(caller.name), text(caller.peer), text(client.application),
                              number(client.uses_tls ? 1 : 0), number(client.started_at_ms),
-                             text(is_idle                                ? client.state
+                             text(is_idle                                ? enum_name(client.state)
                                   : client.place == Client::Place::queue ? "waiting"
                                                                          : "active"),
                              number(static_cast<std::int64_t>(client.portals)), number(client.held_rows)});

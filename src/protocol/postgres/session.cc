@@ -88,7 +88,7 @@ bool Session::has_input() const {
 void Session::show_activity(const Command* running) {
     constexpr std::size_t shown_bytes_max = 1023;  // as in PostgreSQL
     auto now = std::make_shared<Backend::Activity>(*backend_->activity.get());
-    now->state = running != nullptr ? "active" : state();
+    now->state = running != nullptr ? BackendState::active : state();
     now->application = application();
     now->changed_at_ms = commons_.clock.wall_ms();
     if (running != nullptr) {
@@ -329,9 +329,10 @@ void Session::put_ready() {
     put_message(output, 'Z', savepoints_.empty() ? "I" : has_failed_ ? "E" : "T");
 }
 
-const char* Session::state() const {
-    if (copying_) return "active";
-    return savepoints_.empty() ? "idle" : has_failed_ ? "idle in transaction (aborted)" : "idle in transaction";
+BackendState Session::state() const {
+    if (copying_) return BackendState::active;
+    if (savepoints_.empty()) return BackendState::idle;
+    return has_failed_ ? BackendState::in_failed_transaction : BackendState::in_transaction;
 }
 
 std::int64_t Session::timeout_ms() const {

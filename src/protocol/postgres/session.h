@@ -67,7 +67,7 @@ class Session {
     const std::shared_ptr<Backend>& backend() const { return backend_; }
     const auth::Caller& caller() const { return caller_; }
     std::int64_t deadline_us() const { return began_us_.value_or(0) + timeout_ms() * 1000; }  // with Need::engine
-    const char* state() const;  // while it needs input, as pg_stat_activity names it
+    BackendState state() const;                                                               // while it needs input
     std::string application() const { return variables_.value("application_name"); }
     std::size_t portal_count() const { return portals_.size() - portals_.count(""); }  // those with a name
     std::int64_t held_rows() const { return held_.count(); }

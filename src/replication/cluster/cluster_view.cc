@@ -36,19 +36,19 @@ std::string problem_of(const ClusterView& view, const SeenNode& node) {
     return node.report.trouble;
 }
 
-std::string role_of(const ClusterView& view, const SeenNode& node) {
-    if (!node.is_reachable || view.has_other_directory(node)) return "away";
-    if (view.is_working(node)) return node.name == view.leader ? "leader" : "follower";
-    if (view.is_replica(node)) return "replica";
-    return node.report.phase != Report::Phase::copying && view.is_voter(node) ? "away" : "copying";
+NodeRole role_of(const ClusterView& view, const SeenNode& node) {
+    if (!node.is_reachable || view.has_other_directory(node)) return NodeRole::away;
+    if (view.is_working(node)) return node.name == view.leader ? NodeRole::leader : NodeRole::follower;
+    if (view.is_replica(node)) return NodeRole::replica;
+    return node.report.phase != Report::Phase::copying && view.is_voter(node) ? NodeRole::away : NodeRole::copying;
 }
 
-std::string change_of(const ClusterView& view, const SeenNode& node) {
-    if (node.role == Role::leaving) return "leaving";
+NodeChange change_of(const ClusterView& view, const SeenNode& node) {
+    if (node.role == Role::leaving) return NodeChange::leaving;
     const auto* member = view.member(node.name);
     const bool is_there = member != nullptr && (node.role == Role::voter ? view.members.is_voter(member->id)
                                                                          : is_serving(node) || !node.is_reachable);
-    return is_there || view.members.voters.empty() ? "" : "joining";
+    return is_there || view.members.voters.empty() ? NodeChange::none : NodeChange::joining;
 }
 
 // "2 days"
@@ -335,7 +335,7 @@ std::string ClusterView::format_waits_for() const {
         if (other.id == shard) continue;
         if (other.cluster.nodes.empty()) return concat("shard ", other.id.value, " is away");
         for (const NodeState& one : other.cluster.nodes) {
-            if (one.version.empty() || one.role == "away") return away_text(one.name);
+            if (one.version.empty() || one.role == NodeRole::away) return away_text(one.name);
             if (one.format_max < format_newest) return one.name + " runs an older version";
             if (one.holds_format) return one.name + " has storage.hold_format set";
         }

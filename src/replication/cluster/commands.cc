@@ -61,7 +61,7 @@ Result<std::string> Controller::wait_for_effect(const Command& command, const Re
     if (command.kind == Command::Kind::remove) {
         const auto is_gone = [&] { return node().name.empty(); };
         // A node cannot wait for its own removal, because that ends it.
-        const auto is_leaving = [&] { return node().change == "leaving"; };
+        const auto is_leaving = [&] { return node().change == NodeChange::leaving; };
         if (wait_until([&] { return is_gone() || (name == options_.hello.node && is_leaving()); }, command_max) &&
             is_gone())
             return name + " has left the cluster, and stops if it runs";
@@ -71,7 +71,7 @@ Result<std::string> Controller::wait_for_effect(const Command& command, const Re
     if (is_add(command)) {
         const auto is_done = [&] {
             const NodeState now = node();
-            return !now.name.empty() && now.change.empty() &&
+            return !now.name.empty() && now.change == NodeChange::none &&
                    (now.is_voter || command.kind != Command::Kind::add_voter);
         };
         const bool has_ended = wait_until(is_done, command_max);
@@ -87,7 +87,7 @@ Result<std::string> Controller::wait_for_effect(const Command& command, const Re
                           " has not become the leader: see its lag in `weir status`, and try again");
     }
     if (state_of(read(), name).last_contact_ms >= 0 &&
-        wait_until([&] { return state_of(read(), name).role != "away"; }, hand_over_max))
+        wait_until([&] { return state_of(read(), name).role != NodeRole::away; }, hand_over_max))
         return name + " gets a copy of the data and then votes again; `weir status` shows its progress";
     return concat("the old data directory of ", name, " is no longer a member: start ", name, " with an empty one");
 }

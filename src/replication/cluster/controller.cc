@@ -285,8 +285,9 @@ void Controller::step_down() {
         next_hand_over_us_ = 0;
     });
     const auto has_no_successor = [this] {
-        return std::ranges::none_of(
-            state()->nodes, [](const NodeState& node) { return node.role == "follower" && node.problem.empty(); });
+        return std::ranges::none_of(state()->nodes, [](const NodeState& node) {
+            return node.role == NodeRole::follower && node.problem.empty();
+        });
     };
     (void)wait_until([&] { return state()->leader != options_.hello.node || has_no_successor(); }, hand_over_max);
 }

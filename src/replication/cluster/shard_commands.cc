@@ -150,7 +150,7 @@ Result<std::string> ShardSet::add_shard(const std::string& names) {
     const auto is_ready = [&] {
         const auto all = states();
         const ShardState* added = shard_with_id(*all, record.id);
-        return added != nullptr && added->state == "ready";
+        return added != nullptr && added->state == Availability::ready;
     };
     if (!wait_until(is_ready, shard_forms_max))
         return shard_words(record.id) + " is not ready yet; `weir shard ls` shows what it waits for";

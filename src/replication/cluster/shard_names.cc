@@ -104,7 +104,7 @@ void ShardSet::report_nodes() {
     const auto attached = attached_.get();
     if (wanted.phase == ShardRecord::Phase::removed || wanted.cluster_id != attached->identity.cluster_id) return;
     const auto now = attached->controller->state();
-    const auto is_settled = [](const NodeState& node) { return node.change.empty() && node.number != 0; };
+    const auto is_settled = [](const NodeState& node) { return node.change == NodeChange::none && node.number != 0; };
     if (now->format >= Format::v3 && std::ranges::all_of(now->nodes, is_settled))
         wanted.phase = ShardRecord::Phase::ready;
     const ShardRecord* present = find_shard(known->shards, own());

@@ -29,12 +29,12 @@ std::string not_reached(ShardId shard, const ShardRecord* record) {
 }
 
 ShardState absent_shard(const ShardRecord& record) {
-    ShardState absent{record.id, "unavailable", not_reached(record.id, &record)};
+    ShardState absent{record.id, Availability::unavailable, not_reached(record.id, &record)};
     absent.cluster.outlook = "Reads and writes of its streams have stopped.";
     for (const Member& node : record.nodes.all()) {
         absent.cluster.nodes.push_back({.name = node.name,
                                         .address = {},
-                                        .role = "away",
+                                        .role = NodeRole::away,
                                         .version = {},
                                         .lag_ms = -1,
                                         .last_contact_ms = -1,
@@ -194,7 +194,7 @@ void ShardSet::on_tick(const Roster& roster) {
                        attached->identity.hash_seed,
                        options_.applied_events()};
     const std::vector<Link> listeners = peers_.outsiders();
-    std::string matters = concat(status.state.cluster.leader, ' ', status.state.state, directory_print_);
+    std::string matters = concat(status.state.cluster.leader, ' ', enum_name(status.state.state), directory_print_);
     for (const Link& link : listeners)
         matters += concat(' ', link.session);
     const std::int64_t now_us = clock_.monotonic_us();
@@ -224,7 +224,7 @@ ShardRecords ShardSet::records() const {
 }
 
 ShardState ShardSet::own_state() const {
-    ShardState mine{own(), "ready"};
+    ShardState mine{own(), Availability::ready};
     const auto attached = attached_.get();
     if (attached == nullptr) return mine;
     mine.cluster = *attached->controller->state();
@@ -235,7 +235,7 @@ ShardState ShardSet::own_state() const {
     }
     const Status writes = attached->controller->write_health()->may_write;
     if (!writes || mine.cluster.leader.empty()) {
-        mine.state = "unavailable";
+        mine.state = Availability::unavailable;
         mine.problem = writes ? "its nodes are electing a leader" : writes.error().detail;
     }
     return mine;
@@ -247,7 +247,7 @@ const ShardSet::HeardByNode::value_type* ShardSet::best_of(const HeardByNode& he
     const std::int64_t now_us = clock_.monotonic_us();
     const auto rank = [now_us](const HeardByNode::value_type& one) {
         const ShardState& told = one.second->status.state;
-        return std::tuple(now_us - one.second->at_us < status_old_after_us, told.state == "ready",
+        return std::tuple(now_us - one.second->at_us < status_old_after_us, told.state == Availability::ready,
                           told.cluster.leader == one.first);
     };
     const HeardByNode::value_type* best = nullptr;
@@ -277,7 +277,7 @@ std::shared_ptr<const std::vector<ShardState>> ShardSet::states() const {
                                           : absent_shard(record));
         // A shard that is being restored has names, and counts as missing until it is ready.
         if (record.phase != ShardRecord::Phase::forming) continue;
-        all->back().state = record.revision == 1 ? "forming" : "unavailable";
+        all->back().state = record.revision == 1 ? Availability::forming : Availability::unavailable;
         if (all->back().problem.empty()) all->back().problem = "its nodes are joining";
     }
     return all;
@@ -288,7 +288,7 @@ Result<ShardId> ShardSet::place(std::string_view name, const Wish& wish) const {
     if (options_.spreads) {
         const auto all = states();
         for (const ShardState& one : *all)
-            if (one.state == "ready") usable.push_back(one.id);
+            if (one.state == Availability::ready) usable.push_back(one.id);
     }
     return directory()->place(name, wish, options_.spreads, usable);
 }

@@ -6,8 +6,20 @@
 namespace weir::cluster {
 namespace {
 
+// An enum travels as its name. A name that only a newer program knows is read as `unknown`.
+template <NamedEnum Enum>
+void named_field(auto& wire, auto& field, Enum unknown) {
+    wire.coded(
+        field, [](Enum value) { return std::string(enum_name(value)); },
+        [unknown](const std::string& name) { return Result<Enum>(parse_enum<Enum>(name).value_or(unknown)); });
+}
+
 void node_state_fields(auto& wire, auto& node) {
-    wire(node.name, node.address, node.role, node.version, node.problem, node.change, node.warning, node.kafka);
+    wire(node.name, node.address);
+    named_field(wire, node.role, NodeRole::away);
+    wire(node.version, node.problem);
+    named_field(wire, node.change, NodeChange::joining);
+    wire(node.warning, node.kafka);
     wire(node.lag_ms, node.last_contact_ms, node.started_at_ms, node.clock_offset_ms, node.applied, node.lag_entries);
     wire(node.is_voter, node.format, node.format_max, node.number);
     if (wire.goes_on()) wire(node.holds_format, node.sqlite);  // version 0.2 ends before this
@@ -34,7 +46,9 @@ void shard_status_fields(auto& wire, auto& status) {
     auto& state = status.state;
     wire(status.cluster_id, status.home_id, status.directory_print);
     wire.coded(status.shards, encode_shards, decode_shards);
-    wire(state.id, state.state, state.problem, state.cluster.leader, state.cluster.outlook);
+    wire(state.id);
+    named_field(wire, state.state, Availability::unavailable);
+    wire(state.problem, state.cluster.leader, state.cluster.outlook);
     wire(state.streams, state.views, state.cluster.spare_voters, state.cluster.format);
     wire.list(state.cluster.nodes, [&](auto& node) { wire.coded(node, encode_node_state, decode_node_state); });
     wire(status.hash_seed);

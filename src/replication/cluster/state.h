@@ -1,12 +1,14 @@
 // The nodes of a cluster as one of them sees it now, for status pages. A node that is alone is a cluster of one.
 #pragma once
 
+#include "base/enum_names.h"
 #include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "shard/archive_state.h"
 #include "shard/scrub_state.h"
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -19,10 +21,28 @@ struct Definitions;
 
 namespace weir::cluster {
 
+// What a node does now. Role (roster.h) is what it is meant to be.
+enum class NodeRole : std::uint8_t { leader, follower, replica, copying, away };
+constexpr auto enum_names(NodeRole /*unused*/) {
+    return std::array{"leader", "follower", "replica", "copying", "away"};
+}
+
+// A change of membership that is under way.
+enum class NodeChange : std::uint8_t { none, joining, leaving };
+constexpr auto enum_names(NodeChange /*unused*/) {
+    return std::array{"", "joining", "leaving"};
+}
+
+// Only a shard that is ready accepts writes.
+enum class Availability : std::uint8_t { ready, forming, unavailable };
+constexpr auto enum_names(Availability /*unused*/) {
+    return std::array{"ready", "forming", "unavailable"};
+}
+
 struct NodeState {
     std::string name;
-    std::string address;               // of its HTTP; "": not known yet
-    std::string role;                  // leader, follower, replica, copying, away
+    std::string address;  // of its HTTP; "": not known yet
+    NodeRole role = NodeRole::away;
     std::string version;               // "": not known yet
     std::uint64_t applied = 0;         // index up to which its queries see
     std::uint64_t lag_entries = 0;     // committed, and not applied there
@@ -34,10 +54,10 @@ struct NodeState {
     Format format = format_newest;      // in force there
     Format format_max = format_newest;  // the newest that its program reads; both mean nothing without `version`
     std::uint32_t number = 1;           // permanent, and unique among all shards
-    std::string change = {};            // joining, leaving; "": it has the role that it should have
-    std::int64_t clock_offset_ms = 0;   // its wall clock minus the cluster's
-    std::string warning = {};           // something that does not affect its work yet
-    std::string kafka = {};             // the address for Kafka clients; "": its port is off
+    NodeChange change = NodeChange::none;
+    std::int64_t clock_offset_ms = 0;  // its wall clock minus the cluster's
+    std::string warning = {};          // something that does not affect its work yet
+    std::string kafka = {};            // the address for Kafka clients; "": its port is off
     ShardId shard = {};
     bool holds_format = false;  // storage.hold_format
     std::string sqlite = {};    // its version of SQLite; "": not known
@@ -45,7 +65,7 @@ struct NodeState {
 
     // What it has to do next for a deletion that it has not finished.
     std::string erasure_left() const {
-        if (role == "away") return "come back, and then rewrite its files";
+        if (role == NodeRole::away) return "come back, and then rewrite its files";
         return scrub.erasing.empty() ? "catch up with the log" : scrub.erasing;
     }
 };
@@ -75,7 +95,7 @@ struct ClusterState {
 // One shard of several. A ClusterState is always about one shard.
 struct ShardState {
     ShardId id;
-    std::string state;                     // ready, forming, or unavailable: no writes
+    Availability state = Availability::unavailable;
     std::string problem = {};              // why it is not ready, or what needs an operator
     std::uint32_t streams = 0, views = 0;  // tables count as streams
     ClusterState cluster = {};             // of another shard: without elections and counters

@@ -732,7 +732,7 @@ Status LocalCatalog::wait_built(ObjectId id, const std::string& name) {
         if (named == nullptr) return {};
         const ViewDefinition& view = *named->value;
         if (view.id != id && !view.replacement_failure.empty()) return Error{Errc::conflict, view.replacement_failure};
-        if (view.replacement != id && (view.id != id || view.state != "building")) return {};
+        if (view.replacement != id && (view.id != id || !view.state.is_building())) return {};
         if (!changes_.wait_for(change + 1, build_wait)) return {};
     }
 }

@@ -146,12 +146,12 @@ void Keyring::publish(bool is_forced) {
             if (token && auth::find_login(next->logins, *token) == nullptr) ended_.insert(id.second);
         }
     }
-    const auto is_off = [](const Listed& row) { return row.state.starts_with("off"); };
+    const auto is_off = [](const Listed& row) { return row.state == KeyState::off; };
     const auto before = now();
     if (std::ranges::count_if(next->listed, is_off) > std::ranges::count_if(before->listed, is_off)) {
         const Listed& row = *std::ranges::find_if(next->listed, is_off);
         obs::log(obs::Level::warning, "stored_key_off",
-                 {{"key", row.key.name}, {"state", row.state}, {"try", "weir key ls"}});
+                 {{"key", row.key.name}, {"state", row.state_text()}, {"try", "weir key ls"}});
     }
     published_ = stored;
     in_force_.set(next);
@@ -248,7 +248,7 @@ std::vector<std::string> Keyring::spread() {
     for (std::size_t i = 0; states && i < states->size(); ++i) {
         for (const cluster::NodeState& node : (*states)[i].cluster.nodes) {
             if (node.name == parts_.node) continue;
-            if (node.role == "away") {  // it looks by itself when it is back
+            if (node.role == cluster::NodeRole::away) {  // it looks by itself when it is back
                 behind.push_back(node.name);
                 continue;
             }
@@ -272,7 +272,7 @@ Result<std::string> Keyring::add_key(const auth::Caller& by, auth::ApiKey key, s
                      "make one with `weir key create NAME --role admin`"};
     const auto present = now();
     for (const Listed& own : present->listed) {
-        if (own.key.name != by.name || own.origin == "oidc" || own.state != "active") continue;
+        if (own.key.name != by.name || own.origin == "oidc" || own.state != KeyState::active) continue;
         if (own.expires_at_ms != 0 && (expires_at_ms == 0 || expires_at_ms > own.expires_at_ms))
             return make_error(Errc::forbidden, "this key (", by.name, ") expires, so the new key must expire no later");
         if (own.key.limit != auth::RateLimit())

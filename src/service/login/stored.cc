@@ -49,13 +49,14 @@ void add_stored_keys(const Trusted& trusted, const Stored& stored, std::int64_t 
         row.made_by = key_detail(object->body, "made_by");
         row.expires_at_ms = leading_number<std::int64_t>(object->body[6]);
         if (row.expires_at_ms != 0 && row.expires_at_ms <= now_ms)
-            row.state = "expired";
+            row.state = KeyState::expired;
         else if (!has_admin)
-            row.state = "off: the settings have no unlimited admin key";
+            row.why_off = "the settings have no unlimited admin key";
         else if (std::ranges::count(trusted.keys, key->name, &auth::ApiKey::name) > 0)
-            row.state = "off: a key in the settings has this name";
+            row.why_off = "a key in the settings has this name";
         else
             out.keys.push_back(*key);
+        if (!row.why_off.empty()) row.state = KeyState::off;
         if (row.expires_at_ms > now_ms) out.until_ms = std::min(out.until_ms, row.expires_at_ms);
         out.listed.push_back(std::move(row));
     }

@@ -7,7 +7,10 @@
 
 #include "apply/catalog_kind.h"
 #include "auth/login.h"
+#include "base/concat.h"
+#include "base/enum_names.h"
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -27,15 +30,23 @@ struct Trusted {
     std::string first_key = {};  // the one of `keys` that is also stored (server/first_key.h); "": none
 };
 
+enum class KeyState : std::uint8_t { active, expired, off };
+constexpr auto enum_names(KeyState /*unused*/) {
+    return std::array{"active", "expired", "off"};
+}
+
 // A row of sys.keys: a key, or a user of single sign-on who is logged in.
 struct Listed {
     auth::ApiKey key;
     std::string origin;  // settings, first, catalog or oidc
-    std::string state = "active";
+    KeyState state = KeyState::active;
     std::string user = {};
     std::int64_t created_at_ms = 0, expires_at_ms = 0;  // 0: none
     std::int64_t logins = 0;
     std::string made_by = {};  // the caller who added a stored key; "": not known
+    std::string why_off = {};
+
+    std::string state_text() const { return concat(enum_name(state), why_off.empty() ? "" : ": ", why_off); }
 };
 
 struct InForce {

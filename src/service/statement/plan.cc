@@ -311,7 +311,7 @@ class Planner {
     }
 
     static void note_state(Goal& goal, const catalog::ViewPtr& flow) {
-        if (flow != nullptr && flow->state.starts_with("stopped")) goal.notes.push_back("it has " + flow->state);
+        if (flow != nullptr && flow->state.is_stopped()) goal.notes.push_back("it has " + flow->state.text());
     }
 
     Result<std::vector<Proposal>> propose_for_stream(Goal& goal, const catalog::CatalogSnapshot& present,

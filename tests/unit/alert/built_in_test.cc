@@ -85,7 +85,7 @@ TEST_CASE("another SQLite alerts, but not a node that does not report its versio
     const auto beside = [](const char* sqlite) {
         Health health;
         health.node = "n1";
-        health.cluster.nodes = {{"n1", "", "leader", ""}, {"n2", "", "follower", ""}};
+        health.cluster.nodes = {{"n1", "", cluster::NodeRole::leader, ""}, {"n2", "", cluster::NodeRole::follower, ""}};
         health.cluster.nodes[0].sqlite = "3.40.1";
         health.cluster.nodes[1].sqlite = sqlite;
         return verdict("sys.sqlite_version", health);

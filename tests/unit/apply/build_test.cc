@@ -14,7 +14,7 @@ constexpr const char* idle_stream_sql =
 
 std::string state_of(Bench& b, const char* view) {
     const auto named = b.definitions->view(view);
-    return named ? named->state : "none";
+    return named ? named->state.text() : "none";
 }
 
 // The rows of the view and of its late table without ids, and the watermarks.

@@ -63,8 +63,9 @@ TEST_CASE("checkpoint records come back as they were") {
     CHECK(AppliedRecord::decode(applied.encode()).value().append_time_ms == 7);
     CHECK(AppliedRecord::decode(applied.encode()).value().after_gap_ms == 6);
     CHECK(AppliedRecord::decode(applied.encode()).value().leaps.at(0).by_ms == 9);
-    ViewRecord view{{ShardId(0), LogIndex(3)}, "v", "text", 4, "live", LogIndex(0), true, 8, "3.40.1, 3.46.1"};
-    CHECK(ViewRecord::decode(view.encode()).value().state == "live");
+    ViewRecord view{{ShardId(0), LogIndex(3)}, "v", "text", 4, FlowState::live(), LogIndex(0), true, 8,
+                    "3.40.1, 3.46.1"};
+    CHECK(ViewRecord::decode(view.encode()).value().state.is_live());
     CHECK(ViewRecord::decode(view.encode()).value().first_ms == 8);
     CHECK(ViewRecord::decode(view.encode()).value().has_one_delay);
     CHECK(ViewRecord::decode(view.encode()).value().engines == "3.40.1, 3.46.1");
@@ -319,14 +320,14 @@ TEST_CASE("checkpoint: golden bytes of each record") {
             LogIndex(1), Term(2), 3, "e", 4, {{6, 5}}, Format::v4, {{{LogIndex(7), 8}}, true, Term(9), LogIndex(10)}},
         "01000000000000000200000000000000030000000000000004000000010000006504000000000000000100000006000000000000"
         "00050000000000000001000000070000000000000008000000000000000109000000000000000a00000000000000");
-    f(ViewRecord{a, "n", "s", 5, "live", LogIndex(6), true, 7, "e"},
+    f(ViewRecord{a, "n", "s", 5, FlowState::live(), LogIndex(6), true, 7, "e"},
       "0200000000000100010000006e01000000730500000000000000040000006c697665060000000000000001070000000000000001"
       "00000065");
     f(ViewRecord{a,
                  "n",
                  "s",
                  5,
-                 "live",
+                 FlowState::live(),
                  LogIndex(6),
                  false,
                  7,

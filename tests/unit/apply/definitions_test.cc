@@ -100,7 +100,7 @@ TEST_CASE("CREATE OR REPLACE of a view makes its rows anew from the log, and the
     const auto fresh = replace_v(b, id);
     REQUIRE(b.definitions->views.size() == 1);
     CHECK(b.definitions->views.begin()->value->id == fresh);
-    CHECK(b.definitions->views.begin()->value->state == "building");
+    CHECK(b.definitions->views.begin()->value->state.is_building());
     CHECK(b.definitions->views.begin()->value->statement.find("OR REPLACE") == std::string::npos);
     b.make_live();
     CHECK(b.rows("SELECT sum(c1) FROM \"" + view_table(fresh) + "\"") == "120");

@@ -20,7 +20,7 @@ struct FlowBench : Bench {
     std::map<std::string, std::int64_t> ends;
 
     ObjectId id(const std::string& name) const { return definitions->stream(name)->id; }
-    std::string state_of(const std::string& name) const { return definitions->flow(name)->state; }
+    std::string state_of(const std::string& name) const { return definitions->flow(name)->state.text(); }
     std::string table(const std::string& name, const std::string& columns) const {
         return rows("SELECT " + columns + " FROM " + view_table(definitions->flow(name)->id) + " ORDER BY 1");
     }

@@ -102,7 +102,7 @@ TEST_CASE("readers: builds follow views meanwhile, and a join of a stream sees t
         if (restarts) b.checkpoint();
         b.send("t", {{1, 30}});
         b.reopen_and_replay();
-        while (b.definitions->flow("seen")->state != "live" || b.definitions->flow("mixed")->state != "live")
+        while (!b.definitions->flow("seen")->state.is_live() || !b.definitions->flow("mixed")->state.is_live())
             b.make_live();
         b.send("s", {{1, 4}});
         CHECK(b.table("seen") == "1|20 2|40 3|10 4|60");
@@ -148,8 +148,8 @@ TEST_CASE("readers: a view that keeps too much stops, and so do those that read 
     CHECK(b.table("best") == "2|2");
     b.send("s", {{3, 0}, {4, 0}, {5, 0}, {6, 0}, {7, 0}, {8, 0}, {9, 0}});
     b.settle();
-    CHECK(b.definitions->flow("sums")->state.starts_with("stopped: it keeps more than 16 rows and values"));
-    CHECK(b.definitions->flow("best")->state == "stopped: sums, which it reads, has stopped");
+    CHECK(b.definitions->flow("sums")->state.text().starts_with("stopped: it keeps more than 16 rows and values"));
+    CHECK(b.definitions->flow("best")->state.text() == "stopped: sums, which it reads, has stopped");
 }
 
 TEST_CASE("readers: the pairs of a join count towards the limit of its view, and those that go no longer do") {
@@ -161,7 +161,8 @@ TEST_CASE("readers: the pairs of a join count towards the limit of its view, and
     CHECK(b.table("pairs") == "9|3");
     b.send("t", {{4, 19}, {5, 19}, {6, 19}, {7, 19}, {8, 19}, {9, 19}});
     b.settle();
-    CHECK(b.definitions->flow("pairs")->state.starts_with("stopped: too many pairs: the join with y takes the view"));
+    CHECK(b.definitions->flow("pairs")->state.text().starts_with(
+        "stopped: too many pairs: the join with y takes the view"));
 }
 
 }  // namespace weir::apply

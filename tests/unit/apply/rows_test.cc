@@ -229,7 +229,7 @@ TEST_CASE(
     CHECK(group_rows().starts_with("16|"));
     REQUIRE(b.definitions->views.size() == 2);
     for (const auto& view : b.definitions->views)
-        CHECK(view.value->state.starts_with(view.value->id == many ? "stopped" : "live"));
+        CHECK(view.value->state.text().starts_with(view.value->id == many ? "stopped" : "live"));
     // The stream and its other views go on, before and after restarts, with and without a checkpoint behind them.
     for (int life = 0; life < 3; life++) {
         REQUIRE(b.add({b.batch(id, 0, 8 + life * 20, 20, t0 + 60'000)}));

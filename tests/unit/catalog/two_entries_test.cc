@@ -192,7 +192,7 @@ TEST_CASE("rule: CREATE over two groups: DROP goes the other way round, by id", 
     CHECK(b.changed.value().index == LogIndex(61));
 
     Bench v;
-    v.know({stream_of(41)}, {{id_of(50), "v", id_of(41), view_sql, "live"}});
+    v.know({stream_of(41)}, {{id_of(50), "v", id_of(41), view_sql, apply::FlowState::live()}});
     v.begin("DROP MATERIALIZED VIEW v");
     CHECK(v.proposal<log::DropView>(0).id == id_of(50));
     v.shard.apply(0, 62);
@@ -203,7 +203,7 @@ TEST_CASE("rule: CREATE over two groups: DROP goes the other way round, by id", 
 
     // A stream that a view reads stays; so does everything when the first half fails.
     Bench needed;
-    needed.know({stream_of(41)}, {{id_of(50), "v", id_of(41), view_sql, "live"}});
+    needed.know({stream_of(41)}, {{id_of(50), "v", id_of(41), view_sql, apply::FlowState::live()}});
     needed.begin("DROP STREAM s");
     needed.wait();
     CHECK(needed.changed.error().code == Errc::conflict);
@@ -220,7 +220,7 @@ TEST_CASE("rule: CREATE over two groups: DROP goes the other way round, by id", 
 
 TEST_CASE("rule: CREATE over two groups: CASCADE is one entry of the shard's; the names go after it, views first",
           "[rule]") {
-    const ViewDefinition view{id_of(50), "v", id_of(41), view_sql, "live"};
+    const ViewDefinition view{id_of(50), "v", id_of(41), view_sql, apply::FlowState::live()};
     Bench b;
     b.know({stream_of(41)}, {view});
     b.begin("DROP STREAM s CASCADE");
@@ -250,7 +250,7 @@ TEST_CASE("rule: CREATE over two groups: OR REPLACE of a view: the catalog's ent
     const std::string other =
         "CREATE OR REPLACE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS n FROM TUMBLE(s, 5m) "
         "GROUP BY window_start";
-    const ViewDefinition view{id_of(50), "v", id_of(41), view_sql, "live"};
+    const ViewDefinition view{id_of(50), "v", id_of(41), view_sql, apply::FlowState::live()};
     Bench b;
     b.know({stream_of(41)}, {view});
     b.begin(other);
@@ -260,7 +260,7 @@ TEST_CASE("rule: CREATE over two groups: OR REPLACE of a view: the catalog's ent
     const auto define = b.proposal<log::DefineView>(1);
     CHECK(define.id == id_of(70));
     CHECK(define.statement == put.statement);
-    b.know({stream_of(41)}, {{id_of(70), "v", id_of(41), other, "live"}},
+    b.know({stream_of(41)}, {{id_of(70), "v", id_of(41), other, apply::FlowState::live()}},
            {{id_of(50), log::ObjectKind::view, "v", view_sql, true}});
     b.shard.apply(1, 71);
     CHECK(b.proposal<log::CatalogDrop>(2).id == id_of(50));
@@ -279,7 +279,8 @@ TEST_CASE("rule: CREATE over two groups: OR REPLACE of a view: the catalog's ent
     const std::string text =
         "MATERIALIZED VIEW v AS SELECT window_start AS window_start, count(*) AS n FROM TUMBLE(s, 1m) "
         "GROUP BY window_start";
-    const ViewDefinition old{id_of(50), "v", id_of(41), "CREATE " + text + " LATENESS 0s EMIT CHANGES", "live"};
+    const ViewDefinition old{id_of(50), "v", id_of(41), "CREATE " + text + " LATENESS 0s EMIT CHANGES",
+                             apply::FlowState::live()};
     Bench older;
     older.know({stream_of(41)}, {old});
     older.begin("CREATE OR REPLACE " + text);

@@ -40,7 +40,7 @@ std::string next_change_of(const ClusterView& view) {
 std::string roles_of(const ClusterView& view) {
     std::string roles;
     for (const NodeState& node : view.state().nodes)
-        roles += (roles.empty() ? "" : " ") + node.role;
+        roles += concat(roles.empty() ? "" : " ", enum_name(node.role));
     return roles;
 }
 
@@ -93,13 +93,13 @@ TEST_CASE("view: the format waits for the nodes of other shards, and a new shard
     ClusterView view = healthy_view();
     for (SeenNode& node : view.nodes)
         node.report.format_max = format_newest;
-    view.shards = {{ShardId(1), "ready"}};
+    view.shards = {{ShardId(1), Availability::ready}};
     CHECK(view.format_waits_for() == "shard 1 is away");
-    NodeState& other = view.shards[0].cluster.nodes.emplace_back(NodeState{"n4", "", "away", ""});
+    NodeState& other = view.shards[0].cluster.nodes.emplace_back(NodeState{"n4", "", NodeRole::away, ""});
     CHECK(view.format_waits_for().starts_with("n4 is away. "));
     CHECK(view.format_wanted() == Format::v2);
 
-    other.role = "leader";
+    other.role = NodeRole::leader;
     other.version = "0.2.0";
     other.format = other.format_max = Format::v3;
     CHECK(view.format_waits_for() == "n4 runs an older version");

@@ -113,8 +113,9 @@ TEST_CASE("only a shard that is forming is founded, and only when all its nodes 
 }
 
 TEST_CASE("a shard's status reads as it was written") {
-    ShardStatus status{test::random_id('a'), test::random_id('b'), 7, four_shards().shards, {ShardId(1), "ready"}, 9};
-    status.state.cluster = {"n2", {{"n2", "h:8080", "leader", "1.0", 17}}};
+    ShardStatus status{
+        test::random_id('a'), test::random_id('b'), 7, four_shards().shards, {ShardId(1), Availability::ready}, 9};
+    status.state.cluster = {"n2", {{"n2", "h:8080", NodeRole::leader, "1.0", 17}}};
     status.events = {5, 6, 7, 8};
     const ShardStatus read = ShardStatus::decode(status.encode()).value();
     CHECK(read.events == status.events);
@@ -131,20 +132,35 @@ TEST_CASE("a directory and a shard's status: golden bytes") {
           "4700000001000000020001010000000000000020000000636363636363636363636363636363636363636363636363636363"
           "6363636363100000006e324031302e302e302e313a3734303001000000040000006b696e64040000006e616d650303000400"
           "0000000000001b0e1ca4");
-    ShardStatus status{test::random_id('a'), test::random_id('b'), 1, {}, {ShardId(2), "s", "p", 3, 4}, 5,
-                       {6, 7, 8, 9}};
-    const NodeState node{"n",        "a",        "r", "v", 10,  11,  12,  13,         14,   false, "p",
-                         Format::v2, Format::v3, 15,  "c", -16, "w", "k", ShardId(2), true, "q"};
+    ShardStatus status{
+        test::random_id('a'), test::random_id('b'), 1, {}, {ShardId(2), Availability::forming, "p", 3, 4}, 5,
+        {6, 7, 8, 9}};
+    const NodeState node{
+        "n",        "a", NodeRole::replica,   "v", 10,  11,  12,         13,   14, false, "p", Format::v2,
+        Format::v3, 15,  NodeChange::leaving, -16, "w", "k", ShardId(2), true, "q"};
     status.state.cluster = {"l", {node}, {}, true, "o", Format::v3};
     status.state.cluster.spare_voters = 17;
     CHECK(to_hex(status.encode()) ==
           "2000000061616161616161616161616161616161616161616161616161616161616161612000000062626262626262626262"
-          "6262626262626262626262626262626262626262626201000000000000000400000000000000020001000000730100000070"
-          "010000006c010000006f03000000040000001100000003000000010000006b000000010000006e0100000061010000007201"
-          "00000076010000007001000000630100000077010000006b0c000000000000000d000000000000000e00000000000000f0ff"
-          "ffffffffffff0a000000000000000b000000000000000002000000030000000f000000010100000071050000000000000006"
-          "00000000000000070000000000000008000000000000000900000000000000");
+          "6262626262626262626262626262626262626262626201000000000000000400000000000000020007000000666f726d696e"
+          "670100000070010000006c010000006f030000000400000011000000030000000100000077000000010000006e0100000061"
+          "070000007265706c69636101000000760100000070070000006c656176696e670100000077010000006b0c00000000000000"
+          "0d000000000000000e00000000000000f0ffffffffffffff0a000000000000000b000000000000000002000000030000000f"
+          "00000001010000007105000000000000000600000000000000070000000000000008000000000000000900000000000000");
     CHECK(ShardStatus::decode(status.encode()).value().encode() == status.encode());
+
+    // The same status, with names for the state, the role and the change that this version does not know.
+    const std::string with_other_names =
+        "2000000061616161616161616161616161616161616161616161616161616161616161612000000062626262626262626262"
+        "6262626262626262626262626262626262626262626201000000000000000400000000000000020001000000730100000070"
+        "010000006c010000006f03000000040000001100000003000000010000006b000000010000006e0100000061010000007201"
+        "00000076010000007001000000630100000077010000006b0c000000000000000d000000000000000e00000000000000f0ff"
+        "ffffffffffff0a000000000000000b000000000000000002000000030000000f000000010100000071050000000000000006"
+        "00000000000000070000000000000008000000000000000900000000000000";
+    status.state.state = Availability::unavailable;
+    status.state.cluster.nodes[0].role = NodeRole::away;
+    status.state.cluster.nodes[0].change = NodeChange::joining;
+    CHECK(ShardStatus::decode(from_hex(with_other_names).value()).value().encode() == status.encode());
 }
 
 }  // namespace weir::cluster

@@ -55,6 +55,26 @@ TEST_CASE("progress keeps any file name, and tolerates what it does not know") {
         CHECK(decode_progress(text) == Progress());
 }
 
+TEST_CASE("the states of connectors are stored under their released names") {
+    const auto f = [](auto record, auto state, const std::string& name, auto encode, auto decode) {
+        const std::string member = R"("state":")" + name + '"';
+        record.state = state;
+        CHECK(encode(record).find(member) != std::string::npos);
+        CHECK(decode('{' + member + '}').state == state);
+    };
+    f(Progress(), ConnectorState::running, "running", encode_progress, decode_progress);
+    f(Progress(), ConnectorState::retrying, "retrying", encode_progress, decode_progress);
+    f(Progress(), ConnectorState::stopped, "stopped", encode_progress, decode_progress);
+    f(SourceTable(), MirrorState::copying, "copying", encode_source_table, decode_source_table);
+    f(SourceTable(), MirrorState::running, "running", encode_source_table, decode_source_table);
+    f(SourceTable(), MirrorState::stopped, "stopped", encode_source_table, decode_source_table);
+    f(SourceTable(), MirrorState::skipped, "skipped", encode_source_table, decode_source_table);
+    f(Verification(), VerificationState::running, "running", encode_verification, decode_verification);
+    f(Verification(), VerificationState::equal, "equal", encode_verification, decode_verification);
+    f(Verification(), VerificationState::different, "different", encode_verification, decode_verification);
+    f(Verification(), VerificationState::failed, "failed", encode_verification, decode_verification);
+}
+
 TEST_CASE("a connector's object changes only from the revision before") {
     const auto follows = apply::find_catalog_kind(state_kind)->may_follow;
     const apply::ObjectBody present = Revised{9, "id"}.body();

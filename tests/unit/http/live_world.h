@@ -28,7 +28,6 @@ struct LiveWorld {
         view->id = view_id;
         view->name = "hourly";
         view->stream = access->id;
-        view->state = "live";
         hourly = view;
         door = std::make_unique<Door>(std::move(options));
         door->catalog.shard.dir = files.dir();

@@ -697,7 +697,7 @@ TEST_CASE("a tail goes on with the view that replaced its own") {
     w.commit_rows();
     auto next = std::make_shared<catalog::ViewDefinition>(*w.hourly);
     next->id.index = LogIndex(30);
-    next->state = "building";
+    next->state = apply::FlowState::building();
     w.door->catalog.set({w.access}, {next});
     w.commit();
     // Its rows are there when it is live.

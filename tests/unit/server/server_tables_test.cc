@@ -51,13 +51,13 @@ TEST_CASE("sys.config has every setting with where it came from") {
 }
 
 TEST_CASE("sys.nodes has the nodes as this one sees them now") {
-    cluster::ShardState shard{ShardId(), "ready"};
+    cluster::ShardState shard{ShardId(), cluster::Availability::ready};
     cluster::ClusterState& state = shard.cluster;
-    state.nodes.push_back({"n1", "", "leader", "0.1", 7, 0, 0, 0, 1'431'857'104'000});
+    state.nodes.push_back({"n1", "", cluster::NodeRole::leader, "0.1", 7, 0, 0, 0, 1'431'857'104'000});
     const query::ServerTable table = nodes_table([&] { return std::vector{shard}; });
     state.nodes[0].address = "127.0.0.1:8080";
     state.nodes[0].sqlite = "3.40.1";
-    state.nodes.push_back({"n2", "", "away", "", 0, 7, -1, -1, 0, false, "connection refused"});
+    state.nodes.push_back({"n2", "", cluster::NodeRole::away, "", 0, 7, -1, -1, 0, false, "connection refused"});
     CHECK(shown(table) ==
           "n1|127.0.0.1:8080|leader|0.1|1431857104000|7|NULL|0|0|1|5|5|0|3.40.1|0|NULL|0|0|NULL|\n"
           "n2||away||NULL|0|connection refused|7|NULL|0|NULL|NULL|0|NULL|0|NULL|0|0|NULL|\n");

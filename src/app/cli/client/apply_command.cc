@@ -1,4 +1,5 @@
 // `weir definitions` and `weir apply`: a pipeline as one SQL file. The server makes the plan, and this sends its steps.
+#include "apply/flow_state.h"
 #include "base/encodings.h"
 #include "base/text.h"
 #include "cli/command.h"
@@ -163,13 +164,15 @@ class ApplyCommand {
                 return tell_problem(ask_.console, not_weir(ask_.client.choice().address, outcome.answer));
             is_building = false;
             for (const std::vector<Cell>& row : rows.value().rows) {
-                const std::string &name = row[0].text, &state = row[1].text;
+                const std::string& name = row[0].text;
+                const Result<apply::FlowState> state = apply::FlowState::parse(row[1].text);
+                const bool has_stopped = state && state.value().is_stopped();
                 const auto is_it = [&name](const PlannedStep& step) {
                     return step.action != "unlisted" && sql::same_word(step.name, name);
                 };
-                if (state.starts_with("stopped") && sql::same_word(name, changed))
-                    return ask_.console.fail(Exit::conflict, printable(concat(name, " has ", state)));
-                if (state.starts_with("stopped") || std::ranges::none_of(steps_, is_it)) continue;
+                if (has_stopped && sql::same_word(name, changed))
+                    return ask_.console.fail(Exit::conflict, printable(concat(name, " has ", row[1].text)));
+                if (has_stopped || std::ranges::none_of(steps_, is_it)) continue;
                 is_building = has_waited_ = true;
                 if (const std::string line = "waiting for the build of " + printable(name); said_.insert(line).second)
                     ask_.console.say(line);

@@ -25,6 +25,8 @@
 namespace weir::cli {
 namespace {
 
+using cluster::Availability, cluster::NodeRole;
+
 // Written before anything else, so that only a folder of our own is ever continued.
 constexpr std::string_view backup_marker = "weir-backup";
 constexpr std::string_view backup_marker_text =
@@ -190,11 +192,11 @@ Exit back_up_shard(const Console& console, Client& client, const std::string& di
 // The node that is asked, else a follower, else any that has the data. "": there is none.
 std::string backup_sender(const ClusterReport& cluster, std::int64_t shard) {
     const auto rank = [&cluster](const ClusterReport::Node& node) {
-        return std::pair(node.name == cluster.answered_by, node.role == "follower" && node.problem.empty());
+        return std::pair(node.name == cluster.answered_by, node.is(NodeRole::follower) && node.problem.empty());
     };
     const ClusterReport::Node* best = nullptr;
     for (const ClusterReport::Node& node : cluster.nodes) {
-        const bool has_data = node.shard == shard && node.role != "away" && node.role != "copying";
+        const bool has_data = node.shard == shard && !node.is(NodeRole::away) && !node.is(NodeRole::copying);
         if (has_data && (best == nullptr || rank(node) > rank(*best))) best = &node;
     }
     return best == nullptr ? std::string() : best->name;
@@ -208,7 +210,7 @@ Exit back_up_shards(const Console& console, Client& client, const std::string& d
     std::string folders;
     Exit exit = Exit::ok;
     for (const ClusterReport::Shard& one : cluster.shards) {
-        if (one.state == "forming") continue;  // it has no data yet
+        if (one.is(Availability::forming)) continue;  // it has no data yet
         const std::string number = std::to_string(one.number), folder = dir + "/shard-" + number;
         folders += "shard-" + number + '\n';
         if (const auto done = shard::read_complete(*disk, folder); done && done.value()) continue;
@@ -219,7 +221,7 @@ Exit back_up_shards(const Console& console, Client& client, const std::string& d
             exit = Exit::conflict;
             continue;
         }
-        if (one.state != "ready" && sender != cluster.answered_by)
+        if (!one.is(Availability::ready) && sender != cluster.answered_by)
             console.say("warning: shard " + number +
                         " accepts no writes, and its backup may miss events that only its missing nodes have");
         const BackupSource source{ShardId(static_cast<std::uint16_t>(one.number)), cluster.id, sender};

@@ -1,4 +1,5 @@
 // `weir sink verify | resend | discard` and `weir source verify` each send an ALTER and print its result.
+#include "apply/connector_state.h"
 #include "base/encodings.h"
 #include "base/json_text.h"
 #include "base/number_text.h"
@@ -19,6 +20,14 @@ namespace {
 
 constexpr int letters_poll_ms = 200;
 constexpr std::int64_t letters_patience_us = 30'000'000;
+
+using apply::ConnectorState, apply::VerificationState;
+
+// Whether a connector in this state does nothing until somebody resumes it.
+bool is_halted(std::string_view state) {
+    const std::optional<ConnectorState> known = parse_enum<ConnectorState>(state);
+    return known == ConnectorState::paused || known == ConnectorState::stopped;
+}
 
 struct SinkLetters {
     std::int64_t kept = 0, waiting = 0;  // the second are among the first
@@ -90,7 +99,7 @@ Exit run_sink_resend(const Asking& ask, const std::string& name) {
         if (!next) return sink.failure;
         if (next->waiting != now.waiting) moved_us = ask.console.clock->monotonic_us();
         now = *next;
-        if (now.waiting == 0 || now.state == "paused" || now.state == "stopped" ||
+        if (now.waiting == 0 || is_halted(now.state) ||
             ask.console.clock->monotonic_us() - moved_us > letters_patience_us)
             break;
     }
@@ -118,20 +127,25 @@ Exit run_verify(const Asking& ask, const std::string& noun, const std::string& n
     auto before = connector.verification();
     if (!before || !connector.alter("VERIFY")) return connector.failure;
     std::map<std::string, std::string> now;
+    std::optional<VerificationState> outcome;
     for (std::int64_t ran_us = ask.console.clock->monotonic_us(); true; ::poll(nullptr, 0, letters_poll_ms)) {
         const auto next = connector.verification();
         if (!next) return connector.failure;
         now = *next;
-        if (now["number"] != (*before)["number"] && now["state"] != "waiting" && now["state"] != "running") break;
+        outcome = parse_enum<VerificationState>(now["state"]);
+        const bool is_pending = outcome == VerificationState::waiting || outcome == VerificationState::running;
+        if (now["number"] != (*before)["number"] && !is_pending) break;
         const std::string& state = now["own_state"];
-        if (state == "running" || state == "copying") ran_us = ask.console.clock->monotonic_us();
-        if (state == "paused" || state == "stopped" || ask.console.clock->monotonic_us() - ran_us > letters_patience_us)
+        const std::optional<ConnectorState> known = parse_enum<ConnectorState>(state);
+        if (known == ConnectorState::running || known == ConnectorState::copying)
+            ran_us = ask.console.clock->monotonic_us();
+        if (is_halted(state) || ask.console.clock->monotonic_us() - ran_us > letters_patience_us)
             return report(ask.console, problem_of({Errc::conflict,
                                                    concat("only a running ", noun, " can be verified, and this one is ",
                                                           state, ' ', now["own_error"])}));
     }
     if (now["state"].empty()) return report(ask.console, problem_of({Errc::not_found, "the " + noun + " was dropped"}));
-    if (now["state"] == "failed")
+    if (outcome == VerificationState::failed)
         return report(ask.console,
                       problem_of({Errc::conflict, concat("the ", noun, " could not be verified: ", now["error"])}));
     Json totals = Json::object();
@@ -143,7 +157,7 @@ Exit run_verify(const Asking& ask, const std::string& noun, const std::string& n
     for (std::string line; std::getline(lines, line);)
         is_json ? totals["differences"].push_back(line) : ask.console.say(printable(line));
     print_object(ask.console, to_text(totals), ask.format);
-    return now["state"] == "equal" ? Exit::ok : Exit::partial;
+    return outcome == VerificationState::equal ? Exit::ok : Exit::partial;
 }
 
 }  // namespace

@@ -13,6 +13,8 @@
 namespace weir::cli {
 namespace {
 
+using cluster::Availability, cluster::NodeRole;
+
 Cell seconds_for_people(std::int64_t ms) {
     char text[32] = "?";
     if (ms >= 0) std::snprintf(text, sizeof text, "%.1f s", static_cast<double>(ms) / 1000);
@@ -96,11 +98,12 @@ Exit run_shard_list(const Asking& ask) {
 }  // namespace
 
 bool ClusterReport::accepts_writes() const {
-    if (shards.size() > 1) return std::ranges::count(shards, "unavailable", &Shard::state) == 0;
+    if (shards.size() > 1)
+        return std::ranges::none_of(shards, [](const Shard& shard) { return shard.is(Availability::unavailable); });
     const auto voters = std::ranges::count_if(nodes, &Node::is_voter);
     const auto present =
-        std::ranges::count_if(nodes, [](const Node& node) { return node.is_voter && node.role != "away"; });
-    return std::ranges::count(nodes, "leader", &Node::role) > 0 && 2 * present > voters;
+        std::ranges::count_if(nodes, [](const Node& node) { return node.is_voter && !node.is(NodeRole::away); });
+    return std::ranges::count(nodes, enum_name(NodeRole::leader), &Node::role) > 0 && 2 * present > voters;
 }
 
 Result<ClusterReport> parse_cluster(std::string_view body) {
@@ -154,7 +157,7 @@ std::optional<ClusterReport> ask_for_cluster(Client& client, Problem& problem) {
 
 std::string format_cluster(const ClusterReport& cluster, int line_width_max) {
     const auto count = std::ssize(cluster.nodes);
-    const std::int64_t away = std::ranges::count(cluster.nodes, "away", &ClusterReport::Node::role);
+    const std::int64_t away = std::ranges::count(cluster.nodes, enum_name(NodeRole::away), &ClusterReport::Node::role);
     std::string text = concat("cluster: ", count - away, " of ", people_count_of(count, "node"), " up   ",
                               cluster.shards.size() > 1  ? people_count_of(std::ssize(cluster.shards), "shard")
                               : cluster.accepts_writes() ? "leader " + printable(cluster.leader)
@@ -198,7 +201,7 @@ Exit run_node_transfer_leader(const Console& console, Client& client, const std:
     const ClusterReport::Node* best = nullptr;
     for (const ClusterReport::Node& node : cluster->nodes) {
         if (asked != cluster->nodes.end() && node.shard != asked->shard) continue;
-        const bool can_lead = node.role == "follower" && node.is_voter && node.change.empty();
+        const bool can_lead = node.is(NodeRole::follower) && node.is_voter && node.change.empty();
         if (can_lead && (best == nullptr || node.applied > best->applied)) best = &node;
     }
     if (best != nullptr) return act_on_node(console, client, best->name, "lead");

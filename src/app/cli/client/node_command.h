@@ -4,6 +4,7 @@
 #include "cli/client/client.h"
 #include "cli/client/rows.h"
 #include "cli/console.h"
+#include "cluster/state.h"
 
 #include <cstdint>
 #include <optional>
@@ -17,7 +18,7 @@ namespace weir::cli {
 struct ClusterReport {
     struct Node {
         std::string name;
-        std::string role;  // leader, follower, replica, copying or away
+        std::string role;  // as the server names it, which may be a newer version
         std::string address;
         std::string version;
         bool is_voter = true;
@@ -31,11 +32,15 @@ struct ClusterReport {
         std::int64_t shard = 0;
         std::string damage = {};
         bool is_scrubbing = false;
+
+        bool is(cluster::NodeRole wanted) const { return role == enum_name(wanted); }
     };
     struct Shard {
         std::int64_t number = 0;
         std::string state, leader, problem;
         std::int64_t streams = -1, views = -1;  // -1: unknown
+
+        bool is(cluster::Availability wanted) const { return state == enum_name(wanted); }
     };
     std::vector<Node> nodes;
     std::string leader;                     // "": there is none

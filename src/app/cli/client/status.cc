@@ -1,5 +1,6 @@
 #include "cli/client/status.h"
 
+#include "apply/connector_state.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/utf8.h"
@@ -89,7 +90,8 @@ std::optional<std::vector<Fault>> faults_of(Client& client) {
                 return at < row.size() ? row[at].text : std::string();
             };
             Fault fault{kind, text("name"), text("object"), text("state"), text(message)};
-            const bool is_bad = fault.state == "retrying" || fault.state == "stopped" || fault.state == "firing";
+            const auto of_connector = parse_enum<apply::ConnectorState>(fault.state);
+            const bool is_bad = (of_connector && apply::is_failing(*of_connector)) || fault.state == "firing";
             const bool is_repeat = fault.name == "sys.connector_failing" || fault.name == "sys.sink_dead_letters";
             if (const std::int64_t letters = std::strtoll(text("dead_letters").c_str(), nullptr, 10); letters > 0) {
                 faults.push_back({kind, fault.name, "", "incomplete",
@@ -118,8 +120,9 @@ Json faults_as_json(const std::vector<Fault>& faults) {
 std::string format_faults(const std::vector<Fault>& faults) {
     std::string text;
     for (const Fault& fault : std::span(faults).first(std::min(faults.size(), fault_lines_max))) {
-        std::string line = concat(fault.kind, " ", fault.name, fault.object.empty() ? "" : " for " + fault.object,
-                                  fault.state == "stopped" ? " has " : " is ", fault.state);
+        std::string line =
+            concat(fault.kind, " ", fault.name, fault.object.empty() ? "" : " for " + fault.object,
+                   fault.state == enum_name(apply::ConnectorState::stopped) ? " has " : " is ", fault.state);
         const std::string_view start =
             cut_utf8(fault.message, std::min(fault.message.find('\n'), fault_message_bytes_max));
         if (!start.empty()) line += concat(": ", start, start.size() < fault.message.size() ? " ..." : "");

@@ -29,7 +29,7 @@ std::string leader_of_whole_cluster(const OwnServer& server) {
     const Result<ClusterReport> cluster = parse_cluster(outcome.answer.body);
     if (!cluster) return {};
     const bool is_whole = std::ranges::all_of(cluster.value().nodes, [](const ClusterReport::Node& node) {
-        return node.is_voter && (node.role == "leader" || node.role == "follower");
+        return node.is_voter && (node.is(cluster::NodeRole::leader) || node.is(cluster::NodeRole::follower));
     });
     return is_whole ? cluster.value().leader : std::string();
 }

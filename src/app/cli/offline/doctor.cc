@@ -194,7 +194,7 @@ Result<std::string> Doctor::check_checkpoint() {
     parts_.engine = records_.applied.engine;
     parts_.is_restored = apply::is_restored_at(disk_, parts_.dir, parts_.checkpoint);
     parts_.has_views =
-        std::ranges::any_of(records_.views, [](const auto& view) { return !view.second.state.starts_with("stopped"); });
+        std::ranges::any_of(records_.views, [](const auto& view) { return !view.second.state.is_stopped(); });
     return concat("index ", records_.applied.index.value, ", ", people_count_of(std::ssize(records_.streams), "stream"),
                   ", ", people_count_of(std::ssize(records_.views), "view"), ", ", people_count(values),
                   " values; SQLite ", records_.applied.engine);

@@ -239,7 +239,7 @@ void dump_record(std::string_view key, std::string_view value, Output& out) {
         const Result<apply::ViewRecord> record = apply::ViewRecord::decode(value);
         if (!record) return add("unreadable", record.error().detail);
         const apply::ViewRecord& view = record.value();
-        add("view", concat(printable(view.name), " of ", view.stream.file_text(), ", ", printable(view.state)));
+        add("view", concat(printable(view.name), " of ", view.stream.file_text(), ", ", printable(view.state.text())));
     }
 }
 

@@ -148,7 +148,7 @@ struct Applier::View {
     bool has_one_delay = true;                                // checkpoint.h, for doctor
     std::int64_t first_ms = INT64_MIN;                        // likewise
     std::string engines = store::Database::engine_version();  // likewise
-    std::string state = "live";
+    FlowState state;
     ViewPlan plan;
     std::unique_ptr<stream::Operator> op;  // of a view
     std::vector<Stream*> inputs, tables;
@@ -184,7 +184,7 @@ struct Applier::View {
     std::size_t turn = 0;  // chain_length(), by which flows take their steps; 0: not computed since the last link
     // Returns where its overflows are counted. A replay finds those that view.db has already, so it gets null.
     std::uint64_t* overflow_count(bool writes_rows) { return writes_rows || build ? &overflows : nullptr; }
-    bool stopped() const { return state.starts_with("stopped"); }
+    bool stopped() const { return state.is_stopped(); }
     bool is_plain_view() const { return kind == FlowKind::view && tables.empty() && followed.empty() && !rows; }
     Follower& follower() const { return rows ? static_cast<Follower&>(*rows) : *joined_views; }
     std::vector<ObjectId> source_ids() const;  // of sources(), then of `followed`

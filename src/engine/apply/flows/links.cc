@@ -46,7 +46,7 @@ Status Applier::Flows::check_feeder(const View& view, const View& feeder) const 
     // How far its build is differs between replicas.
     if (feeder.build)
         return make_error(Errc::building, feeder.name, " is being built: send the statement again when it is live");
-    if (feeder.stopped()) return make_error(Errc::conflict, feeder.name, " has ", feeder.state);
+    if (feeder.stopped()) return make_error(Errc::conflict, feeder.name, " has ", feeder.state.text());
     // Flows with equally long chains run in the order of their creation. Only a view may be younger than its reader.
     if (feeder.id >= view.id && (feeder.kind != FlowKind::view || self_.format() < Format::v5)) {
         return make_error(Errc::conflict, view.name, " cannot read ", feeder.name,
@@ -213,7 +213,7 @@ Result<Applier::View*> Applier::Flows::add(std::unique_ptr<View> made, bool is_b
     view.touched = true;
     TRY(link(view));
     if (is_built) {
-        view.state = "building";
+        view.state = FlowState::building();
         TRY(begin_build(view, LogIndex(0)));
     }
     self_.count_builds();
@@ -275,7 +275,7 @@ Status Applier::Flows::recover(ObjectId id, const ViewRecord& record) {
                      ? plan_flow(*self_.streams_.at(record.stream)->def, TRY(sql::stored_view(record.statement)), find)
                      : plan_flow(TRY(stored_stream(record.name, self_.streams_.at(id)->def->statement)), find))));
     TRY(link(view));
-    const bool is_built = record.state == "building" || record.built_up_to.value != 0 || record.is_replacement;
+    const bool is_built = record.state.is_building() || record.built_up_to.value != 0 || record.is_replacement;
     return is_built ? begin_build(view, record.built_up_to) : Status();
 }
 

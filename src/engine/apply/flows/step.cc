@@ -393,7 +393,7 @@ Status Applier::Flows::make_live(View& view) {
     if (view.rows || !view.followed.empty()) make_due(view);
     view.changed = view.touched = view.state_changed = true;
     end_build(view);
-    if (!view.stopped()) view.state = "live";
+    if (!view.stopped()) view.state = FlowState::live();
     if (view.replaces != nullptr) return self_.finish_replacement(view);
     self_.tell_view(view);
     return {};

@@ -21,12 +21,13 @@ cluster::ClusterState cluster_state(const RouteContext& context) {
     if (context.options.cluster_state) return context.options.cluster_state();
     const std::string& name = context.options.node_id;
     return {name,
-            {{name, context.address, "leader", context.options.version, context.parts.catalog.home().visible().value}}};
+            {{name, context.address, cluster::NodeRole::leader, context.options.version,
+              context.parts.catalog.home().visible().value}}};
 }
 
 std::vector<cluster::ShardState> shard_states(const RouteContext& context) {
     if (context.options.shards != nullptr) return *context.options.shards->states();
-    cluster::ShardState alone{context.parts.catalog.home().id(), "ready"};
+    cluster::ShardState alone{context.parts.catalog.home().id(), cluster::Availability::ready};
     alone.cluster = cluster_state(context);
     alone.count(*context.parts.catalog.snapshot());
     return {alone};
@@ -35,7 +36,9 @@ std::vector<cluster::ShardState> shard_states(const RouteContext& context) {
 // The shard that is worst off decides.
 std::string outlook_of_all(const std::vector<cluster::ShardState>& shards) {
     const auto margin = [](const cluster::ShardState& one) {
-        return one.state == "forming" ? INT64_MAX : one.state == "ready" ? std::int64_t{one.cluster.spare_voters} : -1;
+        return one.state == cluster::Availability::forming ? INT64_MAX
+               : one.state == cluster::Availability::ready ? std::int64_t{one.cluster.spare_voters}
+                                                           : -1;
     };
     const cluster::ShardState& worst = *std::ranges::min_element(shards, {}, margin);
     if (shards.size() == 1 || margin(worst) > 0) return worst.cluster.outlook;
@@ -55,9 +58,9 @@ void append_shard(std::string& out, const cluster::ShardState& state, const shar
     append_comma(out);
     out += '{';
     append_members(out, {{"shard", state.id.value}, {"leader", state.cluster.leader}});
-    append_flag(out, "ready", state.id == own.id() ? own.ready() : state.state == "ready");
-    append_members(out, {{"committed", committed}, {"visible", visible}, {"state", state.state}});
-    const auto away = std::ranges::count(state.cluster.nodes, "away", &cluster::NodeState::role);
+    append_flag(out, "ready", state.id == own.id() ? own.ready() : state.state == cluster::Availability::ready);
+    append_members(out, {{"committed", committed}, {"visible", visible}, {"state", enum_name(state.state)}});
+    const auto away = std::ranges::count(state.cluster.nodes, cluster::NodeRole::away, &cluster::NodeState::role);
     if (shows_counts && away < std::ssize(state.cluster.nodes))
         append_members(out, {{"streams", state.streams}, {"views", state.views}});
     if (!state.problem.empty()) append_member(out, "problem", state.problem);
@@ -67,8 +70,9 @@ void append_shard(std::string& out, const cluster::ShardState& state, const shar
 void append_node(std::string& out, const cluster::NodeState& node, bool names_streams) {
     append_comma(out);
     out += '{';
-    append_members(out,
-                   {{"name", node.name}, {"role", node.role}, {"address", node.address}, {"version", node.version}});
+    append_members(
+        out,
+        {{"name", node.name}, {"role", enum_name(node.role)}, {"address", node.address}, {"version", node.version}});
     append_members(out, {{"applied", node.applied}, {"lag_entries", node.lag_entries}, {"lag_ms", node.lag_ms}});
     append_members(out, {{"last_contact_ms", node.last_contact_ms}, {"voter", node.is_voter}});
     if (!node.version.empty()) {
@@ -76,7 +80,7 @@ void append_node(std::string& out, const cluster::NodeState& node, bool names_st
         append_member(out, "format_max", static_cast<std::int64_t>(node.format_max));
     }
     if (!node.problem.empty()) append_member(out, "problem", node.problem);
-    if (!node.change.empty()) append_member(out, "change", node.change);
+    if (node.change != cluster::NodeChange::none) append_member(out, "change", enum_name(node.change));
     if (!node.warning.empty()) append_member(out, "warning", node.warning);
     if (node.scrub.is_running) append_flag(out, "scrubbing", true);
     if (node.scrub.finished_at_ms > 0)
@@ -120,7 +124,8 @@ Result<Answer> handle_cluster(const RouteContext& context, const Call& call, con
     std::string out = "{\"nodes\":[";
     bool is_highly_available = true;
     for (const cluster::ShardState& one : shards) {
-        is_highly_available = is_highly_available && (one.cluster.is_highly_available || one.state == "forming");
+        is_highly_available =
+            is_highly_available && (one.cluster.is_highly_available || one.state == cluster::Availability::forming);
         for (const cluster::NodeState& node : one.cluster.nodes)
             append_node(out, node, !call.caller.streams.is_limited());
     }

@@ -74,7 +74,8 @@ Brokers Broker::brokers(const Client& client, const cluster::ClusterState& state
     for (const cluster::NodeState& node : state.nodes) {
         const auto id = static_cast<std::int32_t>(node.number);
         const bool is_self = node.name == options.node_id, leads = node.name == now.leader;
-        const bool is_up = is_self || leads || (node.role != "away" && node.role != "copying");
+        const bool is_up =
+            is_self || leads || (node.role != cluster::NodeRole::away && node.role != cluster::NodeRole::copying);
         const Result<os::HostPort> address =
             is_self ? options.listener.advertise.value_or(client.reached) : os::parse_host_port(node.kafka);
         // The first replica is the preferred leader, and tools warn if another one leads.

@@ -66,7 +66,7 @@ FoundTopic Call::find_topic(std::string_view name, Need need) const {
     if (record::StreamPtr stream = present->stream(name)) {
         if (!sees(name)) return {Code::unknown_topic_or_partition};
         const catalog::ViewPtr flow = need == Need::read && stream->is_derived ? present->flow(name) : nullptr;
-        if (flow != nullptr && flow->state == "building") return {Code::leader_not_available};
+        if (flow != nullptr && flow->state.is_building()) return {Code::leader_not_available};
         return {Code::none, std::move(stream)};
     }
     if (cluster::is_sharded(broker.options.shards)) {

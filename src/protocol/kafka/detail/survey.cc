@@ -29,7 +29,7 @@ void write_topics(WireWriter& out, const catalog::CatalogSnapshot& present) {
         out.u8(flow ? 1 : 0);
         if (!flow) continue;
         out.u8(static_cast<std::uint8_t>(flow->kind));
-        out.bytes(flow->state);
+        out.bytes(flow->state.text());
         out.u32(static_cast<std::uint32_t>(flow->sources.size()));
         for (const ObjectId source : flow->sources)
             out.u64(source.packed());
@@ -57,7 +57,7 @@ Status read_topics(WireReader& in, const catalog::CatalogSnapshot& before, catal
         if (in.u8() == 0) continue;
         catalog::ViewDefinition flow{id, name, {}, {}, {}};
         flow.kind = static_cast<apply::FlowKind>(in.u8());
-        flow.state = in.bytes();
+        flow.state = TRY(apply::FlowState::parse(in.bytes()));
         for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
             flow.sources.push_back(ObjectId::from_packed(in.u64()));
         now.views.put(name, std::make_shared<const catalog::ViewDefinition>(std::move(flow)));

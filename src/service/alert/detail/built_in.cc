@@ -40,7 +40,7 @@ Findings check_nodes(const Health& health, const State&) {
     Found found;
     const auto add = [&found](const cluster::ClusterState& shard) {
         for (const cluster::NodeState& node : shard.nodes) {
-            if (node.role != "away") continue;
+            if (node.role != cluster::NodeRole::away) continue;
             found.push_back({node.name, concat("Node ", node.name, " is down: ", foreign(node.problem), ". ",
                                                shard.outlook, " Start it again, or run `weir node replace ", node.name,
                                                "` if its data is lost.")});
@@ -88,7 +88,7 @@ Findings check_majority(const Health& health, const State&) {
     if (!health.cluster.leader.empty()) return Found();
     std::string away;
     for (const cluster::NodeState& node : health.cluster.nodes)
-        if (node.role == "away") away += (away.empty() ? " It cannot reach " : ", ") + node.name;
+        if (node.role == cluster::NodeRole::away) away += (away.empty() ? " It cannot reach " : ", ") + node.name;
     return Found{{health.node,
                   concat("Node ", health.node, " has no majority, and refuses writes.", away.empty() ? "" : away + ".",
                          " Start the missing nodes or repair the network; `weir status` has the details.")}};
@@ -228,9 +228,9 @@ Findings check_types(const Health& health, const State&) {
 Findings check_stopped_views(const Health& health, const State&) {
     Found found;
     for (const auto& [id, view] : health.counts.back().views) {
-        if (!view.state.starts_with("stopped")) continue;
+        if (!view.state.is_stopped()) continue;
         found.push_back({view.name,
-                         concat(view.name, " has ", foreign(view.state),
+                         concat(view.name, " has ", foreign(view.state.text()),
                                 ". It misses all new events: change its definition and create it again."),
                          view.name});
     }

@@ -1,5 +1,6 @@
 #include "alert/detail/health.h"
 
+#include "apply/connector_state.h"
 #include "cluster/shards.h"
 #include "query/groups.h"
 #include "statement/groups.h"
@@ -41,8 +42,10 @@ Result<Counts> read_counts(store::Reader& reader, std::int64_t now_ms) {
         "'EMIT FINAL')) FROM _objects o LEFT JOIN _views v ON v.view = o.id WHERE o.kind = 'view' OR (o.kind = "
         "'stream' AND o.id IN (SELECT id FROM _flows))",
         [&](const Row& row) {
-            counts.views[row[0].integer] = {std::string(row[1].text), std::string(row[2].text), row[3].integer,
-                                            row[4].integer, row[5].integer};
+            const Result<apply::FlowState> state = apply::FlowState::parse(row[2].text);
+            counts.views[row[0].integer] = {std::string(row[1].text),
+                                            state ? state.value() : apply::FlowState::stopped(state.error().detail),
+                                            row[3].integer, row[4].integer, row[5].integer};
         },
         {store::Value::of(now_ms)}));
     return counts;
@@ -117,7 +120,8 @@ void add_connectors(const query::ServerTable& table, Consumer::Kind kind, std::v
         if (const auto* said = parsed ? std::get_if<sql::ChangeConnector>(&parsed.value()) : nullptr)
             connector.lag_ms -= said->every_ms;
         const std::string state = cell("state").text;
-        if (state == "retrying" || state == "stopped") connector.error = state + ": " + cell("error").text;
+        if (const auto known = parse_enum<apply::ConnectorState>(state); known && apply::is_failing(*known))
+            connector.error = state + ": " + cell("error").text;
         connector.dead_letters = cell("dead_letters").integer;
         connector.slot_bytes = cell("slot_bytes").integer;
         connector.slot_limit = cell("slot_limit").integer;
@@ -136,7 +140,7 @@ void add_source_tables(const query::ServerTable& table, std::vector<Consumer>& c
             return one.kind == Consumer::Kind::source && one.name == cell("source").text;
         });
         if (source == consumers.end() || !source->error.empty()) continue;
-        if (cell("state").text == "stopped")
+        if (parse_enum<apply::MirrorState>(cell("state").text) == apply::MirrorState::stopped)
             source->error = concat("stopped for ", cell("target").text, ": ", cell("error").text);
         else if (cell("refused").integer > 0)
             source->error = concat("changing or leaving out values of ", cell("target").text,
@@ -150,7 +154,7 @@ std::vector<cluster::ClusterState> leaderless_shards(const cluster::Shards* shar
     if (shards == nullptr || !shards->is_sharded()) return found;
     const auto states = shards->states();
     for (const cluster::ShardState& other : *states) {
-        if (other.id == shards->own() || other.state == "forming") continue;
+        if (other.id == shards->own() || other.state == cluster::Availability::forming) continue;
         if (other.cluster.leader.empty())
             found.push_back(other.cluster);
         else if (other.id.value < shards->own().value)

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "alert/alerts.h"
+#include "apply/flow_state.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "cluster/state.h"
@@ -30,7 +31,8 @@ struct Counts {
         std::vector<std::int64_t> end_offsets = {};  // by partition
     };
     struct View {
-        std::string name, state;
+        std::string name;
+        apply::FlowState state;
         std::int64_t seen = 0, late = 0;
         std::int64_t withheld_ms = 0;  // with EMIT FINAL: how far the slowest partition is behind the fastest
     };

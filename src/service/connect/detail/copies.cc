@@ -56,7 +56,7 @@ Status erase_copies(catalog::Catalog& catalog, const Definition& connector, cons
         SourceTable table = decode_source_table(present.text);
         const std::string error = std::exchange(table.error, "");
         const auto is_quoted = [&error](const std::string& value) { return error.find(value) != std::string::npos; };
-        if (table.state != "stopped" || table.relation_id != connector.relation_id ||
+        if (table.state != MirrorState::stopped || table.relation_id != connector.relation_id ||
             std::ranges::none_of(values, is_quoted))
             continue;
         TRY(put_revised(catalog, state_kind, name, {present.revision + 1, connector.id, encode_source_table(table)}));

@@ -84,7 +84,13 @@ void members_of_verification(auto& v, const auto& visit) {
 
 struct PutMember {
     Json& object;
-    void operator()(const char* name, const auto& value) const { object[name] = value; }
+    template <class T>
+    void operator()(const char* name, const T& value) const {
+        if constexpr (NamedEnum<T>)
+            object[name] = enum_name(value);
+        else
+            object[name] = value;
+    }
 };
 
 // A member that is missing keeps its default.
@@ -93,7 +99,11 @@ struct GetMember {
     template <class T>
     void operator()(const char* name, T& value) const {
         try {
-            if (object.contains(name)) object.at(name).get_to(value);
+            if (!object.contains(name)) return;
+            if constexpr (NamedEnum<T>)
+                value = parse_enum<T>(object.at(name).get<std::string>()).value_or(value);
+            else
+                object.at(name).get_to(value);
         } catch (const Json::exception&) {
             value = T();
         }
@@ -238,13 +248,14 @@ std::vector<SourceTable> tables_of(const apply::ObjectMap& objects, const Defini
             table.error = first[index].error;
             table.id = first[index].id;
             table.first_numbers = first[index].first_numbers;
-            if (!table.error.empty()) table.state = "skipped";
+            if (!table.error.empty()) table.state = MirrorState::skipped;
             continue;
         }
         if (table.epoch != source.epoch) table.is_dropped = false;
-        const bool is_resumed = table.state == "stopped" && table.revision != source.revision && !source.is_paused;
-        if (table.state == "skipped" || (!is_resumed && table.epoch == source.epoch)) continue;
-        table.state = "copying";
+        const bool is_resumed =
+            table.state == MirrorState::stopped && table.revision != source.revision && !source.is_paused;
+        if (table.state == MirrorState::skipped || (!is_resumed && table.epoch == source.epoch)) continue;
+        table.state = MirrorState::copying;
         table.error.clear();
     }
 }

@@ -11,6 +11,7 @@
 #pragma once
 
 #include "apply/catalog_kind.h"
+#include "apply/connector_state.h"
 #include "base/format.h"
 #include "catalog/catalog.h"
 #include "sql/statement.h"
@@ -36,6 +37,7 @@ inline constexpr std::size_t refusals_kept = 100;
 inline constexpr std::size_t slot_tables_max = 1000;      // of all sources of a replication slot
 inline constexpr std::int64_t every_ms_default = 60'000;  // of a sink that writes files
 
+using apply::ConnectorState, apply::MirrorState, apply::VerificationState;
 using catalog::find_object, catalog::put_revised, catalog::Revised;
 std::string state_name(const std::string& id, std::string_view part);
 Revised find_state(const apply::ObjectMap& objects, const std::string& id, std::string_view part);
@@ -124,8 +126,8 @@ struct SourceTable {
     bool is_created = false;        // by the source, which then also alters it
     bool is_dropped = false;        // its mirror, in this epoch
     std::string epoch = {};
-    std::int64_t revision = 0;      // of the definition under which it was last inspected
-    std::string state = "copying";  // or running, stopped, skipped
+    std::int64_t revision = 0;  // of the definition under which it was last inspected
+    MirrorState state = MirrorState::copying;
     std::string error = {}, warning = {};
     bool is_filled = false;  // a copy has ended, in any epoch
     std::int64_t copies = 0, copied_rows = 0, estimated_rows = 0;
@@ -149,8 +151,8 @@ std::string table_part(std::size_t index);
 std::vector<SourceTable> tables_of(const apply::ObjectMap& objects, const Definition& source);
 
 struct Progress {
-    std::string state = "running";  // or retrying, stopped
-    std::string error;
+    ConnectorState state = ConnectorState::running;
+    std::string error;  // why it is retrying or has stopped
     std::string node;
     std::int64_t revision = 0;  // of the definition that it ran under
     std::string epoch;
@@ -193,8 +195,8 @@ std::vector<Refusal> decode_refusals(std::string_view text);
 
 // How a sink's target compared with its relation, or a source's mirrors with PostgreSQL.
 struct Verification {
-    std::int64_t number = 0;        // of the request
-    std::string state = "running";  // or equal, different, failed
+    std::int64_t number = 0;  // of the request
+    VerificationState state = VerificationState::running;
     std::string error;
     std::int64_t time_ms = 0;
     std::int64_t rows = 0, target_rows = 0;

@@ -101,7 +101,7 @@ void Runner::keep_running() {
         const Progress last = progress_of(definition_);
         // The process of a PostgreSQL source then only watches its slot.
         const bool is_stopped =
-            last.state == "stopped" && last.revision == definition_.revision && definition_.slot.empty();
+            last.state == ConnectorState::stopped && last.revision == definition_.revision && definition_.slot.empty();
         std::int64_t wait_ms = is_stopped ? pause_ms_max : pause_ms_min;
         if (!is_stopped && claim()) {
             const Error failure = run_once();
@@ -130,8 +130,8 @@ Status Runner::claim() {
     for (const Definition& connector : definitions_) {
         Progress progress = progress_of(connector);
         if (progress.epoch != connector.epoch) progress = {};
-        if (progress.state == "stopped" && progress.revision != connector.revision) {
-            progress.state = "running";
+        if (progress.state == ConnectorState::stopped && progress.revision != connector.revision) {
+            progress.state = ConnectorState::running;
             progress.error.clear();
         }
         if (progress.node != parts_.node) watch({});  // another node has written meanwhile
@@ -148,11 +148,11 @@ Status Runner::claim() {
 void Runner::record_failure(const Definition& connector, const Error& failure) {
     if (failure.code == Errc::corrupt) parts_.disk.report_damage(failure);
     Progress progress = progress_of(connector);
-    const std::string state = failure.code == Errc::unsupported ? "stopped" : "retrying";
-    if (connector.is_paused || progress.state == "stopped" ||
+    const ConnectorState state = failure.code == Errc::unsupported ? ConnectorState::stopped : ConnectorState::retrying;
+    if (connector.is_paused || progress.state == ConnectorState::stopped ||
         (progress.state == state && progress.error == failure.detail))
         return;
-    obs::log(obs::Level::warning, connector.noun() + '_' + state,
+    obs::log(obs::Level::warning, connector.noun() + '_' + enum_name(state),
              {{"name", connector.said.name}, {"why", failure.detail}});
     progress.state = state;
     progress.error = failure.detail;
@@ -203,7 +203,7 @@ void Runner::watch(ObjectId id) {
 // A new run of a view's sink writes all rows again. It passes deletions on, so it needs one only for rows that wait.
 bool Runner::may_hold_rows() {
     return !definition_.is_keyed || definition_.traits(connection_->kind).collects_files ||
-           progress_of(definition_).state != "running";
+           progress_of(definition_).state != ConnectorState::running;
 }
 
 Error Runner::serve(News& news) {
@@ -335,7 +335,7 @@ Progress Runner::progress_of(const Definition& connector) {
 void Runner::note_progress(const std::string& id, const std::string& progress) {
     const auto connector = std::ranges::find(definitions_, id, &Definition::id);
     if (pause_ms_ != 0 && connector != definitions_.end() && !connector->is_paused &&
-        decode_progress(progress).state == "running")
+        decode_progress(progress).state == ConnectorState::running)
         pause_ms_ = 0;
 }
 

@@ -275,7 +275,7 @@ Status await_position(const Parts& parts, const Definition& definition) {
         if (progress.epoch != definition.epoch) progress = {};
         if (progress.slot.lsn != 0 || !progress.offsets.empty()) return {};
         const std::int64_t wait_us = progress.error.empty() ? position_wait_us_max : failing_wait_us_max;
-        if (progress.state != "stopped" && parts.clock.monotonic_us() - began_us < wait_us) continue;
+        if (progress.state != ConnectorState::stopped && parts.clock.monotonic_us() - began_us < wait_us) continue;
         if (definition.slot.empty()) return {};
         return make_error(Errc::conflict, "source ", definition.said.name, " exists, but has not started yet: ",
                           progress.error.empty() ? "PostgreSQL waits for its open transactions to end" : progress.error,

@@ -80,9 +80,11 @@ std::vector<SourceTable> shown_tables(const apply::ObjectMap& objects, const Def
     for (SourceTable& table : tables) {
         const bool is_from_now = source.said.from == sql::ChangeConnector::From::now;
         if (table.epoch.empty() && (is_from_now ? progress.slot.lsn : progress.slot.copied) != 0)
-            table.state = "running";
-        if (progress.state != "stopped" || progress.revision != source.revision || table.state == "skipped") continue;
-        table.state = "stopped";
+            table.state = MirrorState::running;
+        if (progress.state != ConnectorState::stopped || progress.revision != source.revision ||
+            table.state == MirrorState::skipped)
+            continue;
+        table.state = MirrorState::stopped;
         table.error = progress.error;
     }
     return tables;
@@ -97,27 +99,28 @@ void add_table_states(const Definition& source, const std::vector<SourceTable>& 
         return source.has_into() ? text : concat(table.target, ": ", text);
     };
     for (const SourceTable& table : tables) {
-        const bool is_stopped = table.state == "stopped" || (table.state == "skipped" && source.has_into());
-        const bool is_idle = is_stopped || table.state == "skipped";
+        const bool is_stopped =
+            table.state == MirrorState::stopped || (table.state == MirrorState::skipped && source.has_into());
+        const bool is_idle = is_stopped || table.state == MirrorState::skipped;
         if (is_stopped && stopped == nullptr && (!source.is_paused || table.revision == source.revision))
             stopped = &table;
-        if (table.state == "copying" && !table.error.empty()) waiting = &table;
-        is_copying |= table.state == "copying";
+        if (table.state == MirrorState::copying && !table.error.empty()) waiting = &table;
+        is_copying |= table.state == MirrorState::copying;
         has_work |= !is_idle;
         const std::string warning =
-            is_idle && !source.has_into() ? concat(table.state, ": ", table.error) : table.warning;
+            is_idle && !source.has_into() ? concat(enum_name(table.state), ": ", table.error) : table.warning;
         if (!warning.empty() && progress.warning.size() < warning_bytes_max)
             append_all(progress.warning, progress.warning.empty() ? "" : "; ", named(table, warning));
     }
-    if (progress.state == "stopped") return;
+    if (progress.state == ConnectorState::stopped) return;
     if (stopped != nullptr && !has_work) {
-        progress.state = "stopped";
+        progress.state = ConnectorState::stopped;
         progress.error = named(*stopped, stopped->error);
-    } else if (progress.state == "running" && waiting != nullptr) {
-        progress.state = "retrying";
+    } else if (progress.state == ConnectorState::running && waiting != nullptr) {
+        progress.state = ConnectorState::retrying;
         progress.error = named(*waiting, waiting->error);
-    } else if (progress.state == "running" && is_copying) {
-        progress.state = "copying";
+    } else if (progress.state == ConnectorState::running && is_copying) {
+        progress.state = ConnectorState::copying;
     }
 }
 
@@ -130,8 +133,9 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
         Progress progress = decode_progress(find_state(*present->objects, definition.id, progress_part).text);
         if (progress.epoch != definition.epoch) progress = {};
         // A PostgreSQL source can also stop while it is paused.
-        if (progress.state == "stopped" ? progress.revision != definition.revision : definition.is_paused) {
-            progress.state = definition.is_paused ? "paused" : "running";
+        if (progress.state == ConnectorState::stopped ? progress.revision != definition.revision
+                                                      : definition.is_paused) {
+            progress.state = definition.is_paused ? ConnectorState::paused : ConnectorState::running;
             progress.error = progress.node = "";
         }
         const bool has_slot = !definition.slot.empty();
@@ -141,10 +145,11 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
         const bool reads_stream = stream && stream->id.packed() == definition.relation_id && progress.start;
         ConnectorStatus status{std::move(definition), std::move(progress)};
         status.dead_letters = std::ssize(dead_letters_of(*present->objects, status.definition));
-        if (has_slot) status.stopped_tables = std::ranges::count(tables, "stopped", &SourceTable::state);
+        if (has_slot) status.stopped_tables = std::ranges::count(tables, MirrorState::stopped, &SourceTable::state);
         if (has_slot)
-            status.lag_ms =
-                status.progress.state == "running" ? std::optional(status.progress.slot.lag_ms) : std::nullopt;
+            status.lag_ms = status.progress.state == ConnectorState::running
+                                ? std::optional(status.progress.slot.lag_ms)
+                                : std::nullopt;
         else if (of_sources || status.definition.is_keyed)
             status.lag = status.progress.lag;
         else if (with_lag && reads_stream && !measure_lag(parts, reader, *stream, status))
@@ -176,8 +181,8 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
             const Progress& progress = one.progress;
             auto& row = rows.emplace_back();
             const std::string target = said.tables.empty() ? said.target : join_with(said.tables, ", ");
-            for (const std::string& text :
-                 {said.name, said.relation, said.connection, target, progress.state, progress.node})
+            for (const std::string& text : {said.name, said.relation, said.connection, target,
+                                            std::string(enum_name(progress.state)), progress.node})
                 row.push_back(text_or_null(text));
             row.insert(row.end(), {number_or_null(progress.position.written), number_or_null(progress.position.refused),
                                    number_or_null(one.lag), number_or_null(one.lag_ms)});
@@ -203,10 +208,11 @@ query::ServerTable source_tables_table(const Parts& parts) {
         for (const Definition& source : definitions_in(*objects)) {
             for (const SourceTable& table : shown_tables(*objects, source))
                 rows.push_back({text_or_null(source.said.name), text_or_null(table.target),
-                                text_or_null(table.relation), text_or_null(table.state), text_or_null(table.error),
-                                text_or_null(table.warning), number_or_null(table.is_created ? 1 : 0),
-                                number_or_null(table.copies), number_or_null(table.copied_rows),
-                                number_or_null(table.estimated_rows), number_or_null(table.refused)});
+                                text_or_null(table.relation), text_or_null(enum_name(table.state)),
+                                text_or_null(table.error), text_or_null(table.warning),
+                                number_or_null(table.is_created ? 1 : 0), number_or_null(table.copies),
+                                number_or_null(table.copied_rows), number_or_null(table.estimated_rows),
+                                number_or_null(table.refused)});
         }
         return rows;
     };
@@ -299,10 +305,11 @@ query::OwnedRows verification_rows(const Parts& parts, bool of_sources) {
         const std::int64_t asked = find_state(*objects, one.id, request_part).revision;
         if (asked == 0 || one.said.is_source != of_sources) continue;
         Verification last = decode_verification(find_state(*objects, one.id, verification_part).text);
-        if (last.number != asked) (last = {}).state = "waiting";
+        if (last.number != asked) (last = {}).state = VerificationState::waiting;
         auto& row = rows.emplace_back();
         row = {text_or_null(one.said.name), text_or_null(one.said.relation), number_or_null(asked),
-               text_or_null(last.state), number_or_null(last.time_ms > 0 ? std::optional(last.time_ms) : std::nullopt)};
+               text_or_null(enum_name(last.state)),
+               number_or_null(last.time_ms > 0 ? std::optional(last.time_ms) : std::nullopt)};
         for (const std::int64_t count :
              {last.rows, last.target_rows, last.missing, last.extra, last.changed, last.unchecked})
             row.push_back(number_or_null(count));
@@ -362,9 +369,7 @@ void register_connector_metrics(const Parts& parts) {
     };
     for (const bool of_sources : {false, true}) {
         add(of_sources, "up", "1 while the connector is running or paused; 0 while it is retrying or stopped.",
-            [](const ConnectorStatus& s) {
-                return Sampled(s.progress.state != "retrying" && s.progress.state != "stopped");
-            });
+            [](const ConnectorStatus& s) { return Sampled(!apply::is_failing(s.progress.state)); });
         add(of_sources, "written_total", "Rows that the connector has written.",
             [](const ConnectorStatus& s) { return Sampled(s.progress.position.written); });
         add(of_sources, "refused_total", "Rows that were refused, and that the connector has skipped.",

@@ -95,13 +95,13 @@ Result<std::size_t> Job::hold(std::size_t bytes) {
 }
 
 void Job::mark_healthy() {
-    progress.state = "running";
+    progress.state = ConnectorState::running;
     progress.error.clear();
 }
 
 Status Job::pause(const std::string& why, std::int64_t pause_ms) {
     if (!why.empty()) {
-        progress.state = "retrying";
+        progress.state = ConnectorState::retrying;
         progress.error = shown(why);
         TRY(save_progress());
     }

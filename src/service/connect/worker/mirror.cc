@@ -67,8 +67,8 @@ Status Mirror::inspect(target::PostgresTable now, bool is_published) {
     if (!job.definition.shares_slot && is_first && state.epoch.empty() && is_published &&
         copied == copied_version_of(table_)) {
         state.is_filled = true;
-        set_state("running");
-    } else if (!is_published || (!job.definition.shares_slot && copied == 0 && state.state == "running")) {
+        set_state(MirrorState::running);
+    } else if (!is_published || (!job.definition.shares_slot && copied == 0 && state.state == MirrorState::running)) {
         need_copy();
     }
     TRY(rows_.bind());
@@ -76,7 +76,7 @@ Status Mirror::inspect(target::PostgresTable now, bool is_published) {
         members.clear();
     if (copy_) copy_->forget_piece();
     is_bound_ = has_inspected_ = true;
-    set_state(state.state == "running" ? "running" : "copying");
+    set_state(state.state == MirrorState::running ? MirrorState::running : MirrorState::copying);
     return {};
 }
 
@@ -104,11 +104,11 @@ Status Mirror::notice_silent_changes(const target::PostgresTable& now, bool has_
     const bool has_replaced_columns = has_new_columns && has_lost_columns;
     if (is_rewritten || has_renamed_labels || may_confuse_columns || has_replaced_columns || !partitions) {
         need_copy();
-    } else if (state.state == "running" || copy_ || !new_partitions_.empty()) {
+    } else if (state.state == MirrorState::running || copy_ || !new_partitions_.empty()) {
         std::vector<std::string> filled;
         for (const std::string& partition : std::span(now.partitions).first(*partitions))
             if (!TRY(parts_.reader.was_attached_empty(now, partition))) filled.push_back(partition);
-        const bool needs_no_other = state.state == "running";
+        const bool needs_no_other = state.state == MirrorState::running;
         if (!filled.empty()) need_copy();
         if (!filled.empty() && needs_no_other) new_partitions_ = std::move(filled);
     }
@@ -121,17 +121,17 @@ Status Mirror::notice_silent_changes(const target::PostgresTable& now, bool has_
     return {};
 }
 
-void Mirror::set_state(const char* state) {
+void Mirror::set_state(MirrorState state) {
     table_.state.state = state;
     table_.must_save = true;
     if (!table_.job.definition.shares_slot)
-        table_.job.progress.slot.copied = table_.state.state == "running" ? copied_version_of(table_) : 0;
+        table_.job.progress.slot.copied = table_.state.state == MirrorState::running ? copied_version_of(table_) : 0;
 }
 
 void Mirror::need_copy() {
     copy_.reset();
     new_partitions_.clear();
-    set_state("copying");
+    set_state(MirrorState::copying);
 }
 
 // From version 18 on, changes may also have the generated columns.
@@ -169,12 +169,13 @@ void Mirror::find_cells(const std::vector<PostgresColumn>& logged) {
 }
 
 void Mirror::leave_to_copy() {
-    if (table_.state.state != "copying" || !new_partitions_.empty() || (copy_ && copy_->notes_changes())) need_copy();
+    if (table_.state.state != MirrorState::copying || !new_partitions_.empty() || (copy_ && copy_->notes_changes()))
+        need_copy();
 }
 
 Status Mirror::take(const target::WalMessage& change, const std::vector<PostgresColumn>& logged,
                     std::uint32_t transaction) {
-    const bool awaits_copy = table_.state.state == "copying" && !(copy_ && copy_->notes_changes());
+    const bool awaits_copy = table_.state.state == MirrorState::copying && !(copy_ && copy_->notes_changes());
     if (is_bound_ && !has_cells_) find_cells(logged);
     const bool truncates = change.kind == target::WalMessage::Kind::truncate;
     if (!is_bound_ || (awaits_copy && !table_.state.is_filled) ||
@@ -204,7 +205,7 @@ Status Mirror::write_change(const target::WalMessage& change, std::uint32_t tran
     // copied row of another key may be newer than this change.
     const std::size_t sent = rows_.source_columns().size();
     const auto omits = [&] { return std::ranges::any_of(std::span(after_).first(sent), &std::string::empty); };
-    const bool trusts_mirror = key == old_key && table_.state.state == "running";
+    const bool trusts_mirror = key == old_key && table_.state.state == MirrorState::running;
     if (change.kind == target::WalMessage::Kind::update && (rows_.has_kept_fields() || (trusts_mirror && omits()))) {
         Members stored = TRY(stored_row(old_key));
         for (std::size_t f = trusts_mirror ? 0 : sent; f < stored.size(); f++)
@@ -303,13 +304,14 @@ void Mirror::verify() {
 
 Result<bool> Mirror::step(bool has_turn) {
     if (!copy_)
-        copy_ = std::make_unique<MirrorCopy>(table_, parts_, rows_, table_.state.state == "copying", new_partitions_);
+        copy_ = std::make_unique<MirrorCopy>(table_, parts_, rows_, table_.state.state == MirrorState::copying,
+                                             new_partitions_);
     const MirrorCopy::Step done = TRY(copy_->step(has_turn));
     if (done != MirrorCopy::Step::ended) return done == MirrorCopy::Step::worked;
     if (copy_->writes()) {
         table_.state.is_filled = true;
         new_partitions_.clear();
-        set_state("running");
+        set_state(MirrorState::running);
     } else {
         verification_ = copy_->verification();
         is_verifying_ = false;

@@ -36,7 +36,7 @@ class Mirror {
                 std::uint32_t transaction);
 
     // Takes a step of a copy or a verification, as MirrorCopy::step() does.
-    bool has_work() const { return is_bound_ && (table_.state.state == "copying" || is_verifying_); }
+    bool has_work() const { return is_bound_ && (table_.state.state == MirrorState::copying || is_verifying_); }
     bool holds_turn() const { return copy_ && copy_->holds_turn(); }
     Result<bool> step(bool has_turn);  // false: it waits
 
@@ -48,7 +48,7 @@ class Mirror {
     std::vector<const target::PostgresColumn*> without_generated(
         const std::vector<target::PostgresColumn>& logged) const;
     Status notice_silent_changes(const target::PostgresTable& now, bool has_new_columns);
-    void set_state(const char* state);
+    void set_state(MirrorState state);
     void find_cells(const std::vector<target::PostgresColumn>& logged);
     void leave_to_copy();
     Status write_change(const target::WalMessage& change, std::uint32_t transaction);

@@ -21,7 +21,7 @@ using target::WalMessage;
 constexpr std::int64_t quiet_failure_us = 2'000'000, retry_table_us = 250'000, retry_snapshot_us = 2'000'000;
 
 bool is_idle(const SourceTable& table) {
-    return table.target.empty() || table.state == "stopped" || table.state == "skipped";
+    return table.target.empty() || table.state == MirrorState::stopped || table.state == MirrorState::skipped;
 }
 
 }  // namespace
@@ -30,7 +30,7 @@ Status SlotSource::load() {
     for (const std::string& text : TRY(job_.ask({Message::Kind::tables, {job_.definition.id}})).texts)
         tables_.push_back({parts_.store.add_table(job_, tables_.size(), decode_source_table(text))});
     const Verification last = decode_verification(TRY(job_.load(verification_part)));
-    answered_ = last.state == "running" ? 0 : last.number;
+    answered_ = last.state == VerificationState::running ? 0 : last.number;
     return {};
 }
 
@@ -50,7 +50,7 @@ std::string SlotSource::resume_text() const {
 
 void SlotSource::stop(const std::string& why) {
     if (has_stream()) parts_.store.discard(tables_.front().at);
-    job_.progress.state = "stopped";
+    job_.progress.state = ConnectorState::stopped;
     job_.progress.error = job_.shown(why);
 }
 
@@ -60,7 +60,7 @@ void SlotSource::stop_at_gap(const std::string& why, bool is_final) {
     if (is_final) at_.gap = gap;
 }
 
-void SlotSource::set_idle(Table& table, const char* state, const std::string& why) {
+void SlotSource::set_idle(Table& table, MirrorState state, const std::string& why) {
     std::erase_if(by_id_, [&table](const auto& item) { return item.second == &table; });
     if (!job_.definition.shares_slot) at_.copied = 0;
     table.mirror.reset();
@@ -83,7 +83,7 @@ Status SlotSource::absorb(Table& table, const Status& outcome) {
     const Error& failure = outcome.error();
     if (failure.code == Errc::not_found) return Error{Errc::recovering, "a mirror was dropped"};
     if (failure.code == Errc::unsupported) {
-        table.events ? stop(failure.detail) : set_idle(table, "stopped", failure.detail);
+        table.events ? stop(failure.detail) : set_idle(table, MirrorState::stopped, failure.detail);
         return {};
     }
     if (failure.code != Errc::overloaded) return failure;
@@ -106,7 +106,7 @@ Status SlotSource::inspect(Listing& listing) {
                                                                       : matching[0];
         const Status inspected = inspect_table(table, listed, listing);
         // The error of a copy stays until that copy gets on.
-        const bool copies = table.is_ready && table.at.state.state == "copying";
+        const bool copies = table.is_ready && table.at.state.state == MirrorState::copying;
         if (!inspected || !copies) TRY(absorb(table, inspected));
     }
     return answer_verification();
@@ -152,7 +152,7 @@ Result<bool> SlotSource::find_relation(Table& table) {
         return true;
     }
     if (table.at.stream != nullptr) return Error{Errc::recovering, "its lines can no longer be stored"};
-    set_idle(table, "skipped",
+    set_idle(table, MirrorState::skipped,
              concat(state.relation, " was dropped. To mirror the table again: ", resume_text(), " FROM BEGINNING"));
     state.is_dropped = true;
     return false;
@@ -160,7 +160,8 @@ Result<bool> SlotSource::find_relation(Table& table) {
 
 Status SlotSource::inspect_table(Table& table, const ListedTable* listed, const Listing& listing) {
     SourceTable& state = table.at.state;
-    if (state.target.empty() || state.is_dropped || !TRY(find_relation(table)) || state.state == "stopped") return {};
+    if (state.target.empty() || state.is_dropped || !TRY(find_relation(table)) || state.state == MirrorState::stopped)
+        return {};
     if (!is_active()) return watch_idle_table(table, listed, listing);
     if (listed == nullptr && state.relation_id == 0) {
         state = {};
@@ -185,7 +186,8 @@ Status SlotSource::inspect_table(Table& table, const ListedTable* listed, const 
         TRY(follow_table(table, *listed, listing));
         table.inspected = both_sides(table.is_ready ? state.published : published);
     }
-    if (table.events && table.is_ready) state.state = needs_snapshot() || at_.lsn == 0 ? "copying" : "running";
+    if (table.events && table.is_ready)
+        state.state = needs_snapshot() || at_.lsn == 0 ? MirrorState::copying : MirrorState::running;
     return {};
 }
 
@@ -208,7 +210,7 @@ Status SlotSource::watch_idle_table(Table& table, const ListedTable* listed, con
     if (table.events && at_.lsn != 0)
         stop_at_gap(concat(fault, fault.empty() ? "" : ". ", state.target, " has left the publication"));
     else if (!table.events && !fault.empty())
-        set_idle(table, "stopped", concat(fault, ". Then ", resume_text()));
+        set_idle(table, MirrorState::stopped, concat(fault, ". Then ", resume_text()));
     return {};
 }
 
@@ -284,10 +286,10 @@ Result<bool> SlotSource::open_mirror(Table& table, const ListedTable& listed, co
     if (!why.empty()) {
         state.is_created = false;
         state.first_numbers.clear();
-        set_idle(table, "skipped", why);
+        set_idle(table, MirrorState::skipped, why);
         return false;
     }
-    state.state = "copying";
+    state.state = MirrorState::copying;
     state.error.clear();
     return find_relation(table);
 }
@@ -415,14 +417,14 @@ Status SlotSource::take_snapshot(const std::function<Status(target::PostgresRead
         TRY(copier->connect_replication());
         TRY(on_connected(*copier));
         at_.copied = 0;
-        table.at.state.state = "copying";
+        table.at.state.state = MirrorState::copying;
         TRY(parts_.store.flush(true));
         const auto snapshot = TRY(copier->take_snapshot(table.at.source, TRY(copier->slot()).exists));
         if (at_.lsn != 0) followed = catch_up(snapshot.lsn);
         if (!followed || !is_active()) return {};
         at_.lsn = std::max(at_.lsn, snapshot.lsn);
         if (table.events->needs_copy()) TRY(table.events->copy(*copier, snapshot));
-        table.at.state.state = "running";
+        table.at.state.state = MirrorState::running;
         job_.mark_healthy();
         return {};
     };
@@ -448,8 +450,8 @@ Status SlotSource::answer_verification() {
     if (!is_active()) sum.error = "the source is stopped: " + job_.progress.error;
     for (const Table& table : tables_) {
         const SourceTable& state = table.at.state;
-        if (sum.error.empty() && (state.state == "stopped" || state.is_dropped))
-            sum.error = concat(state.target, " is ", state.state, ": ", state.error);
+        if (sum.error.empty() && (state.state == MirrorState::stopped || state.is_dropped))
+            sum.error = concat(state.target, " is ", enum_name(state.state), ": ", state.error);
         if (!table.mirror || !is_active()) continue;
         if (table.mirror->is_verifying()) return {};
         const Verification& own = table.mirror->verification();
@@ -458,7 +460,9 @@ Status SlotSource::answer_verification() {
         sum.differences.insert(sum.differences.end(), own.differences.begin(), own.differences.end());
     }
     sum.differences.resize(std::min(sum.differences.size(), differences_listed_max));
-    sum.state = !sum.error.empty() ? "failed" : sum.missing + sum.extra + sum.changed > 0 ? "different" : "equal";
+    sum.state = !sum.error.empty()                          ? VerificationState::failed
+                : sum.missing + sum.extra + sum.changed > 0 ? VerificationState::different
+                                                            : VerificationState::equal;
     sum.time_ms = job_.clock.wall_ms();
     answered_ = asked;
     verification_.reset();

@@ -44,7 +44,7 @@ class SlotSource {
     Status load();
 
     Job& job() const { return job_; }
-    bool is_active() const { return !job_.definition.is_paused && job_.progress.state != "stopped"; }
+    bool is_active() const { return !job_.definition.is_paused && job_.progress.state != ConnectorState::stopped; }
     bool is_reading() const { return is_active() && at_.lsn != 0; }
     bool holds_wal() const { return at_.lsn != 0 && at_.gap.empty(); }
     bool has_stream() const { return !tables_.empty() && tables_.front().events != nullptr; }
@@ -95,7 +95,7 @@ class SlotSource {
     std::string published_as(const Table& table, const std::string& entry, const Listing& listing) const;
     Result<std::optional<target::ListedTable>> list_again(const std::string& target);
     void set_warning(Table& table) const;
-    void set_idle(Table& table, const char* state, const std::string& why);
+    void set_idle(Table& table, MirrorState state, const std::string& why);
     Status absorb(Table& table, const Status& outcome);
     std::string resume_text() const;
 

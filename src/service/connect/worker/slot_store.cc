@@ -49,7 +49,7 @@ Status SlotStore::flush(bool saves_all) {
         }
         if (table.lines.empty()) continue;
         table.job.progress.position.written += std::exchange(table.line_count, 0);
-        if (table.job.progress.state != "stopped") table.job.mark_healthy();
+        if (table.job.progress.state != ConnectorState::stopped) table.job.mark_healthy();
         batches.insert(batches.end(), {table.stream->name, std::to_string(table.stream->id.packed())});
         batches.push_back(std::exchange(table.lines, {}));
         batches.push_back(std::exchange(table.key_hashes, {}));

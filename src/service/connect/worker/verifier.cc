@@ -192,9 +192,9 @@ Result<bool> Verifier::is_asked() {
     Verification last = decode_verification(TRY(job_.load(verification_part)));
     if (last.number != asked_) return true;
     answered_ = asked_;
-    if (last.state != "running") return false;
+    if (last.state != VerificationState::running) return false;
     // It is not tried again, because it may be what ended the last run.
-    last.state = "failed";
+    last.state = VerificationState::failed;
     last.error = "the sink was restarted meanwhile; try again";
     TRY(job_.save(verification_part, encode_verification(last)));
     return false;
@@ -208,12 +208,12 @@ Result<Message> Verifier::verify(const target::Sink& sink, target::Target& targe
     Verification outcome = begun;
     Message changed;
     if (const Status compared = VerifyRun(job_, sink, target).run(position, changed, outcome)) {
-        outcome.state = outcome.differences.empty() ? "equal" : "different";
+        outcome.state = outcome.differences.empty() ? VerificationState::equal : VerificationState::different;
     } else {
         // A reader's advice would be for a sink that has missed rows.
         const Error& failure = compared.error();
         const bool is_of_reader = failure.code == Errc::recovering || failure.detail.ends_with("FROM BEGINNING");
-        (outcome = begun).state = "failed";
+        (outcome = begun).state = VerificationState::failed;
         outcome.error = is_of_reader ? "the relation was altered, or old rows expired meanwhile; try again"
                                      : job_.shown(failure.detail);
     }

@@ -97,7 +97,7 @@ class Deletion {
             return Error{Errc::disk_full,
                          "DELETE rewrites files, and the disk is full: free space, then send it again"};
         const auto is_built = [](const auto& flow) {
-            return flow.value->state == "building" || !flow.value->replacement.is_null();
+            return flow.value->state.is_building() || !flow.value->replacement.is_null();
         };
         const std::int64_t until_us = run_.context.clock.monotonic_us() + build_patience_us;
         for (;; pause_statement()) {
@@ -460,7 +460,7 @@ class Deletion {
         Clock& clock = run_.context.clock;
         const std::int64_t until_us = std::min(run_.request.deadline_us(), clock.monotonic_us() + purge_patience_us);
         std::vector<cluster::NodeState> nodes;
-        const auto is_away = [](const cluster::NodeState& node) { return node.role == "away"; };
+        const auto is_away = [](const cluster::NodeState& node) { return node.role == cluster::NodeRole::away; };
         for (;; pause_statement()) {
             nodes = run_.context.cluster_state().nodes;
             std::erase_if(nodes, [index](const cluster::NodeState& node) { return node.scrub.erased >= index.value; });
