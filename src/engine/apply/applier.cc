@@ -1,5 +1,6 @@
 #include "apply/applier.h"
 
+#include "apply/detail/dedup_ids.h"
 #include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
 #include "apply/field_sampler.h"
@@ -40,10 +41,15 @@ Applier::Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::Sta
       state_(state),
       drafts_(state),
       outputs_(std::move(outputs)),
+      database_(
+          std::make_unique<ViewDatabase>(ViewDatabase::Options{options_.dir, options_.database, options_.disk_min_bytes,
+                                                               options_.sqlite_log_bytes_max, outputs_.hold_readers},
+                                         disk)),
       fields_(std::make_unique<FieldSampler>()),
       flows_(std::make_unique<Flows>(*this)),
       rewrites_(std::make_unique<Rewrites>(*this)),
-      purge_(std::make_unique<Purge>(*this)) {
+      purge_(std::make_unique<Purge>(*this)),
+      ids_(std::make_unique<DedupIds>(*this)) {
     view_cache_->bytes_max = options_.views_cache_bytes;
 }
 
@@ -54,6 +60,32 @@ Result<std::unique_ptr<Applier>> Applier::open(ApplyOptions options, os::Disk& d
     auto applier = std::unique_ptr<Applier>(new Applier(std::move(options), disk, clock, state, std::move(outputs)));
     TRY(applier->recover());
     return applier;
+}
+
+// A checkpoint rests on a row commit, and a row commit on applied entries.
+void Applier::assert_indexes() const {
+    CHECK(checkpointed_ <= visible());
+    CHECK(visible() <= applied_);
+    CHECK(unsettled_ || visible() == applied_);  // otherwise no row commit would bring readers up to date
+    CHECK(!checkpoint_running_ || checkpointed_ <= checkpointing_);
+    CHECK(checkpointing_ <= visible());
+    CHECK(!recovered_ || database_->index() == visible());
+}
+
+bool Applier::ids_are_damaged() const {
+    return ids_->is_repairing();
+}
+
+void Applier::want_repair() {
+    ids_->want_repair();
+}
+
+void Applier::run_repaired(RepairDone&& done) {
+    ids_->job_done(std::move(done));
+}
+
+bool Applier::mend_run(ObjectId stream, std::uint64_t number) {
+    return ids_->mend_run(stream, number);
 }
 
 void Applier::touch(Stream& stream) {
@@ -70,6 +102,7 @@ Status Applier::apply(log::Committed&& committed) {
         return {};
     }
     CHECK(committed.index.value == applied_.value + 1);
+    assert_indexes();
     counters_.entries.fetch_add(1, std::memory_order_relaxed);
     const LogIndex index = committed.index;
     busy_ = true;
@@ -103,7 +136,7 @@ Status Applier::apply(log::Committed&& committed) {
         answers_.push_back({applied_, {{tell, Status()}}});
     }
     unsettled_ = true;
-    if (applied_ == rows_index_) {
+    if (applied_ == database_->index_at_start()) {
         // SQLite holds everything up to here already.
         for (auto& [id, view] : views_)
             view->discard_dirty_rows();
@@ -147,7 +180,7 @@ Status Applier::look_ahead(const log::Committed& entry) {
 bool Applier::has_disk_space() {
     const auto free_bytes = disk_.free_bytes(options_.dir);
     // What changed of views is written to view.db, its log and the state store, each with pages around it.
-    disk_space_needed_ = options_.disk_min_bytes == 0 ? 0 : disk_space_for_log() + 6 * dirty_bytes();
+    disk_space_needed_ = options_.disk_min_bytes == 0 ? 0 : database_->disk_space_for_log() + 6 * dirty_bytes();
     const bool room = !free_bytes || free_bytes.value() >= disk_space_needed_;
     if (room != had_disk_space_) {
         had_disk_space_ = room;
@@ -155,16 +188,6 @@ bool Applier::has_disk_space() {
                  {{"dir", options_.dir}, {"min_free_bytes", std::to_string(disk_space_needed_)}});
     }
     return room;
-}
-
-// Copying SQLite's log to view.db needs so much free space. A slow reader may have kept it from being copied for long.
-std::uint64_t Applier::disk_space_for_log() const {
-    return options_.disk_min_bytes == 0 ? 0 : options_.disk_min_bytes + database_->growth_bytes();
-}
-
-bool Applier::may_copy_log() const {
-    const auto free_bytes = disk_.free_bytes(options_.dir);
-    return !free_bytes || free_bytes.value() >= disk_space_for_log();
 }
 
 Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBuffer::Part* part,
@@ -193,16 +216,7 @@ Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBu
     stream.counters.stored += section.count;
     stream.arrivals.on_records(section.partition, append_ms);
     if (writes_rows() && !section.stream.is_null()) fields_->sample(*stream.def, section, append_ms);
-    if (!section.fingerprints.empty()) {
-        auto& ids = stream.recent[dedup::bucket_of(append_ms, stream.def->schema.dedup_within_ms)];
-        // Not for each of many short buckets: that would be as much again every time.
-        if (ids.empty() && stream.recent.size() == 1) ids.reserve(stream.recent_before);
-        for (std::uint32_t i = 0; i < section.count; i++) {
-            if (!section.fingerprints[i].has_key()) continue;
-            ids.push_back({section.fingerprints[i], dedup::Place::of(section.partition, section.base_offset + i)});
-            recent_ids_++;
-        }
-    }
+    ids_->add(stream, section, append_ms);
     flows_->add_batch(stream, section, part);
     return {};
 }
@@ -217,7 +231,7 @@ Status Applier::spill_views() {
     if (dirty_bytes() < most || !has_disk_space()) return {};
     counters_.spills.fetch_add(1, std::memory_order_relaxed);
     checkpoint_wanted_ = true;
-    if (writes_rows()) TRY(begin_rows());
+    if (writes_rows()) TRY(database_->begin());
     for (auto& [id, view] : views_) {
         if (!view->stateful() && view->timelines.empty()) continue;
         if (writes_rows()) {
@@ -358,9 +372,9 @@ Status Applier::apply_retain(const log::Retain& retain) {
     }
     if (retain.dedup_bucket != INT64_MIN) {
         stream.expired_bucket = std::max(stream.expired_bucket, retain.dedup_bucket);
-        expire_ids(stream);
+        ids_->expire(stream);
     }
-    drop_past_runs(stream);
+    ids_->drop_past_runs(stream);
     touch(stream);
     return {};
 }
@@ -452,6 +466,7 @@ Status Applier::sync_logs() {
 }
 
 Result<std::int64_t> Applier::settle(bool force) {
+    assert_indexes();
     const std::int64_t now_us = clock_.monotonic_us();
     const bool has_room = has_disk_space();
     unlink_due(now_us);
@@ -459,15 +474,15 @@ Result<std::int64_t> Applier::settle(bool force) {
     const bool room = has_room || makes_room;
     checkpoint_wanted_ = checkpoint_wanted_ || makes_room;
     // After a clean stop the tables hold everything, and reads begin on a full disk too.
-    const bool writes_nothing = !recovered_ && !unsettled_ && row_changes_.empty();
+    const bool writes_nothing = !recovered_ && !unsettled_ && !database_->has_waiting_writes();
     if (!room) {
-        hold_readers(false);  // nothing makes SQLite's log longer
+        database_->hold_readers(false);  // nothing makes SQLite's log longer
         // An empty log gives back more room than the copy takes.
-        if (recovered_ && !in_transaction_ && may_copy_log()) (void)TRY(database_->checkpoint_truncate());
+        if (recovered_ && database_->may_copy_log()) (void)TRY(database_->truncate_log());
         if (!writes_nothing) return 100'000;
     }
-    if (log_waits_ && !in_transaction_) copy_log();
-    TRY(let_readers_in());  // before rows are added: readers wait for each other, not for these
+    database_->resume_log_copy();
+    TRY(database_->let_readers_in());  // before rows are added: readers wait for each other, not for these
     if (!recovered_ && applied_ >= options_.readable_from) {
         TRY(commit_rows(false));
         rewrites_->recover();
@@ -494,17 +509,17 @@ Result<std::int64_t> Applier::settle(bool force) {
         last_rows_us_ =
             before_us + took_us + std::clamp<std::int64_t>(took_us * 2 - options_.rows_every_us, 0, rows_pause_us_max);
     }
-    TRY(begin_repair());
+    TRY(ids_->begin_job());
     const bool is_purging = recovered_ && has_room && TRY(purge_->step(now_us));
     if (recovered_ && !checkpoint_running_ && (!checkpoint_is_current() || is_copy_due())) {
-        if (checkpoint_wanted_ || is_copy_due() || recent_ids_ >= recent_ids_max() ||
+        if (checkpoint_wanted_ || is_copy_due() || ids_->need_checkpoint() ||
             dirty_bytes() >= options_.checkpoint_dirty_bytes || log_bytes_ >= options_.checkpoint_log_bytes ||
             now_us - last_checkpoint_us_ >= options_.checkpoint_every_us) {
             TRY(begin_checkpoint());
         }
     }
-    TRY(let_readers_in());
-    if (readers_held_) return 5'000;
+    TRY(database_->let_readers_in());
+    if (database_->holds_readers()) return 5'000;
     if (!has_room) return 100'000;
     if (build_due_us != INT64_MAX) return std::max<std::int64_t>(0, build_due_us - clock_.monotonic_us());
     if (unsettled_) return std::max<std::int64_t>(1000, last_rows_us_ + rows_every_us - now_us);
@@ -532,18 +547,21 @@ bool Applier::defers_rows() const {
 
 // Nobody sees the past: only now may readers and doors begin.
 void Applier::begin_reads(std::int64_t now_us) {
+    CHECK(!recovered_);
+    CHECK(visible() == applied_);
     recovered_ = true;
     // Names first: a shard that is ready and knows no names would make undeclared streams of declared ones.
     publish_definitions();
     outputs_.applied(applied_);
     for (const auto& [id, stream] : streams_)
-        if (!stream->ids_told) tell_known_ids(*stream);
+        if (!stream->ids_told) ids_->tell_known_ids(*stream);
     last_checkpoint_us_ = last_rows_us_ = now_us;
     // A long replay must not be repeated by the next crash.
     if (applied_.value > checkpointed_.value + replay_entries_max) checkpoint_wanted_ = true;
 }
 
 void Applier::answer_leader() {
+    CHECK(recovered_);  // admission would otherwise accept duplicates of events that are not replayed yet
     leader_waits_.reset();
     std::vector<StreamFacts> facts;
     for (const auto& [id, stream] : streams_)
@@ -555,29 +573,6 @@ void Applier::answer_leader() {
     }
     for (const auto& [id, view] : views_)
         if (view->build && view->build->has_caught_up() && outputs_.view_caught_up) outputs_.view_caught_up(id);
-}
-
-// Once SQLite's log is empty again, which takes a moment without readers.
-Status Applier::let_readers_in() {
-    if (readers_held_ && !in_transaction_ && TRY(database_->checkpoint_truncate())) hold_readers(false);
-    return {};
-}
-
-void Applier::hold_readers(bool hold) {
-    if (readers_held_ == hold) return;
-    readers_held_ = hold;
-    outputs_.hold_readers(hold);
-}
-
-// What SQLite's log holds goes to view.db, as far as readers let it. Without room that waits for a later settle().
-void Applier::copy_log() {
-    log_waits_ = in_transaction_ || !may_copy_log();
-    if (log_waits_) return;
-    const auto wal = database_->checkpoint_passive();
-    if (!wal) obs::log(obs::Level::warning, "sqlite_checkpoint", {{"error", wal.error().detail}});
-    // Readers that overlap without end keep SQLite's log from being reset: new ones wait until the present ones are
-    // done.
-    if (wal && wal.value() > options_.sqlite_log_bytes_max) hold_readers(true);
 }
 
 StreamFacts Applier::facts_of(const Stream& stream, bool with_recent) const {

@@ -3,7 +3,10 @@
 //
 // One SQLite transaction carries the rows, the log ends, the counters and the applied index, so that a reader's
 // snapshot is one index. After a crash the state store stands at L and SQLite at S >= L: from L to S state is rebuilt
-// and segments are written again, silently; rows are written from S on.
+// and segments are written again, silently; rows are written from S on. Between calls, checkpointed <= visible <=
+// applied.
+//
+// ViewDatabase (detail/view_database.h) owns that transaction, and DedupIds (detail/dedup_ids.h) the upkeep of ids.
 //
 // A state machine without threads: apply() and settle() by the apply thread, run_checkpoint() elsewhere,
 // checkpoint_done() here. Owner: the apply thread.
@@ -127,6 +130,7 @@ struct LastRemoval {
 };
 
 class FieldSampler;
+class ViewDatabase;
 
 class Applier {
   public:
@@ -178,15 +182,12 @@ class Applier {
     void checkpoint_done(CheckpointDone&& done);
     void want_checkpoint() { checkpoint_wanted_ = true; }
     void want_copy(CopyOrder&& order) { copy_orders_.push_back(std::move(order)); }  // each at a checkpoint of its own
-    bool ids_are_damaged() const { return repairing_ && !changing_ids_; }
+    bool ids_are_damaged() const;
     // This node leads from the entry behind `after` on: once that is applied and may be read, recovered() says what the
     // log holds, and what the leader should propose is said again.
     void tell_leader(LogIndex after) { leader_waits_ = after; }
     // Somebody met a dedup run that is damaged (repair.h).
-    void want_repair() {
-        repair_wanted_ = true;
-        next_repair_us_ = 0;
-    }
+    void want_repair();
     void run_repaired(RepairDone&& done);
     // A scrub found the run with this number damaged. True: the stream does without it now; else ask again later.
     bool mend_run(ObjectId stream, std::uint64_t number);
@@ -251,18 +252,19 @@ class Applier {
     struct View;
     struct PendingLate;
     class Build;
+    class DedupIds;
     class Flows;
     class Rewrites;
     class Purge;
     class Sections;
 
     Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::StateStore& state, Outputs outputs);
+    void assert_indexes() const;
     Status recover();
     Status recover_streams();
     Status recover_views(const std::string& engine);  // SQLite's version as of the checkpoint
     Status recover_catalog();
     Status remove_unlisted_files();
-    Status open_database();
 
     Status apply_entry(const log::Entry& entry, const log::EntryBuffer* buffer, std::vector<log::ControlDone>& done);
     Status apply_batch(const log::BatchSection& section, const log::EntryBuffer::Part* part, std::int64_t append_ms);
@@ -295,29 +297,7 @@ class Applier {
     // stream_schemas.cc
     Status put_in_registry(const log::ObjectPut& put, std::int64_t append_ms);
     Status bind_schemas(Stream& stream, std::int64_t append_ms);
-    // known_ids.cc
-    void expire_ids(Stream& stream);
-    void drop_past_runs(Stream& stream);
-    void unlink_past_run(Stream& stream, std::uint64_t number);
-    void tell_known_ids(const Stream& stream);
-    static std::string known_ids_of(const Stream& stream);
-    Status recover_known_ids();
-    void forget_past_runs(Stream& stream, std::int64_t through_ms);
-    Status forget_missing_past_runs(Stream& stream);
-    // id_changes.cc
-    void change_dedup_key(Stream& stream, bool from_now);
-    void forget_ids(const log::Remove& removed);
-    void await_ids(Stream& stream);
-    void end_id_change(Stream& stream);
-    Result<bool> advance_id_change(Stream& stream);
-    void adopt_changed_ids(Stream& stream, RepairDone&& done);
-    void drop_outdated_runs(Stream& stream, CheckpointDone::Stream& result);
-    // repair.cc
-    Status begin_repair();
-    RepairJob repair_job(Stream& stream, LogIndex removed_through) const;
-    void postpone_repair(Stream& stream) const;
-    void adopt_repaired();
-    static void give_up_run(Stream& stream, const dedup::RunState& lost, const std::string& why);
+    // definitions.cc
     Status define_view(const log::DefineView& define, std::int64_t append_ms);
     Status finish_replacement(View& view);
     Status drop_stream(ObjectId id, bool with_views);
@@ -336,13 +316,11 @@ class Applier {
     void set_stopped(View& view, const std::string& why);
 
     Status flush_logs();
-    Status add_checksums();
     Status commit_rows(bool durable);
     Status write_rows();
     // With the next row commit, unless view.db has this entry already.
     void write_later(RowWrite change);
     void exec_later(std::string sql);
-    Status begin_rows();
     Status spill_late();
     Status write_stream_rows(Stream& stream);
     Status write_view_rows(View& view);
@@ -357,23 +335,15 @@ class Applier {
     Status begin_checkpoint();
     bool is_copy_due() const { return !copy_orders_.empty() && applied_ >= copy_orders_.front().at_least; }
     void begin_copy(CheckpointJob& job);
-    Status let_readers_in();
-    void hold_readers(bool hold);
     bool has_disk_space();
-    std::uint64_t disk_space_for_log() const;
-    bool may_copy_log() const;
-    void copy_log();
     void touch(Stream& stream);
     StreamFacts facts_of(const Stream& stream, bool with_recent) const;
     StreamRecord record_of(const Stream& stream) const;
-    std::size_t kept_run_bytes() const;
     std::uint64_t dirty_bytes() const;
     std::uint64_t dirty_bytes_max();
     // What a running checkpoint writes of views, and what changed of them meanwhile or while the disk is full, is all
     // in memory, and it is enough.
     bool is_full();
-    std::uint64_t recent_ids_max() const;
-    void choose_runs();
     Status sync_logs();
     void publish_definitions();
     void tell_stream(const record::StreamPtr& stream);
@@ -386,7 +356,7 @@ class Applier {
     void unlink_later(std::vector<std::string> paths, bool tree);
     void unlink_later(const std::vector<dedup::RunPtr>& runs);
     // Replay below SQLite's index is silent. A view that is being built may have rows where nothing was replayed.
-    bool writes_rows() const { return applied_ > rows_index_ || recovered_; }
+    bool writes_rows() const;
 
     ApplyOptions options_;
     os::Disk& disk_;
@@ -395,7 +365,7 @@ class Applier {
     stream::StateStore& state_;
     stream::StateDrafts drafts_;
     Outputs outputs_;
-    std::unique_ptr<store::Database> database_;
+    std::unique_ptr<ViewDatabase> database_;  // outlives the statements of `views_`
     ApplyCounters counters_;
     ChangeNotes changes_;
     std::unique_ptr<FieldSampler> fields_;
@@ -405,6 +375,7 @@ class Applier {
     std::unique_ptr<Flows> flows_;
     std::unique_ptr<Rewrites> rewrites_;
     std::unique_ptr<Purge> purge_;
+    std::unique_ptr<DedupIds> ids_;
     std::map<ObjectId, CatalogRecord> catalog_;
     std::array<std::size_t, 2> catalog_counts_{};  // of catalog_: streams, views
     std::shared_ptr<stream::SharedCache> view_cache_ = std::make_shared<stream::SharedCache>();
@@ -420,23 +391,19 @@ class Applier {
     std::vector<ObjectId> catalog_changed_;     // since the last checkpoint
     std::vector<stream::StateChange> removed_;  // keys to delete at the next checkpoint
 
-    LogIndex applied_, rows_index_, checkpointed_;  // rows_index_: SQLite's at the start (S)
-    LogIndex checkpointing_;                        // of the checkpoint under way, or the last one
+    LogIndex applied_, checkpointed_;
+    LogIndex checkpointing_;  // of the checkpoint under way, or the last one
     Term applied_term_;
     std::int64_t last_append_ms_ = INT64_MIN, after_gap_ms_ = INT64_MIN;
     std::vector<log::Leap> leaps_;
     log::History history_;
     os::Snapshot<log::History> shown_history_{std::make_shared<log::History>()};  // as of its last epoch
     std::atomic<std::uint64_t> history_end_{0};
-    bool tried_checksums_ = false;  // in view.db, since the start
     std::atomic<std::uint64_t> visible_{0};
     bool recovered_ = false, definitions_changed_ = true;
     std::optional<LogIndex> leader_waits_;
-    std::vector<RowWrite> row_changes_;  // definition changes for the next row commit
     std::vector<PendingLate> late_;
     std::size_t late_bytes_ = 0;
-    bool readers_held_ = false;
-    bool log_waits_ = false;  // SQLite's, for room in view.db
     bool had_disk_space_ = true;
     std::uint64_t disk_space_needed_ = 0;
     LogIndex frees_at_;
@@ -444,7 +411,6 @@ class Applier {
     std::uint64_t unwritten_bytes_ = 0;  // of the entries since the last row commit
     std::size_t waiting_row_bytes_ = 0;
     std::vector<store::Value> row_columns_;  // scratch
-    bool in_transaction_ = false;            // late rows were spilled: the next row commit closes it
     std::vector<std::pair<LogIndex, std::vector<std::pair<log::ControlDone, Status>>>>
         answers_;                                    // told after the next row commit
     std::vector<std::shared_ptr<const void>> held_;  // bytes that queued appends point into
@@ -454,7 +420,6 @@ class Applier {
     // Builds moved, or runs were repaired, since the last checkpoint began: that adds nothing to the log.
     bool changed_beside_log_ = false;
     bool paused_ = false;
-    std::uint64_t recent_ids_ = 0;
     std::uint64_t fed_bytes_ = 0;         // to views since spill_views() last looked, as states at most
     std::uint64_t log_bytes_ = 0;         // applied since the last checkpoint began
     std::uint64_t checkpoint_bytes_ = 0;  // of the state of views, that the running checkpoint writes
@@ -462,11 +427,6 @@ class Applier {
     std::size_t builds_ = 0;              // flows that are being built
     bool build_is_behind_ = false;        // of one of them, after its last slice: entries wait
     bool busy_ = false;                   // an entry was applied since the last slice of a build
-    bool repair_wanted_ = false, repairing_ = false;
-    bool changing_ids_ = false;  // the job that runs is one of an IdChange
-    std::int64_t next_repair_us_ = 0;
-    std::optional<RepairDone> repaired_;        // waits for the end of a checkpoint
-    std::vector<dedup::RunPtr> replaced_runs_;  // by repaired ones, since the last checkpoint began
     struct Unlink {
         std::int64_t due_us = 0;
         LogIndex after;  // once a checkpoint at or past this index is durable
@@ -476,9 +436,6 @@ class Applier {
     };
     std::deque<Unlink> unlinks_;
     std::deque<CopyOrder> copy_orders_;
-    std::unique_ptr<store::Statement> put_applied_, put_ends_, put_journal_, put_known_ids_, put_counters_,
-        put_rewrites_, put_bad_times_, put_last_event_, put_view_, put_unmatched_, put_watermark_, put_window_,
-        delete_window_;
 };
 
 }  // namespace weir::apply

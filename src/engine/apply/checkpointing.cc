@@ -1,22 +1,15 @@
 // The applier's side of a checkpoint: what it hands to run_checkpoint() (checkpoint.cc), and what it takes back.
 #include "apply/applier.h"
+#include "apply/detail/dedup_ids.h"
 #include "apply/detail/state.h"
 #include "apply/flows/build.h"
 #include "apply/purge.h"
 #include "base/check.h"
-#include "base/limits.h"
 
-#include <algorithm>
 #include <functional>
 #include <utility>
 
 namespace weir::apply {
-namespace {
-
-constexpr std::uint64_t recent_id_bytes = 256;  // dedup memory an id costs until its checkpoint: tables, run, sorting
-constexpr std::uint64_t recent_ids_min = 16 * limits::kib;
-
-}  // namespace
 
 // Of the state of views, since the last checkpoint began.
 std::uint64_t Applier::dirty_bytes() const {
@@ -36,35 +29,9 @@ bool Applier::is_full() {
     return (checkpoint_running_ ? checkpoint_bytes_ : 0) + dirty_bytes() >= dirty_bytes_max();
 }
 
-// More start a checkpoint.
-std::uint64_t Applier::recent_ids_max() const {
-    return std::max(recent_ids_min, options_.dedup_memory / recent_id_bytes);
-}
-
-// Which streams' new ids become runs at this checkpoint: where there are many and, of the others, the most where all of
-// them together are too many to wait.
-void Applier::choose_runs() {
-    std::vector<std::pair<std::size_t, Stream*>> few;
-    std::size_t waiting = 0;
-    for (auto& [id, stream] : streams_) {
-        const std::size_t count = stream->recent_count();
-        stream->makes_runs = count >= options_.run_ids_min;
-        if (count == 0 || stream->makes_runs) continue;
-        few.emplace_back(count, stream.get());
-        waiting += count;
-    }
-    const std::size_t waiting_max = recent_ids_max() / 4;
-    if (waiting <= waiting_max) return;
-    std::ranges::stable_sort(few, std::greater<>(), &std::pair<std::size_t, Stream*>::first);
-    for (const auto& [count, stream] : few) {
-        if (waiting <= waiting_max / 2) break;
-        stream->makes_runs = stream->changed = true;
-        waiting -= count;
-    }
-}
-
 Status Applier::begin_checkpoint() {
     CHECK(!checkpoint_running_);
+    CHECK(recovered_);
     checkpoint_wanted_ = changed_beside_log_ = false;
     log_bytes_ = 0;
     checkpoint_running_ = true;
@@ -74,42 +41,20 @@ Status Applier::begin_checkpoint() {
     outputs_.checkpoint_began();
     // SQLite first: durable at this index, whatever its readers do.
     TRY(commit_rows(true));
+    CHECK(database_->index() == applied_);  // recovery relies on view.db not being behind the checkpoint
+    CHECK(held_.empty());                   // all appends are written, so the job's syncs cover them
 
     CheckpointJob job;
     job.applied = {applied_,      applied_term_, last_append_ms_, store::Database::engine_version(),
                    after_gap_ms_, leaps_,        present_.format, history_};
-    job.replaced_runs = std::exchange(replaced_runs_, {});
-    job.run_bytes_max = dedup::run_memory(options_.dedup_memory).bytes_max;
-    const std::size_t kept_bytes = kept_run_bytes();
-    choose_runs();
+    ids_->begin_checkpoint(job);
     open_log_files_ = 0;
     for (auto& [id, stream] : streams_) {
-        for (const auto& run : stream->runs)
-            job.run_bytes_held += run->memory_bytes();
         if (!stream->changed) continue;
         stream->changed = false;
         job.unsynced.add(stream->take_unsynced());
-
-        StreamRuns runs;
-        runs.id = id;
-        runs.dir = stream->dir + "/dedup";
-        runs.runs = stream->runs;
-        runs.kept_bytes = kept_bytes;
-        if (stream->makes_runs) {
-            stream->recent_before = stream->recent_count();
-            recent_ids_ -= stream->recent_before;
-            runs.fresh = stream->take_recent();
-            if (options_.may_lead_later) stream->sealed = runs.fresh;
-        }
-        recent_ids_ -= stream->expired.entries.size();
-        runs.expired = std::exchange(stream->expired, {});
-        runs.retain_ms = stream->def->retain_ms;
+        StreamRuns runs = ids_->seal(*stream);
         runs.record = record_of(*stream);
-        stream->checkpoint_within_ms = stream->def->schema.dedup_within_ms;
-        stream->checkpoint_key_version = stream->key_version;
-        stream->checkpoint_ends.clear();
-        for (const auto& partition : stream->partitions)
-            stream->checkpoint_ends.push_back(partition->end_offset());
         job.streams.push_back(std::move(runs));
     }
     if (!job.unsynced.folders.empty()) job.unsynced.folders.insert(options_.dir + "/streams");
@@ -155,24 +100,9 @@ void Applier::begin_copy(CheckpointJob& job) {
     };
 }
 
-// What admission lets a stream's runs keep, as it reckons too.
-std::size_t Applier::kept_run_bytes() const {
-    std::vector<std::size_t> wants;
-    for (const auto& [id, stream] : streams_) {
-        if (stream->def->schema.dedup_key.empty()) continue;
-        std::size_t bytes = 0;
-        auto add = [&bytes](std::uint64_t ids) { bytes += dedup::fences_bytes(ids) + dedup::filter_bytes(ids); };
-        for (const auto& run : stream->runs)
-            add(run->state().count);
-        for (const auto& [bucket, ids] : stream->recent)
-            add(ids.size());
-        wants.push_back(bytes);
-    }
-    return dedup::run_memory_level(dedup::run_memory(options_.dedup_memory).kept_bytes, std::move(wants));
-}
-
 void Applier::checkpoint_done(CheckpointDone&& done) {
     CHECK(checkpoint_running_);
+    CHECK(done.applied.index == checkpointing_);
     checkpoint_running_ = false;
     checkpointed_ = done.applied.index;
     drafts_.forget_sealed();
@@ -182,36 +112,12 @@ void Applier::checkpoint_done(CheckpointDone&& done) {
                                       std::memory_order_relaxed);
     for (auto& [id, view] : views_)
         view->checkpoint_done();
-    unlink_later(done.replaced_runs);
-    for (auto& result : done.streams) {
-        const auto it = streams_.find(result.id);
-        if (it == streams_.end()) continue;  // dropped meanwhile; its folder goes as a whole
-        Stream& stream = *it->second;
-        stream.next_run = std::max(stream.next_run, result.next_run);
-        stream.sealed.clear();
-        if (stream.checkpoint_key_version != stream.key_version) drop_outdated_runs(stream, result);
-        stream.runs = std::move(result.runs);
-        rebucket(stream.runs, stream.checkpoint_within_ms, stream.def->schema.dedup_within_ms);
-        for (const auto& run : stream.runs)
-            repair_wanted_ = repair_wanted_ || run->is_damaged();
-        stream.past_runs = std::move(result.past_runs);
-        for (const dedup::RunState& run : result.replaced_past_runs)
-            unlink_past_run(stream, run.number);
-        for (std::size_t p = 0; p < std::min(stream.known.size(), stream.checkpoint_ends.size()) && result.has_all_ids;
-             p++)
-            stream.known[p].to = std::max(stream.known[p].from, stream.checkpoint_ends[p]);
-        if (result.lost_past_ms != INT64_MIN) forget_past_runs(stream, result.lost_past_ms);
-        // What expired while the checkpoint ran.
-        expire_ids(stream);
-        drop_past_runs(stream);
-        tell_known_ids(stream);
-        outputs_.runs_adopted(facts_of(stream, false), result.has_all_ids ? done.applied.index : LogIndex(0));
-    }
-    adopt_repaired();
+    ids_->checkpoint_done(done);
     flows_->drop_seeds();
     purge_->checkpoint_done(done.has_rewritten_state);
     outputs_.checkpointed(done.applied.index, done.applied.term);
-    copy_log();
+    database_->copy_log();
+    assert_indexes();
 }
 
 StreamRecord Applier::record_of(const Stream& stream) const {

@@ -1,5 +1,6 @@
 // What there is and what it means: the catalog's entries, and the definitions that follow from them.
 #include "apply/applier.h"
+#include "apply/detail/dedup_ids.h"
 #include "apply/detail/state.h"
 #include "apply/field_sampler.h"
 #include "apply/flows/build.h"
@@ -291,7 +292,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
     stream.dead->set_options(partition_options(*def));
     stream.journal->set_options(journal_options(*def));
     if (has_new_key)
-        change_dedup_key(stream, define.key == log::DefineStream::Key::from_now);
+        ids_->change_key(stream, define.key == log::DefineStream::Key::from_now);
     else
         change_within(stream, old_within_ms, schema.dedup_within_ms);
     for (auto* view : stream.views) {
@@ -573,8 +574,7 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
         append_all(removal, "; DELETE FROM ", table, " WHERE stream = ", id.packed());
     exec_later(std::move(removal));
     std::erase(touched_, &stream);
-    recent_ids_ -= stream.recent_count() + stream.expired.entries.size();
-    counters_.id_changes_waiting -= stream.id_change.is_pending() ? 1 : 0;
+    ids_->drop_stream(stream);
     unlink_later({stream.dir}, true);
     purge_->note_removed();
     tell_gone(id, stream.def->name);

@@ -5,8 +5,9 @@
 //
 // Admission takes none of the stream's events from that entry on, and is given all ids anew when the change has ended.
 // So events only meet an unfinished change on a follower. Their ids come with them, and no job concerns those.
-#include "apply/applier.h"
+#include "apply/detail/dedup_ids.h"
 #include "apply/detail/state.h"
+#include "base/check.h"
 #include "obs/log.h"
 
 #include <algorithm>
@@ -15,12 +16,12 @@
 namespace weir::apply {
 
 // The stream has its new definition already.
-void Applier::change_dedup_key(Stream& stream, bool from_now) {
-    recent_ids_ -= stream.recent_count() + stream.expired.entries.size();
+void Applier::DedupIds::change_key(Stream& stream, bool from_now) {
+    remove_recent(stream.recent_count() + stream.expired.entries.size());
     stream.recent.clear();
     stream.sealed.clear();
     stream.expired = {};
-    unlink_later(std::exchange(stream.runs, {}));
+    self_.unlink_later(std::exchange(stream.runs, {}));
     for (const dedup::RunState& run : std::exchange(stream.past_runs, {}))
         unlink_past_run(stream, run.number);
     stream.unmendable.clear();
@@ -33,22 +34,22 @@ void Applier::change_dedup_key(Stream& stream, bool from_now) {
         stream.known[p] = {partition.end_offset(), partition.end_offset()};  // look-ups scan the earlier events
         has_events = has_events || partition.start_offset() < partition.end_offset();
     }
-    if (writes_rows())
+    if (self_.writes_rows())
         tell_known_ids(stream);
     else
         stream.ids_told = false;
     IdChange& change = stream.id_change;
     change.forgotten.clear();
-    change.key_index = from_now || !has_events ? LogIndex() : applied_;
-    change.until_ms = last_append_ms_;
-    change.since_ms =
-        log::older_than(*log::followed(leaps_, last_append_ms_), stream.def->schema.dedup_within_ms, last_append_ms_);
+    change.key_index = from_now || !has_events ? LogIndex() : self_.applied_;
+    change.until_ms = self_.last_append_ms_;
+    change.since_ms = log::older_than(*log::followed(self_.leaps_, self_.last_append_ms_),
+                                      stream.def->schema.dedup_within_ms, self_.last_append_ms_);
     await_ids(stream);
     if (change.key_index.value == 0) end_id_change(stream);
 }
 
-void Applier::forget_ids(const log::Remove& removed) {
-    Stream& stream = *streams_.at(removed.stream);
+void Applier::DedupIds::forget(const log::Remove& removed) {
+    Stream& stream = *self_.streams_.at(removed.stream);
     if (stream.def->schema.dedup_key.empty() || removed.partition == dead_letter_partition) return;
     std::vector<PlaceRange>& forgotten = stream.id_change.forgotten;
     for (const log::OffsetRange& range : removed.offsets)
@@ -57,31 +58,32 @@ void Applier::forget_ids(const log::Remove& removed) {
     join_ranges(forgotten);
     const auto is_forgotten = [&forgotten](const dedup::RunEntry& entry) { return has_place(forgotten, entry.place); };
     for (auto& [bucket, ids] : stream.recent)
-        recent_ids_ -= std::erase_if(ids, is_forgotten);
+        remove_recent(std::erase_if(ids, is_forgotten));
     std::erase_if(stream.recent, [](const auto& bucket) { return bucket.second.empty(); });
     await_ids(stream);
 }
 
-void Applier::await_ids(Stream& stream) {
-    counters_.id_changes_waiting += stream.id_change.is_pending() ? 0 : 1;
-    stream.id_change.index = applied_;
+void Applier::DedupIds::await_ids(Stream& stream) {
+    self_.counters_.id_changes_waiting += stream.id_change.is_pending() ? 0 : 1;
+    stream.id_change.index = self_.applied_;
     stream.next_repair_us = stream.repair_pause_us = 0;
-    touch(stream);
+    self_.touch(stream);
     want_repair();
-    if (recovered_ && outputs_.stream_altered) outputs_.stream_altered(facts_of(stream, false));
+    if (self_.recovered_ && self_.outputs_.stream_altered) self_.outputs_.stream_altered(self_.facts_of(stream, false));
 }
 
 // No checkpoint is making runs of the stream's present ids, so admission gets all of them.
-void Applier::end_id_change(Stream& stream) {
-    --counters_.id_changes_waiting;
+void Applier::DedupIds::end_id_change(Stream& stream) {
+    CHECK(stream.id_change.is_pending());
+    --self_.counters_.id_changes_waiting;
     stream.id_change = {};
-    stream.changed = changed_beside_log_ = checkpoint_wanted_ = true;
-    if (recovered_ && outputs_.stream_altered) outputs_.stream_altered(facts_of(stream, true));
+    stream.changed = self_.changed_beside_log_ = self_.checkpoint_wanted_ = true;
+    if (self_.recovered_ && self_.outputs_.stream_altered) self_.outputs_.stream_altered(self_.facts_of(stream, true));
 }
 
 // Begins the next job, or ends the change if it needs none. True: a job has begun. Runs between checkpoints, and after
 // the stream's damaged runs were repaired.
-Result<bool> Applier::advance_id_change(Stream& stream) {
+Result<bool> Applier::DedupIds::advance_id_change(Stream& stream) {
     const IdChange& change = stream.id_change;
     const bool reads_events = change.key_index.value != 0;
     std::vector<dedup::RunPtr> sources = change.forgotten.empty() ? std::vector<dedup::RunPtr>() : stream.runs;
@@ -90,7 +92,7 @@ Result<bool> Applier::advance_id_change(Stream& stream) {
         end_id_change(stream);
         return false;
     }
-    TRY(flush_logs());
+    TRY(self_.flush_logs());
     RepairJob job = repair_job(stream, change.key_index);
     if (reads_events) {
         job.purpose = RepairPurpose::new_key;
@@ -103,14 +105,12 @@ Result<bool> Applier::advance_id_change(Stream& stream) {
         job.left_out = change.forgotten;
         job.sources = std::move(sources);
     }
-    repairing_ = changing_ids_ = true;
-    next_repair_us_ = 0;
-    outputs_.repair_run(std::move(job));
+    start_job(std::move(job));
     return true;
 }
 
 // The job may be outdated: runs expire, and later entries ask for more.
-void Applier::adopt_changed_ids(Stream& stream, RepairDone&& done) {
+void Applier::DedupIds::adopt_changed_ids(Stream& stream, RepairDone&& done) {
     IdChange& change = stream.id_change;
     const std::int64_t within_ms = stream.def->schema.dedup_within_ms;
     const bool is_current = done.asked_at == (done.purpose == RepairPurpose::new_key ? change.key_index : change.index);
@@ -128,9 +128,9 @@ void Applier::adopt_changed_ids(Stream& stream, RepairDone&& done) {
         return;
     }
     stream.repair_pause_us = 0;
-    stream.changed = changed_beside_log_ = true;
+    stream.changed = self_.changed_beside_log_ = true;
     if (done.purpose == RepairPurpose::new_key) {
-        if (!is_current) return unlink_later(done.runs);
+        if (!is_current) return self_.unlink_later(done.runs);
         rebucket(done.runs, done.within_ms, within_ms);
         stream.buckets_behind += done.within_ms == within_ms ? 0 : 1;
         stream.runs.insert(stream.runs.end(), done.runs.begin(), done.runs.end());
@@ -139,7 +139,7 @@ void Applier::adopt_changed_ids(Stream& stream, RepairDone&& done) {
     for (auto& [number, run] : done.rewritten) {
         const auto old = std::ranges::find(stream.runs, number, [](const auto& one) { return one->state().number; });
         if (old == stream.runs.end()) {
-            if (run != nullptr) unlink_later({run});
+            if (run != nullptr) self_.unlink_later({run});
             continue;
         }
         replaced_runs_.push_back(*old);
@@ -149,15 +149,15 @@ void Applier::adopt_changed_ids(Stream& stream, RepairDone&& done) {
             stream.runs.erase(old);
     }
     if (done.purpose == RepairPurpose::forget && is_current) change.forgotten.clear();
-    expire_ids(stream);
+    expire(stream);
     if (!change.is_pending() || change.key_index.value != 0 || !change.forgotten.empty()) return;
     obs::log(obs::Level::info, "dedup_ids_rewritten", {{"stream", stream.def->name}});
     end_id_change(stream);
 }
 
 // The checkpoint began under an earlier key.
-void Applier::drop_outdated_runs(Stream& stream, CheckpointDone::Stream& result) {
-    unlink_later(std::exchange(result.runs, {}));
+void Applier::DedupIds::drop_outdated_runs(Stream& stream, CheckpointDone::Stream& result) {
+    self_.unlink_later(std::exchange(result.runs, {}));
     for (const dedup::RunState& run : std::exchange(result.past_runs, {}))
         unlink_past_run(stream, run.number);
     result.lost_past_ms = INT64_MIN;

@@ -1,7 +1,7 @@
 // What readers look up events by: the runs of the dedup index, and those that it has done with (dedup/known_ids.h).
 #include "dedup/known_ids.h"
 
-#include "apply/applier.h"
+#include "apply/detail/dedup_ids.h"
 #include "apply/detail/state.h"
 #include "obs/log.h"
 
@@ -14,7 +14,7 @@
 namespace weir::apply {
 
 // Ids of expired buckets are of no more use to dedup; their events are still there.
-void Applier::expire_ids(Stream& stream) {
+void Applier::DedupIds::expire(Stream& stream) {
     const std::int64_t within_ms = stream.def->schema.dedup_within_ms;
     std::int64_t damaged_ms = INT64_MIN;
     std::erase_if(stream.runs, [&](const auto& run) {
@@ -33,7 +33,7 @@ void Applier::expire_ids(Stream& stream) {
         const auto& [bucket, ids] = *stream.recent.begin();
         stream.changed = true;
         if (is_small) {
-            recent_ids_ -= ids.size();
+            remove_recent(ids.size());
             for (const auto& entry : ids) {
                 auto& known = stream.known[static_cast<std::size_t>(entry.place.partition())];
                 known.from = std::max(known.from, entry.place.offset() + 1);
@@ -49,7 +49,7 @@ void Applier::expire_ids(Stream& stream) {
 }
 
 // A past run goes with the last of its events; those of the answers at once, for only dedup asks for them.
-void Applier::drop_past_runs(Stream& stream) {
+void Applier::DedupIds::drop_past_runs(Stream& stream) {
     std::int64_t oldest_ms = INT64_MAX;
     for (const auto& partition : stream.partitions) {
         if (stream.def->id.is_null()) break;
@@ -65,7 +65,7 @@ void Applier::drop_past_runs(Stream& stream) {
 }
 
 // A past run serves look-ups alone: where one is damaged or gone, its events are scanned instead, and all before them.
-void Applier::forget_past_runs(Stream& stream, std::int64_t through_ms) {
+void Applier::DedupIds::forget_past_runs(Stream& stream, std::int64_t through_ms) {
     std::erase_if(stream.past_runs, [&](const dedup::RunState& run) {
         if (run.bucket > through_ms) return false;
         unlink_past_run(stream, run.number);
@@ -79,15 +79,15 @@ void Applier::forget_past_runs(Stream& stream, std::int64_t through_ms) {
         known.from = std::max(known.from, later == state.segments.end() ? state.end_offset : later->base_offset);
         known.to = std::max(known.to, known.from);
     }
-    stream.changed = changed_beside_log_ = true;
+    stream.changed = self_.changed_beside_log_ = true;
     obs::log(obs::Level::warning, "past_ids_lost",
              {{"stream", stream.def->name},
               {"what", "a file of expired dedup ids is damaged or missing: looking up older events by id is slower"}});
 }
 
-Status Applier::forget_missing_past_runs(Stream& stream) {
+Status Applier::DedupIds::forget_missing_past_runs(Stream& stream) {
     if (stream.past_runs.empty()) return {};
-    auto names = disk_.list(stream.dir + "/dedup");
+    auto names = self_.disk_.list(stream.dir + "/dedup");
     if (!names && names.error().code != Errc::not_found) return std::move(names).error();
     const std::vector<std::string> present = names ? std::move(names).value() : std::vector<std::string>();
     std::int64_t missing_ms = INT64_MIN;
@@ -98,34 +98,33 @@ Status Applier::forget_missing_past_runs(Stream& stream) {
     return {};
 }
 
-void Applier::unlink_past_run(Stream& stream, std::uint64_t number) {
+void Applier::DedupIds::unlink_past_run(Stream& stream, std::uint64_t number) {
     const auto use = stream.past_uses.extract(number);
-    unlinks_.push_back({clock_.monotonic_us() + options_.unlink_after_us, applied_,
-                        dedup::run_path(stream.dir + "/dedup", number), false,
-                        use.empty() ? std::weak_ptr<const void>() : use.mapped()});
+    self_.unlinks_.push_back({self_.clock_.monotonic_us() + self_.options_.unlink_after_us, self_.applied_,
+                              dedup::run_path(stream.dir + "/dedup", number), false,
+                              use.empty() ? std::weak_ptr<const void>() : use.mapped()});
 }
 
-std::string Applier::known_ids_of(const Stream& stream) {
+std::string Applier::DedupIds::known_ids_of(const Stream& stream) {
     return dedup::KnownIds{stream.all_runs(), stream.known}.encode();
 }
 
-// With the next row commit.
-void Applier::tell_known_ids(const Stream& stream) {
+void Applier::DedupIds::tell_known_ids(const Stream& stream) {
     if (stream.def->schema.dedup_key.empty() || stream.def->id.is_null()) return;
-    row_changes_.push_back([this, id = stream.def->id.packed(), state = known_ids_of(stream)](store::Database&) {
-        return put_known_ids_->run(id, store::Value::of_blob(state));
+    self_.database_->write_later([this, id = stream.def->id.packed(), state = known_ids_of(stream)](store::Database&) {
+        return self_.database_->statements().put_known_ids->run(id, store::Value::of_blob(state));
     });
-    unsettled_ = true;
+    self_.unsettled_ = true;
 }
 
 // A crash may have come between a checkpoint and the row commit that tells of its runs. What SQLite has then names
 // files that the checkpoint has merged.
-Status Applier::recover_known_ids() {
+Status Applier::DedupIds::recover_known_ids() {
     std::unordered_map<std::int64_t, std::string> told;
-    auto read = TRY(database_->prepare("SELECT stream, state FROM _known_ids"));
+    auto read = TRY(self_.database_->prepare("SELECT stream, state FROM _known_ids"));
     while (TRY(read->step()))
         told[read->column(0).integer] = read->column(1).text;
-    for (const auto& [id, stream] : streams_)
+    for (const auto& [id, stream] : self_.streams_)
         stream->ids_told = told[static_cast<std::int64_t>(id.packed())] == known_ids_of(*stream);
     return {};
 }

@@ -75,7 +75,7 @@ Status Applier::Purge::add(log::ObjectPut record, std::int64_t append_ms) {
     self_.counters_.deletions++;
     const ObjectId stream = ObjectId::from_packed(leading_number<std::uint64_t>(record.body[4]));
     if (self_.streams_.contains(stream)) self_.record_change(stream, record.body[1], {record.body[0], record.body[2]});
-    TRY(self_.begin_rows());
+    TRY(self_.database_->begin());
     std::string drops;
     const auto names = TRY(self_.database_->prepare("SELECT name FROM sqlite_master WHERE name GLOB 'keys_*'"));
     while (TRY(names->step()))
@@ -220,9 +220,9 @@ Result<bool> Applier::Purge::take_step(std::int64_t now_us) {
             if (!TRY(rewrite_rows())) return false;
             break;
         case Step::rows_log: {
-            if (self_.in_transaction_) TRY(self_.commit_rows(false));
-            const bool is_empty = TRY(self_.database_->checkpoint_truncate());
-            if (is_deletion_) self_.hold_readers(!is_empty);
+            if (self_.database_->in_transaction()) TRY(self_.commit_rows(false));
+            const bool is_empty = TRY(self_.database_->truncate_log());
+            if (is_deletion_) self_.database_->hold_readers(!is_empty);
             if (!is_empty) return false;
             in_round_.in_stores = false;
             // No query has an older snapshot, so none needs the files that RETAIN and DROP have left.

@@ -1,21 +1,16 @@
 // Opening a shard at its checkpoint, before the log after it is replayed.
-#include "apply/activity_tables.h"
 #include "apply/applier.h"
+#include "apply/detail/dedup_ids.h"
 #include "apply/detail/state.h"
-#include "apply/field_sampler.h"
 #include "apply/flows/build.h"
 #include "apply/purge.h"
 #include "apply/registry.h"
-#include "apply/resent.h"
 #include "apply/tables.h"
-#include "base/wire.h"
 #include "dedup/run.h"
 #include "obs/log.h"
 #include "sql/statement.h"
 
 #include <algorithm>
-#include <array>
-#include <cstring>
 #include <functional>
 #include <set>
 #include <utility>
@@ -33,23 +28,6 @@ Result<std::vector<std::pair<ObjectId, Record>>> read_records(stream::StateStore
         return {};
     }));
     return records;
-}
-
-// SQLite reads a page that the end of its file cuts in two as if zeros stood behind the cut, and answers with them. A
-// page that is not there at all it takes from its log, or says that it is gone.
-Status cut_to_whole_pages(os::Disk& disk, const std::string& path) {
-    constexpr std::uint64_t page_bytes_at = 16;
-    auto file = disk.open(path, os::OpenMode::write);
-    if (!file) return file.error().code == Errc::not_found ? Status() : Status(file.error());
-    be16 stored;
-    std::array<char, sizeof stored> bytes{};
-    if (TRY(file.value()->read_at(page_bytes_at, bytes)) < bytes.size()) return {};
-    std::memcpy(&stored, bytes.data(), sizeof stored);
-    const std::uint64_t page_bytes = stored == 1 ? 65'536 : static_cast<std::uint16_t>(std::int16_t{stored});
-    const std::uint64_t size = TRY(file.value()->size());
-    if (page_bytes == 0 || size % page_bytes == 0) return {};
-    obs::log(obs::Level::error, "database_cut_short", {{"file", path}, {"bytes", std::to_string(size)}});
-    return file.value()->truncate(size - size % page_bytes);
 }
 
 }  // namespace
@@ -81,7 +59,8 @@ Status Applier::recover() {
     TRY(scan_state(state_, log::producers_key, std::bind_front(&log::Producers::restore, &producers_)));
     TRY(consumer_groups_.recover(state_));
     TRY(staging_.recover(state_));
-    TRY(open_database());
+    TRY(database_->open());
+    visible_ = applied_.value;
     TRY(flows_->find_seeds());
     // Before any file is removed: what looks unlisted may be listed in the part that is missing.
     TRY(may_start({.dir = options_.dir,
@@ -89,7 +68,7 @@ Status Applier::recover() {
                    .log_end = options_.last_at_start,
                    .log_checkpoint = options_.wal_checkpoint,
                    .checkpoint = checkpointed_,
-                   .rows = rows_index_,
+                   .rows = database_->index_at_start(),
                    .engine = engine,
                    .has_views = std::ranges::any_of(views_, [](const auto& view) { return !view.second->stopped(); }),
                    .is_restored = is_restored_at(disk_, options_.dir, checkpointed_)}));
@@ -99,7 +78,7 @@ Status Applier::recover() {
                   {"now", now},
                   {"what", "views keep their rows; to recompute them, DROP and CREATE the views"}});
     }
-    TRY(recover_known_ids());
+    TRY(ids_->recover_known_ids());
     return remove_unlisted_files();
 }
 
@@ -154,38 +133,10 @@ Status Applier::recover_streams() {
         stream->had_runs = is_there(stream->dir + "/dedup");
 
         stream->arrivals = {record.first_arrival_ms, record.last_arrival_ms, leaps};
-        for (auto& ids : record.waiting_ids) {
-            recent_ids_ += ids.entries.size();
-            for (const auto& entry : ids.entries) {
-                auto& known = stream->known[static_cast<std::size_t>(entry.place.partition())];
-                known.to = std::max(known.from, std::min(known.to, entry.place.offset()));
-            }
-            stream->recent[ids.bucket] = std::move(ids.entries);
-        }
         definition_bytes_ += stream->def->statement.size();
         streams_[id] = std::move(stream);
     }
-    // Newest runs get their filters first; what does not fit costs a page read a look-up.
-    std::vector<std::size_t> wants;
-    for (const auto& [id, record] : records) {
-        std::size_t bytes = 0;
-        for (const auto& run : record.runs)
-            bytes += dedup::fences_bytes(run.count) + dedup::filter_bytes(run.count);
-        wants.push_back(bytes);
-    }
-    const std::size_t kept_bytes =
-        dedup::run_memory_level(dedup::run_memory(options_.dedup_memory).kept_bytes, std::move(wants));
-    for (const auto& [id, record] : records) {
-        auto& stream = *streams_.at(id);
-        stream.runs = TRY(prefixed(dedup::open_runs(disk_, stream.dir + "/dedup", record.runs, kept_bytes),
-                                   "dedup index of stream ", record.name, ": "));
-        for (const auto& run : stream.runs)
-            repair_wanted_ = repair_wanted_ || run->is_damaged();
-        repair_wanted_ = repair_wanted_ || stream.id_change.is_pending();
-        counters_.id_changes_waiting += stream.id_change.is_pending() ? 1 : 0;
-        TRY(forget_missing_past_runs(stream));
-    }
-    return {};
+    return ids_->recover(records);
 }
 
 Status Applier::recover_views(const std::string& engine) {
@@ -249,51 +200,6 @@ Status Applier::remove_unlisted_files() {
     }
     for (const auto& [id, stream] : streams_)
         if (stream->had_runs) TRY(dedup::remove_unlisted_runs(disk_, stream->dir + "/dedup", stream->all_runs()));
-    return {};
-}
-
-Status Applier::open_database() {
-    const std::string path = options_.dir + "/view.db";
-    TRY(cut_to_whole_pages(disk_, path));
-    store::DatabaseOptions database = options_.database;
-    if (database.wait_for_disk_space) {
-        database.wait_for_disk_space = [this, wait = options_.database.wait_for_disk_space] {
-            hold_readers(false);  // the log cannot be emptied before there is room
-            return wait();
-        };
-    }
-    database_ = TRY(store::Database::open(path, database));
-    for (const char* ddl : {tables_ddl, group_tables_ddl, transaction_tables_ddl, resent_ddl, activity_ddl, fields_ddl})
-        TRY(database_->exec(ddl));
-    auto read = TRY(database_->prepare("PRAGMA user_version"));
-    const bool is_told = TRY(read->step()) && read->column(0).integer == tables_version;
-    read.reset();
-    // It would write each time, also on a full disk.
-    if (!is_told) TRY(database_->exec(concat("PRAGMA user_version = ", tables_version)));
-    read = TRY(database_->prepare("SELECT idx FROM _applied"));
-    if (TRY(read->step())) rows_index_ = LogIndex(static_cast<std::uint64_t>(read->column(0).integer));
-    read.reset();
-    put_applied_ =
-        TRY(database_->prepare("INSERT INTO _applied VALUES (1, ?1, ?2) ON CONFLICT DO UPDATE SET idx = excluded.idx, "
-                               "append_time = excluded.append_time"));
-    put_ends_ = TRY(database_->prepare("INSERT OR REPLACE INTO _ends VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)"));
-    put_rewrites_ = TRY(database_->prepare("INSERT OR REPLACE INTO _rewrites VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)"));
-    put_journal_ = TRY(database_->prepare("INSERT OR REPLACE INTO _journals VALUES (?1, ?2)"));
-    put_known_ids_ = TRY(database_->prepare("INSERT OR REPLACE INTO _known_ids VALUES (?1, ?2)"));
-    put_last_event_ = TRY(database_->prepare("INSERT OR REPLACE INTO _last_events VALUES (?1, ?2)"));
-    put_bad_times_ = TRY(database_->prepare("INSERT OR REPLACE INTO _bad_times VALUES (?1, ?2)"));
-    put_counters_ = TRY(database_->prepare("INSERT OR REPLACE INTO _counters VALUES (?1, ?2, ?3, ?4, ?5)"));
-    // No number of rows: triggers of the view's table count them (tables.h).
-    put_view_ = TRY(database_->prepare(
-        "INSERT INTO _views VALUES (?1, coalesce(?2, 0), ?3, ?4, ?5, ?6, ?7) ON CONFLICT DO UPDATE SET "
-        "row_count = coalesce(?2 - coalesce((SELECT rows FROM _erased_rows WHERE view = ?1), 0), row_count), "
-        "seen = excluded.seen, filtered = excluded.filtered, "
-        "windowed = excluded.windowed, late = excluded.late, open_groups = excluded.open_groups"));
-    put_unmatched_ = TRY(database_->prepare("UPDATE _flows SET unmatched = ?2 WHERE id = ?1"));
-    put_watermark_ = TRY(database_->prepare("INSERT OR REPLACE INTO _watermarks VALUES (?1, ?2, ?3, ?4, ?5)"));
-    put_window_ = TRY(database_->prepare("INSERT OR REPLACE INTO _windows VALUES (?1, ?2, ?3, ?4)"));
-    delete_window_ = TRY(database_->prepare("DELETE FROM _windows WHERE view = ?1 AND window_start = ?2"));
-    visible_ = applied_.value;
     return {};
 }
 

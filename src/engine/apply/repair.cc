@@ -1,9 +1,10 @@
 #include "apply/repair.h"
 
-#include "apply/applier.h"
+#include "apply/detail/dedup_ids.h"
 #include "apply/detail/state.h"
 #include "apply/flows/stored_events.h"
 #include "apply/tables.h"
+#include "base/check.h"
 #include "base/limits.h"
 #include "dedup/index.h"
 #include "dedup/known_ids.h"
@@ -275,9 +276,9 @@ RepairDone repair_run(os::Disk& disk, const RepairJob& job, const std::function<
 // ---- what the applier does about it ---------------------------------------------------------------------------------
 
 // Returns a job that leaves out the events that were deleted up to an entry, and that this node's files still have.
-RepairJob Applier::repair_job(Stream& stream, LogIndex removed_through) const {
-    RepairJob job{
-        options_.dir, stream.def, options_.fingerprint_key, stream.read_bounds(), stream.journal->state(), {}};
+RepairJob Applier::DedupIds::repair_job(Stream& stream, LogIndex removed_through) const {
+    RepairJob job{self_.options_.dir,      stream.def, self_.options_.fingerprint_key, stream.read_bounds(),
+                  stream.journal->state(), {}};
     job.next_run = std::exchange(stream.next_run, stream.next_run + repair_numbers);
     for (PartitionNo p = 0; p < std::ssize(stream.partitions); p++) {
         for (const log::Removal& removal : stream.partition(p).rewrites().waiting) {
@@ -290,21 +291,22 @@ RepairJob Applier::repair_job(Stream& stream, LogIndex removed_through) const {
     return job;
 }
 
-void Applier::postpone_repair(Stream& stream) const {
+void Applier::DedupIds::postpone_repair(Stream& stream) const {
     stream.repair_pause_us = std::clamp(stream.repair_pause_us * 2, try_again_us, try_again_us_max);
-    stream.next_repair_us = clock_.monotonic_us() + stream.repair_pause_us;
+    stream.next_repair_us = self_.clock_.monotonic_us() + stream.repair_pause_us;
 }
 
 // One run at a time, between checkpoints: those number runs too.
-Status Applier::begin_repair() {
-    if (paused_ || !repair_wanted_ || repairing_ || checkpoint_running_ || !recovered_ || !outputs_.repair_run)
+Status Applier::DedupIds::begin_job() {
+    if (self_.paused_ || work_ != Work::due || self_.checkpoint_running_ || !self_.recovered_ ||
+        !self_.outputs_.repair_run)
         return {};
-    const std::int64_t now_us = clock_.monotonic_us();
-    if (now_us < next_repair_us_) return {};
-    next_repair_us_ = INT64_MAX;
-    for (auto& [id, stream] : streams_) {
+    const std::int64_t now_us = self_.clock_.monotonic_us();
+    if (now_us < next_look_us_) return {};
+    next_look_us_ = INT64_MAX;
+    for (auto& [id, stream] : self_.streams_) {
         if (now_us < stream->next_repair_us) {  // others do not wait for it
-            next_repair_us_ = std::min(next_repair_us_, stream->next_repair_us);
+            next_look_us_ = std::min(next_look_us_, stream->next_repair_us);
             continue;
         }
         for (const auto& run : stream->runs) {
@@ -316,7 +318,7 @@ Status Applier::begin_repair() {
             // last.
             const std::int64_t oldest_bucket = lost.bucket - std::int64_t{stream->buckets_behind};
             const std::int64_t first_bucket = std::max(oldest_bucket, stream->expired_bucket + 1);
-            TRY(flush_logs());
+            TRY(self_.flush_logs());
             // What has expired of it is of use to look-ups alone.
             if (first_bucket > oldest_bucket) forget_past_runs(*stream, first_bucket * width_ms - 1);
             // The new run has each id once, so an event from before SET DEDUP KEY could hide a later one from look-ups.
@@ -328,23 +330,23 @@ Status Applier::begin_repair() {
             }
             obs::log(obs::Level::warning, "dedup_run_damaged",
                      {{"stream", def.name}, {"file", run->path()}, {"what", "it is rebuilt from the events"}});
-            RepairJob job = repair_job(*stream, applied_);
+            RepairJob job = repair_job(*stream, self_.applied_);
             job.lost = lost;
             job.first_bucket = first_bucket;
             job.lacks_events = dedup::bucket_of(stream->cut_by_max_ms, within_ms) >= first_bucket;
-            repairing_ = true;
-            next_repair_us_ = 0;
-            outputs_.repair_run(std::move(job));
+            start_job(std::move(job));
             return {};
         }
         if (stream->id_change.is_pending() && TRY(advance_id_change(*stream))) return {};
     }
-    repair_wanted_ = next_repair_us_ != INT64_MAX;
-    if (!repair_wanted_) next_repair_us_ = 0;
+    if (next_look_us_ == INT64_MAX) {
+        move_to(Work::none);
+        next_look_us_ = 0;
+    }
     return {};
 }
 
-void Applier::give_up_run(Stream& stream, const dedup::RunState& lost, const std::string& why) {
+void Applier::DedupIds::give_up_run(Stream& stream, const dedup::RunState& lost, const std::string& why) {
     stream.unmendable.insert(lost.number);
     obs::log(obs::Level::error, "dedup_run_lost",
              {{"stream", stream.def->name},
@@ -354,10 +356,10 @@ void Applier::give_up_run(Stream& stream, const dedup::RunState& lost, const std
               {"try", "restore the data directory from a backup, or send to another stream"}});
 }
 
-bool Applier::mend_run(ObjectId stream, std::uint64_t number) {
-    const auto found = streams_.find(stream);
-    if (found == streams_.end()) return true;
-    if (paused_ || checkpoint_running_) return false;  // that has its own lists of runs
+bool Applier::DedupIds::mend_run(ObjectId stream, std::uint64_t number) {
+    const auto found = self_.streams_.find(stream);
+    if (found == self_.streams_.end()) return true;
+    if (self_.paused_ || self_.checkpoint_running_) return false;  // that has its own lists of runs
     Stream& owner = *found->second;
     for (const dedup::RunPtr& run : owner.runs) {
         if (run->state().number != number) continue;
@@ -372,25 +374,27 @@ bool Applier::mend_run(ObjectId stream, std::uint64_t number) {
     return true;
 }
 
-void Applier::run_repaired(RepairDone&& done) {
-    if (paused_) return;  // the last checkpoint may be made already; the next start removes the files
-    repaired_ = std::move(done);
+void Applier::DedupIds::job_done(RepairDone&& done) {
+    CHECK(has_job());
+    CHECK(!job_result_);
+    if (self_.paused_) return;  // the last checkpoint may be made already; the next start removes the files
+    job_result_ = std::move(done);
     adopt_repaired();
 }
 
 // A checkpoint that is running has a list of runs of its own: after it.
-void Applier::adopt_repaired() {
-    if (!repaired_ || checkpoint_running_) return;
-    RepairDone done = std::move(*repaired_);
-    repaired_.reset();
-    repairing_ = changing_ids_ = false;
-    const auto it = streams_.find(done.stream);
-    if (it == streams_.end()) return;  // dropped meanwhile; its folder goes as a whole
+void Applier::DedupIds::adopt_repaired() {
+    if (!job_result_ || self_.checkpoint_running_) return;
+    RepairDone done = std::move(*job_result_);
+    job_result_.reset();
+    move_to(Work::due);
+    const auto it = self_.streams_.find(done.stream);
+    if (it == self_.streams_.end()) return;  // dropped meanwhile; its folder goes as a whole
     Stream& stream = *it->second;
     if (done.purpose != RepairPurpose::damage) return adopt_changed_ids(stream, std::move(done));
     const auto old =
         std::ranges::find_if(stream.runs, [&](const auto& run) { return run->state().number == done.lost.number; });
-    if (old == stream.runs.end()) return unlink_later(done.runs);  // its bucket expired meanwhile
+    if (old == stream.runs.end()) return self_.unlink_later(done.runs);  // its bucket expired meanwhile
     if (!done.status) {
         const Error& error = done.status.error();
         if (error.code == Errc::corrupt) return give_up_run(stream, done.lost, error.detail);
@@ -426,9 +430,9 @@ void Applier::adopt_repaired() {
     stream.runs.erase(replaced, stream.runs.end());
     rebucket(done.runs, done.within_ms, stream.def->schema.dedup_within_ms);
     stream.runs.insert(stream.runs.end(), done.runs.begin(), done.runs.end());
-    expire_ids(stream);
-    stream.changed = changed_beside_log_ = checkpoint_wanted_ = true;
-    outputs_.runs_adopted(facts_of(stream, false), LogIndex(0));
+    expire(stream);
+    stream.changed = self_.changed_beside_log_ = self_.checkpoint_wanted_ = true;
+    self_.outputs_.runs_adopted(self_.facts_of(stream, false), LogIndex(0));
 }
 
 }  // namespace weir::apply

@@ -362,7 +362,7 @@ void Applier::Rewrites::begin_thinning() {
 // its log only as far as the oldest reader has it, which tells when those queries have ended.
 void Applier::Rewrites::look_at_readers() {
     const std::int64_t now_us = self_.clock_.monotonic_us();
-    if (now_us < awaited_.next_look_us || self_.in_transaction_ || !self_.may_copy_log()) return;
+    if (now_us < awaited_.next_look_us || !self_.database_->may_copy_log()) return;
     const auto copy = self_.database_->prepare("PRAGMA main.wal_checkpoint(PASSIVE)");
     const Result<bool> has_row = copy ? copy.value()->step() : copy.error();
     awaited_.next_look_us = now_us + readers_look_us;

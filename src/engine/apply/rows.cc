@@ -5,8 +5,8 @@
 #include "apply/field_sampler.h"
 #include "apply/flows/build.h"
 #include "apply/tables.h"
+#include "base/check.h"
 #include "base/crc32c.h"
-#include "obs/log.h"
 #include "os/thread.h"
 #include "record/overflows.h"
 
@@ -51,14 +51,16 @@ Status write_row_view(store::Database& database, ObjectId id, RowFlow& rows) {
 Status Applier::commit_rows(bool durable) {
     TRY(flush_logs());
     // SQLite may hold this index from before a restart, and not durably: a checkpoint must sync it all the same.
-    const bool writes = writes_rows() || ((rewrites_->take_news() || durable) && applied_ == rows_index_);
-    if (writes && (unsettled_ || durable || !row_changes_.empty())) {
-        const Status written = write_rows();
-        if (!written && in_transaction_) database_->rollback();
-        in_transaction_ = false;
-        TRY(written);
-        TRY(database_->commit(durable));
-        if (!durable) TRY(add_checksums());
+    const bool writes =
+        writes_rows() || ((rewrites_->take_news() || durable) && applied_ == database_->index_at_start());
+    if (writes && (unsettled_ || durable || database_->has_waiting_writes())) {
+        if (Status written = write_rows(); !written) {
+            database_->rollback();
+            return written;
+        }
+        TRY(database_->commit(applied_, last_append_ms_ == INT64_MIN ? 0 : last_append_ms_, durable));
+        // Version 0.2 would write pages without checksums.
+        if (!durable && present_.format >= Format::v4) TRY(database_->add_checksums());
         counters_.row_commits.fetch_add(1, std::memory_order_relaxed);
         visible_ = applied_.value;
     } else if (!writes) {
@@ -75,6 +77,7 @@ Status Applier::commit_rows(bool durable) {
         touched_.clear();
         visible_ = applied_.value;
     }
+    CHECK(visible() == applied_);  // what is answered below must be readable
     unsettled_ = false;
     unwritten_bytes_ = 0;
     if (definitions_changed_ && recovered_) publish_definitions();
@@ -89,32 +92,16 @@ Status Applier::commit_rows(bool durable) {
     return {};
 }
 
-// Version 0.2 would write pages without them. After a failure the next start tries again.
-Status Applier::add_checksums() {
-    if (present_.format < Format::v4 || database_->has_checksums() || std::exchange(tried_checksums_, true)) return {};
-    const std::uint64_t free_bytes = TRY(disk_.free_bytes(options_.dir));
-    Status added = database_->rewrite(free_bytes - std::min(free_bytes, limits::disk_reserve_bytes));
-    if (added || added.error().code == Errc::corrupt) return added;
-    obs::log(obs::Level::warning, "views_without_checksums", {{"error", added.error().detail}});
-    return {};
+bool Applier::writes_rows() const {
+    return applied_ > database_->index_at_start() || recovered_;
 }
 
 void Applier::write_later(RowWrite change) {
-    if (change && writes_rows()) row_changes_.push_back(std::move(change));
+    if (change && writes_rows()) database_->write_later(std::move(change));
 }
 
 void Applier::exec_later(std::string sql) {
     write_later([text = std::move(sql)](store::Database& database) { return database.exec(text); });
-}
-
-// Opens the transaction, definitions first: what follows may need their tables.
-Status Applier::begin_rows() {
-    if (!in_transaction_) TRY(database_->begin());
-    in_transaction_ = true;
-    for (const auto& change : row_changes_)
-        TRY(change(*database_));
-    row_changes_.clear();
-    return {};
 }
 
 Status Applier::write_rows() {
@@ -125,18 +112,17 @@ Status Applier::write_rows() {
         tell_needs(*stream);
     }
     touched_.clear();
-    TRY(fields_->write(*database_));
-    TRY(staging_.write_rows(*database_, options_.shard));
+    TRY(fields_->write(database_->connection()));
+    TRY(staging_.write_rows(database_->connection(), options_.shard));
     for (auto& [id, view] : views_) {
         if (view->touched) TRY(write_view_rows(*view));
     }
-    TRY(write_waiting_rows());
-    return put_applied_->run(applied_.value, last_append_ms_ == INT64_MIN ? 0 : last_append_ms_);
+    return write_waiting_rows();
 }
 
 // Late rows into the open transaction. They are seen with the row commit that closes it, like everything else.
 Status Applier::spill_late() {
-    TRY(begin_rows());
+    TRY(database_->begin());
     for (const auto& row : late_) {
         auto& view = *row.view;
         if (!view.put_late) {
@@ -153,22 +139,27 @@ Status Applier::spill_late() {
 
 Status Applier::write_stream_rows(Stream& stream) {
     const auto id = stream.def->id.packed();
+    const ViewDatabase::Statements& statements = database_->statements();
     for (const auto p : stream.touched_partitions) {
         auto& log = stream.partition(p);
         const log::ReadBound bound = log::read_bound(log.state());
-        TRY(put_ends_->run(id, p, log.start_offset(), log.end_offset(),
-                           log.state().segments.empty() ? 0 : bound.last_segment, bound.last_bytes, log.bytes()));
+        TRY(statements.put_ends->run(id, p, log.start_offset(), log.end_offset(),
+                                     log.state().segments.empty() ? 0 : bound.last_segment, bound.last_bytes,
+                                     log.bytes()));
         const log::RewriteState& rewrites = log.rewrites();
         if (rewrites.sealed_below == 0) continue;
-        TRY(put_rewrites_->run(id, p, rewrites.sealed_below, log.state().removed(), rewrites.waiting.size(),
-                               rewrites.compacted_below, rewrites.expired.offset, rewrites.expired.index.value));
+        TRY(statements.put_rewrites->run(id, p, rewrites.sealed_below, log.state().removed(), rewrites.waiting.size(),
+                                         rewrites.compacted_below, rewrites.expired.offset,
+                                         rewrites.expired.index.value));
     }
     stream.touched_partitions.clear();
-    TRY(put_journal_->run(id, Value::of_blob(stream.journal->state().encode())));
+    TRY(statements.put_journal->run(id, Value::of_blob(stream.journal->state().encode())));
     const StreamCounters& counters = stream.counters;
-    TRY(put_counters_->run(id, counters.stored, counters.duplicate, counters.dead_lettered, counters.refused));
-    if (stream.arrivals.first_ms != INT64_MIN) TRY(put_last_event_->run(id, std::ranges::max(stream.arrivals.last_ms)));
-    if (counters.bad_times > 0) TRY(put_bad_times_->run(id, counters.bad_times));
+    TRY(statements.put_counters->run(id, counters.stored, counters.duplicate, counters.dead_lettered,
+                                     counters.refused));
+    if (stream.arrivals.first_ms != INT64_MIN)
+        TRY(statements.put_last_event->run(id, std::ranges::max(stream.arrivals.last_ms)));
+    if (counters.bad_times > 0) TRY(statements.put_bad_times->run(id, counters.bad_times));
     stream.touched = false;
     return {};
 }
@@ -210,7 +201,7 @@ Status Applier::prepare_row_statements(View& view) {
 }
 
 Status Applier::store_row(View& view, std::string_view key, std::span<const Value> columns) {
-    TRY(begin_rows());
+    TRY(database_->begin());
     TRY(prepare_row_statements(view));
     store::Statement& statement = columns.empty() ? *view.delete_row : *view.put_row;
     statement.bind(1, Value::of_blob(key));
@@ -273,20 +264,22 @@ Status Applier::take_dirty_rows(View& view) {
 // Of all flows but views without a join.
 Status Applier::write_flow_counts(View& view) {
     const FlowCounts& counts = view.history.counts;
-    TRY(put_unmatched_->run(view.id.packed(), counts.unmatched));
-    if (view.rows) TRY(write_row_view(*database_, view.id, *view.rows));
+    const ViewDatabase::Statements& statements = database_->statements();
+    TRY(statements.put_unmatched->run(view.id.packed(), counts.unmatched));
+    if (view.rows) TRY(write_row_view(database_->connection(), view.id, *view.rows));
     if (view.rows)
-        return put_view_->run(view.id.packed(), Value::null(), counts.seen, counts.filtered,
-                              counts.seen - counts.filtered, 0, view.rows->state().items());
+        return statements.put_view->run(view.id.packed(), Value::null(), counts.seen, counts.filtered,
+                                        counts.seen - counts.filtered, 0, view.rows->state().items());
     if (view.output == nullptr) return {};
     const std::uint64_t late = view.waiting ? view.waiting->counts().late : 0;
-    return put_view_->run(view.id.packed(), view.table ? view.table->rows() : view.output->counters.stored, counts.seen,
-                          counts.filtered, counts.seen - counts.filtered - late, late,
-                          view.waiting ? view.waiting->waiting() : 0);
+    return statements.put_view->run(view.id.packed(), view.table ? view.table->rows() : view.output->counters.stored,
+                                    counts.seen, counts.filtered, counts.seen - counts.filtered - late, late,
+                                    view.waiting ? view.waiting->waiting() : 0);
 }
 
 Status Applier::write_view_rows(View& view) {
     const std::uint64_t id = view.id.packed();
+    const ViewDatabase::Statements& statements = database_->statements();
     view.touched = false;
     if ((view.op && view.op->has_dirty_rows()) || (view.table && view.table->has_dirty_rows()))
         TRY(take_dirty_rows(view));
@@ -302,20 +295,20 @@ Status Applier::write_view_rows(View& view) {
         for (std::size_t p = 0; p < partitions.size(); p++) {
             const auto partition = static_cast<PartitionNo>(p);
             const std::int64_t watermark_ms = marks.watermark_ms(partition);
-            TRY(put_watermark_->run(id, i * right_partitions_from + p,
-                                    null_unless(watermark_ms != INT64_MIN, watermark_ms),
-                                    null_unless(partitions[p].any, partitions[p].max_event_time_ms),
-                                    idle_from_ms(input.arrivals, partition, input.def->schema.idle_after_ms)));
+            TRY(statements.put_watermark->run(
+                id, i * right_partitions_from + p, null_unless(watermark_ms != INT64_MIN, watermark_ms),
+                null_unless(partitions[p].any, partitions[p].max_event_time_ms),
+                idle_from_ms(input.arrivals, partition, input.def->schema.idle_after_ms)));
         }
     }
     if (view.op) {
         TRY(remove_old_rows(view));
         const auto counts = view.op->counts();
-        TRY(put_view_->run(id, null_unless(view.plan.row_per_group, view.op->groups_created()), counts.seen,
-                           counts.filtered, counts.windowed, counts.late, view.op->open_groups()));
+        TRY(statements.put_view->run(id, null_unless(view.plan.row_per_group, view.op->groups_created()), counts.seen,
+                                     counts.filtered, counts.windowed, counts.late, view.op->open_groups()));
         TRY(view.op->take_changed_windows([&](std::int64_t start_ms, std::uint64_t groups) {
-            if (groups == 0) return delete_window_->run(id, start_ms);
-            return put_window_->run(id, start_ms, view.plan.aggregation.windows.end_ms(start_ms), groups);
+            if (groups == 0) return statements.delete_window->run(id, start_ms);
+            return statements.put_window->run(id, start_ms, view.plan.aggregation.windows.end_ms(start_ms), groups);
         }));
     }
     if (!std::exchange(view.state_changed, false)) return {};

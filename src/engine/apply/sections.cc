@@ -2,6 +2,7 @@
 // does not compile.
 #include "apply/activity_tables.h"
 #include "apply/applier.h"
+#include "apply/detail/dedup_ids.h"
 #include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
 #include "apply/flows/flows.h"
@@ -133,7 +134,7 @@ class Applier::Sections {
     Status operator()(const log::Remove& remove) {
         Status removed = self_.rewrites_->remove(remove, append_ms_);
         if (removed) TRY(self_.flows_->forget_events(remove));
-        if (removed && remove.forgets_ids) self_.forget_ids(remove);
+        if (removed && remove.forgets_ids) self_.ids_->forget(remove);
         return answer(std::move(removed));
     }
 

@@ -3,6 +3,7 @@
 
 #include "apply/applier.h"
 #include "apply/detail/ticks.h"
+#include "apply/detail/view_database.h"
 #include "apply/detail/waiting_rows.h"
 #include "apply/flows/deriver.h"
 #include "apply/flows/joined_views.h"

@@ -38,7 +38,7 @@ Status Applier::Flows::erase(View& view, const log::Erase& erase) {
 }
 
 Status Applier::Flows::list_keys(View& view) {
-    store::Database& database = *self_.database_;
+    store::Database& database = self_.database_->connection();
     const std::string table = keys_table(view.id);
     std::vector<std::size_t> slots;  // for each column: its place in the rows that are listed
     std::string names = "_k", values = "?";
@@ -56,7 +56,7 @@ Status Applier::Flows::list_keys(View& view) {
         names += concat(", c", c);
         values += ", ?";
     }
-    TRY(self_.begin_rows());
+    TRY(self_.database_->begin());
     TRY(database.exec(concat(
         "DROP TABLE IF EXISTS ", table, "; CREATE TABLE ", table,
         view.kind == FlowKind::stream ? "(" + names + ")" : " AS SELECT * FROM " + view_table(view.id) + " LIMIT 0")));
@@ -75,7 +75,7 @@ Status Applier::Flows::list_keys(View& view) {
 // Only view.db has the rows of closed windows, and after a crash it may have lost them already. So a replay finds their
 // keys in a seed table, as a new reader does (readers.cc).
 Status Applier::Flows::erase_rows(View& view, const stream::IsErased& is_erased) {
-    store::Database& database = *self_.database_;
+    store::Database& database = self_.database_->connection();
     const std::string seed = seed_name(view);
     if (self_.writes_rows()) {
         if (view.op) TRY(self_.remove_old_rows(view));

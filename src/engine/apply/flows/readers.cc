@@ -123,7 +123,7 @@ Status Applier::Flows::make_seed(const std::string& name, View& source) {
     // A new reader is told of these twice, which changes nothing.
     TRY(self_.write_dirty_rows(source));
     if (self_.writes_rows()) {
-        TRY(self_.begin_rows());
+        TRY(self_.database_->begin());
         if (source.op) TRY(self_.remove_old_rows(source));
         TRY(self_.database_->exec(concat("CREATE TABLE IF NOT EXISTS ", name, " AS SELECT * FROM ",
                                          store::quote_name(view_table(source.id)))));
@@ -180,7 +180,7 @@ void Applier::Flows::drop_seeds() {
     std::erase_if(seeds_, [this](const std::string& name) {
         const std::string_view rest = std::string_view(name).substr(seed_prefix.size());
         if (number_from<std::uint64_t>(rest.substr(0, rest.find('_'))) > self_.checkpointed_.value) return false;
-        self_.row_changes_.emplace_back([name](store::Database& database) {
+        self_.database_->write_later([name](store::Database& database) {
             return database.exec("DROP TABLE IF EXISTS " + store::quote_name(name));
         });
         self_.unsettled_ = true;

@@ -194,7 +194,7 @@ Status Applier::Flows::keep_history(View& old, View& next, const std::string& ol
     const auto write_due_rows = [&]() -> Status {
         TRY(self_.write_dirty_rows(next));
         if (!self_.writes_rows()) return {};
-        TRY(self_.begin_rows());
+        TRY(self_.database_->begin());
         return self_.remove_old_rows(next);
     };
     TRY(write_due_rows());

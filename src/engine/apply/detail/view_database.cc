@@ -1,0 +1,175 @@
+#include "apply/detail/view_database.h"
+
+#include "apply/activity_tables.h"
+#include "apply/field_sampler.h"
+#include "apply/group_store.h"
+#include "apply/resent.h"
+#include "apply/tables.h"
+#include "apply/transaction_store.h"
+#include "base/check.h"
+#include "base/limits.h"
+#include "base/wire.h"
+#include "obs/log.h"
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+
+namespace weir::apply {
+namespace {
+
+// SQLite reads a page that the end of its file cuts in two as if zeros stood behind the cut, and answers with them. A
+// page that is not there at all it takes from its log, or says that it is gone.
+Status cut_to_whole_pages(os::Disk& disk, const std::string& path) {
+    constexpr std::uint64_t page_bytes_at = 16;
+    auto file = disk.open(path, os::OpenMode::write);
+    if (!file) return file.error().code == Errc::not_found ? Status() : Status(file.error());
+    be16 stored;
+    std::array<char, sizeof stored> bytes{};
+    if (TRY(file.value()->read_at(page_bytes_at, bytes)) < bytes.size()) return {};
+    std::memcpy(&stored, bytes.data(), sizeof stored);
+    const std::uint64_t page_bytes = stored == 1 ? 65'536 : static_cast<std::uint16_t>(std::int16_t{stored});
+    const std::uint64_t size = TRY(file.value()->size());
+    if (page_bytes == 0 || size % page_bytes == 0) return {};
+    obs::log(obs::Level::error, "database_cut_short", {{"file", path}, {"bytes", std::to_string(size)}});
+    return file.value()->truncate(size - size % page_bytes);
+}
+
+}  // namespace
+
+Status ViewDatabase::open() {
+    CHECK(connection_ == nullptr);
+    const std::string path = options_.dir + "/view.db";
+    TRY(cut_to_whole_pages(disk_, path));
+    store::DatabaseOptions database = options_.database;
+    if (database.wait_for_disk_space) {
+        database.wait_for_disk_space = [this] {
+            hold_readers(false);  // the log cannot be emptied before there is room
+            return options_.database.wait_for_disk_space();
+        };
+    }
+    connection_ = TRY(store::Database::open(path, database));
+    TRY(create_tables());
+    auto read = TRY(prepare("SELECT idx FROM _applied"));
+    if (TRY(read->step())) index_ = index_at_start_ = LogIndex(static_cast<std::uint64_t>(read->column(0).integer));
+    read.reset();
+    return prepare_statements();
+}
+
+Status ViewDatabase::create_tables() {
+    for (const char* ddl : {tables_ddl, group_tables_ddl, transaction_tables_ddl, resent_ddl, activity_ddl, fields_ddl})
+        TRY(exec(ddl));
+    auto read = TRY(prepare("PRAGMA user_version"));
+    const bool has_version = TRY(read->step()) && read->column(0).integer == tables_version;
+    read.reset();
+    // Setting the version always writes, which would fail on a full disk.
+    return has_version ? Status() : exec(concat("PRAGMA user_version = ", tables_version));
+}
+
+Status ViewDatabase::prepare_statements() {
+    put_applied_ =
+        TRY(prepare("INSERT INTO _applied VALUES (1, ?1, ?2) ON CONFLICT DO UPDATE SET idx = excluded.idx, "
+                    "append_time = excluded.append_time"));
+    statements_.put_ends = TRY(prepare("INSERT OR REPLACE INTO _ends VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)"));
+    statements_.put_rewrites = TRY(prepare("INSERT OR REPLACE INTO _rewrites VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)"));
+    statements_.put_journal = TRY(prepare("INSERT OR REPLACE INTO _journals VALUES (?1, ?2)"));
+    statements_.put_known_ids = TRY(prepare("INSERT OR REPLACE INTO _known_ids VALUES (?1, ?2)"));
+    statements_.put_last_event = TRY(prepare("INSERT OR REPLACE INTO _last_events VALUES (?1, ?2)"));
+    statements_.put_bad_times = TRY(prepare("INSERT OR REPLACE INTO _bad_times VALUES (?1, ?2)"));
+    statements_.put_counters = TRY(prepare("INSERT OR REPLACE INTO _counters VALUES (?1, ?2, ?3, ?4, ?5)"));
+    // No number of rows: triggers of the view's table count them (tables.h).
+    statements_.put_view = TRY(
+        prepare("INSERT INTO _views VALUES (?1, coalesce(?2, 0), ?3, ?4, ?5, ?6, ?7) ON CONFLICT DO UPDATE SET "
+                "row_count = coalesce(?2 - coalesce((SELECT rows FROM _erased_rows WHERE view = ?1), 0), row_count), "
+                "seen = excluded.seen, filtered = excluded.filtered, "
+                "windowed = excluded.windowed, late = excluded.late, open_groups = excluded.open_groups"));
+    statements_.put_unmatched = TRY(prepare("UPDATE _flows SET unmatched = ?2 WHERE id = ?1"));
+    statements_.put_watermark = TRY(prepare("INSERT OR REPLACE INTO _watermarks VALUES (?1, ?2, ?3, ?4, ?5)"));
+    statements_.put_window = TRY(prepare("INSERT OR REPLACE INTO _windows VALUES (?1, ?2, ?3, ?4)"));
+    statements_.delete_window = TRY(prepare("DELETE FROM _windows WHERE view = ?1 AND window_start = ?2"));
+    return {};
+}
+
+Status ViewDatabase::begin() {
+    if (!in_transaction_) TRY(connection_->begin());
+    in_transaction_ = true;
+    for (const RowWrite& change : waiting_writes_)
+        TRY(change(*connection_));
+    waiting_writes_.clear();
+    return {};
+}
+
+Status ViewDatabase::commit(LogIndex applied, std::int64_t append_ms, bool durable) {
+    CHECK(in_transaction_);
+    CHECK(applied >= index_);  // a replay would otherwise write rows twice
+    if (Status written = put_applied_->run(applied.value, append_ms); !written) {
+        rollback();
+        return written;
+    }
+    in_transaction_ = false;
+    TRY(connection_->commit(durable));
+    index_ = applied;
+    return {};
+}
+
+void ViewDatabase::rollback() {
+    if (std::exchange(in_transaction_, false)) connection_->rollback();
+}
+
+Result<std::function<Status()>> ViewDatabase::pin_copy(const std::string& path) {
+    CHECK(!in_transaction_);
+    return connection_->pin_copy(path);
+}
+
+Status ViewDatabase::rewrite(std::uint64_t free_bytes) {
+    CHECK(!in_transaction_);
+    return connection_->rewrite(free_bytes);
+}
+
+Result<bool> ViewDatabase::truncate_log() {
+    CHECK(!in_transaction_);
+    return connection_->checkpoint_truncate();
+}
+
+Status ViewDatabase::add_checksums() {
+    if (connection_->has_checksums() || std::exchange(has_tried_checksums_, true)) return {};
+    const std::uint64_t free_bytes = TRY(disk_.free_bytes(options_.dir));
+    Status added = rewrite(free_bytes - std::min(free_bytes, limits::disk_reserve_bytes));
+    if (added || added.error().code == Errc::corrupt) return added;
+    obs::log(obs::Level::warning, "views_without_checksums", {{"error", added.error().detail}});
+    return {};
+}
+
+std::uint64_t ViewDatabase::disk_space_for_log() const {
+    return options_.disk_min_bytes == 0 ? 0 : options_.disk_min_bytes + connection_->growth_bytes();
+}
+
+bool ViewDatabase::may_copy_log() const {
+    if (in_transaction_) return false;
+    const auto free_bytes = disk_.free_bytes(options_.dir);
+    return !free_bytes || free_bytes.value() >= disk_space_for_log();
+}
+
+void ViewDatabase::copy_log() {
+    log_copy_waits_ = !may_copy_log();
+    if (log_copy_waits_) return;
+    const auto log_bytes = connection_->checkpoint_passive();
+    if (!log_bytes) obs::log(obs::Level::warning, "sqlite_checkpoint", {{"error", log_bytes.error().detail}});
+    // Readers that always overlap keep SQLite's log from being reset, so new ones wait for the present ones.
+    if (log_bytes && log_bytes.value() > options_.log_bytes_max) hold_readers(true);
+}
+
+void ViewDatabase::resume_log_copy() {
+    if (log_copy_waits_) copy_log();
+}
+
+void ViewDatabase::hold_readers(bool hold) {
+    if (std::exchange(holds_readers_, hold) != hold) options_.hold_readers(hold);
+}
+
+Status ViewDatabase::let_readers_in() {
+    if (holds_readers_ && !in_transaction_ && TRY(truncate_log())) hold_readers(false);
+    return {};
+}
+
+}  // namespace weir::apply

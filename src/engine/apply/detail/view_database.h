@@ -1,0 +1,98 @@
+// The writing side of view.db: its connection, the open transaction, the statements that each row commit runs, and the
+// size of SQLite's log. Private to the room.
+//
+// A transaction may stay open across entries, and only commit() ends it. That also writes the applied index, so a
+// reader's snapshot is always that of one entry, and the index never goes back.
+//
+// Owner: the apply thread.
+#pragma once
+
+#include "apply/object_store.h"
+#include "base/ids.h"
+#include "base/result.h"
+#include "os/disk.h"
+#include "store/database.h"
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace weir::apply {
+
+class ViewDatabase {
+  public:
+    struct Options {
+        std::string dir;  // of the shard
+        store::DatabaseOptions database;
+        std::uint64_t disk_min_bytes = 0;        // what a copy of SQLite's log must leave free; 0: no limit
+        std::uint64_t log_bytes_max = 0;         // above this, new readers wait until SQLite's log is empty
+        std::function<void(bool)> hold_readers;  // is called when that wait begins or ends
+    };
+    // Each writes one row of a table of tables.h.
+    struct Statements {
+        std::unique_ptr<store::Statement> put_ends, put_rewrites, put_journal, put_known_ids, put_last_event,
+            put_bad_times, put_counters, put_view, put_unmatched, put_watermark, put_window, delete_window;
+    };
+
+    ViewDatabase(Options options, os::Disk& disk) : options_(std::move(options)), disk_(disk) {}
+    // Opens or creates the file and its tables. Only write_later() may come before. Errors: corrupt, io, disk_full.
+    Status open();
+    LogIndex index_at_start() const { return index_at_start_; }  // the last entry that the file had then
+    LogIndex index() const { return index_; }                    // of the last commit
+
+    // These work inside and outside of a transaction. Their errors are those of store::Database.
+    Status exec(const std::string& sql) { return connection_->exec(sql); }
+    Status run(std::string_view sql, const auto&... parameters) { return connection_->run(sql, parameters...); }
+    Result<std::unique_ptr<store::Statement>> prepare(std::string_view sql) { return connection_->prepare(sql); }
+    store::Database& connection() { return *connection_; }  // not for beginning or ending a transaction
+    const Statements& statements() const { return statements_; }
+
+    // Keeps a change for the next begin().
+    void write_later(RowWrite change) { waiting_writes_.push_back(std::move(change)); }
+    bool has_waiting_writes() const { return !waiting_writes_.empty(); }
+    // Opens a transaction unless one is open. It then runs the waiting changes, because they create the tables of rows.
+    Status begin();
+    bool in_transaction() const { return in_transaction_; }
+    // Ends the transaction as of this entry. `durable` syncs it. An error rolls it back.
+    Status commit(LogIndex applied, std::int64_t append_ms, bool durable);
+    void rollback();  // does nothing outside of a transaction
+
+    // These need the transaction to be closed. See store::Database.
+    Result<std::function<Status()>> pin_copy(const std::string& path);
+    Status rewrite(std::uint64_t free_bytes);
+    Result<bool> truncate_log();  // false: a reader is in the way
+    // Gives the pages checksums if they have none. It tries once per start, and only corruption is an error.
+    Status add_checksums();
+
+    // The free space that copying SQLite's log into the file needs. A slow reader may have let the log grow for long.
+    std::uint64_t disk_space_for_log() const;
+    bool may_copy_log() const;  // no transaction is open, and the disk has that space
+    // Copies as much of the log as readers allow. If that is not possible now, resume_log_copy() does it later.
+    void copy_log();
+    void resume_log_copy();
+    void hold_readers(bool hold);
+    bool holds_readers() const { return holds_readers_; }
+    Status let_readers_in();  // if SQLite's log can be emptied now
+
+  private:
+    Status create_tables();
+    Status prepare_statements();
+
+    const Options options_;
+    os::Disk& disk_;
+    std::unique_ptr<store::Database> connection_;
+    Statements statements_;  // after the connection, which must outlive them
+    std::unique_ptr<store::Statement> put_applied_;
+    std::vector<RowWrite> waiting_writes_;
+    LogIndex index_at_start_, index_;
+    bool in_transaction_ = false;
+    bool has_tried_checksums_ = false;
+    bool log_copy_waits_ = false;
+    bool holds_readers_ = false;
+};
+
+}  // namespace weir::apply
