@@ -1,6 +1,7 @@
 // Histories of three nodes: see sim/three_nodes.h for what must hold, and sim/faults.cc for what happens to them.
 #include "sim/three_nodes.h"
 
+#include "base/crc32c.h"
 #include "obs/log.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -177,6 +178,43 @@ TEST_CASE("three nodes: many seeds", "[.][many]") {
         add_history(seed, sum);
     for (const auto& [name, total] : sum)
         std::cout << name << ": " << total << '\n';
+}
+
+// For a change that must alter no result: run these before and after it, and compare what they print.
+TEST_CASE("digests of one node", "[.][digests]") {
+    obs::set_log_level(obs::Level::error);
+    const std::uint64_t first = number_from("WEIR_FIRST_SEED", 1), count = number_from("WEIR_SEEDS", 1'000);
+    for (std::uint64_t seed = first; seed < first + count; seed++) {
+        const HistoryResult result =
+            run_history({.seed = seed, .crash_chance = seed % 5 == 0 ? 0.0 : 0.004, .expiry = seed % 2 == 0});
+        INFO("seed " << seed);
+        CHECK(result.violation == "");
+        std::cout << "seed " << seed << ": " << crc32c(0, result.tables) << ", crashes " << result.crashes << '\n'
+                  << std::flush;
+    }
+}
+
+TEST_CASE("digests of three nodes", "[.][digests]") {
+    obs::set_log_level(obs::Level::error);
+    const std::uint64_t first = number_from("WEIR_FIRST_SEED", 1), count = number_from("WEIR_SEEDS", 1'000);
+    for (std::uint64_t seed = first; seed < first + count; seed++) {
+        std::uint32_t crc = 0, digests = 0;
+        ThreeNodes three(seed, little_log_bytes);
+        three.comparable = [&](std::string tables) {
+            crc = crc32c(crc, tables);
+            digests++;
+            return tables;
+        };
+        if (seed % 2 == 0) three.allow_damage();
+        three.found(false);
+        three.run_until("there are three voters", [&] { return three.has_three_voters(); });
+        three.fault_chance = seed % 2 == 0 ? 0.0001 : 0.001;
+        three.run(14'000);
+        three.finish();
+        INFO("seed " << seed);
+        CHECK(three.violation() == "");
+        std::cout << "seed " << seed << ": " << crc << " of " << digests << " digests" << '\n' << std::flush;
+    }
 }
 
 TEST_CASE("three nodes: a copy survives a power cut at every operation", "[.][many]") {
