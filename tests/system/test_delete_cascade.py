@@ -2,7 +2,8 @@
 import json
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Server, wait_live
+from harness import Server, wait_for, wait_live
+from test_row_joins import reason_for_stop
 
 FLOWS = {
     "named": "STREAM {} AS SELECT o.id, o.total, c.name FROM orders o JOIN people c ON c.id = o.person",
@@ -101,3 +102,26 @@ def test_delete_says_that_no_event_moves_up_among_the_first_rows() -> None:
         wait_live(server, "best")
         server.sql("INSERT INTO bids VALUES (1), (2)")
         assert "create the view again" in server.sql("EXPLAIN DELETE FROM bids WHERE n = 2 CASCADE")[1][3]
+
+
+def test_delete_says_that_it_does_not_reach_a_stopped_view() -> None:
+    with Server() as server:
+        for table in "ab":
+            server.sql(f"CREATE TABLE {table} (id INTEGER PRIMARY KEY, k INTEGER)")
+            server.sql(f"INSERT INTO {table} VALUES (-1, 0)")
+        for name, select in {"pairs": "SELECT a.id, count(*) AS n FROM a JOIN b ON b.k = a.k GROUP BY a.id",
+                             "fine": "SELECT id FROM a WHERE k = 0"}.items():
+            server.sql(f"CREATE MATERIALIZED VIEW {name} AS {select}")
+            wait_live(server, name)
+        for table in "ab":
+            server.post(table, "\n".join(json.dumps({"id": number, "k": 1}) for number in range(1001)))
+        reason_for_stop(server, "pairs")
+        for statement in ["EXPLAIN DELETE FROM a WHERE id = -1", "DELETE FROM a WHERE id = -1 CASCADE",
+                          "DELETE FROM a WHERE id = -1"]:
+            rows = {name: (count, note) for name, _, count, note in server.sql(statement, timeout_ms=60_000)}
+            assert not rows["pairs"][0] and rows["pairs"][1].startswith("not reached: it has stopped"), rows
+            assert "stopped" not in (rows["fine"][1] or ""), rows
+        assert server.sql("SELECT count(*) FROM pairs WHERE id = -1 UNION ALL SELECT count(*) FROM fine") == [[1], [0]]
+        server.sql("DELETE FROM b WHERE k = 1", timeout_ms=60_000)
+        server.sql("ALTER MATERIALIZED VIEW pairs REBUILD")
+        wait_for(lambda: server.sql("SELECT count(*) FROM pairs") == [[0]], "the rebuilt view lacks the row")

@@ -64,6 +64,7 @@ class Deletion {
             wait_for_nodes(index);
             if (statement_.forgets_ids) wait_for_ids(run_, parts_[0].doomed.name, warnings_);
         }
+        note_stopped_views();
         if (statement_.forgets_ids && parts_[0].doomed.count == 0)
             warnings_.emplace_back(
                 "no event matches, so no id is forgotten. The ids of events that an earlier DELETE removed stay until "
@@ -454,6 +455,21 @@ class Deletion {
     }
 
     // ---- The answer
+
+    // A row view loses rows only by following its inputs. The DELETE itself may have stopped it, so this looks again.
+    void note_stopped_views() {
+        const auto present = run_.context.catalog.snapshot();
+        for (Part& part : parts_) {
+            const apply::ViewPtr flow = present->flow(part.doomed.name);
+            if (flow == nullptr || flow->id != part.doomed.id || !flow->state.is_stopped() || !is_row_view(flow->name))
+                continue;
+            if (statement_.is_explained) part.doomed.count.reset();
+            part.doomed.note = concat(
+                "not reached: it has stopped, and keeps the rows that it had. Drop it, or use "
+                "ALTER MATERIALIZED VIEW ",
+                sql::quoted_if_needed(flow->name), " REBUILD");
+        }
+    }
 
     void wait_for_nodes(LogIndex index) {
         if (!run_.context.cluster_state) return;
