@@ -279,6 +279,10 @@ Result<bool> PostgresReader::next_message(int timeout_ms, WalMessage& message) {
     return !bytes->empty();
 }
 
+std::int64_t PostgresReader::silent_ms() const {
+    return replication_->silent_ms();
+}
+
 Status PostgresReader::confirm(std::uint64_t lsn, bool wants_reply) {
     replication_->send(wal_confirmation(lsn, wants_reply));
     return replication_->flush();

@@ -151,6 +151,7 @@ class PostgresReader {
     // Begins with the commits from `lsn` on. It can be called again after end_changes().
     Status begin_changes(std::uint64_t lsn);
     Result<bool> next_message(int timeout_ms, WalMessage& message);  // valid as a row is. False: none came in time
+    std::int64_t silent_ms() const;  // how long next_message() has waited since the last one
     Status confirm(std::uint64_t lsn, bool wants_reply);
     void end_changes();
 

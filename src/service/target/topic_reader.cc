@@ -67,6 +67,12 @@ Result<std::int32_t> TopicReader::count_partitions() {
     return state_->client.count_partitions();
 }
 
+Status TopicReader::check_leaders() {
+    for (const auto& led : state_->client.led_partitions())
+        TRY(offsets(led.second));
+    return {};
+}
+
 Result<TopicReader::Offsets> TopicReader::offsets(std::int32_t partition) {
     Offsets found;
     TRY(state_->check(CLIENT(rd_kafka_query_watermark_offsets)(state_->client.handle(), state_->topic.c_str(),

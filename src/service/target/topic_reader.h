@@ -33,6 +33,8 @@ class TopicReader {
     ~TopicReader();
 
     Result<std::int32_t> count_partitions();
+    // Fails if a partition's leader does not answer. Any broker answers count_partitions(), which must come first.
+    Status check_leaders();
     struct Offsets {
         std::int64_t first = 0, end = 0;
     };

@@ -31,6 +31,7 @@ class KafkaSource {
             }
             TRY(copy_some());
             TRY(job_.report());
+            TRY(job_.wait(0));  // or a quiet topic would look like a stall
         }
     }
 
@@ -60,6 +61,7 @@ class KafkaSource {
             }
             TRY(reader_->start(started_, offsets_[at]));
         }
+        TRY(reader_->check_leaders());
         job_.mark_healthy();
         return job_.save_progress();
     }

@@ -25,6 +25,7 @@ using target::PostgresReader;
 
 constexpr std::int64_t inspect_every_us = 1'000'000, step_every_us = 10'000;
 constexpr int idle_wait_ms = 250;
+constexpr std::int64_t silence_is_lag_ms = 5'000;
 constexpr std::size_t copies_at_once = 8;
 
 class SlotReader {
@@ -250,8 +251,10 @@ class SlotReader {
             const int wait_ms = is_due ? 0 : has_copies_ ? static_cast<int>(step_every_us / 1000) : idle_wait_ms;
             if (!TRY(reader_.next_message(wait_ms, message_))) {
                 if (is_in_transaction_) continue;
+                // Each inspection asks for a reply, so a quiet database is not silent.
+                const std::int64_t silent_ms = reader_.silent_ms() >= silence_is_lag_ms ? reader_.silent_ms() : 0;
                 for (SlotSource* source : readers_)
-                    if (wait_ms == idle_wait_ms) source->job().progress.slot.lag_ms = 0;
+                    if (wait_ms == idle_wait_ms || silent_ms > 0) source->job().progress.slot.lag_ms = silent_ms;
                 if (store_.has_lines()) TRY(flush_and_confirm());
                 return true;
             }

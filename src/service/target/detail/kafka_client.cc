@@ -88,6 +88,9 @@ Result<std::int32_t> KafkaClient::count_partitions() {
     if (topic_ != nullptr) {
         code = metadata->topic_cnt == 1 ? metadata->topics[0].err : RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
         count = metadata->topic_cnt == 1 ? metadata->topics[0].partition_cnt : 0;
+        led_partitions_.clear();
+        for (std::int32_t at = 0; at < count; at++)
+            led_partitions_.emplace(metadata->topics[0].partitions[at].leader, metadata->topics[0].partitions[at].id);
     }
     CLIENT(rd_kafka_metadata_destroy)(metadata);
     if (code != RD_KAFKA_RESP_ERR_NO_ERROR) return failure(code);

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <librdkafka/rdkafka.h>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -27,6 +28,8 @@ class KafkaClient {
 
     // Asks a broker. Without a topic: the number of brokers. Errors: io.
     Result<std::int32_t> count_partitions();
+    // One partition for each broker that leads any, by the broker's id, as of the last count_partitions().
+    const std::map<std::int32_t, std::int32_t>& led_partitions() const { return led_partitions_; }
     // With the last thing that went wrong in the background, which says more than a timeout does.
     Error failure(rd_kafka_resp_err_t code);
     // The first failed delivery since the last call.
@@ -35,6 +38,7 @@ class KafkaClient {
   private:
     rd_kafka_t* handle_ = nullptr;
     rd_kafka_topic_t* topic_ = nullptr;
+    std::map<std::int32_t, std::int32_t> led_partitions_;
     // Set by callbacks, which run within rd_kafka_poll().
     std::string trouble_;
     rd_kafka_resp_err_t undelivered_ = RD_KAFKA_RESP_ERR_NO_ERROR;
