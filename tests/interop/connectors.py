@@ -28,6 +28,7 @@ from harness import Server, Skip, free_ports  # noqa: E402
 from kafka_port import KafkaServer  # noqa: E402
 from neighbours import program  # noqa: E402
 from networks import FlakyHttp, FlakyTcp  # noqa: E402
+from silence import SilentRelay, outlives_silence  # noqa: E402
 from targets import (REFUSED, STREAM, Folder, Program, Redis, Target, becomes, events, settings,  # noqa: E402
                      survives_faults)
 from test_kafka_produce import batch, produce  # noqa: E402
@@ -196,6 +197,25 @@ def test_mongodb_passes_a_flaky_proxy():
             becomes(mongo.counts, dict.fromkeys(range(1, group + 1), 40), "the view")
             proxy.fail(1)
         assert proxy.failures >= 3 and server.sql("SELECT written FROM sys.sinks WHERE name = 'b'")[0][0] <= 9 + 8
+
+
+def test_mongodb_and_s3_outlive_a_silent_relay():
+    with Mongo() as mongo, S3() as s3, SilentRelay(mongo.port) as to_mongo, SilentRelay(s3.port) as to_s3, \
+            Server(env=settings(s3.folder, mongo=f"mongodb://{to_mongo.address}/shop",
+                                lake=(s3.url[0].replace(s3.endpoint, to_s3.url), s3.secret))) as server:
+        for statement in [STREAM, "CREATE MATERIALIZED VIEW v AS SELECT n, count(*) AS events FROM s GROUP BY n",
+                          "CREATE STREAM files (n INTEGER)", "CREATE SINK to_mongo FROM v INTO mongo('counts')",
+                          "CREATE SINK to_s3 FROM s INTO lake('out') FORMAT NDJSON EVERY 100ms",
+                          "CREATE SOURCE from_s3 FROM lake('in/*.ndjson') INTO files"]:
+            server.sql(statement)
+
+        def write(n):
+            server.post("s", events([n]))
+            s3.client.put_object(Bucket="lake", Key=f"weir/in/{n}.ndjson", Body=events([n]))
+        outlives_silence(server, [to_mongo, to_s3], write, {
+            "to_mongo": lambda: len(mongo.counts()),
+            "to_s3": lambda: len(s3.client.list_objects_v2(Bucket="lake", Prefix="weir/out/").get("Contents", [])),
+            "from_s3": lambda: server.sql("SELECT count(*) FROM files")[0][0]})
 
 
 def test_s3_passes_a_flaky_proxy():

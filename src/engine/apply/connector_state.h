@@ -9,10 +9,11 @@
 
 namespace weir::apply {
 
-// Of a sink or source. Only running, retrying and stopped are stored; the others follow from its definition and tables.
-enum class ConnectorState : std::uint8_t { running, copying, retrying, paused, stopped };
+// Of a sink or source. Only running, retrying and stopped are stored; the others follow from its definition, its
+// tables and the shard's hold.
+enum class ConnectorState : std::uint8_t { running, copying, retrying, paused, stopped, held };
 constexpr auto enum_names(ConnectorState /*unused*/) {
-    return std::array{"running", "copying", "retrying", "paused", "stopped"};
+    return std::array{"running", "copying", "retrying", "paused", "stopped", "held"};
 }
 constexpr bool is_failing(ConnectorState state) {
     return state == ConnectorState::retrying || state == ConnectorState::stopped;

@@ -19,7 +19,7 @@ export interface SourceTable {
 export const sourceTablesStatement = `SELECT source, target, relation, state, error, warning, copied_rows, estimated_rows, refused FROM sys.source_tables
 ORDER BY state <> 'stopped', state <> 'skipped', warning IS NULL AND refused = 0, state <> 'copying', state = 'copying' AND copied_rows = 0, target`;
 
-const tones: Record<string, Tone> = { running: "ok", copying: "off", paused: "off", skipped: "warn", retrying: "warn" };
+const tones: Record<string, Tone> = { running: "ok", copying: "off", paused: "off", held: "warn", skipped: "warn", retrying: "warn" };
 const shownAtFirst = 10;
 
 // PostgreSQL only estimates the rows, so a copy that goes on is never shown as complete.
@@ -39,7 +39,7 @@ export function SourceTables({ source, tables }: { source: { name: string; state
   const showsAll = useSignal(false);
   if (tables.length === 0) return null;
   // While the source waits, so does each table that would run.
-  const stateOf = (t: SourceTable) => (t.state === "running" && /^(paused|retrying)$/.test(source.state) ? source.state : t.state);
+  const stateOf = (t: SourceTable) => (t.state === "running" && /^(paused|retrying|held)$/.test(source.state) ? source.state : t.state);
   const states = tables.map(stateOf);
   const title = `Tables of ${source.name}`;
   return (

@@ -45,7 +45,7 @@ UNION ALL SELECT 'SOURCE', ${members}, 0, warning, slot_bytes, slot_limit,
 (SELECT v.state FROM sys.source_verifications v WHERE v.source = s.name) FROM sys.sources s ORDER BY name`;
 const refusals = `SELECT sink AS name, time, partition, offset, key, error, substr(data, 1, 300) AS data FROM sys.sink_dead_letters
 UNION ALL SELECT source, time, partition, offset, key, error, NULL FROM sys.source_errors ORDER BY time DESC LIMIT 50`;
-const tones: Record<string, Tone> = { running: "ok", copying: "ok", retrying: "warn", paused: "off", equal: "ok", waiting: "off" };
+const tones: Record<string, Tone> = { running: "ok", copying: "ok", retrying: "warn", paused: "off", held: "warn", equal: "ok", waiting: "off" };
 const why = (e: unknown) => (e instanceof Problem ? e.detail : String(e));
 
 export default function Connectors() {

@@ -97,8 +97,8 @@ interface Box { icon: IconName; kind: string; facts?: string; to?: string; rate:
 function boxOf(g: Graph, e: Edge): Box {
   if (isLeaf(e)) {
     const flow = { kind: e.kind, rate: g.leafRates.get(keyOf(e)) ?? null, lagS: e.lag_ms === null ? null : Number(e.lag_ms) / 1000 };
-    const paused = e.state === "paused";
-    if (e.kind === "sink") return { ...flow, icon: "send", facts: `into ${e.place}${paused ? ", paused" : ""}`, to: "/connectors" };
+    const paused = e.state === "paused" || e.state === "held";
+    if (e.kind === "sink") return { ...flow, icon: "send", facts: `into ${e.place}${paused ? `, ${e.state}` : ""}`, to: "/connectors" };
     if (e.kind === "source") return { ...flow, icon: "send", facts: `from ${e.place}, ${paused || e.count === null ? e.state : f.withUnit(flow.rate, "events/s")}`, to: "/connectors" };
     if (e.kind === "alert") return { ...flow, rate: null, icon: "bell", facts: `${e.state}${e.place ? `, notifies ${e.place}` : ""}`, to: "/alerts" };
     return { ...flow, icon: "consumers", to: `/consumers/${encodeURIComponent(e.target)}` };

@@ -63,6 +63,7 @@ void members_of_progress(auto& p, const auto& visit) {
     visit("has_begun", p.has_begun), visit("types", p.types), visit("types_revision", p.types_revision);
     visit("retries", p.retries), visit("added_columns", p.added_columns);
     visit("column_names", p.column_names), visit("named_in", p.named_in);
+    visit("stalled_since_ms", p.stalled_since_ms);
 }
 
 void members_of_slot(auto& s, const auto& visit) {

@@ -161,6 +161,7 @@ struct Progress {
     bool has_begun = false;                 // a target that stores the position has had one of this epoch
     std::int64_t until = 0;                 // above position.passed: the end of the range that is being sent
     std::int64_t lag = 0;                   // of views and sources
+    std::int64_t stalled_since_ms = 0;      // wall time of its last progress, while it fails or is silent; else 0
     std::string file, version;              // that a source is reading; position.passed counts its events
     std::string followed;                   // the position of a source with FOLLOW (connect/follower.h)
     std::vector<std::int64_t> offsets;      // of a Kafka source, by partition

@@ -23,6 +23,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::int64_t pause_ms_min = 250, pause_ms_max = 30'000;
+constexpr std::int64_t stalled_after_us = 10'000'000;  // an idle process asks at least every four seconds
 constexpr milliseconds look_at_stop{100};
 constexpr std::size_t changed_keys_bytes_max = 16 * limits::mib;  // beyond: all rows are written again
 constexpr std::size_t error_bytes_max = 1000;
@@ -133,6 +134,7 @@ Status Runner::claim() {
         if (progress.state == ConnectorState::stopped && progress.revision != connector.revision) {
             progress.state = ConnectorState::running;
             progress.error.clear();
+            progress.stalled_since_ms = 0;
         }
         if (progress.node != parts_.node) watch({});  // another node has written meanwhile
         progress.epoch = connector.epoch;
@@ -150,17 +152,20 @@ void Runner::record_failure(const Definition& connector, const Error& failure) {
     Progress progress = progress_of(connector);
     const ConnectorState state = failure.code == Errc::unsupported ? ConnectorState::stopped : ConnectorState::retrying;
     if (connector.is_paused || progress.state == ConnectorState::stopped ||
-        (progress.state == state && progress.error == failure.detail))
+        (progress.state == state && progress.error == failure.detail && progress.stalled_since_ms != 0))
         return;
     obs::log(obs::Level::warning, connector.noun() + '_' + enum_name(state),
              {{"name", connector.said.name}, {"why", failure.detail}});
     progress.state = state;
     progress.error = failure.detail;
+    if (progress.stalled_since_ms == 0) progress.stalled_since_ms = worked_at_ms_;
     // Or the next run fails in the same way, and says it.
     (void)commit(next_section(connector.id, progress_part, encode_progress(progress)));
 }
 
 Error Runner::run_once() {
+    worked_at_ms_ = parts_.clock.wall_ms();
+    stalled_.clear();
     if (!connection_) return connection::no_connection(definition_.said.connection);
     TRY(check_not_archive(parts_, definition_.said.connection));
     if (definition_.said.is_source) return serve(*std::make_unique<News>());
@@ -224,7 +229,12 @@ Error Runner::serve(News& news) {
         return table != nullptr && table->is_table() && definition_.slot.empty() ? table->schema.revision : 0;
     };
     const std::uint32_t revision = table_revision();
+    std::int64_t stalls_at_us = INT64_MAX;
     const Channel channel(child.socket(), [&] {
+        if (parts_.clock.monotonic_us() >= stalls_at_us) {
+            stalls_at_us = INT64_MAX;
+            if (!note_stall()) return true;
+        }
         if (table_revision() != revision) return true;  // the next run has its new columns
         if (const LogIndex last = last_removal().first; std::exchange(removal.first, last) != last && may_hold_rows())
             return true;
@@ -241,10 +251,38 @@ Error Runner::serve(News& news) {
         reply.texts.push_back(encode_definition(other));
     while (true) {
         TRY(channel.send(reply));
+        stalls_at_us = parts_.clock.monotonic_us() + stalled_after_us;
         Message question = TRY(channel.receive());
+        stalls_at_us = INT64_MAX;
         if (question.kind == Message::Kind::end) return {Errc::io, TRY(outcome_of(question, *connection_))};
+        TRY(end_stall(question));
         reply = TRY(answer(question, news));
+        if (question.kind != Message::Kind::save) worked_at_ms_ = parts_.clock.wall_ms();  // a failing run saves too
     }
+}
+
+Status Runner::note_stall() {
+    for (const Definition& connector : definitions_) {
+        Progress progress = progress_of(connector);
+        if (connector.is_paused || progress.stalled_since_ms != 0) continue;
+        progress.stalled_since_ms = worked_at_ms_;
+        TRY(commit(next_section(connector.id, progress_part, encode_progress(progress))));
+        stalled_.push_back(&connector);
+    }
+    return {};
+}
+
+// The process knows nothing of note_stall(), and saves its progress only when that has changed.
+Status Runner::end_stall(const Message& question) {
+    for (const Definition* connector : std::exchange(stalled_, {})) {
+        if (question.kind == Message::Kind::save && question.text(0) == progress_part &&
+            question.text(1) == connector->id)
+            continue;
+        Progress progress = progress_of(*connector);
+        progress.stalled_since_ms = 0;
+        TRY(commit(next_section(connector->id, progress_part, encode_progress(progress))));
+    }
+    return {};
 }
 
 Result<Message> Runner::answer(Message& question, News& news) {

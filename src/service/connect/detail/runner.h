@@ -6,6 +6,8 @@
 // Each save must follow the revision before it, and a claim takes one. So a run that was replaced cannot save, and
 // ends when it tries. All entries are proposed to this node's own shard, which takes them only while it leads.
 //
+// A process that is silent cannot report that, so the runner logs it as Progress::stalled_since_ms.
+//
 // The feed of a view's changed keys outlives a run that fails, so the next run can continue its pass (worker/pass.h).
 #pragma once
 
@@ -59,6 +61,8 @@ class Runner {
     Error run_once();
     void watch(ObjectId id);
     Error serve(News& news);
+    Status note_stall();
+    Status end_stall(const Message& question);
     Message next_news(News& news, std::int64_t wait_ms);
     bool may_hold_rows();
     Result<Message> answer(Message& question, News& news);
@@ -94,6 +98,8 @@ class Runner {
     std::shared_ptr<News> news_;               // of a sink; null: it has no feed
     std::map<std::string, Revised> state_;     // by name, as this run has read or written them
     std::map<std::string, Revised> replaced_;  // what the present question has replaced of those
+    std::int64_t worked_at_ms_ = 0;            // wall time of the process's last question, other than a save
+    std::vector<const Definition*> stalled_;   // those that note_stall() has marked
     std::int64_t pause_ms_ = 0;
     std::int64_t delay_ms_ = 0;   // the part of that pause that the next process takes
     std::size_t held_bytes_ = 0;  // of the memory budget, by the process

@@ -1,4 +1,5 @@
 // What operators see of connectors: `sys` tables and metrics. Every node computes them from its copy of the catalog.
+#include "apply/archive_objects.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "connect/connectors.h"
@@ -124,6 +125,16 @@ void add_table_states(const Definition& source, const std::vector<SourceTable>& 
     }
 }
 
+// A connector falls behind for as long as it makes no progress. A stream's sink has its exact lag already.
+void add_stall(ConnectorStatus& status, std::int64_t now_ms) {
+    const Progress& progress = status.progress;
+    const bool is_measured = !status.definition.said.is_source && !status.definition.is_keyed;
+    const bool is_active = progress.state == ConnectorState::running || progress.state == ConnectorState::copying ||
+                           progress.state == ConnectorState::retrying;
+    if (progress.stalled_since_ms == 0 || is_measured || !is_active) return;
+    status.lag_ms = progress.slot.lag_ms + std::max<std::int64_t>(now_ms - progress.stalled_since_ms, 0);
+}
+
 std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool with_lag) {
     const auto present = parts.catalog.snapshot();
     std::vector<ConnectorStatus> all;
@@ -141,6 +152,10 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
         const bool has_slot = !definition.slot.empty();
         const std::vector<SourceTable> tables = shown_tables(*present->objects, definition);
         if (has_slot) add_table_states(definition, tables, progress);
+        if (apply::is_held(*present->objects) && !definition.is_paused && progress.state != ConnectorState::stopped) {
+            progress.state = ConnectorState::held;
+            progress.error = progress.node = "";
+        }
         const record::StreamPtr stream = present->stream(definition.said.relation);
         const bool reads_stream = stream && stream->id.packed() == definition.relation_id && progress.start;
         ConnectorStatus status{std::move(definition), std::move(progress)};
@@ -154,6 +169,7 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
             status.lag = status.progress.lag;
         else if (with_lag && reads_stream && !measure_lag(parts, reader, *stream, status))
             reader.reset();  // the lag stays unknown
+        add_stall(status, parts.clock.wall_ms());
         all.push_back(std::move(status));
     }
     return all;
@@ -368,7 +384,7 @@ void register_connector_metrics(const Parts& parts) {
                                 });
     };
     for (const bool of_sources : {false, true}) {
-        add(of_sources, "up", "1 while the connector is running or paused; 0 while it is retrying or stopped.",
+        add(of_sources, "up", "1 while the connector is running, paused or held; 0 while it is retrying or stopped.",
             [](const ConnectorStatus& s) { return Sampled(!apply::is_failing(s.progress.state)); });
         add(of_sources, "written_total", "Rows that the connector has written.",
             [](const ConnectorStatus& s) { return Sampled(s.progress.position.written); });
@@ -378,9 +394,10 @@ void register_connector_metrics(const Parts& parts) {
             [](const ConnectorStatus& s) { return Sampled(s.progress.retries); });
         add(of_sources, "lag", "Events, changed rows or files that are waiting.",
             [](const ConnectorStatus& s) { return Sampled(s.lag); });
-        add(of_sources, "lag_seconds", "Age of the oldest event that is waiting.", [](const ConnectorStatus& s) {
-            return s.lag_ms ? Sampled(static_cast<double>(*s.lag_ms) / 1000) : Sampled();
-        });
+        add(of_sources, "lag_seconds", "Age of the oldest event that is waiting, or the time without progress.",
+            [](const ConnectorStatus& s) {
+                return s.lag_ms ? Sampled(static_cast<double>(*s.lag_ms) / 1000) : Sampled();
+            });
     }
     parts.metrics.on_scrape(
         "weir_sinks_memory_bytes", "Memory in which sinks hold rows that are not written yet.", false,

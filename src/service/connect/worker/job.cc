@@ -97,12 +97,14 @@ Result<std::size_t> Job::hold(std::size_t bytes) {
 void Job::mark_healthy() {
     progress.state = ConnectorState::running;
     progress.error.clear();
+    progress.stalled_since_ms = 0;
 }
 
 Status Job::pause(const std::string& why, std::int64_t pause_ms) {
     if (!why.empty()) {
         progress.state = ConnectorState::retrying;
         progress.error = shown(why);
+        if (progress.stalled_since_ms == 0) progress.stalled_since_ms = clock.wall_ms();
         TRY(save_progress());
     }
     os::Bell nobody;  // the server ends the process when it is to stop
@@ -115,6 +117,7 @@ Status Job::pause(const std::string& why, std::int64_t pause_ms) {
 bool Job::pause_request(const connection::Retry& retry) {
     progress.retries++;
     const bool is_shown = retry.is_asked || retry.spent_ms + retry.pause_ms >= quiet_retry_ms;
+    if (is_shown && progress.stalled_since_ms == 0) progress.stalled_since_ms = clock.wall_ms() - retry.spent_ms;
     return pause(is_shown ? retry.why : "", retry.pause_ms).has_value();
 }
 

@@ -1,7 +1,8 @@
 // One run, as its process sees it: what to do, the shard's files, and the server that writes to the log for it.
 //
 // A run ends only with an error. `unsupported` stops the connector, `recovering` begins the next run at once, and any
-// other begins it after a pause. Owner: the process's main thread.
+// other begins it after a pause. A process that asks its server nothing for ten seconds is shown as lagging, so an idle
+// one must go on asking. Owner: the process's main thread.
 #pragma once
 
 #include "connect/detail/channel.h"
