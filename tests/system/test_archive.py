@@ -150,6 +150,75 @@ def test_archive_that_is_away_gets_the_kept_log_or_a_gap_and_a_new_base():
         assert vault.restored(COUNT, "--to", gap["index"]) == [[20]] and vault.restored(COUNT) == [[8000]]
 
 
+def test_archive_lag_is_the_age_of_the_oldest_change_also_after_a_restart():
+    with Vault() as vault, Server(env=vault.env) as server:
+        begin(vault, server)
+        with vault.unmounted():
+            send(server, [10])
+            assert server.stop() == 0
+            with Server(data=server.data, env=vault.env | ahead(vault, 1)) as later:
+                becomes(lambda: later.sql(f"SELECT state, lag_ms / 1000 / {DAY} FROM sys.archive"), [["retrying", 1]],
+                        "the lag")
+                assert later.metric("weir_archive_failing") == 1
+
+
+def test_archive_lags_until_a_base_follows_its_gap():
+    with Vault() as vault, Server(env=vault.env | {"WEIR_STORAGE_WAL_KEEP": "1MiB"}) as server:
+        begin(vault, server)
+        pieces = os.path.dirname(os.path.dirname(vault.objects("bases")[0])) + "/pieces"
+        with vault.unmounted():
+            for at in range(10, 8010, 1000):
+                send(server, range(at, at + 1000))
+            assert server.stop() == 0  # it makes a checkpoint
+        os.rename(pieces, pieces + ".away")
+        open(pieces, "w").close()
+        server.start()
+        becomes(lambda: server.sql("SELECT error LIKE 'the base failed%', lag_ms > 0 FROM sys.archive"), [[1, 1]],
+                "the lag")
+        assert server.metric("weir_archive_gaps_total") == 1
+        os.remove(pieces)
+        os.rename(pieces + ".away", pieces)
+        becomes(lambda: server.sql("SELECT state, lag_ms FROM sys.archive"), [["running", 0]], "the new base")
+
+
+def test_archive_of_a_leader_without_the_setting_fails_and_leaves_no_gap():
+    with Vault() as vault, Cluster(env=vault.env) as cluster:
+        first, _, bare = cluster.nodes
+        del bare.env["WEIR_ARCHIVE_TO"]
+        cluster.start()
+        cluster.make_leader(first)
+        begin(vault, first)
+        becomes(lambda: first.sql("SELECT name FROM sys.nodes WHERE warning LIKE '%archive%'"), [["n3"]], "the warning")
+        cluster.make_leader(bare)
+        send(bare, range(10, 20))
+        wait_for_alert(bare, True)
+        becomes(lambda: first.sql("SELECT state, lag_ms > 0, error LIKE 'the leader n3 has no%' FROM sys.archive"),
+                [["off", 1, 1]], "the state")
+        assert first.stop() == 0  # it makes a checkpoint
+        cluster.start()
+        cluster.make_leader(first)
+        vault.wait_for(first)
+        wait_for_alert(first, False)
+        assert not vault.rows("gap") and vault.restored(COUNT) == [[20]]
+
+
+def test_archive_warns_of_a_folder_that_is_not_shared_or_is_inside_the_data():
+    with Vault() as vault, Vault() as other, Cluster(env=vault.env) as cluster:
+        first, _, apart = cluster.nodes
+        apart.env |= other.env
+        cluster.start()
+        cluster.make_leader(first)
+        begin(vault, first)
+        # If n3 was the first leader, the others had checked before.
+        query = "SELECT name FROM sys.nodes WHERE warning LIKE '%same network folder%'"
+        wait_for(lambda: first.sql(query) == [["n3"]], "the warning", 3 * PATIENCE)
+        assert b"warning: n3: the archive's folder" in first.cli("status").stdout
+        for data, warns in (vault.folder, True), (vault.folder + "/", True), (vault.folder + "/v", False):
+            done = subprocess.run([harness.WEIR, "config", "check"], capture_output=True, text=True,
+                                  env=dict(os.environ, WEIR_NODE_DATA_DIR=data, **vault.env))
+            assert done.returncode == 0 and ("inside node.data_dir" in done.stdout + done.stderr) == warns, done
+
+
 def test_archive_whose_bucket_never_answers_stops_nothing():
     with reserve_port() as held, socket.create_server(held.getsockname()) as silent:
         url = f"s3://key@lake/weir?endpoint=http://127.0.0.1:{silent.getsockname()[1]}"
@@ -248,6 +317,9 @@ def test_archive_hold_keeps_expired_events_and_runs_nothing():
                 assert copy.sql_answer("INSERT INTO files VALUES (1)")[0] == 503
                 assert copy.request("GET", "/readyz")[0] == 200
                 assert copy.sql("SELECT state FROM sys.archive") == [["held"]]
+                assert copy.sql("SELECT state FROM sys.sinks UNION ALL SELECT state FROM sys.sources") == [["held"]] * 2
+                status = copy.cli("status")
+                assert status.returncode == 0 and b"on hold" in status.stdout.splitlines()[0], status
                 copy.sql("CREATE STREAM IF NOT EXISTS new (n INTEGER)")
                 copy.sql("DELETE FROM s WHERE n = 0")
                 assert copy.sql(COUNT) == [[9]] and not workers_of(copy.pid())
@@ -448,7 +520,11 @@ def test_archive_of_two_shards():
         cluster.start()
         becomes(lambda: other.sql("SELECT state FROM sys.archive ORDER BY shard"), [["held"], ["running"]], "the hold")
         assert [home.post(name, '{"n":2}')[0] for name in ("s0", "s1")] == [503, 200]
-        home.command("archive", "resume", "--yes")
+        wait_for(lambda: b"shard 0 is on hold" in other.cli("status").stdout, "the other shard names it", PATIENCE)
+        elsewhere = other.cli("archive", "resume", "--yes")
+        assert elsewhere.returncode == 6 and b"Shard 0 is still on hold" in elsewhere.stderr, elsewhere
+        resumed = home.cli("archive", "resume", "--yes")
+        assert resumed.returncode == 0 and b"still on hold" not in resumed.stderr, resumed
         vault.wait_for(other)
         other.wipe()
         vault.run("restore", "--data", other.dir, "--shard", "1")

@@ -261,7 +261,7 @@ export const schemas: Record<string, Part> = {
     waiting: list(text(), "Nodes that wait to be added."),
     elections: list(object({ time: time(), term: integer(), leader: text(), reason: text() })),
     shards: list(
-      object({ shard: integer(), leader: text(), ready: flag(), committed: integer(), visible: integer(), state: text(), ...optional({ streams: integer(), views: integer(), problem: text() }) }),
+      object({ shard: integer(), leader: text(), ready: flag(), committed: integer(), visible: integer(), state: text(), ...optional({ streams: integer(), views: integer(), held: flag(), problem: text() }) }),
     ),
     label: text(),
     colour: text(),

@@ -27,6 +27,7 @@ export interface Shard {
   visible: number;
   state: "ready" | "forming" | "unavailable";
   streams?: number; // absent: unknown
+  held?: boolean;
   problem?: string;
 }
 export interface Cluster {

@@ -1,4 +1,5 @@
 // The tables [connections.NAME] of the settings, and the secrets that they name.
+#include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/text.h"
 #include "connection/connection.h"
@@ -10,8 +11,10 @@
 #include "server/settings_parts.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <map>
 #include <memory>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -207,6 +210,17 @@ Status check_archive_connection(const connection::Connection& connection) {
 Status check_archive(const Settings& settings) {
     if (settings.archive.to.empty()) return {};
     return check_archive_connection(TRY(settings.connections->named(settings.archive.to)));
+}
+
+bool is_archive_in_data_dir(const Settings& settings) {
+    const connection::Connection* to = settings.connections->find(settings.archive.to);
+    if (to == nullptr || to->kind != connection::Kind::folder) return false;
+    const auto resolved = [](const std::string& path) {
+        std::error_code ignored;
+        return (std::filesystem::weakly_canonical(std::filesystem::absolute(path, ignored), ignored) / "").string();
+    };
+    const std::string data_dir = resolved(settings.data_dir);
+    return !data_dir.empty() && resolved(percent_decoded(to->parts.path)).starts_with(data_dir);
 }
 
 Status check_http_connection(const Settings& settings, const std::string& name) {

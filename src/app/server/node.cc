@@ -248,9 +248,9 @@ void Node::start_archiver() {
         return settings_.now()->settings.connections->named(name);
     };
     const auto home_id = [this] { return cluster::is_sharded(shards()) ? shards()->home_id() : std::string(); };
-    archiver_ = std::make_unique<connect::Archiver>(
-        connect::ArchiveParts{*catalog_, *shard_, *metrics_, *disk_, clock(), connection, home_id,
-                              settings.data_dir + "/wal", WEIR_VERSION, settings.archive.every_ms});
+    archiver_ = std::make_unique<connect::Archiver>(connect::ArchiveParts{
+        *catalog_, *shard_, *metrics_, *disk_, clock(), connection, home_id, [this] { return cluster_state().archive; },
+        settings.data_dir + "/wal", WEIR_VERSION, settings.archive.every_ms});
 }
 
 void Node::make_metrics(const Opening& opening) {

@@ -175,6 +175,8 @@ void register_cluster_metrics(obs::Metrics& metrics, const std::string& self, co
     whole("weir_cluster_replication_sent_bytes_total",
           "Bytes of log and heartbeats sent to other nodes, after compression.", true,
           [](const ClusterState& now) { return now.replication_sent_bytes; });
+    whole("weir_archive_failing", "1 while uploads to the archive fail, or only other nodes than the leader have one.",
+          false, [](const ClusterState& now) { return now.archive && !now.archive->error.empty(); });
     by_node("weir_cluster_node_up", "1 if this node reaches that node.", is_up);
     by_node("weir_cluster_node_lag_entries", "Committed log entries that a node has not applied.",
             [](const NodeState& node) { return node.lag_entries; });
@@ -216,6 +218,8 @@ void register_shard_states(obs::Metrics& metrics, const cluster::ReadShards& sha
     };
     by_shard("weir_cluster_shard_up", "1 if this node reaches that shard, and it takes writes.",
              [](const cluster::ShardState& shard) { return shard.state == cluster::Availability::ready; });
+    by_shard("weir_cluster_shard_held", "1 while a restored shard is on hold.",
+             [](const cluster::ShardState& shard) { return shard.is_held; });
     by_shard("weir_cluster_shard_streams", "Streams and tables of a shard; 0 while it cannot be reached.",
              [](const cluster::ShardState& shard) { return shard.streams; });
 }

@@ -85,10 +85,11 @@ query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce
 
 query::ServerTable nodes_table(cluster::ReadShards shards) {
     return {"sys.nodes", query::RowsFrom::this_node,
-            query::typed_columns("name TEXT, address TEXT, role TEXT, version TEXT, started_at TIMESTAMP, applied "
-                                 "INTEGER, problem TEXT, lag_entries INTEGER, lag_ms INTEGER, voter BOOLEAN, format "
-                                 "INTEGER, format_max INTEGER, shard INTEGER, sqlite TEXT, scrubbing BOOLEAN, "
-                                 "scrubbed_at TIMESTAMP, damaged_files INTEGER, healed_files INTEGER, damage TEXT"),
+            query::typed_columns(
+                "name TEXT, address TEXT, role TEXT, version TEXT, started_at TIMESTAMP, applied "
+                "INTEGER, problem TEXT, lag_entries INTEGER, lag_ms INTEGER, voter BOOLEAN, format "
+                "INTEGER, format_max INTEGER, shard INTEGER, sqlite TEXT, scrubbing BOOLEAN, "
+                "scrubbed_at TIMESTAMP, damaged_files INTEGER, healed_files INTEGER, damage TEXT, warning TEXT"),
             [shards = std::move(shards)] {
                 std::vector<cluster::NodeState> nodes;
                 for (const cluster::ShardState& shard : shards())
@@ -96,18 +97,26 @@ query::ServerTable nodes_table(cluster::ReadShards shards) {
                 Rows rows;
                 for (const cluster::NodeState& node : nodes) {
                     const bool is_known = node.started_at_ms > 0;
-                    rows.push_back({text_value(node.name), text_value(node.address), text_value(enum_name(node.role)),
-                                    text_value(node.version), number_value(node.started_at_ms, is_known),
-                                    number_value(static_cast<std::int64_t>(node.applied)), text_or_null(node.problem),
+                    rows.push_back({text_value(node.name),
+                                    text_value(node.address),
+                                    text_value(enum_name(node.role)),
+                                    text_value(node.version),
+                                    number_value(node.started_at_ms, is_known),
+                                    number_value(static_cast<std::int64_t>(node.applied)),
+                                    text_or_null(node.problem),
                                     number_value(static_cast<std::int64_t>(node.lag_entries)),
-                                    number_value(node.lag_ms, node.lag_ms >= 0), number_value(node.is_voter ? 1 : 0),
+                                    number_value(node.lag_ms, node.lag_ms >= 0),
+                                    number_value(node.is_voter ? 1 : 0),
                                     number_value(static_cast<std::int64_t>(node.format), is_known),
                                     number_value(static_cast<std::int64_t>(node.format_max), is_known),
-                                    number_value(node.shard.value), text_or_null(node.sqlite),
+                                    number_value(node.shard.value),
+                                    text_or_null(node.sqlite),
                                     number_value(node.scrub.is_running ? 1 : 0),
                                     number_value(node.scrub.finished_at_ms, node.scrub.finished_at_ms > 0),
-                                    number_value(node.scrub.damaged_files), number_value(node.scrub.healed_files),
-                                    text_or_null(node.scrub.damage)});
+                                    number_value(node.scrub.damaged_files),
+                                    number_value(node.scrub.healed_files),
+                                    text_or_null(node.scrub.damage),
+                                    text_or_null(node.warning)});
                 }
                 return rows;
             }};
@@ -233,11 +242,12 @@ query::ServerTable archive_table(std::function<std::shared_ptr<const apply::Obje
         const auto reported = cluster().archive;
         shard::ArchiveState state = reported.value_or(shard::ArchiveState());
         if (!reported && history) state = {.phase = ArchivePhase::retrying, .error = "the shard has no leader"};
+        if (state.phase == ArchivePhase::held) state = {ArchivePhase::starting};  // a report outlasts the hold
         if (apply::is_held(*present)) state = {ArchivePhase::held};
-        const bool uploads = reported && state.phase != ArchivePhase::off && state.phase != ArchivePhase::held;
-        return Rows{{number_value(id.value),
-                     text_or_null(history && state.phase != ArchivePhase::off ? history->id : ""),
-                     text_value(state.phase_name()), number_value(state.lag_ms, uploads), text_or_null(state.error)}};
+        const bool is_off = state.phase == ArchivePhase::off && state.error.empty();  // on all nodes
+        const bool has_lag = reported && !is_off && state.phase != ArchivePhase::held;
+        return Rows{{number_value(id.value), text_or_null(history && !is_off ? history->id : ""),
+                     text_value(state.phase_name()), number_value(state.lag_ms, has_lag), text_or_null(state.error)}};
     };
     return {"sys.archive",
             query::RowsFrom::every_shard,

@@ -270,6 +270,10 @@ class Loader {
         check("alerts.to", check_http_connection(settings, settings.alerts.to));
         check("traces.to", check_http_connection(settings, settings.traces_to));
         check("archive.to", check_archive(settings));
+        if (is_archive_in_data_dir(settings))
+            loaded_.warnings.push_back(place_of("archive.to") +
+                                       " names a folder inside node.data_dir, so the archive is lost together with the "
+                                       "data. Use another disk or a bucket");
         check("connections", read_connection_secrets(settings));
     }
 

@@ -40,6 +40,7 @@ std::string show_connections(const Settings& settings);  // names and addresses
 Status read_connection_secrets(Settings& settings);
 Status check_http_connection(const Settings& settings, const std::string& name);  // errors: not_found, invalid_argument
 Status check_archive(const Settings& settings);
+bool is_archive_in_data_dir(const Settings& settings);
 
 // tcp_settings.cc: tcp.listeners, and the rate limits that listeners have like keys.
 Status apply_listeners(const SettingInput& input, Settings& settings);  // an error names the listener

@@ -16,6 +16,7 @@ constexpr const char* archive_hold_name = "hold";
 struct ArchiveHistory {
     std::string id;
     std::uint32_t log_number = 0;  // of the log that it holds (base/logs.h)
+    std::int64_t began_ms = 0;     // the append time of its section
 
     log::ObjectPut section() const;
 };

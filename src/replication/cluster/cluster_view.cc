@@ -14,7 +14,6 @@ namespace {
 
 // A node that installs its copy is out of reach for a moment, and needs the log afterwards.
 constexpr std::int64_t keep_for_absent_ms = 60'000;
-constexpr std::int64_t clock_offset_ms_max = 10'000;
 constexpr std::uint32_t numbers_per_shard = 100'000;
 
 bool is_serving(const SeenNode& node) {
@@ -59,8 +58,35 @@ std::string rough_duration(std::int64_t ms) {
     return concat(seconds, " seconds");
 }
 
-std::string warning_of(const SeenNode& node) {
-    if (!node.is_reachable || std::abs(node.clock_offset_ms) < clock_offset_ms_max) return {};
+// What would go wrong with the archive if `node` became the leader.
+std::string archive_warning_of(const SeenNode& node, const SeenNode* leading) {
+    using Phase = shard::ArchiveState::Phase;
+    if (leading == nullptr || leading == &node || leading->report.archive.phase != Phase::running ||
+        node.report.phase != Report::Phase::serving)
+        return {};
+    if (node.report.archive.phase == Phase::off)
+        return concat(node.name,
+                      " has no archive.to, so uploads stop if it becomes the leader: add it to its settings");
+    return node.report.archive.error.empty() ? "" : concat(node.name, ": ", node.report.archive.error);
+}
+
+// The leader's state. If its settings lack the archive that another node has, that node measures the lag.
+shard::ArchiveState archive_state_of(const SeenNode& leading, const std::vector<SeenNode>& nodes) {
+    using Phase = shard::ArchiveState::Phase;
+    shard::ArchiveState state = leading.report.archive;
+    if (state.phase != Phase::off || !leading.report.leads) return state;
+    for (const SeenNode& one : nodes) {
+        if (one.report.archive.phase == Phase::off) continue;
+        state.lag_ms = std::max(state.lag_ms, one.report.archive.lag_ms);
+        state.error = concat("the leader ", leading.name, " has no archive.to, but ", one.name,
+                             " has. Give all nodes the same [archive] settings");
+    }
+    return state;
+}
+
+std::string warning_of(const SeenNode& node, const SeenNode* leading) {
+    if (!node.is_reachable) return {};
+    if (std::abs(node.clock_offset_ms) < clock_offset_ms_max) return archive_warning_of(node, leading);
     return concat("the clock of ", node.name, " is ", rough_duration(std::abs(node.clock_offset_ms)),
                   node.clock_offset_ms > 0 ? " ahead of" : " behind", " the cluster's: check its time service (NTP)");
 }
@@ -294,12 +320,10 @@ replica::message::KeepLog ClusterView::log_to_keep() const {
     return keep;
 }
 
-// A leader whose settings have no archive will never upload, so nothing is kept for it.
+// A leader whose settings have no archive uploads nothing, so the nodes that have one keep their log until they lead.
 LogIndex ClusterView::archived() const {
     const SeenNode* leading = node(leader);
-    if (leading == nullptr || !leading->report.leads) return {};
-    const shard::ArchiveState& archive = leading->report.archive;
-    return archive.phase == shard::ArchiveState::Phase::off ? leading->report.committed : LogIndex(archive.uploaded);
+    return leading == nullptr || !leading->report.leads ? LogIndex() : LogIndex(leading->report.archive.uploaded);
 }
 
 LogIndex ClusterView::others_applied() const {
@@ -396,14 +420,14 @@ ClusterState ClusterView::state() const {
                                .number = wanted == nullptr ? 0 : shard.value * numbers_per_shard + wanted->number,
                                .change = change_of(*this, one),
                                .clock_offset_ms = one.clock_offset_ms,
-                               .warning = warning_of(one),
+                               .warning = warning_of(one, node(leader)),
                                .kafka = client_address_of(one, report.kafka),
                                .shard = shard,
                                .holds_format = report.holds_format,
                                .sqlite = report.sqlite,
                                .scrub = report.scrub});
     }
-    if (const SeenNode* leading = node(leader)) state.archive = leading->report.archive;
+    if (const SeenNode* leading = node(leader)) state.archive = archive_state_of(*leading, nodes);
     state.format = std::ranges::max(state.nodes, {}, &NodeState::format).format;
     if (state.format < format_newest) state.format_waits_for = format_waits_for();
     for (const SeenNode& one : strangers)

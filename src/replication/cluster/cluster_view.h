@@ -16,6 +16,8 @@
 
 namespace weir::cluster {
 
+inline constexpr std::int64_t clock_offset_ms_max = 10'000;  // beyond this, a node's warning is about its clock
+
 struct SeenNode {
     std::string name;
     bool is_reachable = false;          // connected, and heard within the last second

@@ -5,6 +5,7 @@
 #include "os/thread.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 namespace weir::cluster {
 namespace {
@@ -339,7 +340,7 @@ void Controller::publish(const ClusterView& cluster_view) {
     state->replication_sent_bytes = peers_.sent_bytes();
     for (NodeState& node : state->nodes) {
         node.lag_ms = lag_ms(node, now_us);
-        if (node.warning.empty())
+        if (node.warning.empty() || std::abs(node.clock_offset_ms) < clock_offset_ms_max)
             warned_.erase(node.name);
         else if (warned_.insert(node.name).second)
             obs::log(obs::Level::warning, "clock_differs", {{"node", node.name}, {"what", node.warning}});

@@ -1,5 +1,6 @@
 #include "cluster/shard_status.h"
 
+#include "apply/archive_objects.h"
 #include "base/message.h"
 #include "cluster/hello.h"
 
@@ -54,12 +55,14 @@ void shard_status_fields(auto& wire, auto& status) {
     wire(status.hash_seed);
     for (auto& count : status.events)
         wire(count);
+    if (wire.goes_on()) wire(state.is_held);  // version 0.4 ends before this
 }
 
 }  // namespace
 
 void ShardState::count(const apply::Definitions& definitions) {
     streams = static_cast<std::uint32_t>(definitions.streams.size());
+    is_held = apply::is_held(*definitions.objects);
     views = 0;
     for (const auto& flow : definitions.views)
         if (flow.value->kind == apply::FlowKind::view) views++;

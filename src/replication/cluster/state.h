@@ -99,8 +99,9 @@ struct ShardState {
     std::string problem = {};              // why it is not ready, or what needs an operator
     std::uint32_t streams = 0, views = 0;  // tables count as streams
     ClusterState cluster = {};             // of another shard: without elections and counters
+    bool is_held = false;                  // after a restore from the archive
 
-    void count(const apply::Definitions& definitions);
+    void count(const apply::Definitions& definitions);  // also sets `is_held`
 };
 using ReadShards = std::function<std::vector<ShardState>()>;  // any thread
 

@@ -3,6 +3,7 @@
 #include "apply/archive_objects.h"
 #include "apply/tables.h"
 #include "archive/objects.h"
+#include "connect/detail/archive_folder_check.h"
 #include "connect/detail/archive_process.h"
 #include "connect/detail/archive_task.h"
 #include "obs/log.h"
@@ -14,6 +15,7 @@
 #include <atomic>
 #include <chrono>
 #include <future>
+#include <optional>
 #include <thread>
 #include <utility>
 #include <variant>
@@ -29,6 +31,7 @@ constexpr std::int64_t history_check_every_us = 60'000'000;
 constexpr std::int64_t last_upload_us_max = 10'000'000, last_failing_upload_us_max = 2'000'000;
 constexpr std::int64_t log_pause_us_min = 250'000, log_pause_us_max = 10'000'000;
 constexpr std::int64_t task_pause_us_min = 2'000'000, task_pause_us_max = 600'000'000;  // a copy is costly
+constexpr std::int64_t find_end_patience_us = 5'000'000;  // then the lag is estimated from the write-ahead log
 // A base is due after this much time, or log. The last two bound the replay after a restore.
 constexpr std::int64_t base_every_ms = 86'400'000;
 constexpr std::uint64_t base_every_entries = 2'000'000, base_every_bytes_min = 1ull << 30;
@@ -70,8 +73,9 @@ class Archiver::Leader {
                                        "Times that the log was gone before this node could upload it.")),
           failures_(parts_.metrics.counter("weir_archive_failures_total",
                                            "Attempts to write to the archive that have failed.")),
-          lag_seconds_(parts_.metrics.gauge(
-              "weir_archive_lag_seconds", "Age of the oldest committed entry that the archive lacks, on the leader.")),
+          lag_seconds_(
+              parts_.metrics.gauge("weir_archive_lag_seconds",
+                                   "Age of the oldest change that the archive lacks. Take the highest of all nodes.")),
           thread_(os::start_thread("weir-archive", [this] { run(); })) {}
 
     void stop() {
@@ -96,9 +100,11 @@ class Archiver::Leader {
         for (bool is_last = false; !is_last;) {
             is_last = is_stopping();
             step(is_last);
+            estimate_lag();
             publish();
             if (!is_last) bell_.wait_for(archive_step_every);
         }
+        folder_check_.reset();
         task_.reset();
         process_.reset();
     }
@@ -114,7 +120,9 @@ class Archiver::Leader {
                          : "the archive needs data format 5: upgrade all nodes, and switch storage.hold_format off";
             return;
         }
-        if (!leads()) return resign();
+        if (!leads()) return follow();
+        folder_check_.reset();
+        lacks_uploader_ = false;
         if ((!is_ready && !process_) || (now_us() < log_failure_.retry_at_us && !is_last)) return;
         const Status led = lead(is_last);
         if (led) return;
@@ -131,7 +139,18 @@ class Archiver::Leader {
         process_.reset();
         log_failure_ = task_failure_ = {};
         base_ = {};
-        lacks_since_ms_ = 0;
+        gap_since_ms_ = 0;
+        knows_end_ = false;
+    }
+
+    void follow() {
+        resign();
+        const std::optional<shard::ArchiveState> reported = parts_.leader_state();
+        lacks_uploader_ = reported && reported->phase == ArchivePhase::off;
+        if (!lacks_uploader_) lacks_since_ms_ = 0;
+        if (!reported) return;
+        uploaded_ = std::max(uploaded_, LogIndex(reported->uploaded));
+        if (reported->phase == ArchivePhase::running) folder_check_.step(LogIndex(reported->uploaded));
     }
 
     Status lead(bool is_last) {
@@ -161,7 +180,10 @@ class Archiver::Leader {
 
     // It also keeps the lag current while the store does not answer.
     bool gives_up() {
-        if (now_us() >= publish_at_us_) publish();
+        if (now_us() >= publish_at_us_) {
+            estimate_lag();
+            publish();
+        }
         return now_us() >= gives_up_at_us_;
     }
 
@@ -186,6 +208,7 @@ class Archiver::Leader {
         TRY(start_process(connection, history.id));
         base_ = {};
         second_base_ms_ = INT64_MAX;
+        history_began_ms_ = shard_.append_clock_ms();
         go_on_from({});
         return {};
     }
@@ -207,6 +230,7 @@ class Archiver::Leader {
         if (!shard_.ready()) return Error{Errc::not_leader, "this node no longer leads"};
         if (!end.value().belongs_to(shard_.history(), shard_.committed()))
             return begin_history(connection, "the archive has entries that this log does not have");
+        history_began_ms_ = history->began_ms;
         base_ = end.value().base;
         second_base_ms_ = end.value().second_base_ms;
         if (is_new || end.value().log.last < next_.head.last) go_on_from(end.value().log);
@@ -225,19 +249,26 @@ class Archiver::Leader {
             next_.head.bytes = base_.log_bytes;
             next_.head.gap_before = LogIndex(read_.value + 1);
         }
+        if (uploaded_ != read_) lacks_since_ms_ = 0;
         uploaded_ = read_;
+        knows_end_ = true;
     }
 
     // ---- The log
 
+    // Leaves out those that the write-ahead log no longer has.
+    std::future<std::vector<log::RecoveredEntry>> list_entries_after(LogIndex index) {
+        const auto promise = std::make_shared<std::promise<std::vector<log::RecoveredEntry>>>();
+        shard_.tell(replica::message::ListCommitted{
+            LogIndex(index.value + 1), archive::log_object_bytes_max,
+            [promise](std::vector<log::RecoveredEntry> listed) { promise->set_value(std::move(listed)); }});
+        return promise->get_future();
+    }
+
     // Reads the entries that are committed now, and uploads them if that is due or `is_urgent`.
     Status upload_log(bool is_urgent) {
         for (const LogIndex committed = shard_.committed(); read_ < committed;) {
-            const auto promise = std::make_shared<std::promise<std::vector<log::RecoveredEntry>>>();
-            shard_.tell(replica::message::ListCommitted{
-                LogIndex(read_.value + 1), archive::log_object_bytes_max,
-                [promise](std::vector<log::RecoveredEntry> listed) { promise->set_value(std::move(listed)); }});
-            const std::vector<log::RecoveredEntry> entries = TRY(await(promise->get_future()));
+            const std::vector<log::RecoveredEntry> entries = TRY(await(list_entries_after(read_)));
             TRY(skip_to(entries.empty() ? committed : LogIndex(entries.front().index.value - 1)));
             for (const log::RecoveredEntry& entry : entries) {
                 if (next_.entries.size() + entry.place.length > archive::log_object_bytes_max) TRY(put_log());
@@ -257,6 +288,8 @@ class Archiver::Leader {
         gaps_.add();
         obs::log(obs::Level::warning, "archive_gap",
                  {{"from", std::to_string(read_.value + 1)}, {"to", std::to_string(after.value)}});
+        if (has_base()) gap_since_ms_ = lacks_since_ms_ != 0 ? lacks_since_ms_ : next_.head.time_ms;
+        lacks_since_ms_ = 0;
         next_.head.gap_after = next_.head.last;
         next_.head.gap_before = LogIndex(after.value + 1);
         uploaded_ = read_ = after;
@@ -274,6 +307,7 @@ class Archiver::Leader {
         const log::Entry decoded = is_command ? TRY(log::decode_entry(payload.value())) : log::Entry();
         archive::LogHead& head = next_.head;
         head.time_ms = std::max(head.time_ms, decoded.append_time_ms);
+        if (lacks_since_ms_ == 0) lacks_since_ms_ = decoded.append_time_ms;
         head.bytes += payload.value().size();
         // Apply may be behind, so the history is continued here.
         if (head.history.end.value + 1 < entry.index.value) head.history = shard_.history();
@@ -294,7 +328,7 @@ class Archiver::Leader {
         next_.head.base = base_.index;
         TRY(process_->put_log(next_.head, std::exchange(next_.entries, {})));
         uploaded_ = read_;
-        lacks_since_ms_ = uploaded_ < shard_.committed() ? std::max(lacks_since_ms_, next_.head.time_ms) : 0;
+        lacks_since_ms_ = 0;
         return {};
     }
 
@@ -358,19 +392,47 @@ class Archiver::Leader {
 
     // ---- What is shown
 
+    // While no upload reads the log, this finds the time of the first entry that waits. After a restart nobody may know
+    // where the archive ends, and then every entry of the write-ahead log counts.
+    void estimate_lag() {
+        const bool is_needed = (leads() || lacks_uploader_) && lacks_since_ms_ == 0 && uploaded_ < shard_.committed();
+        if (!is_needed) {
+            estimate_at_us_ = 0;
+            return;
+        }
+        if (estimate_at_us_ == 0) estimate_at_us_ = now_us() + find_end_patience_us;
+        if (now_us() < estimate_at_us_ && log_failure_.why.empty()) return;
+        auto listed = list_entries_after(uploaded_);
+        if (listed.wait_for(archive_step_every) != std::future_status::ready) return;
+        for (const log::RecoveredEntry& entry : listed.get()) {
+            if (entry.entry_type != static_cast<std::uint8_t>(consensus::EntryType::command)) continue;
+            const Result<std::string> payload = log::read_entry(parts_.disk, parts_.wal_dir, entry.place);
+            const Result<log::Entry> decoded = payload ? log::decode_entry(payload.value()) : payload.error();
+            if (decoded) lacks_since_ms_ = decoded.value().append_time_ms;
+            return;
+        }
+    }
+
+    // Without a base, the archive lacks every change since its gap, or since its history began.
+    std::int64_t lag_ms() const {
+        if (is_held_ || (!leads() && !lacks_uploader_)) return 0;
+        std::int64_t since_ms = lacks_since_ms_;
+        if (knows_end_ && !has_base()) {
+            since_ms = gap_since_ms_ != 0 ? gap_since_ms_ : base_.time_ms;
+            if (base_.index.value == 0) since_ms = history_began_ms_;
+        }
+        const std::int64_t now_ms = shard_.ready() ? shard_.append_clock_ms() : parts_.clock.wall_ms();
+        return since_ms == 0 ? 0 : std::max<std::int64_t>(now_ms - since_ms, 0);
+    }
+
     void publish() {
         publish_at_us_ = now_us() + std::chrono::microseconds(archive_step_every).count();
-        shard::ArchiveState state{has_base() ? ArchivePhase::running : ArchivePhase::starting, uploaded_.value};
+        shard::ArchiveState state{has_base() ? ArchivePhase::running : ArchivePhase::starting, uploaded_.value,
+                                  lag_ms()};
         state.error = log_failure_.why.empty() ? task_failure_.why : log_failure_.why;
         if (!state.error.empty()) state.phase = ArchivePhase::retrying;
+        if (state.error.empty()) state.error = folder_check_.warning();
         if (is_held_) state.phase = ArchivePhase::held;
-        if (!shard_.ready() || uploaded_ >= shard_.committed()) {
-            lacks_since_ms_ = 0;
-        } else {
-            const std::int64_t now_ms = shard_.append_clock_ms();
-            if (lacks_since_ms_ == 0) lacks_since_ms_ = now_ms;
-            state.lag_ms = std::max<std::int64_t>(now_ms - lacks_since_ms_, 0);
-        }
         lag_seconds_.set(static_cast<double>(state.lag_ms) / 1000);
         shard_.set_archive_state(std::move(state));
     }
@@ -392,7 +454,13 @@ class Archiver::Leader {
     bool task_is_base_ = false, has_new_base_ = false, is_held_ = false;
     ArchiveFailure log_failure_, task_failure_;
     std::int64_t check_at_us_ = 0, upload_at_us_ = 0, publish_at_us_ = 0;
-    std::int64_t lacks_since_ms_ = 0;  // an append time; 0: the archive has all that is committed
+    std::int64_t lacks_since_ms_ = 0;  // the append time of the first entry after uploaded_; 0: none is known
+    std::int64_t gap_since_ms_ = 0;    // the same for the last gap
+    std::int64_t history_began_ms_ = 0;
+    std::int64_t estimate_at_us_ = 0;  // 0: no estimate is needed
+    bool knows_end_ = false;           // of the history, since this node leads
+    bool lacks_uploader_ = false;      // another node leads, and its settings have no archive
+    ArchiveFolderCheck folder_check_{parts_, base_bytes_, bell_};
     std::jthread thread_;
 };
 

@@ -6,6 +6,8 @@
 //
 // Each thread has a process of its own that talks to the store (detail/archive_process.h). Progress is not logged,
 // because each upload would then cause the next. It is in LocalShard::archive_state(), and in the node's report.
+// A follower reports what it can add to the leader's state: an error if it does not see the leader's folder, and the
+// lag if the leader's settings have no archive.
 //
 // Thread-safe.
 #pragma once
@@ -20,6 +22,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace weir::connect {
@@ -31,8 +34,9 @@ struct ArchiveParts {
     obs::Metrics& metrics;
     os::Disk& disk;
     Clock& clock;
-    std::function<Result<connection::Connection>()> connection;  // as the settings have it now
-    std::function<std::string()> home_id;                        // see shard::CopyManifest
+    std::function<Result<connection::Connection>()> connection;        // as the settings have it now
+    std::function<std::string()> home_id;                              // see shard::CopyManifest
+    std::function<std::optional<shard::ArchiveState>()> leader_state;  // as in cluster::ClusterState
     std::string wal_dir;
     std::string version;  // of this program
     std::int64_t every_ms = 0;

@@ -46,6 +46,23 @@ std::string roles_of(const ClusterView& view) {
 
 }  // namespace
 
+TEST_CASE("view: a leader without an archive is a failure while another node has one, which keeps its log") {
+    using Phase = shard::ArchiveState::Phase;
+    ClusterView view = healthy_view();
+    CHECK(view.state().archive == shard::ArchiveState());
+    view.nodes[1].report.archive = {Phase::starting, 40, 7'000};
+    const shard::ArchiveState failing = view.state().archive.value_or(shard::ArchiveState());
+    CHECK(failing.error.starts_with("the leader n1 has no archive.to, but n2 has"));
+    CHECK(failing.lag_ms == 7'000);
+    CHECK(view.archived() == LogIndex());
+
+    view.nodes[0].report.archive = {Phase::running, 90};
+    CHECK(view.state().archive == view.nodes[0].report.archive);
+    CHECK(view.archived() == LogIndex(90));
+    CHECK(view.state().nodes[1].warning.empty());
+    CHECK(view.state().nodes[2].warning.starts_with("n3 has no archive.to"));
+}
+
 TEST_CASE("view: writes need two working voters, and the refusal names the missing ones") {
     ClusterView p = healthy_view();
     CHECK(p.state().is_highly_available);

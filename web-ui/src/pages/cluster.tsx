@@ -128,7 +128,7 @@ function Archives({ archives }: { archives: Archive[] }) {
   return (
     <section class="panel" aria-label="Archive">
       <div class="panel-head"><h2>Archive</h2><span class="dim">the continuous backup</span></div>
-      {archives.every((a) => a.state === "off")
+      {archives.every((a) => a.state === "off" && a.error === null)
         ? <p class="dim pad">It is off. <Link to="/manual/archive">Switch it on</Link> to be able to undo a DROP, or to survive the loss of all machines.</p>
         : (
           <table class="table cards">
@@ -256,7 +256,7 @@ function Shards({ d }: { d: Looked }) {
                 <td>{readsOnly || s.state === "unavailable" ? "none" : s.leader}</td>
                 <td>
                   {sharded && s.state !== "ready" ? <Status tone={s.state === "forming" ? "warn" : "err"}>{s.state}</Status>
-                    : !s.ready ? <Status tone="warn">recovering</Status> : readsOnly ? <Status tone="err">reads only, possibly out of date</Status> : <Status tone="ok">reads and writes</Status>}
+                    : !s.ready ? <Status tone="warn">recovering</Status> : readsOnly ? <Status tone="err">reads only, possibly out of date</Status> : s.held ? <Status tone="warn">on hold: takes no events</Status> : <Status tone="ok">reads and writes</Status>}
                   {sharded && s.problem && <div class="dim">{s.problem}</div>}
                 </td>
                 {sharded && <td class="right num">{s.streams === undefined ? "–" : f.full(s.streams)}</td>}

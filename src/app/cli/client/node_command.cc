@@ -132,7 +132,8 @@ Result<ClusterReport> parse_cluster(std::string_view body) {
     for (const Json& shard : member(said, "shards")) {
         cluster.shards.push_back({integer_of(member(shard, "shard")), string_of(member(shard, "state")),
                                   string_of(member(shard, "leader")), string_of(member(shard, "problem")),
-                                  integer_of(member(shard, "streams"), -1), integer_of(member(shard, "views"), -1)});
+                                  integer_of(member(shard, "streams"), -1), integer_of(member(shard, "views"), -1),
+                                  member(shard, "held") == true});
     }
     cluster.answered_by = string_of(member(said, "node"));
     cluster.id = string_of(member(said, "id"));

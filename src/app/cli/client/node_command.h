@@ -39,6 +39,7 @@ struct ClusterReport {
         std::int64_t number = 0;
         std::string state, leader, problem;
         std::int64_t streams = -1, views = -1;  // -1: unknown
+        bool is_held = false;
 
         bool is(cluster::Availability wanted) const { return state == enum_name(wanted); }
     };

@@ -299,6 +299,8 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
     const Result<ClusterReport> cluster = parse_cluster(cluster_body);
     const bool is_cluster = cluster && cluster.value().nodes.size() > 1;
     const bool only_reads = is_cluster && !cluster.value().accepts_writes();
+    const std::vector<ClusterReport::Shard> shards = cluster ? cluster.value().shards : ClusterReport().shards;
+    const auto held = std::ranges::count_if(shards, &ClusterReport::Shard::is_held);
     const Exit exit = only_reads ? Exit::conflict : ready.ok() ? Exit::ok : Exit::failed;
     if (format != OutputFormat::table) {
         RowSet node;
@@ -311,6 +313,7 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
         add("server", cell_of(Json(address)));
         add("ready", cell_of(Json(ready.ok())));
         add("reason", ready.ok() ? Cell() : cell_of(Json(ready.problem.code)));
+        if (format != OutputFormat::csv) add("held", cell_of(Json(held > 0)));
         add("stored_per_s", rate(stored));
         add("duplicate_per_s", rate(duplicate));
         add("dead_lettered_per_s", rate(dead));
@@ -331,14 +334,21 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
     const std::string how_many = !listed.is_known   ? "streams unknown"
                                  : stream_count < 0 ? people_count(std::ssize(streams.rows)) + " or more streams"
                                                     : people_count_of(stream_count, "stream");
-    const std::string state = only_reads   ? "not accepting writes"
-                              : ready.ok() ? "ready"
-                                           : "not ready: " + printable(ready.problem.detail);
+    const std::string state = only_reads                   ? "not accepting writes"
+                              : !ready.ok()                ? "not ready: " + printable(ready.problem.detail)
+                              : held == 0                  ? "ready"
+                              : held == std::ssize(shards) ? "on hold"
+                                                           : "partly on hold";
     std::string head = concat(address, "   ", state, "   ", how_many, "   ",
                               shown_views ? people_count_of(std::ssize(views.rows), "view") : "views unknown", "\n");
     for (const Json& shard : listed.missing_shards)
         head += "shard " + plain_text(shard) +
                 " does not answer: its streams, views, connectors and alerts are missing here\n";
+    for (const ClusterReport::Shard& shard : shards)
+        if (shard.is_held)
+            head +=
+                concat("shard ", shard.number,
+                       " is on hold: it takes no events, and runs no source, sink or alert. See weir archive resume\n");
     if (stored >= 0) {
         head += "ingest " + people_count(static_cast<std::int64_t>(stored)) + " ev/s";
         if (duplicate >= 0) head += "   duplicates " + people_count(static_cast<std::int64_t>(duplicate)) + " ev/s";

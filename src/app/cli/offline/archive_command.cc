@@ -7,6 +7,7 @@
 #include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/offline/restore.h"
+#include "cli/shell/sql_command.h"
 #include "login/stored.h"
 #include "os/bell.h"
 #include "record/time.h"
@@ -326,10 +327,24 @@ Result<Exit> run_archive_restore(const Call& call, ArchiveOptions options) {
 
 // ---- resume
 
+// Each shard has its own hold, and a node ends only that of its own shard.
+void say_held_shards(const Asking& ask) {
+    const auto held = try_select(ask.client, "SELECT shard FROM sys.archive WHERE state = 'held' ORDER BY shard");
+    if (!held)
+        return ask.console.say("Other shards may still be on hold: not all of them answered. See `weir status`.");
+    for (const std::vector<Cell>& row : held->rows)
+        ask.console.say("Shard ", printable(row.at(0).text),
+                        " is still on hold: run `weir archive resume` against one of its nodes.");
+}
+
 Exit run_archive_resume(const Asking& ask, bool is_confirmed) {
     const Client::Outcome answer =
         ask.client.post(is_confirmed ? "/v1/archive/resume?yes=true" : "/v1/archive/resume", "application/json", "");
-    if (!answer.ok()) return report(ask.console, answer.problem);
+    if (!answer.ok()) {
+        const Exit exit = report(ask.console, answer.problem);
+        if (answer.answer.status == 409) say_held_shards(ask);  // this shard is not on hold
+        return exit;
+    }
     const Json told = parse_or_null(answer.answer.body);
     RowSet rows{{"kind", "name", "effect"}};
     for (const Json& one : member(told, "starts")) {
@@ -341,7 +356,8 @@ Exit run_archive_resume(const Asking& ask, bool is_confirmed) {
         ask.console.say("The shard is still on hold. Make sure that the original no longer runs, and add --yes.");
         return Exit::conflict;
     }
-    ask.console.say("The hold has ended. Each sink still waits for RESUME SINK ... FROM.");
+    ask.console.say("The hold of this shard has ended. Each sink still waits for RESUME SINK ... FROM.");
+    say_held_shards(ask);
     return Exit::ok;
 }
 

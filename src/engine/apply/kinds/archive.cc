@@ -28,7 +28,8 @@ log::ObjectPut ArchiveHistory::section() const {
 std::optional<ArchiveHistory> archive_history(const ObjectMap& objects) {
     const auto at = objects.find({archive_kind_name, archive_history_name});
     if (at == objects.end()) return std::nullopt;
-    return ArchiveHistory{at->second->body[0], leading_number<std::uint32_t>(at->second->body[1])};
+    return ArchiveHistory{at->second->body[0], leading_number<std::uint32_t>(at->second->body[1]),
+                          at->second->updated_at_ms};
 }
 
 bool is_held(const ObjectMap& objects) {

@@ -63,6 +63,7 @@ void append_shard(std::string& out, const cluster::ShardState& state, const shar
     const auto away = std::ranges::count(state.cluster.nodes, cluster::NodeRole::away, &cluster::NodeState::role);
     if (shows_counts && away < std::ssize(state.cluster.nodes))
         append_members(out, {{"streams", state.streams}, {"views", state.views}});
+    if (state.is_held) append_flag(out, "held", true);
     if (!state.problem.empty()) append_member(out, "problem", state.problem);
     out += '}';
 }

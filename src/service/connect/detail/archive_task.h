@@ -1,4 +1,4 @@
-// One piece of work beside the archive's log, on a thread and in a process of its own: a base, or an expiry.
+// One piece of work beside the archive's log, on a thread and in a process of its own: a base, an expiry, or a check.
 #pragma once
 
 #include "archive/objects.h"
