@@ -109,6 +109,14 @@ groups:
           summary: "Sink {{ $labels.sink }} is not running."
           description: "sys.sinks has its error."
 
+      - alert: WeirSinkLags
+        expr: max by (job, sink) (weir_sink_lag_seconds) > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Sink {{ $labels.sink }} is {{ $value | humanizeDuration }} behind."
+          description: "Check its target, and sys.sinks. Raise this threshold for a sink with a longer EVERY."
+
       - alert: WeirSinkDeadLetters
         expr: max by (job, sink) (weir_sink_dead_letters) > 0
         for: 5m
@@ -125,6 +133,14 @@ groups:
           summary: "Source {{ $labels.source }} is not running."
           description: "sys.sources has its error."
 
+      - alert: WeirSourceLags
+        expr: max by (job, source) (weir_source_lag_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Source {{ $labels.source }} is {{ $value | humanizeDuration }} behind."
+          description: "Check the system that it reads, and sys.sources."
+
       - alert: WeirSourceHoldsWal
         expr: max by (job, source) (weir_source_slot_bytes > weir_source_slot_limit_bytes)
         for: 5m
@@ -140,6 +156,37 @@ groups:
         annotations:
           summary: "The backlog of sink {{ $labels.sink }} has used {{ $value | humanizePercentage }} of its stream's retention."
           description: "Repair the sink, or raise RETAIN or MAX."
+
+      - alert: WeirArchiveFailing
+        expr: max by (job) (weir_archive_failing) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "New events are not backed up, because uploads to the archive fail."
+          description: "sys.archive has the error."
+
+      - alert: WeirArchiveLags
+        expr: max by (job) (weir_archive_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive is {{ $value | humanizeDuration }} behind."
+          description: "Check its connection, and sys.archive."
+
+      - alert: WeirArchiveGap
+        expr: increase(weir_archive_gaps_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive has a gap, so some moments cannot be restored."
+          description: "`weir archive ls` lists it. Raise storage.wal_keep to outlast longer outages."
+
+      - alert: WeirOnHold
+        expr: max by (job, shard) (weir_cluster_shard_held) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Shard {{ $labels.shard }} is on hold after a restore, and takes no events."
+          description: "Check its data, and run `weir archive resume` against one of its nodes."
 
       - alert: WeirSyslogDropped
         expr: increase(weir_tcp_dropped_total[5m]) > 0
@@ -179,6 +226,14 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} has jumped, so nothing expires."
           description: "Check its time service."
+
+      - alert: WeirAlertFiring
+        expr: max by (job, alert) (weir_alerts_firing) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Weirhouse's own alert {{ $labels.alert }} is firing."
+          description: "SHOW ALERTS has its message."
 
       - alert: WeirAlertsUndelivered
         expr: max by (job) (weir_alert_messages_waiting) > 0

@@ -14,6 +14,7 @@ from typing import Any
 from harness import ROOT, Server, wait_for
 from kafka_port import KafkaServer, Wire
 from neighbours import free_port, program, running
+from targets import settings
 from test_activity import keys
 from test_keys import Client
 
@@ -37,16 +38,23 @@ CASES = {
     "WeirLateEvents": {"weir_late_events_total": ("0+1", "9+0")},
     "WeirConsumerLags": {'weir_group_lag_events{group="g",stream="s"}': ("0+1000", "900000-1000")},
     "WeirSinkDown": {'weir_sink_up{sink="k"}': ("0+0", "1+0")},
+    "WeirSinkLags": {'weir_sink_lag_seconds{sink="k"}': ("0+60", "60+0")},
     "WeirSinkDeadLetters": {'weir_sink_dead_letters{sink="k"}': ("1+0", "0+0")},
     "WeirSourceDown": {'weir_source_up{source="k"}': ("0+0", "1+0")},
+    "WeirSourceLags": {'weir_source_lag_seconds{source="k"}': ("0+60", "2+0")},
     "WeirSourceHoldsWal": {'weir_source_slot_bytes{source="k"}': ("9+0", "1+0"),
                            'weir_source_slot_limit_bytes{source="k"}': ("5+0", "5+0")},
     "WeirSinkWillMissEvents": {'weir_sink_retain_used_ratio{sink="k"}': ("0.6+0", "0.1+0")},
+    "WeirArchiveFailing": {"weir_archive_failing": ("1+0", "0+0")},
+    "WeirArchiveLags": {"weir_archive_lag_seconds": ("0+60", "2+0")},
+    "WeirArchiveGap": {"weir_archive_gaps_total": ("0+1", "1+0")},
+    "WeirOnHold": {'weir_cluster_shard_held{shard="0"}': ("1+0", "0+0")},
     "WeirSyslogDropped": {'weir_tcp_dropped_total{listener="a"}': ("0+1", "9+0")},
     "WeirKeyThrottled": {'weir_key_throttled_total{key="k"}': ("0+1", "9+0")},
     "WeirKeysRefused": {'weir_auth_failures_total{reason="role"}': ("0+100", "0+1")},
     "WeirCertificateExpires": {"weir_tls_certificate_expiry_timestamp_seconds": ("86400+0", "8640000+0")},
     "WeirClockJumped": {"weir_append_clock_alert": ("1+0", "0+0")},
+    "WeirAlertFiring": {'weir_alerts_firing{alert="a"}': ("1+0", "0+0")},
     "WeirAlertsUndelivered": {"weir_alert_messages_waiting": ("1+0", "0+0")},
 }
 
@@ -92,12 +100,17 @@ def test_monitoring_each_query_of_the_dashboard_has_data_in_prometheus() -> None
     dashboard = json.loads(Path(DASHBOARD).read_text())
     queries = [target["expr"] for panel in dashboard["panels"] for target in panel.get("targets", [])]
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
-        env = {**keys(), "WEIR_CONNECTIONS": f'{{ lake = {{ url = "file://{folder}" }} }}',
+        os.mkdir(folder + "/vault")
+        # The source `lost` has no folder, so it has a lag, and an alert fires.
+        places = {"lake": folder, "vault": folder + "/vault", "gone": folder + "/gone"}
+        env = {**keys(), **settings(folder, **{name: "file://" + path for name, path in places.items()}),
+               "WEIR_ARCHIVE_TO": "vault", "WEIR_ALERTS_EVERY": "100ms",
                "WEIR_TCP_LISTENERS": '[{ address = "127.0.0.1:0", stream = "s" }]'}
         with KafkaServer(env=env) as server, contextlib.closing(Wire(server.kafka)) as wire:
             ops = Client(server, "ops")
             for statement in ("CREATE STREAM s (id TEXT)", "CREATE SINK k FROM s INTO lake('out')",
-                              "CREATE SOURCE d FROM lake('in/*.csv') INTO s"):
+                              "CREATE SOURCE d FROM lake('in/*.csv') INTO s",
+                              "CREATE SOURCE lost FROM gone('*.csv') INTO s"):
                 ops.sql(statement)
             assert wire.log_in("ops", "ops") == 0 and wire.commit("g", "s", 0) == 0
             job = {"job_name": "weir", "scrape_interval": "500ms", "authorization": {"credentials": "ops"},
