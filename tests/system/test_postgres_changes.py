@@ -138,8 +138,31 @@ def test_postgres_changes_insert_takes_default_and_long_numbers_and_says_why_it_
         server.sql("CREATE STREAM s (n INTEGER NOT NULL CHECK (n > 0), t TEXT DEFAULT 'web') PARTITIONS 1")
         session.execute("INSERT INTO s VALUES (1, DEFAULT), (2, 12345678901234567890.10), (3, -1.50)")
         assert server.sql("SELECT t FROM s ORDER BY n") == [["web"], ["12345678901234567890.10"], ["-1.50"]]
-        for value, want in ("DEFAULT", "23502"), ("0", "23514"), ("'x'", "22P02"), ("abs(DEFAULT)", "42601"):
+        for value, want in (("DEFAULT", "23502"), ("0", "23514"), ("'x'", "22P02"), ("abs(DEFAULT)", "42601"),
+                            ("'a: CHECK (b'", "22P02"), ("'a: NOT NULL, but b'", "22P02")):
             assert failure(session, f"INSERT INTO s (n) VALUES ({value})").startswith(want), value
+
+
+def test_postgres_changes_a_sqlstate_does_not_depend_on_the_text_that_an_error_quotes() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE STREAM s (n INTEGER, t TEXT CHECK (t <> 'a: NOT NULL, but b'))")
+        session.execute("INSERT INTO s VALUES (9223372036854775807, 'no such table (')")
+        for statement, want in (("SELECT now() AT TIME ZONE t FROM s", "22023"),
+                                ("SELECT 'a' ~ t FROM s", "2201B"),
+                                ("SELECT decode(t, 'hex') FROM s", "22P02"),
+                                ("SELECT t::json ->> 'a' FROM s", "22P02"),
+                                ("SELECT convert_from('\\xff', 'UTF8')", "22021"),
+                                ("SELECT n FROM s WHERE sum(n) > 1", "42803"),
+                                ("SELECT 1 1 'not supported'", "42601"),
+                                ("SELECT n FROM s AS x 'too deeply'", "42601"),
+                                ("SELECT n FROM s FOR UPDATE", "0A000"),
+                                ("INSERT INTO s VALUES (1, 'a: NOT NULL, but b')", "23514"),
+                                ("SELECT * FROM generate_series(now(), now(), interval '1 day', 'x')", "22023"),
+                                ("DELETE FROM s WHERE absent(n)", "42883"),
+                                ("CREATE STREAM u (n INTEGER CHECK (_offset > 0))",
+                                 "42703 CHECK of column n: _offset cannot be read here")):
+            said = failure(session, statement)
+            assert said.startswith(want), (statement, said)
 
 
 def test_postgres_changes_a_transaction_holds_its_rows() -> None:
@@ -319,6 +342,9 @@ def test_postgres_changes_work_on_a_follower_and_in_another_shard() -> None:
                 session.execute(f"CREATE STREAM {name} (n INTEGER CHECK (n > 0), t TEXT, at TIMESTAMP) SHARD {shard}")
                 insert = f"INSERT INTO {name} VALUES (%s, %s, '2026-01-01 09:00')"
                 assert "dead_letters" in failure(session, insert, [[1, "a"], [0, "a"]])
+                session.execute(f"CREATE TABLE {name}_t (k INTEGER PRIMARY KEY, n INTEGER NOT NULL) SHARD {shard}")
+                for rows, want in ("(1, NULL)", "23502"), ("(1, 'a: CHECK (b')", "22P02"):
+                    assert state(session, f"INSERT INTO {name}_t VALUES {rows}") == want, (name, rows)
                 with session.transaction():
                     session.cursor().executemany(insert, [[1, "a"], [2, "A"]])
                     assert numbers(follower, name) == []

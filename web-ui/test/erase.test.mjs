@@ -60,7 +60,7 @@ test("the dialog shows the warnings about its condition", async () => {
   await page.getByRole("button", { name: "Delete these events", exact: true }).click();
   await page.getByRole("dialog").getByText("did you mean user?").waitFor();
   noFaults(page);
-  await visit(page, `/s/visits?where=${encodeURIComponent("customer_id IS NULL")}`);
+  await page.goto(`${node.url}/s/visits?where=${encodeURIComponent("customer_id IS NULL")}`);
   await page.getByRole("button", { name: "Delete these events", exact: true }).click();
   await page.getByLabel("Type visits to confirm").fill("visits");
   await page.getByRole("button", { name: "Delete 1 event", exact: true }).click();

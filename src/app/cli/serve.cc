@@ -1,5 +1,6 @@
 // `weir serve`.
 #include "base/limits.h"
+#include "base/reason.h"
 #include "cli/cli.h"
 #include "cli/client/client.h"
 #include "cli/console.h"
@@ -87,8 +88,7 @@ std::string full_disk(const Error& error, const std::string& data_dir) {
 
 std::string why_not_started(const Error& error, const server::Settings& settings) {
     if (error.code == Errc::disk_full) return full_disk(error, settings.data_dir);
-    const bool is_advised = error.detail.find("To fix it: ") != std::string::npos;
-    if (error.code == Errc::corrupt && !is_advised) return error.detail + try_doctor(settings);
+    if (error.code == Errc::corrupt && error.reason != Reason::has_advice) return error.detail + try_doctor(settings);
     const std::string holder = error.os_errno == EADDRINUSE ? port_holder(settings.http_listen) : "";
     if (holder.empty()) return error.detail;
     const std::string port = settings.http_listen.substr(settings.http_listen.rfind(':') + 1);

@@ -328,7 +328,7 @@ class Loader {
         if (settings.tls_cert_file.empty()) return add(place_of("tls.key_file") + " needs tls.cert_file as well");
         const Result<tls::ContextPtr> context = tls::Context::server(settings.tls_cert_file, settings.tls_key_file);
         if (!context) {
-            const bool is_key = context.error().detail.starts_with(settings.tls_key_file + ' ');
+            const bool is_key = context.error().subject == settings.tls_key_file;
             return add(place_of(is_key ? "tls.key_file" : "tls.cert_file") + ": " + printable(context.error().detail));
         }
         settings.door.tls = context.value();

@@ -2,6 +2,7 @@
 
 #include "apply/checkpoint.h"
 #include "base/limits.h"
+#include "base/reason.h"
 #include "store/database.h"
 #include "store/reader.h"
 #include "stream/state_store.h"
@@ -109,7 +110,8 @@ Result<os::TempFolder> make_temp_folder() {
     Result<os::TempFolder> folder = os::TempFolder::make(parent, "look");
     if (folder) return folder;
     const int number = folder.error().os_errno;
-    return Error{Errc::io, concat(parent, ": ", std::strerror(number), elsewhere_advice), number};
+    return with_reason(Reason::no_temp_folder,
+                       {Errc::io, concat(parent, ": ", std::strerror(number), elsewhere_advice), number});
 }
 
 Result<SideCopy> SideCopy::make(os::Disk& disk, std::string root) {
@@ -128,10 +130,11 @@ Result<std::string> SideCopy::file(const std::string& name) {
         const Status written = got > 0 ? to->write_at(at, pieces) : Status();
         if (!written) {
             const Error& why = written.error();
-            return Error{why.code,
-                         concat("copy ", root_, "/", name, " to ", os::parent_of(folder_.path()), ": ",
-                                std::strerror(why.os_errno), elsewhere_advice),
-                         why.os_errno};
+            return with_reason(Reason::no_temp_folder,
+                               {why.code,
+                                concat("copy ", root_, "/", name, " to ", os::parent_of(folder_.path()), ": ",
+                                       std::strerror(why.os_errno), elsewhere_advice),
+                                why.os_errno});
         }
         at += got;
         if (got < block.size()) return path;
@@ -156,12 +159,7 @@ Result<std::string> SideCopy::state(const std::string& name) {
 }
 
 Error SideCopy::named(Error error) const {
-    const std::string& copy = folder_.path();
-    for (std::size_t at = error.detail.find(copy); at != std::string::npos; at = error.detail.find(copy, at)) {
-        error.detail.replace(at, copy.size(), root_);
-        at += root_.size();
-    }
-    return error;
+    return with_folder_replaced(std::move(error), folder_.path(), root_);
 }
 
 }  // namespace weir::apply

@@ -1,5 +1,6 @@
 #include "apply/parts.h"
 
+#include "base/reason.h"
 #include "store/database.h"
 
 #include <algorithm>
@@ -10,7 +11,8 @@ namespace {
 
 Status advised(const Status& status, const char* what_to_do) {
     if (status) return status;
-    return make_error(status.error().code, status.error().detail, ". To fix it: ", what_to_do);
+    return with_reason(Reason::has_advice,
+                       make_error(status.error().code, status.error().detail, ". To fix it: ", what_to_do));
 }
 
 }  // namespace

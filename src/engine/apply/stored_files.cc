@@ -3,6 +3,7 @@
 #include "apply/checkpoint.h"
 #include "apply/tables.h"
 #include "base/limits.h"
+#include "base/reason.h"
 #include "log/blank.h"
 #include "log/segment_file.h"
 #include "record/batch.h"
@@ -106,8 +107,10 @@ Status check_copied_file(os::Disk& disk, const std::string& dir, const StoredFil
     Status checked = check_stored_file(disk, dir, file);
     if (checked || checked.error().code != Errc::not_found) return checked;
     // Missing ids are rebuilt from the events.
-    return file.kind == StoredFile::Kind::run ? Status()
-                                              : make_error(Errc::corrupt, dir, '/', file.path, " is missing");
+    return file.kind == StoredFile::Kind::run
+               ? Status()
+               : with_reason(Reason::bad_file, make_error(Errc::corrupt, dir, '/', file.path, " is missing"),
+                             concat(dir, '/', file.path));
 }
 
 UnreadableOffsets find_unreadable(os::Disk& disk, const std::string& shard_dir, const StoredFile& segment) {

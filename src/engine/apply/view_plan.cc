@@ -1,5 +1,6 @@
 #include "apply/view_plan.h"
 
+#include "base/reason.h"
 #include "record/calendar.h"
 #include "sql/tokens.h"
 #include "store/expression.h"
@@ -66,7 +67,7 @@ Error placed(Error error, const sql::Places& places) {
 // A window's bounds are known where its rows are, and expressions are read before that.
 void explain_window_bound(Error& error) {
     for (const std::string_view bound : {"window_start", "window_end"}) {
-        if (!sql::same_word(error.detail, concat("no such column: ", bound))) continue;
+        if (error.reason != Reason::no_such_column || !sql::same_word(error.subject, bound)) continue;
         error.detail = concat(
             bound,
             " cannot be part of an expression over events: use it in the columns or HAVING of a view with a window");

@@ -3,7 +3,9 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "pgsql/detail/translator.h"
+#include "pgsql/reasons.h"
 #include "syntax/parser.h"
 
 #include <algorithm>
@@ -14,13 +16,16 @@ namespace {
 constexpr std::size_t depth_max = 200;                       // of expressions and queries together
 constexpr std::size_t printed_bytes_max = 32 * limits::mib;  // all parts together, each as often as it is copied
 
+Problem problem_at(std::int64_t position, Reason reason, std::string message) {
+    const std::string_view state = state_of(reason);
+    return {std::string(state.empty() ? "42601" : state), std::move(message), position, reason};
+}
+
 Translation refusal(const Error& error, std::span<const syntax::Token> tokens = {}) {
-    const auto says = [&error](std::string_view words) { return error.detail.find(words) != std::string::npos; };
-    if (std::optional<Problem> missing = detail::missing_syntax(tokens, error.position);
-        missing && says("syntax error"))
-        return {std::move(missing)};
-    const char* state = says("not supported") ? "0A000" : "42601";
-    return {Problem{says("too deeply") ? "54001" : state, error.detail, error.position}};
+    if (error.reason == Reason::syntax_error || error.reason == Reason::missing_expression)
+        if (std::optional<Problem> missing = detail::missing_syntax(tokens, error.position))
+            return {std::move(missing)};
+    return {problem_at(error.position, error.reason, error.detail)};
 }
 
 // Removes an INSERT's ON CONFLICT clause from its tokens, and returns the clause's text. It needs no translation,
@@ -142,6 +147,17 @@ Value Translator::lack(std::size_t token, const char* state, std::string message
     return {};
 }
 
+Value Translator::fail(std::size_t token, Reason reason, std::string message) {
+    if (!error_)
+        error_ = problem_at(static_cast<std::int64_t>(tree_.tokens[token].position), reason, std::move(message));
+    return {};
+}
+
+Value Translator::lack(std::size_t token, Reason reason, std::string message) {
+    if (!lack_) lack_ = problem_at(static_cast<std::int64_t>(tree_.tokens[token].position), reason, std::move(message));
+    return {};
+}
+
 bool Translator::is_within_limits(std::size_t token, std::size_t bytes) {
     printed_bytes_ += bytes;
     if (depth_ > depth_max) fail(token, "54001", "the query is nested too deeply");
@@ -195,7 +211,7 @@ Translation translate(std::string_view text, const Session& session, std::span<c
 
 Translation translate_change(std::string_view text, const Session& session, std::span<const Parameter> parameters) {
     Translation out = translate_text(text, true, session, parameters);
-    if (out.error && out.error->state != "42P01" && !is_likely_mistake(*out.error))
+    if (out.error && fallback_of(out.error->reason) == Fallback::allowed)
         if (std::optional<Problem> mistake = detail::mistake_in_deletion(text, session, parameters))
             out.error = std::move(mistake);
     return out;
@@ -207,22 +223,6 @@ std::optional<Problem> syntax_error(std::string_view text, bool is_change) {
     return with_tree(explained ? *explained : text, is_change,
                      [](const syntax::Tree&, const auto&) { return Translation(); })
         .error;
-}
-
-std::string_view state_of_refusal(std::string_view message) {
-    constexpr std::pair<std::string_view, std::string_view> states[] = {
-        {"no such table", "42P01"},      {"no such column", "42703"},
-        {"no such function", "42883"},   {"wrong number of arguments", "42883"},
-        {"misuse of", "42803"},          {"not allowed in", "42803"},
-        {"overflow", "22003"},           {"malformed JSON", "22P02"},
-        {"too many", "54000"},           {"too complex", "54001"},
-        {"too large", "54001"},          {"time zone", "22023"},
-        {"regular expression", "2201B"}, {"invalid byte sequence", "22021"},
-        {"invalid input", "22P02"}};
-    if (message.find("parser stack") != std::string_view::npos) return "54001";
-    for (const auto& [words, state] : states)
-        if (message.find(words) != std::string_view::npos) return state;
-    return "0A000";
 }
 
 }  // namespace weir::pgsql

@@ -3,6 +3,7 @@
 // This is a pure function of its arguments, bounded in depth and size, so any thread may call it.
 #pragma once
 
+#include "base/result.h"
 #include "pgsql/types.h"
 
 #include <cstdint>
@@ -65,6 +66,7 @@ struct Problem {
     std::string state;  // SQLSTATE: "42P01"
     std::string message;
     std::int64_t position = -1;  // in bytes from 0, in the text; -1: there is none
+    Reason reason = {};          // of a translation; pgsql/reasons.h says what follows from it
 };
 
 // A result column that calls pg_cancel_backend() or pg_terminate_backend(). The SQL gives the pid there. The caller
@@ -98,14 +100,7 @@ Translation translate(std::string_view text, const Session& session, std::span<c
 // only while it has no value: text is left to the column, which reads more forms than the type has.
 Translation translate_change(std::string_view text, const Session& session, std::span<const Parameter> parameters = {});
 
-// Whether this error of a DELETE says that its condition would hold for more rows than were meant, so that it must not
-// run with our own meaning either.
-bool is_likely_mistake(const Problem& problem);
-
 // The error that one of the two would give for the syntax alone.
 std::optional<Problem> syntax_error(std::string_view text, bool is_change);
-
-// The SQLSTATE for the message with which our engine refuses translated SQL as invalid. Its position means nothing.
-std::string_view state_of_refusal(std::string_view message);
 
 }  // namespace weir::pgsql

@@ -2,6 +2,7 @@
 #include "query/pool.h"
 
 #include "base/check.h"
+#include "base/reason.h"
 #include "obs/log.h"
 #include "os/clock.h"
 #include "os/process.h"
@@ -72,7 +73,7 @@ class WorkerPool final : public Pool {
         const CallGuard guard(*this);
         Exchange exchange = TRY(ask(bounded, true, deadline_us, sink));
         // A scan works on whole blocks and cannot spill them. SQLite alone is slower, but needs less memory.
-        if (!exchange.result && exchange.only_scanned && exchange.result.error().detail == out_of_query_memory().detail)
+        if (!exchange.result && exchange.only_scanned && exchange.result.error().reason == Reason::out_of_memory)
             exchange = TRY(ask(bounded, false, deadline_us, sink));
         if (!exchange.result && ends_worker(exchange.result.error().code)) tell_operator(exchange.result.error());
         if (!exchange.result && options_.on_damage) {

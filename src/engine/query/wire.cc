@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/message.h"
+#include "base/reason.h"
 #include "query/row_source.h"
 
 #include <bit>
@@ -221,10 +222,19 @@ std::string spill_frame(std::uint64_t bytes) {
     return frame_of(FrameType::spill, [&](MessageWriter& out) { out(bytes); });
 }
 
+Error out_of_query_memory() {
+    return with_reason(
+        Reason::out_of_memory,
+        {Errc::too_large,
+         "the query exceeded its memory limit: read fewer events with WHERE, aggregate in a view, or raise "
+         "limits.query_memory"});
+}
+
 std::string error_frame(const Error& error) {
     constexpr std::size_t detail_bytes_max = 4096;
     return frame_of(FrameType::error, [&](MessageWriter& out) {
         out(error.code, error.position, error.os_errno, error.detail.substr(0, detail_bytes_max));
+        if (error.reason != Reason::none) out(error.reason, error.subject.substr(0, detail_bytes_max));
     });
 }
 
@@ -232,6 +242,7 @@ Error decode_error(std::string_view body) {
     MessageReader in(body);
     Error error;
     in(error.code, error.position, error.os_errno, error.detail);
+    if (in.goes_on()) in(error.reason, error.subject);
     if (!in.is_whole() || error.code > Errc::shutting_down) return broken("error");
     if (error.position < -1) error.position = -1;
     return error;

@@ -44,11 +44,7 @@ constexpr std::size_t column_names_bytes_max = limits::mib;  // a short SELECT m
 constexpr std::size_t request_bytes_max = 16 * limits::mib;  // statement and parameters
 constexpr std::size_t result_columns_max = 2'000;
 
-inline Error out_of_query_memory() {
-    return {Errc::too_large,
-            "the query exceeded its memory limit: read fewer events with WHERE, aggregate in a view, or raise "
-            "limits.query_memory"};
-}
+Error out_of_query_memory();
 
 enum class FrameType : std::uint8_t {
     hello = 1,

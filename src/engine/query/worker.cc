@@ -3,6 +3,7 @@
 // Nothing here tries to survive what a query does to its own process: an allocation that fails ends it, and the parent
 // spawns another.
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "base/sanitizer.h"
 #include "os/clock.h"
 #include "os/confine.h"
@@ -313,7 +314,9 @@ class QueryWorker {
         if (hello.memory_bytes > 0) shares.join_bytes = hello.memory_bytes / 4;
         auto reader = store::Reader::open(
             shard_dir_ + "/view.db", [this] { return clock_.monotonic_us(); }, shares);
-        if (!reader) return Error{Errc::io, reader.error().detail, reader.error().os_errno};
+        if (!reader)
+            return with_reason(Reason::bad_file, {Errc::io, reader.error().detail, reader.error().os_errno},
+                               shard_dir_ + "/view.db");
         reader_ = std::move(reader).value();
         TRY(reader_->begin_snapshot());
         reader_->end_snapshot();
@@ -382,8 +385,9 @@ class QueryWorker {
         // Retention and DROP change the rows before they remove a file.
         const bool was_deleted =
             TRY(in_snapshot(*reader_, [this] { return Result<std::string>(log_starts()); })) == starts;
-        const std::string& detail = result.error().detail;
-        return was_deleted ? Error{Errc::corrupt, detail.substr(detail.find(": ") + 2)} : result.error();
+        if (!was_deleted) return result;
+        const std::string& missing = result.error().subject;
+        return with_reason(Reason::bad_file, make_error(Errc::corrupt, missing, " is missing"), missing);
     }
 
     std::string log_starts() {
@@ -510,12 +514,14 @@ class QueryWorker {
         }
         if (pushed && by_members && may_repeat()) ran = reader_->run(*by_members, parameters, read_limits, sink);
         if (is_changed && may_repeat()) ran = reader_->run(query.sql, parameters, read_limits, sink);
-        if (!ran && ran.error().detail == "out of memory") return out_of_query_memory();
-        if (!ran && ran.error().detail == "malformed JSON")
-            return Error{ran.error().code,
-                         "malformed JSON: a JSON operator or function was given text that is not JSON. To get NULL for "
-                         "such rows, test the text first, as in "
-                         "CASE WHEN json_valid(log) THEN log::json ->> 'level' END"};
+        if (!ran && ran.error().reason == Reason::out_of_memory) return out_of_query_memory();
+        if (!ran && ran.error().reason == Reason::malformed_json)
+            return with_reason(
+                Reason::malformed_json,
+                {ran.error().code,
+                 "malformed JSON: a JSON operator or function was given text that is not JSON. To get NULL for "
+                 "such rows, test the text first, as in "
+                 "CASE WHEN json_valid(log) THEN log::json ->> 'level' END"});
         if (!ran) return in_text_of(query, std::move(ran).error());
         if (!sink.fault().empty()) return Error{Errc::too_large, sink.fault()};
         sink.finish();

@@ -1,5 +1,6 @@
 #include "sql/joined_row.h"
 
+#include "base/reason.h"
 #include "sql/detail/cursor.h"
 #include "sql/detail/edits.h"
 #include "sql/rewrite.h"
@@ -152,7 +153,8 @@ Result<Placed> JoinedRow::bind(const Placed& expression, std::size_t visible) co
             found = std::max(found, column);
         }
         if (found < 0 && is_qualified) {
-            Error error = error_at(position, concat("no such column: ", tree.text(span)));
+            Error error = with_reason(Reason::no_such_column,
+                                      error_at(position, concat("no such column: ", tree.text(span))), tree.text(span));
             explain_hidden_column(error);
             return error;
         }

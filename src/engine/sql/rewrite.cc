@@ -1,5 +1,6 @@
 #include "sql/rewrite.h"
 
+#include "base/reason.h"
 #include "sql/binder/binder.h"
 #include "sql/detail/restructure.h"
 #include "sql/exact_types.h"
@@ -7,6 +8,7 @@
 #include "syntax/parser.h"
 #include "types/type.h"
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <utility>
@@ -99,17 +101,17 @@ bool is_hidden_column(std::string_view name) {
 }
 
 void explain_hidden_column(Error& error) {
-    constexpr std::string_view unknown = "no such column: ";
-    const std::size_t at = error.detail.find(unknown);
-    if (at == std::string::npos) return;
-    std::string_view name = std::string_view(error.detail).substr(at + unknown.size());
+    if (error.reason != Reason::no_such_column) return;
+    std::string_view name = error.subject;
     name.remove_prefix(name.rfind('.') + 1);  // s._offset
     const HiddenColumn* hidden = find_named(hidden_columns, name, &HiddenColumn::name);
     if (hidden == nullptr) return;
-    error.detail.replace(
-        at, std::string::npos,
+    // The detail ends with these words and the subject. What a caller has put in front of them stays.
+    const std::size_t end_bytes = std::string_view("no such column: ").size() + error.subject.size();
+    error.detail.resize(error.detail.size() - std::min(end_bytes, error.detail.size()));
+    error.detail +=
         concat(hidden->name, " cannot be read here, because it describes how the event is stored, not its content; ",
-               hidden->instead));
+               hidden->instead);
 }
 
 Result<BoundExpression> bind_expression(std::string_view text, const TableShape& shape, int semantics, Role role) {

@@ -14,6 +14,7 @@
 //   orders   of each change: kind u8 (0 delete, 1 put, 2 delete a prefix) | key size u32 | key | value size u32 | value
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/reason.h"
 #include "base/wire.h"
 #include "os/mapped_file.h"
 #include "os/real_disk.h"
@@ -312,8 +313,10 @@ class LmdbStore final : public StateStore {
         const std::uint64_t needed = std::uint64_t{TRY(environment->look()).me_last_pgno} + 1;
         if (failed || pages >= needed) return {};
         if (detail::lmdb_free_pages_from(pages, path, page_bytes) == needed - pages) return {};
-        return make_error(Errc::corrupt, path, " has ", bytes, " bytes of ", needed * page_bytes,
-                          ": it was cut short. Restore the data directory from a backup");
+        return with_reason(Reason::bad_file,
+                           make_error(Errc::corrupt, path, " has ", bytes, " bytes of ", needed * page_bytes,
+                                      ": it was cut short. Restore the data directory from a backup"),
+                           path);
     }
 
     // Stored items whose key, as it is stored, begins as `prefix` does; stop by returning false. on_item may delete the

@@ -7,6 +7,7 @@
 #include "stream/over.h"
 
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "base/result.h"
 #include "base/wire.h"
 #include "record/exact_number.h"
@@ -268,9 +269,10 @@ class Over final : public EventOperator, private detail::WaitingInput {
         TRY(expire_frames(std::max(complete_before_ms, picked.closed_before_ms)));
         const std::string held = excess(*frames_, " keys and values");
         if (held.empty()) return had;
-        return make_error(Errc::too_large, "the frames of OVER hold more than ", held,
-                          "; DROP it, and CREATE it with fewer keys or with a frame such as RANGE 1h "
-                          "PRECEDING, which forgets quiet keys");
+        return with_reason(Reason::has_advice,
+                           make_error(Errc::too_large, "the frames of OVER hold more than ", held,
+                                      "; DROP it, and CREATE it with fewer keys or with a frame such as RANGE 1h "
+                                      "PRECEDING, which forgets quiet keys"));
     }
 
     Status forget_events(std::size_t, const IsRemoved& is_removed) override {

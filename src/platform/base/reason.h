@@ -3,14 +3,17 @@
 // Set a reason where the error is made, and only if some code asks for it. To add words to an error, change its
 // `detail` or use prefixed(), because a new Error has no reason. pgsql/reasons.cc gives the SQLSTATEs.
 // Include this file only in .cc files, so that a new value compiles few of them again.
+//
+// A reason and its subject come back from query workers, from connectors' processes, and from calls to other nodes.
+// The status of a replica::IngestOutcome is stored in the log, and loses them on its way to another node.
 #pragma once
 
 #include "base/result.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <utility>
 
 namespace weir {
 
@@ -42,7 +45,7 @@ enum class Reason : std::uint8_t {
     invalid_utf8,
     numeric_overflow,
     malformed_json,
-    bad_json_path,  // subject: the part of the path from the mistake on
+    bad_json_path,  // subject: the path from its mistake on, in quotes
     bad_regex,
     bad_escape,  // the ESCAPE of a LIKE
     pattern_too_long,
@@ -53,7 +56,7 @@ enum class Reason : std::uint8_t {
     out_of_memory,
 
     // Files.
-    bad_file,        // subject: the path of the file or folder that is damaged, missing or unusable
+    bad_file,        // damaged, missing or unusable. Subject: its path, or its folder and what is missing there
     no_temp_folder,  // TMPDIR cannot be written to
 
     // TLS, as a client sees it.
@@ -66,13 +69,22 @@ enum class Reason : std::uint8_t {
     log_changed,        // a cursor is from another history of the log. Subject: the cursor to resume from
     position_lost,      // a sink or source can only go on FROM BEGINNING
     keys_on_hold,       // the stored keys cannot be changed yet
-    shard_unavailable,  // the detail names the shard
+    shard_unavailable,  // subject: the number of the shard, which the detail names too
+    decimal_overflow,   // the numeric overflow that flows count
 };
 
 // with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", name), name)
 inline Error with_reason(Reason reason, Error error, std::string_view subject = {}) {
     error.reason = reason;
     error.subject = subject;
+    return error;
+}
+
+// For an error about a copy of a folder: it then names the original.
+inline Error with_folder_replaced(Error error, std::string_view copy, std::string_view original) {
+    for (std::string* text : {&error.detail, &error.subject})
+        for (std::size_t at = 0; (at = text->find(copy, at)) != std::string::npos; at += original.size())
+            text->replace(at, copy.size(), original);
     return error;
 }
 

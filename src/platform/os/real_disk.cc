@@ -1,5 +1,7 @@
 #include "os/real_disk.h"
 
+#include "base/reason.h"
+
 #include <algorithm>
 #include <array>
 #include <atomic>
@@ -28,7 +30,8 @@ Error error_of(int err, const std::string& act, const std::string& path) {
     if (err == ENOENT || err == ENOTDIR) code = Errc::not_found;
     if (err == EEXIST) code = Errc::already_exists;
     if (err == ENOSPC || err == EDQUOT || err == EFBIG) code = Errc::disk_full;
-    return Error{code, concat(act, " ", path, ": ", std::generic_category().message(err)), err};
+    return with_reason(Reason::bad_file,
+                       {code, concat(act, " ", path, ": ", std::generic_category().message(err)), err}, path);
 }
 
 // Inside an open file a missing name or a taken one cannot be the reason: whatever is not a full disk is io.

@@ -1,6 +1,7 @@
 #include "tls/context.h"
 
 #include "base/check.h"
+#include "base/reason.h"
 #include "os/hmac.h"
 #include "tls/detail/openssl.h"
 #include "tls/system_bundle.h"
@@ -23,7 +24,7 @@ constexpr const char* suites_1_2 = "ECDHE+AES128+AESGCM:ECDHE+AESGCM:ECDHE+CHACH
 constexpr std::string_view key_identity = "weirhouse";
 
 Error bad_file(const std::string& path, const std::string& why) {
-    return Error{Errc::invalid_argument, path + ' ' + why};
+    return with_reason(Reason::bad_file, {Errc::invalid_argument, path + ' ' + why}, path);
 }
 
 // OpenSSL would wait for ever on a pipe, and its own errors do not say why a file cannot be opened.

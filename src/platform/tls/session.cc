@@ -1,6 +1,7 @@
 #include "tls/session.h"
 
 #include "base/check.h"
+#include "base/reason.h"
 #include "os/address.h"
 #include "tls/detail/openssl.h"
 
@@ -74,19 +75,27 @@ struct Session::State {
     Error handshake_error() const;
 };
 
+static Reason reason_of_verdict(long verdict) {
+    if (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH)
+        return Reason::certificate_of_other_host;
+    const bool is_out_of_date = verdict == X509_V_ERR_CERT_HAS_EXPIRED || verdict == X509_V_ERR_CERT_NOT_YET_VALID;
+    return is_out_of_date ? Reason::certificate_out_of_date : Reason::none;
+}
+
 Error Session::State::handshake_error() const {
     const int reason = ERR_GET_REASON(ERR_peek_error());
     const std::string why = take_openssl_error();
     const long verdict = SSL_get_verify_result(openssl.get());
     if (verdict != X509_V_OK)
-        return {Errc::unauthorised,
-                concat("the server's certificate is not trusted: ", X509_verify_cert_error_string(verdict))};
+        return with_reason(reason_of_verdict(verdict),
+                           {Errc::unauthorised, concat("the server's certificate is not trusted: ",
+                                                       X509_verify_cert_error_string(verdict))});
     // The alert for a wrong key depends on the version of OpenSSL.
     const bool is_other_key = reason == SSL_R_BINDER_DOES_NOT_VERIFY || reason == SSL_R_TLSV1_ALERT_DECRYPT_ERROR ||
                               reason == SSL_R_SSLV3_ALERT_ILLEGAL_PARAMETER;
     if (context->state().has_shared_key && is_other_key) return {Errc::unauthorised, "the secrets differ"};
     if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST)
-        return {Errc::io, "the other end does not use TLS"};
+        return with_reason(Reason::peer_without_tls, {Errc::io, "the other end does not use TLS"});
     return {Errc::io, "the TLS handshake failed: " + why};
 }
 

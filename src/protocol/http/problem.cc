@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/json_text.h"
+#include "base/reason.h"
 
 #include <algorithm>
 #include <array>
@@ -101,13 +102,18 @@ constexpr std::string_view log_changed_text =
 }  // namespace
 
 Error log_changed(const std::string& resume_from) {
-    return {Errc::invalid_argument, concat(log_changed_text, resume_from)};
+    return with_reason(Reason::log_changed, {Errc::invalid_argument, concat(log_changed_text, resume_from)},
+                       resume_from);
 }
 
-void append_log_change(std::string& out, std::string_view detail) {
-    if (!detail.starts_with(log_changed_text)) return;
+std::string resume_cursor(const Error& error) {
+    return error.reason == Reason::log_changed ? error.subject : std::string();
+}
+
+void append_log_change(std::string& out, std::string_view resume_from) {
+    if (resume_from.empty()) return;
     append_flag(out, "log_changed", true);
-    append_member(out, "resume_from", detail.substr(log_changed_text.size()));
+    append_member(out, "resume_from", resume_from);
 }
 
 int retry_after_s(int base_s) {
@@ -127,7 +133,8 @@ Problem problem_of(const Error& error) {
             .detail = error.detail,
             .retry_after_s = m.retry_s >= 0 ? retry_after_s(m.retry_s) : -1,
             .retryable = m.retry_s >= 0,
-            .position = error.position};
+            .position = error.position,
+            .resume_from = resume_cursor(error)};
 }
 
 Problem sql_problem_of(const Error& error, std::string_view statement) {
@@ -159,7 +166,7 @@ Answer answer_of(const Problem& problem) {
     std::string& out = a.body;
     out = problem_start(problem.status);
     append_members(out, {{"code", problem.code}, {"detail", problem.detail}, {"retryable", problem.retryable}});
-    append_log_change(out, problem.detail);
+    append_log_change(out, problem.resume_from);
     if (problem.position >= 0) append_member(out, "position", problem.position);
     if (problem.line >= 0) append_members(out, {{"line", problem.line}, {"column", problem.column}});
     out += "}\n";

@@ -1,6 +1,6 @@
 #include "postgres/engine.h"
 
-#include "base/reason.h"
+#include "pgsql/reasons.h"
 #include "sql/script.h"
 #include "sql/tokens.h"
 #include "statement/execute.h"
@@ -66,7 +66,7 @@ std::vector<pgsql::Column> typed(const JobSink::Columns& columns) {
     return result;
 }
 
-const char* state_of(Errc code) {
+const char* state_of_code(Errc code) {
     switch (code) {
         case Errc::invalid_argument:
             return "42601";
@@ -106,6 +106,14 @@ const char* state_of(Errc code) {
     return "XX000";
 }
 
+// `invalid` is for an invalid statement whose reason has no SQLSTATE. Drivers choose their exception by the result.
+std::string state_of_error(const Error& error, const char* invalid = state_of_code(Errc::invalid_argument)) {
+    // With another code the statement is not at fault, or it was done in part.
+    if (error.code != Errc::invalid_argument && error.code != Errc::not_found) return state_of_code(error.code);
+    if (const std::string_view state = pgsql::state_of(error.reason); !state.empty()) return std::string(state);
+    return error.code == Errc::invalid_argument ? invalid : state_of_code(error.code);
+}
+
 statement::Request request_for(const statement::Context& context, const Job& job, std::string text) {
     return {.text = std::move(text),
             .timeout_ms = job.timeout_ms,
@@ -138,20 +146,14 @@ Checked<std::vector<std::string>> run_request(const statement::Context& context,
         if (error.code == Errc::cancelled && job.is_cancelled) return cancelled_by_client();
         if (error.code == Errc::deadline) return Problem{"57014", out_of_time().message + ": " + error.detail};
         if (!is_translated) return problem_of(error);
-        if (error.code != Errc::invalid_argument) return Problem{problem_of(error).state, error.detail};
-        return Problem{std::string(pgsql::state_of_refusal(error.detail)), error.detail};
+        // The client's syntax was right, and a position in our translation means nothing to it.
+        return Problem{state_of_error(error, "0A000"), error.detail};
     }
     query::QuerySummary& summary = outcome.summary.value();
     sink.rows = summary.rows;
     if (summary.truncated) return Problem{"54000", "the result has too many rows; add a condition or a LIMIT"};
     if (is_behind) summary.warnings.emplace_back("this node is behind, so the result may lack the newest events");
     return std::move(summary.warnings);
-}
-
-// The SQLSTATE of an INSERT whose rows were rejected, by the first one's reason. Drivers choose their exception by it.
-const char* state_of_rejection(std::string_view reason) {
-    if (reason.find(": NOT NULL, but") != std::string_view::npos) return "23502";
-    return reason.find(": CHECK (") != std::string_view::npos ? "23514" : "22P02";
 }
 
 // A query that the port needs for itself. False: the node is behind.
@@ -179,23 +181,17 @@ Checked<pgsql::Relation> describe_relation(const statement::Context& context, co
 }  // namespace
 
 Checked<> check_ours_instead(const std::string& text, const Problem& problem) {
-    // A relation that this node does not know yet must not change the meaning.
-    if (problem.state == "42P01" || problem.state == "42P02") return problem;
+    const pgsql::Fallback fallback = pgsql::fallback_of(problem.reason);
+    if (fallback == pgsql::Fallback::never) return problem;
     const Result<sql::Statement> ours = sql::parse_whole(text);
     const bool is_deletion = ours && std::holds_alternative<sql::DeleteRows>(ours.value());
-    if (is_deletion && pgsql::is_likely_mistake(problem)) return problem;
+    if (is_deletion && fallback == pgsql::Fallback::not_for_delete) return problem;
     if (ours) return {};
     return ours.error().code == Errc::unsupported ? problem_of(ours.error()) : problem;
 }
 
 Problem problem_of(const Error& error) {
-    const std::size_t reason_at = error.detail.find(". The first: ");
-    if (error.code == Errc::invalid_argument && reason_at != std::string::npos)
-        return {state_of_rejection(std::string_view(error.detail).substr(reason_at)), error.detail};
-    if (error.detail.starts_with("ON CONFLICT DO UPDATE cannot affect")) return {"21000", error.detail};
-    const bool lacks_column = error.reason == Reason::no_such_column ||
-                              (error.code == Errc::not_found && error.detail.starts_with("no such column"));
-    return {lacks_column ? "42703" : state_of(error.code), error.detail, error.position};
+    return {state_of_error(error), error.detail, error.position};
 }
 
 Problem no_relation(std::string_view name) {

@@ -3,6 +3,7 @@
 #include "base/crc32c.h"
 #include "base/message.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "cluster/hello.h"
 
 #include <algorithm>
@@ -160,7 +161,10 @@ Result<ShardId> Directory::place(std::string_view name, const Wish& wish, bool s
     if (wished == ShardId() || (record != nullptr && record->phase == ShardPhase::ready)) return wished;
     if (record == nullptr || record->phase == ShardPhase::removed)
         return make_error(Errc::not_found, "there is no shard ", wish.shard, ": see `weir shard ls`");
-    return make_error(Errc::recovering, "shard ", wish.shard, " is still forming: see `weir shard ls`, then try again");
+    return with_reason(
+        Reason::shard_unavailable,
+        make_error(Errc::recovering, "shard ", wish.shard, " is still forming: see `weir shard ls`, then try again"),
+        concat(wish.shard));
 }
 
 std::string Directory::encode() const {

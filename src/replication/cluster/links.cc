@@ -106,16 +106,17 @@ Status Links::call(std::string_view peer, Message request, std::int64_t timeout_
 void Links::answer(const IncomingCall& call, Result<std::string> result, bool must_arrive) {
     Outlet* outlet = loop_->outlet(call.link.peer);
     if (outlet == nullptr || outlet->session != call.link.session) return;
-    const auto failure = [&](Errc code, std::string detail) {
-        return Frame{FrameType::failure, static_cast<std::uint8_t>(code), call.request.shard, call.number,
-                     std::move(detail)};
+    const auto failure = [&](const Error& error) {
+        const std::shared_ptr<const Hello> hello = outlet->status.get()->hello;
+        return failure_frame(error, call.request.shard, call.number,
+                             hello != nullptr && hello->format_max >= Format::v6);
     };
     Outlet::MessagePost post;
     post.session = call.link.session;
     if (!result) {
-        post.frame = failure(result.error().code, std::string(cut_utf8(result.error().detail, short_frame_bytes_max)));
+        post.frame = failure(result.error());
     } else if (result.value().size() > link_bytes_max) {
-        post.frame = failure(Errc::too_large, concat("an answer of ", result.value().size(), " bytes"));
+        post.frame = failure(make_error(Errc::too_large, "an answer of ", result.value().size(), " bytes"));
     } else {
         post.frame = {FrameType::answer, 0, call.request.shard, call.number, std::move(result).value()};
     }
@@ -125,7 +126,7 @@ void Links::answer(const IncomingCall& call, Result<std::string> result, bool mu
     if (!outlet->answers.post(std::move(post), weight)) {
         post.weight = 0;  // NOLINT(bugprone-use-after-move): a queue that refuses a value leaves it untouched
         if (post.frame.bytes.size() > short_frame_bytes_max && !must_arrive)
-            post.frame = failure(Errc::overloaded, "too many answers wait for the link");
+            post.frame = failure({Errc::overloaded, "too many answers wait for the link"});
         outlet->answers.post(std::move(post));
     }
     loop_->wake();

@@ -1,6 +1,7 @@
 #include "cluster/shard_calls.h"
 
 #include "base/limits.h"
+#include "base/reason.h"
 
 #include <future>
 #include <memory>
@@ -27,9 +28,10 @@ Error failed_in(ShardId shard, Error error) {
     if (code != Errc::timed_out && code != Errc::not_leader && code != Errc::overloaded && code != Errc::recovering &&
         code != Errc::shutting_down)
         return error;
-    const std::string name = concat("shard ", shard.value);
-    if (error.detail.find(name) == std::string::npos) error.detail = name + " is unavailable: " + error.detail;
-    return {Errc::not_leader, std::move(error.detail)};
+    const std::string number = std::to_string(shard.value);
+    if (error.reason != Reason::shard_unavailable || error.subject != number)
+        error.detail = concat("shard ", number, " is unavailable: ", error.detail);
+    return with_reason(Reason::shard_unavailable, {Errc::not_leader, std::move(error.detail)}, number);
 }
 
 std::vector<Result<std::string>> ask_each(Shards& shards, ShardCall kind,

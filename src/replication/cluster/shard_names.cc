@@ -1,5 +1,6 @@
 // The part of ShardSet that changes the directory in shard 0: claims, and the record of this node's shard.
 #include "base/message.h"
+#include "base/reason.h"
 #include "cluster/shard_set.h"
 #include "obs/log.h"
 
@@ -38,7 +39,9 @@ Status ShardSet::put_here(const log::ObjectPut& put) {
     auto future = applied->get_future();
     propose(put, [applied](Result<std::string> outcome) { applied->set_value(std::move(outcome)); });
     if (future.wait_for(directory_call_max) != std::future_status::ready)
-        return make_error(Errc::timed_out, "shard ", own().value, " has not confirmed the change in time");
+        return with_reason(Reason::shard_unavailable,
+                           make_error(Errc::timed_out, "shard ", own().value, " has not confirmed the change in time"),
+                           std::to_string(own().value));
     TRY(future.get());
     return {};
 }

@@ -1,6 +1,7 @@
 #include "cluster/shard_set.h"
 
 #include "base/limits.h"
+#include "base/reason.h"
 #include "base/wire.h"
 #include "os/thread.h"
 #include "record/fingerprint.h"
@@ -263,7 +264,8 @@ Result<std::string> ShardSet::node_of(ShardId shard) const {
     const auto heard = heard_.get();
     if (const auto* best = best_of(*heard, shard)) return best->first;
     const ShardRecords known = records();
-    return Error{Errc::not_leader, not_reached(shard, find_shard(known, shard))};
+    return with_reason(Reason::shard_unavailable, {Errc::not_leader, not_reached(shard, find_shard(known, shard))},
+                       std::to_string(shard.value));
 }
 
 std::shared_ptr<const std::vector<ShardState>> ShardSet::states() const {

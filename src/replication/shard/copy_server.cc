@@ -1,5 +1,6 @@
 #include "shard/copy_server.h"
 
+#include "base/reason.h"
 #include "obs/log.h"
 #include "shard/heal.h"
 #include "shard/new_log.h"
@@ -45,9 +46,7 @@ Result<std::string> CopyServer::answer(const CopyRequest& request) {
 // The error names the shard's own file, not its link in the copy.
 Error CopyServer::refuse_damaged(Error error, const Copy& copy) const {
     if (error.code != Errc::corrupt || !shard_.damaged) return error;
-    const std::string dir = dir_of(copy.number);
-    if (const std::size_t at = error.detail.find(dir); at != std::string::npos)
-        error.detail.replace(at, dir.size(), shard_dir(options_.data_dir, options_.shard));
+    error = with_folder_replaced(std::move(error), dir_of(copy.number), shard_dir(options_.data_dir, options_.shard));
     shard_.damaged(error);
     error.detail += ". Damaged data is not copied: `weir node ls` says what to do";
     return error;
@@ -96,7 +95,10 @@ Result<CopyManifest> CopyServer::list_files(Copy& copy, apply::CopyPoint point, 
     if (shard_.damaged) {
         const std::string state_dir = dir_of(copy.number) + "/state";
         auto listed = apply::list_stored_files(state_dir);
-        if (!listed) return make_error(listed.error().code, state_dir, "/data.mdb: ", listed.error().detail);
+        if (!listed)
+            return with_reason(Reason::bad_file,
+                               make_error(listed.error().code, state_dir, "/data.mdb: ", listed.error().detail),
+                               state_dir + "/data.mdb");
         copy.unchecked = std::move(listed).value();
         TRY(disk_.remove(state_dir + "/lock.mdb"));
     }

@@ -1,6 +1,7 @@
 #include "shard/scrubber.h"
 
 #include "base/limits.h"
+#include "base/reason.h"
 #include "log/segment_file.h"
 #include "obs/log.h"
 #include "os/priority.h"
@@ -32,8 +33,9 @@ Error scrub_cancelled() {
     return {Errc::cancelled, "the scrub was interrupted"};
 }
 
-bool names_file(const std::string& error, const apply::StoredFile& file) {
-    return error.find(file.path) != std::string::npos;
+// The subject of a suspect is a path.
+bool path_has(const Error& suspect, std::string_view part) {
+    return suspect.subject.find(part) != std::string::npos;
 }
 
 // For what another thread answers unless the shard stops.
@@ -78,7 +80,8 @@ void Scrubber::ask(ScrubAsk why) {
 }
 
 void Scrubber::suspect(const Error& error) {
-    const auto names = [&error](const char* part) { return error.detail.find(part) != std::string::npos; };
+    if (error.reason != Reason::bad_file) return;
+    const auto names = [&error](const char* part) { return path_has(error, part); };
     if (!names("/streams/") && !names("/view.db") && !names("/state") && !names("/wal/")) return;
     if (suspects_.post(Error(error), 1)) bell_.ring();
 }
@@ -95,7 +98,7 @@ void Scrubber::run() {
     while (!is_stopping_ && !shard_.can_read())
         bell_.wait_for(scrub_look);
     if (!is_stopping_) read_schedule();
-    std::vector<std::string> suspects;
+    std::vector<Error> suspects;
     std::int64_t heeds_suspects_us = 0;
     while (!is_stopping_) {
         take_suspects(suspects);
@@ -123,26 +126,26 @@ void Scrubber::run() {
 }
 
 // Damage that is known needs no further scrub.
-void Scrubber::take_suspects(std::vector<std::string>& suspects) {
+void Scrubber::take_suspects(std::vector<Error>& suspects) {
     for (Error& error : suspects_.drain()) {
         // A slow read misses a segment that retention removes. If later reads miss it too, it was deleted.
         if (error.code == Errc::not_found) {
-            if (std::exchange(missing_, error.detail) != error.detail) missing_since_us_ = clock_.monotonic_us();
+            if (std::exchange(missing_, error.subject) != error.subject) missing_since_us_ = clock_.monotonic_us();
             if (clock_.monotonic_us() - missing_since_us_ < heal_again.count() * 1000) continue;
         }
-        suspects.push_back(std::move(error.detail));
+        suspects.push_back(std::move(error));
     }
-    std::erase_if(suspects, [this](const std::string& error) {
+    std::erase_if(suspects, [this](const Error& error) {
         return std::ranges::any_of(damage_, [&error](const Damage& one) {
             // The read names the folder of a missing file, or its neighbour.
-            if (one.file && one.is_missing) return error.find(os::parent_of(one.file->path)) != std::string::npos;
-            return one.file ? names_file(error, *one.file) : error.find("/streams/") == std::string::npos;
+            if (one.file && one.is_missing) return path_has(error, os::parent_of(one.file->path));
+            return one.file ? path_has(error, one.file->path) : !path_has(error, "/streams/");
         });
     });
     if (suspects.size() > suspects_max) suspects.resize(suspects_max);
 }
 
-Status Scrubber::scrub(const std::vector<std::string>& suspects) {
+Status Scrubber::scrub(const std::vector<Error>& suspects) {
     std::vector<Damage> found;
     auto listed = list_files(found, suspects);
     if (!is_stopping_) (void)disk_.remove_tree(scratch_dir_);
@@ -150,7 +153,7 @@ Status Scrubber::scrub(const std::vector<std::string>& suspects) {
     if (!listed) found.push_back({std::nullopt, listed.error().detail});
     std::vector<apply::StoredFile> files = listed ? std::move(listed).value() : std::vector<apply::StoredFile>();
     std::stable_partition(files.begin(), files.end(), [&suspects](const apply::StoredFile& file) {
-        return std::ranges::any_of(suspects, [&file](const std::string& error) { return names_file(error, file); });
+        return std::ranges::any_of(suspects, [&file](const Error& error) { return path_has(error, file.path); });
     });
     std::vector<Damage> left;
     // Each is published before it is healed, so that a leader hands over first.
@@ -205,7 +208,7 @@ Status Scrubber::lay_out(bool has_rows) {
 
 // Files that are missing go to `found`. Later ones may be missing because retention has removed them.
 Result<std::vector<apply::StoredFile>> Scrubber::list_files(std::vector<Damage>& found,
-                                                            const std::vector<std::string>& suspects) {
+                                                            const std::vector<Error>& suspects) {
     for (const char* name : {"/view.db", "/state/data.mdb"})
         if (!TRY(disk_.exists(shard_.dir + name))) return make_error(Errc::corrupt, shard_.dir, name, " is missing");
     if (const Status whole = lay_out(true); !whole) {
@@ -214,10 +217,10 @@ Result<std::vector<apply::StoredFile>> Scrubber::list_files(std::vector<Damage>&
         obs::log(obs::Level::warning, "scrub_skips_views", {{"why", "the disk has no room for a copy of view.db"}});
         // What reads and earlier scrubs have found in it stands.
         const auto known = std::ranges::find_if(damage_, [](const Damage& one) { return !one.file; });
-        const auto named = std::ranges::find_if(
-            suspects, [](const std::string& error) { return error.find("/view.db") != std::string::npos; });
+        const auto named =
+            std::ranges::find_if(suspects, [](const Error& error) { return path_has(error, "/view.db"); });
         if (known != damage_.end() || named != suspects.end())
-            found.push_back({std::nullopt, known != damage_.end() ? known->what : *named});
+            found.push_back({std::nullopt, known != damage_.end() ? known->what : named->detail});
     }
     auto listed = apply::list_stored_files(scratch_dir_ + "/state");
     if (!listed && listed.error().code == Errc::corrupt)
@@ -258,10 +261,12 @@ Status Scrubber::pace(std::uint64_t bytes) {
     paced_until_us_ = std::max(paced_until_us_, now_us) + static_cast<std::int64_t>(bytes / rate);
     if (const std::chrono::microseconds ahead(paced_until_us_ - now_us); ahead > scrub_look) bell_.wait_for(ahead);
     if (is_routine_ && suspects_.bytes() > 0) {
-        std::vector<std::string> suspects;
+        std::vector<Error> suspects;
         take_suspects(suspects);
-        for (std::string& one : suspects)
-            (void)suspects_.post({Errc::corrupt, std::move(one)}, 1);
+        for (Error& one : suspects) {
+            one.code = Errc::corrupt;  // a missing file has had its wait
+            (void)suspects_.post(std::move(one), 1);
+        }
     }
     const bool gives_way = is_routine_ && (is_asked_ || suspects_.bytes() > 0);
     return is_stopping_ || gives_way ? Status(scrub_cancelled()) : Status();

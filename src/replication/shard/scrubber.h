@@ -57,7 +57,7 @@ class Scrubber {
     void stop();
 
     void ask(ScrubAsk why);
-    void suspect(const Error& error);  // a read failed with it
+    void suspect(const Error& error);  // a read failed with it; only Reason::bad_file counts
     ScrubState state() const;
 
   private:
@@ -69,10 +69,9 @@ class Scrubber {
     };
 
     void run();
-    void take_suspects(std::vector<std::string>& suspects);
-    Status scrub(const std::vector<std::string>& suspects);
-    Result<std::vector<apply::StoredFile>> list_files(std::vector<Damage>& found,
-                                                      const std::vector<std::string>& suspects);
+    void take_suspects(std::vector<Error>& suspects);
+    Status scrub(const std::vector<Error>& suspects);
+    Result<std::vector<apply::StoredFile>> list_files(std::vector<Damage>& found, const std::vector<Error>& suspects);
     Status lay_out(bool has_rows);
     Status check(const apply::StoredFile& file, std::vector<Damage>& found);
     Status pace(std::uint64_t bytes);

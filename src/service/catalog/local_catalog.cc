@@ -6,6 +6,7 @@
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "catalog/stars.h"
@@ -217,7 +218,7 @@ Status settle_defaults(sql::CreateStream& statement) {
         unquote_default(column);
         const auto value = store::constant_literal(column.default_sql);
         if (!value) {
-            const bool reads = value.error().detail.starts_with("no such column");
+            const bool reads = value.error().reason == Reason::no_such_column;
             return wrong(
                 value.error().code,
                 value.error().detail + (reads ? " (a DEFAULT must be a constant and cannot read a column)" : ""),

@@ -59,7 +59,11 @@ int worker_main(int socket, const FileReaders& readers) {
     const Channel channel(socket, nullptr);
     const Result<std::string> outcome = work(channel, readers);
     Message end{Message::Kind::end, {"", outcome ? outcome.value() : outcome.error().detail}};
-    if (!outcome) end.texts[0] = std::to_string(static_cast<int>(outcome.error().code));
+    if (!outcome) {
+        end.texts[0] = std::to_string(static_cast<int>(outcome.error().code));
+        end.texts.push_back(std::to_string(static_cast<int>(outcome.error().reason)));
+        end.texts.push_back(outcome.error().subject);
+    }
     return channel.send(end) ? 0 : 1;
 }
 

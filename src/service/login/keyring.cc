@@ -4,6 +4,7 @@
 
 #include "apply/archive_objects.h"
 #include "auth/scram.h"
+#include "base/reason.h"
 #include "obs/log.h"
 #include "os/thread.h"
 
@@ -233,7 +234,7 @@ Status Keyring::change(Step step, std::string_view kind, const std::string& name
                                                      : done.error();
     }
     if (step == Step::put && kind == key_kind && apply::is_held(*parts_.catalog.snapshot()->objects))
-        return Error{Errc::conflict, keys_on_hold};
+        return with_reason(Reason::keys_on_hold, {Errc::conflict, keys_on_hold});
     if (step == Step::put && parts_.catalog.home().disk_full())
         return Error{Errc::disk_full, "the disk is full; nothing was made: free space, then send it again"};
     TRY(step == Step::put ? parts_.catalog.put_object(its, name, std::move(body))
@@ -290,7 +291,7 @@ Result<std::string> Keyring::store_key(auth::ApiKey& key, std::int64_t expires_a
     key.scram = TRY(auth::make_scram_verifier(secret));
     apply::ObjectBody body = key_body(key, expires_at_ms, made_by, lowest_format(parts_));
     if (const Status put = change(Step::put, key_kind, key.name, std::move(body)); !put)
-        return put.error().code == Errc::conflict && !put.error().detail.ends_with(keys_on_hold) ? taken : put.error();
+        return put.error().code == Errc::conflict && put.error().reason != Reason::keys_on_hold ? taken : put.error();
     spread();
     return secret;
 }

@@ -8,8 +8,10 @@
 #include "auth/meter.h"
 #include "base/ascii.h"
 #include "base/message.h"
+#include "base/reason.h"
 #include "base/text.h"
 #include "record/json_syntax.h"
+#include "record/rejection_reason.h"
 #include "sql/tokens.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/row_events.h"
@@ -33,6 +35,7 @@ struct CopiedBatch {
     std::string first_rejection = {};
     std::uint64_t bytes = 0;  // of its events
     std::vector<std::string> warnings = {};
+    Reason first_reason = Reason::invalid_value;  // of first_rejection
 };
 
 void copy_call_fields(auto& wire, auto& target, auto& values) {
@@ -42,6 +45,7 @@ void copy_call_fields(auto& wire, auto& target, auto& values) {
 void copied_batch_fields(auto& wire, auto& batch) {
     wire(batch.id, batch.busy, batch.is_refused, batch.stored, batch.duplicates, batch.rejected, batch.first_rejected,
          batch.first_rejection, batch.bytes, batch.warnings);
+    if (wire.goes_on()) wire(batch.first_reason);  // version 0.4 sends none, and ignores it
 }
 
 std::string copy_text(const CopyTarget& target) {
@@ -100,6 +104,8 @@ Result<CopiedBatch> copy_here(const Context& context, const auth::Caller& caller
     if (!outcome.errors.empty()) {
         batch.first_rejected = outcome.errors[0].index;
         batch.first_rejection = outcome.errors[0].message;
+        batch.first_reason =
+            record::reason_of_rejection(stream->schema, outcome.errors[0].reason, batch.first_rejection);
     }
     return batch;
 }
@@ -180,10 +186,13 @@ Status CopyIn::store(const std::string& values) {
     }
     const CopiedBatch batch = TRY(std::move(sent));
     if (!batch.busy.empty()) return Error{Errc::overloaded, batch.busy};
-    if (batch.rejected > 0 && rejected_ == 0)
+    if (batch.rejected > 0 && rejected_ == 0) {
         first_rejection_ = concat(". The first: row ", done() + batch.first_rejected + 1, ": ", batch.first_rejection);
+        first_reason_ = batch.first_reason;
+    }
     if (batch.is_refused)
-        return make_error(Errc::invalid_argument, target_.stream, " has rejected rows", first_rejection_);
+        return with_reason(first_reason_,
+                           make_error(Errc::invalid_argument, target_.stream, " has rejected rows", first_rejection_));
     const std::uint32_t count = batch.stored + batch.duplicates + batch.rejected;
     if (meter != nullptr) meter->charge(count, batch.bytes, now_us);
     for (std::uint32_t i = 0; i < count; ++i)
@@ -202,7 +211,8 @@ Result<std::vector<std::string>> CopyIn::finish() {
     if (rejected_ > 0)
         warnings_.push_back(concat(people_count_of(rejected_, "row"), " of ", done(), " went to ", target_.stream,
                                    "_dead_letters", first_rejection_));
-    if (rejected_ > 0 && rejected_ == done()) return Error{Errc::invalid_argument, warnings_.back()};
+    if (rejected_ > 0 && rejected_ == done())
+        return with_reason(first_reason_, {Errc::invalid_argument, warnings_.back()});
     has_ended_ = true;
     TRY(listed_.end({}));
     return std::move(warnings_);

@@ -49,6 +49,7 @@ class CopyIn {
     query::QueryLog::Running listed_;
     std::int64_t stored_ = 0, duplicates_ = 0, rejected_ = 0;
     std::string first_rejection_;
+    Reason first_reason_ = {};  // of that rejection
     std::vector<std::string> warnings_;
     bool is_audited_ = false, has_ended_ = false;
 };

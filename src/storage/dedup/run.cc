@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/message.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "dedup/detail/huge_array.h"
 #include "os/thread.h"
 
@@ -92,7 +93,7 @@ bool before(const RunEntry& a, const RunEntry& b) {
 }
 
 Error damaged(const std::string& path, const auto&... what) {
-    return make_error(Errc::corrupt, path, ": ", what...);
+    return with_reason(Reason::bad_file, make_error(Errc::corrupt, path, ": ", what...), path);
 }
 Error damaged_page(const std::string& path, std::uint64_t page, const char* what) {
     return damaged(path, "page ", page, " at byte ", page * sizeof(Page), ": ", what);

@@ -5,6 +5,7 @@
 #include "base/crc32c.h"
 #include "base/limits.h"
 #include "base/message.h"
+#include "base/reason.h"
 #include "log/detail/folder.h"
 #include "log/segment_file.h"
 #include "record/batch.h"
@@ -413,7 +414,7 @@ class SegmentReader final : public PartitionReader {
 
     // Only who has a newer bound can tell whether retention did that.
     Error missing(const std::string& what) {
-        Error error{Errc::not_found, what + " is missing", ENOENT};
+        Error error = detail::damaged_file(what, {Errc::not_found, what + " is missing", ENOENT});
         if (range_.reports_damage) disk_.report_damage(error);
         return error;
     }
@@ -768,13 +769,17 @@ Status check_index(os::Disk& disk, const std::string& path, std::uint64_t bytes)
     for (std::uint64_t at = 0; at < bytes;) {
         const auto wanted = static_cast<std::size_t>(std::min<std::uint64_t>(block.size(), bytes - at));
         const std::size_t got = TRY(file->read_aside(at, std::span<char>(block.data(), wanted)));
-        if (got < wanted) return make_error(Errc::corrupt, path, " has ", at + got, " bytes of ", bytes);
+        if (got < wanted)
+            return with_reason(Reason::bad_file,
+                               make_error(Errc::corrupt, path, " has ", at + got, " bytes of ", bytes), path);
         for (std::size_t in_block = 0; in_block + sizeof(IndexEntry) <= got; in_block += sizeof(IndexEntry)) {
             IndexEntry entry;
             std::memcpy(&entry, block.data() + in_block, sizeof entry);
             if (entry.crc != entry.computed_crc())
-                return make_error(Errc::corrupt, path, ", byte ", at + in_block,
-                                  ": the entry does not match its checksum");
+                return with_reason(Reason::bad_file,
+                                   make_error(Errc::corrupt, path, ", byte ", at + in_block,
+                                              ": the entry does not match its checksum"),
+                                   path);
         }
         at += got;
     }
@@ -829,6 +834,10 @@ Result<std::optional<std::string>> read_value(os::Disk& disk, const std::string&
             if (record.offset == offset) return std::optional<std::string>(record.value);
     }
     return std::optional<std::string>();
+}
+
+Error detail::damaged_file(const std::string& path, Error error) {
+    return with_reason(Reason::bad_file, std::move(error), path);
 }
 
 }  // namespace weir::log

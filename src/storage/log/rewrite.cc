@@ -1,6 +1,7 @@
 #include "log/rewrite.h"
 
 #include "base/check.h"
+#include "base/reason.h"
 #include "log/detail/folder.h"
 #include "log/detail/outdated_records.h"
 #include "log/segment_file.h"
@@ -129,7 +130,8 @@ class JournalThinner {
     Status note(const JournalRecord& record, const std::string& dir) {
         for (const JournalBatch& batch : record.batches) {
             if (batch.partition >= std::ssize(last_))
-                return make_error(Errc::corrupt, dir, " names partition ", batch.partition);
+                return with_reason(Reason::bad_file,
+                                   make_error(Errc::corrupt, dir, " names partition ", batch.partition), dir);
             if (batch.partition >= 0) last_[static_cast<std::size_t>(batch.partition)] = record.index;
         }
         return {};

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/message.h"
+#include "base/reason.h"
 #include "log/detail/folder.h"
 #include "log/detail/wal_format.h"
 #include "log/detail/wal_recovery.h"
@@ -728,8 +729,9 @@ Result<std::unique_ptr<Wal>> open_recovered(os::Disk& disk, std::string dir, con
         recovered.shards.begin()->second.last_index() >= lost->last().index)
         lost.reset();
     if (lost && !options.may_lose_end) {
-        return make_error(Errc::corrupt, describe_lost_end(dir, recovered, *lost),
-                          ". To fix it: restore a backup, or go on without them: rm ", synced_path(dir));
+        return with_reason(Reason::has_advice,
+                           make_error(Errc::corrupt, describe_lost_end(dir, recovered, *lost),
+                                      ". To fix it: restore a backup, or go on without them: rm ", synced_path(dir)));
     }
     TRY(disk.make_dirs(dir));
     auto wal = std::make_unique<WalFiles>(disk, std::move(dir), options);
@@ -812,9 +814,11 @@ Result<std::string> read_entry(os::Disk& disk, const std::string& dir, const Wal
                               " has been overwritten");
         }
     }
-    return make_error(
-        Errc::corrupt, "write-ahead log ", path, ", offset ", place.offset,
-        ": an entry fails its checksum; restore this node from a backup or let it join its cluster again");
+    return with_reason(
+        Reason::bad_file,
+        make_error(Errc::corrupt, "write-ahead log ", path, ", offset ", place.offset,
+                   ": an entry fails its checksum; restore this node from a backup or let it join its cluster again"),
+        path);
 }
 
 }  // namespace weir::log

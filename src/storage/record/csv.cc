@@ -2,7 +2,6 @@
 
 #include "base/number_text.h"
 #include "base/utf8.h"
-#include "record/csv_fault.h"
 #include "record/detail/csv_profile.h"
 #include "record/detail/csv_splitter.h"
 #include "record/detail/csv_values.h"
@@ -192,6 +191,7 @@ struct CsvReader::State {
     std::int64_t events = 0;
     std::array<Tally, skip_reasons.size()> skipped;
     Tally short_rows;
+    std::int64_t open_quote_end = 0;  // see CsvReader::open_quote_end()
     std::optional<HeldTotal> held;
     bool has_noted_total = false;
 
@@ -247,7 +247,10 @@ struct CsvReader::State {
             fault = take_row();
         }
         if (!has_names || held) return {};
-        return sink.take({.number = row - layout->header_row, .line = splitter->line(), .json = json, .fault = fault});
+        Status taken =
+            sink.take({.number = row - layout->header_row, .line = splitter->line(), .json = json, .fault = fault});
+        open_quote_end = 0;
+        return taken;
     }
 
     // A quote that is not closed can pair up with a later one, as in 5". Then the row has too many fields, and one of
@@ -412,7 +415,9 @@ struct CsvReader::State {
             make_array();
             return why;
         };
-        if (splitter->uncut_line() > 0) return bad(open_quote_fault(splitter->uncut_line()));
+        open_quote_end = splitter->uncut_line();
+        if (open_quote_end > 0)
+            return bad(concat("a quote is not closed, and would join the rows up to line ", open_quote_end));
         if (splitter->has_stray_text())
             return bad("text after a closing quote; a quote within a field is written twice (\"\")");
         std::size_t fields = splitter->size();
@@ -560,6 +565,10 @@ std::optional<CsvLayout> CsvReader::layout() const {
 }
 const std::vector<std::string>& CsvReader::notes() const {
     return state_->table.notes;
+}
+
+std::int64_t CsvReader::open_quote_end() const {
+    return state_->open_quote_end;
 }
 
 std::vector<CsvCount> CsvReader::counts() const {

@@ -98,6 +98,8 @@ class CsvReader {
     // What is left out or may be misread, for people: a sentence each. Later ones are appended.
     const std::vector<std::string>& notes() const;
     std::vector<CsvCount> counts() const;  // so far; only kinds that occurred
+    // During CsvSink::take(): the last line that the row's unclosed quote would join to it. 0: that is not its fault.
+    std::int64_t open_quote_end() const;
 
     static constexpr std::size_t sample_bytes = std::size_t{1} << 20;
     static constexpr std::size_t event_bytes_max = std::size_t{60} << 20;  // as JSON

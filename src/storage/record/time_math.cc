@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "base/utf8.h"
 #include "record/detail/civil.h"
 #include "record/detail/decimal.h"
@@ -298,8 +299,9 @@ Result<LocalClock> LocalClock::of(const std::string& zone, std::string_view tabl
     LocalClock clock;
     clock.zone_ = Zone::find(table, zone);
     if (clock.zone_ != nullptr) return clock;
-    return make_error(Errc::invalid_argument, "there is no time zone '", cut_utf8(zone, 40),
-                      "': write a name such as 'Europe/Berlin' or 'UTC'");
+    return with_reason(Reason::no_such_time_zone,
+                       make_error(Errc::invalid_argument, "there is no time zone '", cut_utf8(zone, 40),
+                                  "': write a name such as 'Europe/Berlin' or 'UTC'"));
 }
 
 std::int64_t LocalClock::to_local(std::int64_t ms) const {

@@ -19,6 +19,7 @@
 //   weir_only(x)                     the first x, even if it is NULL, with a warning if there is a second
 //
 // Scans keep the same states (GroupStates) and add rows in the same order, so their results are equal to the last bit.
+#include "base/reason.h"
 #include "record/exact_number.h"
 #include "store/detail/function_table.h"
 #include "store/detail/kept_numbers.h"
@@ -139,7 +140,7 @@ class SumOfDecimals {
     void show(sqlite3_context* context) const {
         if (count_ == 0) return;
         const std::optional<std::string> held = shows == SumShows::average ? sum_.mean(count_) : sum_.total();
-        if (!held) return fail_with(context, numeric_overflow);
+        if (!held) return fail_with(context, numeric_overflow, Reason::decimal_overflow);
         give_string(context, *held);
     }
 

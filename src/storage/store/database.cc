@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/encodings.h"
+#include "base/reason.h"
 #include "store/detail/sqlite.h"
 #include "store/detail/vfs.h"
 #include "store/functions.h"
@@ -62,7 +63,8 @@ Status write_copy(sqlite3* source, const std::string& path, const std::string& v
     sqlite3_backup_finish(backup);
     if (code == SQLITE_CORRUPT || code == SQLITE_IOERR_SHORT_READ) {
         const char* const what = code == SQLITE_CORRUPT ? ": a page fails its checksum" : "-wal was deleted or cut";
-        return make_error(Errc::corrupt, sqlite3_db_filename(source, "main"), what);
+        const char* const file = sqlite3_db_filename(source, "main");
+        return with_reason(Reason::bad_file, make_error(Errc::corrupt, file, what), file);
     }
     return code == SQLITE_DONE ? Status() : Status(error_of(target.get(), code, "copy to " + path));
 }

@@ -11,6 +11,7 @@
 //
 // The others compute what their names say. A result that does not fit is an error.
 #include "base/ascii.h"
+#include "base/reason.h"
 #include "record/exact_number.h"
 #include "store/detail/function_table.h"
 
@@ -28,7 +29,7 @@ std::optional<ExactNumber> exact_argument(sqlite3_value* argument) {
 
 void give_exact(sqlite3_context* context, const std::optional<ExactNumber>& number) {
     if (!number) return;
-    if (!number->fits()) return fail_with(context, numeric_overflow);
+    if (!number->fits()) return fail_with(context, numeric_overflow, Reason::decimal_overflow);
     give_string(context, number->held());
 }
 

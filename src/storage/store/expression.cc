@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/encodings.h"
 #include "base/limits.h"
+#include "base/reason.h"
 #include "record/overflows.h"
 #include "store/database.h"
 #include "store/detail/function_table.h"
@@ -313,6 +314,9 @@ class SqliteExpression final : public Expression {
 
     const std::vector<bool>& columns_used() const override { return columns_used_; }
 
+    // Why the last evaluation that set Evaluated::failure did so.
+    const Error& first_failure() const { return first_failure_; }
+
   private:
     // Text waits as an offset into out.bytes (in Value::integer) until all of it is there.
     void keep(sqlite3_value* from, Value& to, Evaluated& out) {
@@ -339,12 +343,16 @@ class SqliteExpression final : public Expression {
         for (std::size_t e = 0; e < sql_.size(); ++e) {
             Value& value = out.values[row * sql_.size() + e];
             value = Value::null();
-            if (sqlite3_step(apart_[e].get()) == SQLITE_ROW) {
+            if (const int code = sqlite3_step(apart_[e].get()); code == SQLITE_ROW) {
                 keep(sqlite3_column_value(apart_[e].get(), 0), value, out);
             } else {
-                const std::string_view failure = sqlite3_errmsg(db_.get());
-                if (failure == detail::numeric_overflow) record::count_overflow();
-                if (out.failure.empty()) out.failure = failure;
+                Error failure{Errc::invalid_argument, sqlite3_errmsg(db_.get())};
+                detail::classify(code, failure.detail, failure);
+                if (failure.reason == Reason::decimal_overflow) record::count_overflow();
+                if (out.failure.empty()) {
+                    out.failure = failure.detail;
+                    first_failure_ = std::move(failure);
+                }
             }
             sqlite3_reset(apart_[e].get());
         }
@@ -385,8 +393,9 @@ class SqliteExpression final : public Expression {
         if (!refused_.empty()) {
             error.code = Errc::forbidden;
             error.detail = refused_;
+            error.reason = Reason::none;
             error.position = position_of_word(expression, refused_word_);
-        } else if (error.detail == "no such function: now" || error.detail == "no such function: ago") {
+        } else if (error.reason == Reason::no_such_function && (error.subject == "now" || error.subject == "ago")) {
             error.code = Errc::forbidden;
             error.detail += " (now() and ago() can only be used in queries, and in the WHERE of a materialized view)";
         }
@@ -439,6 +448,7 @@ class SqliteExpression final : public Expression {
     std::vector<bool> columns_used_;
     int selects_ = 0;
     std::string refused_, refused_word_;  // why, and which word of the expression
+    Error first_failure_;                 // see first_failure()
     Connection db_;
     Prepared all_;
     std::vector<Prepared> apart_;     // each expression alone, made when the first row fails
@@ -453,8 +463,10 @@ Status check_row_numbers(const record::Schema& schema, const std::string& sql) {
         const std::string name = syntax::token_value(t);
         for (const std::string_view number : {"rowid", "_rowid_", "oid"})
             if (syntax::same_word(name, number) && schema.column(name) < 0)
-                return Error{Errc::invalid_argument, "no such column: " + name, 0,
-                             static_cast<std::int64_t>(t.position)};
+                return with_reason(
+                    Reason::no_such_column,
+                    {Errc::invalid_argument, "no such column: " + name, 0, static_cast<std::int64_t>(t.position)},
+                    name);
     }
     return {};
 }
@@ -470,7 +482,9 @@ Result<std::unique_ptr<Expression>> Expression::compile(const record::Schema& sc
 }
 
 Status check_constants(const record::Schema& schema, const std::string& sql, Use use, Semantics semantics) {
-    auto expression = TRY(Expression::compile(schema, {sql}, use, {}, semantics));
+    const auto expression =
+        std::make_unique<SqliteExpression>(schema, std::vector{sql}, use, ResultBounds(), semantics);
+    TRY(expression->compile());
     TRY(check_row_numbers(schema, sql));
     // What SQLite says of a path and of an escape could also be of the event's own text: this is sound JSON, then one
     // character.
@@ -486,20 +500,20 @@ Status check_constants(const record::Schema& schema, const std::string& sql, Use
         }
         Evaluated result;
         TRY(expression->evaluate(event, {}, result));
-        const std::string& failure = result.failure;
+        if (result.failure.empty()) continue;
+        const Error& failure = expression->first_failure();
         const auto refuse = [&](const std::string& why, std::string_view word) {
             return Error{Errc::invalid_argument, why, 0, std::max<std::int64_t>(position_of_word(sql, word), 0)};
         };
-        if (failure.starts_with("LIKE or GLOB pattern"))
+        if (failure.reason == Reason::pattern_too_long)
             return refuse(concat("a pattern of LIKE and GLOB has at most ", detail::Pattern::bytes_max,
                                  " bytes: instr(x, 'text') > 0 finds a longer text"),
                           position_of_word(sql, "like") < 0 ? "glob" : "like");
-        if (failure.starts_with(detail::regex_fault) || failure.starts_with("there is no time zone"))
-            return refuse(failure, "");
-        if (text.size() == 1 && failure.starts_with("ESCAPE")) return refuse(failure, "escape");
-        const bool is_path = failure.starts_with("JSON path error") || failure.starts_with("bad JSON path");
-        if (is_path && failure.find(text) == std::string::npos)
-            return refuse(failure + ": a path begins with $, as in '$.a'", "");
+        if (failure.reason == Reason::bad_regex || failure.reason == Reason::no_such_time_zone)
+            return refuse(failure.detail, "");
+        if (text.size() == 1 && failure.reason == Reason::bad_escape) return refuse(failure.detail, "escape");
+        if (failure.reason == Reason::bad_json_path && failure.subject.find(text) == std::string::npos)
+            return refuse(failure.detail + ": a path begins with $, as in '$.a'", "");
     }
     return {};
 }

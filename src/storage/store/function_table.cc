@@ -93,8 +93,9 @@ void warn(sqlite3_context* context, Warnings::Kind kind, std::string_view value)
     if (auto* warnings = static_cast<Warnings*>(sqlite3_user_data(context))) warnings->add(kind, value);
 }
 
-void fail_with(sqlite3_context* context, std::string_view message) {
+void fail_with(sqlite3_context* context, std::string_view message, Reason reason) {
     sqlite3_result_error(context, message.data(), static_cast<int>(message.size()));
+    sqlite3_result_error_code(context, result_code_of(reason));
 }
 
 void give_string(sqlite3_context* context, std::string_view text) {
@@ -102,7 +103,7 @@ void give_string(sqlite3_context* context, std::string_view text) {
 }
 
 void give_made(sqlite3_context* context, const Result<std::string>& text) {
-    if (!text) return fail_with(context, text.error().detail);
+    if (!text) return fail_with(context, text.error().detail, text.error().reason);
     give_string(context, text.value());
 }
 

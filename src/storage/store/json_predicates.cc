@@ -3,6 +3,7 @@
 //   weir_json_has(j, name)     j ? name: an object has that member, or an array that string
 //   weir_json_contains(a, b)   a @> b, by PostgreSQL's rules
 //   weir_json_as(x, text)      `text` if it says the number x, where 'true' and 'false' say 1 and 0; else x
+#include "base/reason.h"
 #include "schemas/json_tree.h"
 #include "store/detail/function_table.h"
 #include "store/native_functions.h"
@@ -70,7 +71,8 @@ void contains_json(sqlite3_context* context, int count, sqlite3_value** argument
     Containment containment;
     const bool holds = whole->is(JsonNode::Kind::array) && is_scalar ? containment.has(*whole, *part)
                                                                      : containment.holds(*whole, *part);
-    if (containment.is_over()) return fail_with(context, "both sides of @> are too large: look for fewer elements");
+    if (containment.is_over())
+        return fail_with(context, "both sides of @> are too large: look for fewer elements", Reason::too_complex);
     sqlite3_result_int(context, holds ? 1 : 0);
 }
 

@@ -9,6 +9,7 @@
 //   weir_converted(bytes, encoding)                    the text of bytes in 'utf8' or 'latin1'
 #include "base/ascii.h"
 #include "base/encodings.h"
+#include "base/reason.h"
 #include "base/utf8.h"
 #include "record/calendar_interval.h"
 #include "record/json.h"
@@ -22,7 +23,7 @@ namespace {
 
 void give_span(sqlite3_context* context, double months, double ms) {
     const std::optional<std::string> held = record::held_interval(months, ms);
-    if (!held) return fail_with(context, "interval overflow: it is longer than 30,000 years");
+    if (!held) return fail_with(context, "interval overflow: it is longer than 30,000 years", Reason::numeric_overflow);
     give_string(context, *held);
 }
 
@@ -90,7 +91,8 @@ void decode_text(sqlite3_context* context, int count, sqlite3_value** arguments)
                                              : format == "base64" ? bytes_of_base64(text)
                                                                   : unescaped_bytes(text);
     if (!bytes)
-        return fail_with(context, concat("invalid input for decode(): '", cut_utf8(text, 40), "' is not ", format));
+        return fail_with(context, concat("invalid input for decode(): '", cut_utf8(text, 40), "' is not ", format),
+                         Reason::invalid_value);
     set_result(context, Value::of_blob(*bytes));
 }
 
@@ -99,7 +101,8 @@ void convert_bytes(sqlite3_context* context, int count, sqlite3_value** argument
     const std::string_view bytes = argument_text(arguments[0]);
     const bool is_latin = argument_text(arguments[1]) == "latin1";
     if (bytes.find('\0') != std::string_view::npos || !(is_latin || record::is_utf8(bytes)))
-        return fail_with(context, "invalid byte sequence for convert_from(); encode(x, 'escape') shows any bytes");
+        return fail_with(context, "invalid byte sequence for convert_from(); encode(x, 'escape') shows any bytes",
+                         Reason::invalid_utf8);
     if (!is_latin) return give_string(context, bytes);
     std::string text;
     for (const char c : bytes)

@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/limits.h"
+#include "base/reason.h"
 #include "store/database.h"
 #include "store/detail/function_table.h"
 #include "store/detail/source_module.h"
@@ -374,7 +375,7 @@ class SqliteReader final : public Reader {
         if (code != SQLITE_OK) {
             Error error = user_error(code);
             // SQLite names no place for what is missing at the end.
-            if (error.position < 0 && error.detail == "incomplete input")
+            if (error.position < 0 && error.reason == Reason::incomplete_input)
                 error.position = static_cast<std::int64_t>(sql.size());
             return error;
         }
@@ -413,7 +414,8 @@ class SqliteReader final : public Reader {
                                    [&table](const std::vector<Value>& row) { table = lower_ascii(row[0].text); },
                                    {Value::of(page)}));
             }
-            if (!is_below_a_view(table)) return make_error(Errc::not_found, "no such table: ", table);
+            if (!is_below_a_view(table))
+                return with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", table), table);
         }
         return {};
     }
@@ -441,18 +443,26 @@ class SqliteReader final : public Reader {
     // The last call on the connection failed under the user's statement.
     Error user_error(int code) {
         Error error = detail::error_of(db_.get(), code, "");
-        if (!refused_.detail.empty()) return {refused_.code, refused_.detail, error.os_errno, error.position};
+        if (!refused_.detail.empty())
+            return {refused_.code, refused_.detail, error.os_errno, error.position, refused_.reason, refused_.subject};
         if ((code & 0xff) == SQLITE_INTERRUPT) return out_of_time();  // progress() says when
         if (const std::optional<Error>& of_source = registry_.error) {
-            if (of_source->code != Errc::not_found) return {of_source->code, of_source->detail, of_source->os_errno};
+            error = *of_source;
+            error.position = -1;
+            if (error.code != Errc::not_found) return error;
             // The table was found: what is missing now was removed while the query read it.
             constexpr const char* removed =
                 "retention removed a part of the log while the query read it; query a smaller range, or newer events: ";
-            return {Errc::deadline, removed + of_source->detail, of_source->os_errno};
+            error.code = Errc::deadline;
+            error.detail.insert(0, removed);
+            return error;
         }
         error.detail = with_shown_names(std::move(error.detail));
-        if (error.detail == "no such function: generate_series") error.detail += "; write it in FROM, like a table";
-        if (starts_with_any(error.detail, {"no such table", "no such column", "no such function"}))
+        error.subject = with_shown_names(std::move(error.subject));
+        if (error.reason == Reason::no_such_function && error.subject == "generate_series")
+            error.detail += "; write it in FROM, like a table";
+        if (error.reason == Reason::no_such_table || error.reason == Reason::no_such_column ||
+            error.reason == Reason::no_such_function)
             error.code = Errc::not_found;
         return error;
     }
@@ -561,7 +571,8 @@ class SqliteReader final : public Reader {
                 return false;
             case SQLITE_READ:
                 if (may_read(lower_ascii(first), second, schema, view)) return true;
-                refused_ = {Errc::not_found, concat("no such table: ", first)};
+                refused_ =
+                    with_reason(Reason::no_such_table, {Errc::not_found, concat("no such table: ", first)}, first);
                 return false;
             case SQLITE_UPDATE:
                 // So begins the first use of a table that the engine makes itself: pragma_table_info(), dbstat.

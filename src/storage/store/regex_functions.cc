@@ -10,6 +10,7 @@
 //
 // Flags: i ignores case, g replaces every match, s lets the dot match a line break, m lets ^ and $ match at one.
 #include "base/json_cursor.h"
+#include "base/reason.h"
 #include "base/utf8.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
@@ -36,7 +37,9 @@ struct Regex {
 };
 
 Result<Regex> compile_regex(std::string_view pattern, std::string_view flags) {
-    const auto fault = [](const std::string& why) { return make_error(Errc::invalid_argument, regex_fault, why); };
+    const auto fault = [](const std::string& why) {
+        return with_reason(Reason::bad_regex, make_error(Errc::invalid_argument, regex_fault, why));
+    };
     if (pattern.size() > regex_bytes_max) return fault("a pattern has at most 1000 bytes");
     if (flags.find_first_not_of("gicsm") != std::string_view::npos) return fault("the flags are g, i, c, s and m");
     std::string text;
@@ -117,7 +120,8 @@ void regex_extract(sqlite3_context* context, int count, sqlite3_value** argument
     if (regex == nullptr) return;
     const int groups = regex->compiled->NumberOfCapturingGroups();
     const int group = count == 3 ? sqlite3_value_int(arguments[2]) : prefers_group ? std::min(groups, 1) : 0;
-    if (group < 0 || group > groups) return fail_with(context, concat(regex_fault, "the pattern has no group ", group));
+    if (group < 0 || group > groups)
+        return fail_with(context, concat(regex_fault, "the pattern has no group ", group), Reason::bad_regex);
     const re2::StringPiece text = piece_of(arguments[0]);
     std::vector<re2::StringPiece> found(static_cast<std::size_t>(group) + 1);
     if (!regex->compiled->Match(text, 0, text.size(), RE2::UNANCHORED, found.data(), group + 1)) return;
@@ -166,7 +170,7 @@ void regex_replace(sqlite3_context* context, int count, sqlite3_value** argument
     const re2::StringPiece text = piece_of(arguments[0]), by = piece_of(arguments[2]);
     std::string fault = "a replacement has at most 1000 bytes";
     if (by.size() > regex_bytes_max || !compiled.CheckRewriteString(by, &fault))
-        return fail_with(context, concat(regex_fault, fault));
+        return fail_with(context, concat(regex_fault, fault), Reason::bad_regex);
     const std::size_t bytes_max = made_bytes_limit(context);
     const auto references = static_cast<std::size_t>(std::count(by.begin(), by.end(), '\\'));
     std::vector<re2::StringPiece> found(static_cast<std::size_t>(RE2::MaxSubmatch(by)) + 1);

@@ -47,10 +47,10 @@ int series_connect(sqlite3* db, void*, int, const char* const*, sqlite3_vtab** t
     return SQLITE_OK;
 }
 
-int series_fault(sqlite3_vtab* table, const char* message) {
+int series_fault(sqlite3_vtab* table, const char* message, Reason reason = {}) {
     sqlite3_free(table->zErrMsg);
     table->zErrMsg = sqlite3_mprintf("generate_series() %s", message);
-    return SQLITE_ERROR;
+    return detail::result_code_of(reason);
 }
 
 int series_plan(sqlite3_vtab* table, sqlite3_index_info* plan) {
@@ -103,7 +103,9 @@ int series_begin(sqlite3_vtab_cursor* raw, int, const char*, int count, sqlite3_
         cursor.clock.reset();
         if (count == series_arguments_max) {
             auto clock = record::LocalClock::of(std::string(argument_text(arguments[3])), record::sql_zone_table);
-            if (!clock) return series_fault(raw->pVtab, concat("has a bad argument: ", clock.error().detail).c_str());
+            if (!clock)
+                return series_fault(raw->pVtab, concat("has a bad argument: ", clock.error().detail).c_str(),
+                                    clock.error().reason);
             cursor.clock = std::move(clock).value();
         }
         cursor.at = *from;

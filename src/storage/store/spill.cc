@@ -1,6 +1,7 @@
 #include "store/spill.h"
 
 #include "base/check.h"
+#include "base/reason.h"
 
 #include <algorithm>
 #include <cstring>
@@ -17,7 +18,7 @@ void SpillSpace::forget_disk() {
 Result<SpillSpace::Extent> SpillSpace::take() {
     if (disk_ == nullptr || memory_bytes_ + extent_bytes <= memory_bytes_max_) {
         Extent extent{std::unique_ptr<char[]>(new (std::nothrow) char[extent_bytes])};
-        if (!extent.memory) return Error{Errc::too_large, "out of memory"};
+        if (!extent.memory) return with_reason(Reason::out_of_memory, {Errc::too_large, "out of memory"});
         memory_bytes_ += extent_bytes;
         return extent;
     }

@@ -1,6 +1,7 @@
 #include "store/detail/sqlite.h"
 
 #include "base/check.h"
+#include "base/reason.h"
 #include "store/detail/vfs.h"
 
 #include <atomic>
@@ -76,6 +77,8 @@ Error error_of(sqlite3* db, int code, std::string_view doing) {
     error.detail = damaged != nullptr && damaged[0] != '\0' ? damaged : std::string(doing);
     if (!error.detail.empty()) error.detail += ": ";
     error.detail += sqlite3_errmsg(db);
+    classify(code, sqlite3_errmsg(db), error);
+    if (damaged != nullptr && damaged[0] != '\0') error = with_reason(Reason::bad_file, std::move(error), damaged);
     if (is_storage)
         append_all(error.detail, " (SQLite code ", code, os_errno != 0 ? concat(", ", std::strerror(os_errno)) : "",
                    ")");
@@ -99,7 +102,7 @@ Result<Connection> open_connection(const std::string& path, int flags, const std
     if (code == SQLITE_OK) return db;
     Error error = error_of(raw, code, "open " + path);
     if (sqlite3_system_errno(raw) == ENOENT) error.code = Errc::not_found;
-    return error;
+    return with_reason(Reason::bad_file, std::move(error), path);
 }
 
 Status execute(sqlite3* db, const std::string& sql) {

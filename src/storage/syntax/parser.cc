@@ -4,6 +4,7 @@
 
 #include "base/ascii.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "record/time_math.h"
 
 #include <algorithm>
@@ -176,15 +177,15 @@ class Parser {
     void refuse(std::size_t token, std::string why) {
         if (!fault_) fault_ = tree_.error(token, std::move(why));
     }
-    void fail(std::size_t token, std::string_view why) {
-        if (!fault_) refuse(token, concat(place_of(tree_.tokens[token]), ": ", why));
+    void fail(std::size_t token, std::string_view why, Reason reason = Reason::none) {
+        if (!fault_) fault_ = with_reason(reason, tree_.error(token, concat(place_of(tree_.tokens[token]), ": ", why)));
     }
-    void expected(std::string_view what) {
+    void expected(std::string_view what, Reason reason = Reason::syntax_error) {
         for (const auto& [first, second, instead] : missing_clauses) {
             for (const std::size_t at : {at_, at_ - 1})  // the first word may have passed as a name
                 if (at < tree_.tokens.size() - 1 && reads(tree_.tokens[at], first) &&
                     reads(tree_.tokens[at + 1], second))
-                    fail(at, concat("this clause is not supported: write ", instead));
+                    fail(at, concat("this clause is not supported: write ", instead), Reason::unsupported_syntax);
         }
         std::vector<std::size_t> open;
         for (std::size_t i = 0; !fault_ && i < tree_.tokens.size(); ++i) {
@@ -194,7 +195,7 @@ class Parser {
             if (!open.empty()) open.pop_back();
         }
         if (what == "')'" && !open.empty()) refuse(open.back(), "this '(' has no ')'");
-        fail(at_, concat("syntax error, expected ", what));
+        fail(at_, concat("syntax error, expected ", what), reason);
     }
     bool sees(std::string_view text, std::size_t ahead = 0) const { return reads(peek(ahead), text); }
     const Token& next() {
@@ -280,7 +281,8 @@ class Parser {
     class Nested {
       public:
         explicit Nested(Parser& parser) : parser_(parser) {
-            if (++parser.depth_ > nesting_max) parser.fail(parser.at_, "the expression is nested too deeply");
+            if (++parser.depth_ > nesting_max)
+                parser.fail(parser.at_, "the expression is nested too deeply", Reason::too_complex);
         }
         Nested(const Nested&) = delete;
         ~Nested() { --parser_.depth_; }
@@ -343,10 +345,11 @@ class Parser {
                 one.text = "1";
                 out.limit = sees("ROW") || sees("ROWS") ? add(one) : expression();
                 one_of({"ROW", "ROWS"}, "ROWS");
-                if (sees("WITH")) fail(at_, "WITH TIES is not supported: filter by rank()");
+                if (sees("WITH")) fail(at_, "WITH TIES is not supported: filter by rank()", Reason::unsupported_syntax);
                 expect("ONLY");
             } else {
-                if (sees("FOR") || sees("INTO")) fail(at_, "this clause is not supported: a query only reads");
+                if (sees("FOR") || sees("INTO"))
+                    fail(at_, "this clause is not supported: a query only reads", Reason::unsupported_syntax);
                 return;
             }
         }
@@ -633,7 +636,7 @@ class Parser {
         for (const Expr* part : parts_of(node))
             node.height = std::max(node.height, part->height + 1);
         if (node.query != nullptr) node.height = std::max(node.height, node.query->height + 1);
-        if (node.height > height_max) fail(node.token, "the expression is nested too deeply");
+        if (node.height > height_max) fail(node.token, "the expression is nested too deeply", Reason::too_complex);
         highest_ = std::max(highest_, node.height);
         return &tree_.exprs.emplace_back(std::move(node));
     }
@@ -757,7 +760,8 @@ class Parser {
         Expr node = begun(Kind::array);
         ++at_;
         if (take("[")) {
-            if (is_postgres_ && sees("[")) fail(at_, "an array of several dimensions is not supported");
+            if (is_postgres_ && sees("["))
+                fail(at_, "an array of several dimensions is not supported", Reason::unsupported_syntax);
             if (!sees("]")) list(node.args);
             expect("]");
         } else {
@@ -775,7 +779,7 @@ class Parser {
                 node.text = name();
             } else {
                 node.args.push_back(expression());
-                if (sees(":")) fail(at_, "a slice of an array is not supported");
+                if (sees(":")) fail(at_, "a slice of an array is not supported", Reason::unsupported_syntax);
                 expect("]");
             }
             operand = add(node);
@@ -915,7 +919,7 @@ class Parser {
         if (sees("CASE")) return choice();
         if (!is_identifier(token)) {
             if (sees_keyword_as_column()) return column();
-            expected("an expression");
+            expected("an expression", Reason::missing_expression);
             return leaf(Kind::null);
         }
         if (token.is_one_of({"current_date", "current_time", "current_timestamp"})) return leaf(Kind::clock);

@@ -1,6 +1,7 @@
 #include "cluster/detail/frames.h"
 
 #include "base/prng.h"
+#include "base/reason.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -37,6 +38,28 @@ void take_all(FrameReader& reader, std::vector<Frame>& out) {
         if (!frame.value()) return;
         out.push_back(std::move(*frame.value()));
     }
+}
+
+TEST_CASE("a failure has its reason only for a peer that can read one") {
+    const Error error = with_reason(Reason::no_such_column, {Errc::not_found, "no such column: m"}, "m");
+    const Frame old = failure_frame(error, ShardId(1), 5, false);
+    CHECK(old.type == FrameType::failure);
+    CHECK(old.bytes == error.detail);
+    CHECK(failure_in(old).reason == Reason::none);
+
+    Frame frame = failure_frame(error, ShardId(1), 5, true);
+    CHECK(frame.bytes == std::string("\2\1\0\0\0m", 6) + error.detail);
+    const Error read = failure_in(frame);
+    CHECK(read.code == Errc::not_found);
+    CHECK(read.detail == error.detail);
+    CHECK(read.reason == Reason::no_such_column);
+    CHECK(read.subject == "m");
+    frame.bytes.resize(5);
+    CHECK(failure_in(frame).code == Errc::corrupt);
+
+    const std::string long_text(2 * short_frame_bytes_max, 'x');
+    const Error long_error = with_reason(Reason::bad_file, {Errc::io, long_text}, long_text);
+    CHECK(failure_frame(long_error, ShardId(1), 5, true).bytes.size() == short_frame_bytes_max);
 }
 
 TEST_CASE("frames of any length arrive whole, however the socket cuts them") {

@@ -2,6 +2,7 @@
 
 #include "base/encodings.h"
 #include "base/prng.h"
+#include "base/reason.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -81,6 +82,10 @@ TEST_CASE("frames: what is written is read") {
     CHECK(error.detail == "gone");
     CHECK(error.os_errno == 2);
     CHECK(error.position == 17);
+    CHECK(error.reason == Reason::none);
+    frame = only_frame(buffer, error_frame(with_reason(Reason::no_such_table, error, "t")));
+    CHECK(decode_error(frame.body).reason == Reason::no_such_table);
+    CHECK(decode_error(frame.body).subject == "t");
 }
 
 TEST_CASE("frames: several at once, and what is none") {

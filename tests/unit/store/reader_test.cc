@@ -1,5 +1,6 @@
 #include "store/reader.h"
 
+#include "base/reason.h"
 #include "unit/store/list_source.h"
 #include "unit/store/reader_fixture.h"
 
@@ -163,6 +164,12 @@ TEST_CASE("errors carry a position and a kind") {
     const Error column = f.error("SELECT status, absent FROM access_1h");
     CHECK(column.code == Errc::not_found);
     CHECK(column.detail == "no such column: absent");
+    CHECK(column.reason == Reason::no_such_column);
+    CHECK(column.subject == "absent");
+    CHECK(f.error("SELECT [no such table: x]").reason == Reason::no_such_column);
+    CHECK(f.error("SELECT * FROM _applied").reason == Reason::no_such_table);
+    CHECK(f.error("SELECT abs(-9223372036854775807 - 1)").reason == Reason::numeric_overflow);
+    CHECK(f.error("SELECT 'a' REGEXP '('").reason == Reason::bad_regex);
     CHECK(column.position == 15);
     CHECK(f.error("SELECT * FROM absent").detail == "no such table: absent");
     CHECK(f.error("SELECT absent(1)").detail == "no such function: absent");

@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/reason.h"
 #include "os/address.h"
 #include "tls/session.h"
 
@@ -56,13 +57,12 @@ Result<std::size_t> send_pieces(int fd, std::string_view first, std::string_view
 }
 
 Error with_tls_remedy(const Error& error, const ServerAddress& address) {
-    const auto says = [&error](const char* words) { return error.detail.find(words) != std::string::npos; };
     std::string remedy;
-    if (says("does not use TLS")) {
+    if (error.reason == Reason::peer_without_tls) {
         remedy = "use http:// for this server";
-    } else if (says("mismatch")) {
+    } else if (error.reason == Reason::certificate_of_other_host) {
         remedy = "it is not valid for " + address.host + ", so use a host name that it lists";
-    } else if (says("expired") || says("not yet valid")) {
+    } else if (error.reason == Reason::certificate_out_of_date) {
         remedy = "check this machine's clock, or renew the certificate";
     } else if (error.code == Errc::unauthorised) {
         remedy = "name the certificate that signed it with --ca FILE or WEIR_CA";

@@ -9,6 +9,7 @@
 #include "apply/tables.h"
 #include "apply/tables_check.h"
 #include "apply/transaction_store.h"
+#include "base/reason.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/offline/offline.h"
@@ -53,8 +54,6 @@ std::vector<std::string> inexact_keys(const std::string& statement) {
 constexpr std::uint64_t pages_at_once = 256;
 
 constexpr const char* restore_advice = apply::lost_part_advice;
-// Starts the detail of a not_found error which means that a check has nothing to look at.
-constexpr std::string_view skip_mark = "nothing: ";
 
 class Doctor {
   public:
@@ -72,8 +71,8 @@ class Doctor {
               const std::string& when_gone = {}) {
         if (found) {
             checks_.push_back({name, CheckResult::ok, std::move(found).value(), ""});
-        } else if (found.error().code == Errc::not_found && found.error().detail.starts_with(skip_mark)) {
-            checks_.push_back({name, CheckResult::skipped, found.error().detail.substr(skip_mark.size()), ""});
+        } else if (found.error().reason == Reason::nothing_to_check) {
+            checks_.push_back({name, CheckResult::skipped, found.error().detail, ""});
         } else {
             const bool is_gone = found.error().code == Errc::not_found && !when_gone.empty();
             std::string to_do = advice_to_look(found.error());
@@ -121,7 +120,7 @@ class Doctor {
 };
 
 Error nothing(const auto&... what) {
-    return make_error(Errc::not_found, skip_mark, what...);
+    return with_reason(Reason::nothing_to_check, make_error(Errc::not_found, what...));
 }
 
 Error corrupt(const auto&... what) {
@@ -131,8 +130,7 @@ Error corrupt(const auto&... what) {
 // What is said of a damaged file names it.
 Result<std::string> in_file(const std::string& path, Result<std::string> found) {
     const std::string name = path.substr(path.rfind('/') + 1);
-    if (found || found.error().code != Errc::corrupt || found.error().detail.find(name) != std::string::npos)
-        return found;
+    if (found || found.error().code != Errc::corrupt || found.error().subject.ends_with(name)) return found;
     return corrupt(path + ": " + found.error().detail);
 }
 

@@ -1,5 +1,6 @@
 #include "cli/offline/offline.h"
 
+#include "base/reason.h"
 #include "base/wire.h"
 #include "cli/client/client.h"
 #include "os/process.h"
@@ -61,7 +62,7 @@ Exit tell_unlocked(const Console& console, const Error& why) {
 
 std::string advice_to_look(const Error& why) {
     if (why.code == Errc::disk_full) return "set TMPDIR to a folder with more free space";
-    if (why.detail.ends_with(apply::elsewhere_advice)) return "set TMPDIR to a folder that can be written to";
+    if (why.reason == Reason::no_temp_folder) return "set TMPDIR to a folder that can be written to";
     if (why.os_errno == EACCES || why.os_errno == EPERM) return "run this as the user that owns the data directory";
     return {};
 }
@@ -87,9 +88,11 @@ Status take_lock_disk_space(os::Disk& disk, const std::string& dir) {
     const Status taken = take();
     if (taken) return {};
     const Error& why = taken.error();
-    return Error{why.code,
-                 concat("allocate the state store's lock file: ", std::strerror(why.os_errno), apply::elsewhere_advice),
-                 why.os_errno};
+    return with_reason(
+        Reason::no_temp_folder,
+        {why.code,
+         concat("allocate the state store's lock file: ", std::strerror(why.os_errno), apply::elsewhere_advice),
+         why.os_errno});
 }
 
 Status try_state(os::Disk& disk, const std::string& dir) {

@@ -3,7 +3,6 @@
 #include "base/ascii.h"
 #include "cli/console.h"
 #include "cli/produce/access_log.h"
-#include "record/csv_fault.h"
 #include "record/json_string.h"
 #include "record/path.h"
 
@@ -195,14 +194,13 @@ Status FormatReader::take(std::string_view bytes, More more) {
 }
 
 Status FormatReader::take(const record::CsvRow& row) {
-    if (row.line > joined_until_) joined_until_ = record::last_line_of_open_quote(row.fault);
+    if (row.line > joined_until_) joined_until_ = table_.open_quote_end();
     if (row.fault.empty()) {
         if (!row.json.empty()) out_.add(row.json, row.line, row.line <= joined_until_);
     } else if (sends_bad_rows_ && !row.json.empty()) {
         out_.add(row.json, row.line, true);
         // A reader of appended rows does not count lines as the file does, so the line at the end is left off.
-        out_.leave_out(bad_row_sent, row.line,
-                       row.fault.starts_with(record::open_quote_words) ? "a quote is not closed" : row.fault);
+        out_.leave_out(bad_row_sent, row.line, table_.open_quote_end() > 0 ? "a quote is not closed" : row.fault);
     } else {
         out_.leave_out(row.json.empty() ? "too_large" : "bad_csv", row.line, concat(row.fault, "; not sent"));
     }

@@ -9,6 +9,7 @@
 #include "apply/flows/flows.h"
 #include "apply/tables.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "record/overflows.h"
 #include "stream/widened_state.h"
 
@@ -70,7 +71,7 @@ Status Applier::Flows::after_telling(View& reader, Status told) {
     reader.changed = reader.touched = true;
     if (told || told.error().code != Errc::too_large) return told;
     const std::string& why = told.error().detail;
-    const bool has_advice = why.find("DROP it") != std::string::npos;
+    const bool has_advice = told.error().reason == Reason::has_advice;
     self_.stop_view(reader, has_advice ? why : why + "; DROP it, and CREATE it with smaller rows");
     return {};
 }

@@ -3,6 +3,7 @@
 #include "apply/flows/event_json.h"
 #include "apply/flows/follower.h"
 #include "apply/flows/terms.h"
+#include "base/reason.h"
 #include "base/wire.h"
 #include "os/thread.h"
 #include "stream/row_key.h"
@@ -169,8 +170,10 @@ class JoinSlice {
     }
 
     Error too_many(const std::string& why) const {
-        return make_error(Errc::too_large, "too many pairs: ", join_.name, " ", why,
-                          "; DROP it, and CREATE it with more equalities in that join, or group one side first");
+        return with_reason(
+            Reason::has_advice,
+            make_error(Errc::too_large, "too many pairs: ", join_.name, " ", why,
+                       "; DROP it, and CREATE it with more equalities in that join, or group one side first"));
     }
 
     // ---- A row has any number of partners

@@ -7,6 +7,7 @@
 //   step | 'r' | partition   order | the row's key   an OverRow
 //   step | 'd'               a marked partition      none
 #include "apply/flows/row_flow.h"
+#include "base/reason.h"
 #include "base/wire.h"
 #include "stream/row_key.h"
 
@@ -155,8 +156,10 @@ Status RowFlow::compute_partition(Step& step, const std::string& partition) {
     const StateItems items = TRY(read_items(*state_, place, "", partition_rows_max, partition_bytes_max));
     if (items.empty()) return {};
     if (TRY(state_->at_or_after_name(place, items.back().first + '\0')))
-        return make_error(Errc::too_large, "a partition of its window functions has more than ", partition_rows_max,
-                          " rows or 64 MiB; DROP it, and CREATE it with more terms in PARTITION BY, or with WHERE");
+        return with_reason(
+            Reason::has_advice,
+            make_error(Errc::too_large, "a partition of its window functions has more than ", partition_rows_max,
+                       " rows or 64 MiB; DROP it, and CREATE it with more terms in PARTITION BY, or with WHERE"));
     count_cost(items.size());
     const std::vector<std::string> results = TRY(PartitionResults(step.plan, items).compute(*state_, step.prefix));
     for (std::size_t i = 0; i < items.size(); ++i) {

@@ -4,6 +4,7 @@
 #include "apply/flows/terms.h"
 #include "apply/table_key.h"
 #include "base/limits.h"
+#include "base/reason.h"
 #include "base/wire.h"
 #include "record/json.h"
 
@@ -396,9 +397,10 @@ Status Table::end_entry(std::int64_t append_ms, std::uint64_t keys_max) {
     }
     const std::string advice = ": DROP it, and CREATE it with fewer keys";
     if (rows_->items() + deleted_->items() / 2 > keys_max)
-        return make_error(Errc::too_large, "it has more than ", keys_max, " keys", advice);
+        return with_reason(Reason::has_advice,
+                           make_error(Errc::too_large, "it has more than ", keys_max, " keys", advice));
     if (rows_->bytes() + deleted_->bytes() > limits::view_state_bytes_max)
-        return make_error(Errc::too_large, "its rows have more than 4 GiB", advice);
+        return with_reason(Reason::has_advice, make_error(Errc::too_large, "its rows have more than 4 GiB", advice));
     return {};
 }
 

@@ -2,6 +2,7 @@
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "pgsql/detail/translator.h"
 #include "record/calendar_interval.h"
 #include "record/subtypes.h"
@@ -227,8 +228,11 @@ Value Translator::coerce(Value value, Type to) {
         value.type = to;
         return value;
     }
-    return lack(value.token, "42804",
-                concat("this is of type ", name_of(value.type), ", and ", name_of(to), " is needed: cast it"));
+    std::string message = concat("this is of type ", name_of(value.type), ", and ", name_of(to), " is needed: cast it");
+    // A member of JSON is text to PostgreSQL, but it may be a boolean in our dialect.
+    if (to == Type::boolean && value.type != Type::text && !is_json(value.type))
+        return lack(value.token, Reason::not_a_condition, std::move(message));
+    return lack(value.token, "42804", std::move(message));
 }
 
 Type Translator::unify(Values& values) {
@@ -410,8 +414,11 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
         return text_value(text, type);
     }
     if (sql) return {*sql, type, text};
-    return lack(token, is_moment(type) || type == Type::interval ? "22007" : "22P02",
-                concat("invalid input syntax for type ", name_of(type), ": \"", text.substr(0, 200), "\""));
+    std::string message = concat("invalid input syntax for type ", name_of(type), ": \"", text.substr(0, 200), "\"");
+    if (is_moment(type) || type == Type::interval) return lack(token, "22007", std::move(message));
+    // n > '1.5' has a meaning, which PostgreSQL only lacks for an integer.
+    const bool has_meaning = type != Type::boolean && number_from<double>(text);
+    return lack(token, has_meaning ? Reason::invalid_value : Reason::mismatched_literal, std::move(message));
 }
 
 // An offset or a zone counts only for timestamptz. Without one, the session's zone is meant.

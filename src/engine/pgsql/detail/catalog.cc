@@ -1,6 +1,7 @@
 // pg_catalog and information_schema. A few relations are queries over sys.columns or constants, and the others are
 // empty. They report no keys, because a DEDUP KEY is unique only for a time.
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "pgsql/detail/translator.h"
 #include "record/time.h"
 #include "record/time_math.h"
@@ -187,7 +188,7 @@ Value Translator::relation_oid(const Value& name, bool must_exist) {
         if (const std::string_view* own = find_catalog_relation(plain))
             return made(std::to_string(own - catalog_relations().data() + 1), Type::regclass);
         if (must_exist && find_relation(plain.starts_with("public.") ? plain.substr(7) : plain) == nullptr)
-            return fail(name.token, "42P01", "relation \"" + plain + "\" does not exist");
+            return fail(name.token, Reason::no_such_table, "relation \"" + plain + "\" does not exist");
         sql = syntax::quote_string(plain);
     }
     return made(fill(R"((SELECT r.oid FROM sys.columns AS r WHERE r.position = 1 AND lower(replace($1, '"', '')) )"

@@ -5,6 +5,7 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "pgsql/detail/translator.h"
 #include "record/subtypes.h"
 #include "record/time.h"
@@ -15,6 +16,10 @@
 
 namespace weir::pgsql::detail {
 namespace {
+
+Error expected_in_change(const syntax::Tree& tree, std::size_t token, std::string_view what) {
+    return with_reason(Reason::syntax_error, tree.error(token, concat("syntax error, expected ", what)));
+}
 
 using syntax::Token;
 
@@ -37,7 +42,7 @@ bool is_filter_of_table(const syntax::Query& query) {
 // DELETE FROM t WHERE c is parsed as SELECT FROM t WHERE c.
 Result<Change> read_delete(std::vector<Token>& tokens, syntax::Tree& tree, std::size_t verb) {
     Change change{.is_explained = verb > 0};
-    if (!tokens[verb + 1].is_word("from")) return tree.error(verb + 1, "syntax error, expected FROM");
+    if (!tokens[verb + 1].is_word("from")) return expected_in_change(tree, verb + 1, "FROM");
     tokens[verb] = {syntax::TokenKind::word, tokens[verb].position, "select"};
     std::size_t last = tokens.size() - 2;
     while (tokens[last].is(";"))
@@ -69,20 +74,20 @@ void replace_defaults(std::vector<Token>& tokens, std::size_t values) {
 
 Result<Change> read_insert(std::vector<Token>& tokens, syntax::Tree& tree) {
     Change change{.is_insert = true, .name_token = 2};
-    if (!tokens[1].is_word("into")) return tree.error(1, "syntax error, expected INTO");
+    if (!tokens[1].is_word("into")) return expected_in_change(tree, 1, "INTO");
     std::size_t at = 1;
     do {
-        if (!tokens[++at].is_name()) return tree.error(at, "syntax error, expected the name of a stream or table");
+        if (!tokens[++at].is_name()) return expected_in_change(tree, at, "the name of a stream or table");
         append_all(change.name, change.name.empty() ? "" : ".", syntax::token_value(tokens[at]));
     } while (tokens[++at].is("."));
     if (tokens[at].is_word("as") && tokens[at + 1].is_name()) at += 2;
     if (tokens[at].is("(") && tokens[at + 1].is_name() &&
         !tokens[at + 1].is_one_of({"select", "with", "values", "table"})) {
         do {
-            if (!tokens[++at].is_name()) return tree.error(at, "syntax error, expected a column");
+            if (!tokens[++at].is_name()) return expected_in_change(tree, at, "a column");
             change.columns.push_back(syntax::token_value(tokens[at]));
         } while (tokens[++at].is(","));
-        if (!tokens[at].is(")")) return tree.error(at, "syntax error, expected ')'");
+        if (!tokens[at].is(")")) return expected_in_change(tree, at, "')'");
         ++at;
     }
     if (tokens[at].is_word("values")) replace_defaults(tokens, at);
@@ -120,7 +125,7 @@ Result<Change> read_change(std::vector<Token>& tokens, syntax::Tree& tree) {
     if (is_verb(tokens[0], "insert")) return read_insert(tokens, tree);
     const std::size_t verb = tokens[0].is_word("explain") ? 1 : 0;
     if (is_verb(tokens[verb], "delete")) return read_delete(tokens, tree, verb);
-    return tree.error(verb, "syntax error, expected INSERT or DELETE");
+    return expected_in_change(tree, verb, "INSERT or DELETE");
 }
 
 Translation Translator::run(const Change& change) {

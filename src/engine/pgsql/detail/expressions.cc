@@ -1,6 +1,7 @@
 // Names, operators and subqueries.
 #include "base/ascii.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "pgsql/detail/translator.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
@@ -255,7 +256,8 @@ Value Translator::column(const Expr& expr, Scope& scope) {
 Value Translator::parameter(const Expr& expr) {
     if (expr.text.starts_with(':')) return {.argument_name = expr.text.substr(1)};
     const std::uint32_t place = number_from<std::uint32_t>(std::string_view(expr.text).substr(1)).value_or(0);
-    if (place == 0 || place > parameters_max) return fail(expr.token, "42P02", "there is no parameter " + expr.text);
+    if (place == 0 || place > parameters_max)
+        return fail(expr.token, Reason::no_such_parameter, "there is no parameter " + expr.text);
     if (place > parameters_.size()) parameters_.resize(place);
     const Parameter& given = parameters_[place - 1];
     Value value = given.value ? text_value(*given.value, Type::unknown) : Value();

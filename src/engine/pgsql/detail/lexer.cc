@@ -2,6 +2,7 @@
 // strings in plain quotes, ~~ as LIKE, and no `pg_catalog.` in front of a name. The named argument `days => 3` becomes
 // the two arguments `:days, 3`.
 #include "base/ascii.h"
+#include "base/reason.h"
 #include "base/utf8.h"
 #include "pgsql/detail/translator.h"
 
@@ -33,7 +34,8 @@ class Lexer {
             TRY(token());
             if (const syntax::Token& last = tokens_.back();
                 last.kind == TokenKind::op && !has_word(known_marks, last.text))
-                return fault(concat("the operator ", last.text, " is not supported"));
+                return with_reason(Reason::unsupported_syntax,
+                                   fault(concat("the operator ", last.text, " is not supported")));
             shorten();
         }
         tokens_.push_back({TokenKind::end, text_.size(), {}});
@@ -77,7 +79,7 @@ class Lexer {
         if (lower_letter(c) == 'e' && ahead(1) == '\'') return escaped_string();
         if ((lower_letter(c) == 'u' && ahead(1) == '&') ||
             ((lower_letter(c) == 'b' || lower_letter(c) == 'x') && ahead(1) == '\''))
-            return fault("bit strings and U& are not supported");
+            return with_reason(Reason::unsupported_syntax, fault("bit strings and U& are not supported"));
         if (c == '$' && !is_digit(ahead(1))) return dollar_string();
         if (operator_marks.find(c) != std::string_view::npos)
             operation();

@@ -1,13 +1,12 @@
 // What a statement most likely does not mean: syntax that we lack, and conditions that would delete too much.
-#include "base/number_text.h"
 #include "pgsql/detail/translator.h"
+#include "pgsql/reasons.h"
 #include "syntax/parser.h"
 
 #include <algorithm>
 #include <utility>
 
-namespace weir::pgsql {
-namespace detail {
+namespace weir::pgsql::detail {
 namespace {
 
 using syntax::Kind;
@@ -99,7 +98,7 @@ std::optional<Problem> Translator::mistake_in(const std::string& table, const Ex
             coerce({.type = Type::numeric, .token = written->span.first}, Type::boolean);
         else
             condition(*written, scope);
-        if (lack_ && is_likely_mistake(*lack_)) return lack_;
+        if (lack_ && fallback_of(lack_->reason) == Fallback::not_for_delete) return lack_;
     }
     return std::nullopt;
 }
@@ -120,17 +119,4 @@ std::optional<Problem> mistake_in_deletion(std::string_view text, const Session&
     return condition ? Translator(tree, session, parameters).mistake_in(table, *condition.value()) : std::nullopt;
 }
 
-}  // namespace detail
-
-bool is_likely_mistake(const Problem& problem) {
-    const auto says = [&problem](std::string_view words) { return problem.message.find(words) != std::string::npos; };
-    // To us, `n = 2 OR 3` is true for every row. But a member of JSON, which is text to PostgreSQL, may be a boolean.
-    if (problem.state == "42804") return says("boolean is needed") && !says("type text") && !says("type json");
-    // So is n < '' for every number. But n > '1.5' has a meaning that PostgreSQL only lacks for an integer.
-    std::string_view value = problem.message;
-    if (problem.state != "22P02" || !value.ends_with('"')) return false;
-    value.remove_prefix(value.find('"') + 1);
-    return says("type boolean:") || !number_from<double>(value.substr(0, value.size() - 1));
-}
-
-}  // namespace weir::pgsql
+}  // namespace weir::pgsql::detail

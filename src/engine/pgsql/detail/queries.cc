@@ -1,6 +1,7 @@
 // Queries and their clauses, apart from FROM.
 #include "base/ascii.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "pgsql/detail/translator.h"
 
 #include <algorithm>
@@ -235,7 +236,7 @@ void Translator::items(const syntax::Select& select, Scope& scope, Selected& out
                 if (!field.is_hidden && !(item.table.empty() && field.needs_table))
                     out.items.push_back({"", field.name, field.value});
             if (out.items.size() == before && !item.table.empty())
-                fail(item.span.first, "42P01",
+                fail(item.span.first, Reason::no_such_table,
                      "missing FROM-clause entry for table \"" + item.table.back().text + "\"");
             if (select.from.empty()) fail(item.span.first, "42601", "SELECT * with no tables specified is not valid");
         }

@@ -1,6 +1,7 @@
 // FROM: relations, subqueries, functions that return rows, and joins. An inner join with what is empty is empty, and a
 // left join with it is left out.
 #include "base/ascii.h"
+#include "base/reason.h"
 #include "pgsql/detail/translator.h"
 
 #include <algorithm>
@@ -201,7 +202,7 @@ std::string Translator::without_database(const std::string& name) const {
 const Relation* Translator::stored_relation(const std::string& name, std::size_t token) {
     const std::string own = without_database(name);
     const Relation* relation = find_relation(own.starts_with("public.") ? without_schema(own) : own);
-    if (relation == nullptr) fail(token, "42P01", "relation \"" + name + "\" does not exist");
+    if (relation == nullptr) fail(token, Reason::no_such_table, "relation \"" + name + "\" does not exist");
     reads_streams_ = reads_streams_ || !name.starts_with("sys.");
     return relation;
 }

@@ -134,7 +134,7 @@ Value length_of_span(const Value& span);  // an interval, with 30 days for each 
 
 // mistakes.cc. Returns what to say in place of a syntax error at `position`, if PostgreSQL has the syntax there.
 std::optional<Problem> missing_syntax(std::span<const syntax::Token> tokens, std::int64_t position);
-// Reads `text` as our own DELETE, and returns the first error in it for which is_likely_mistake() holds.
+// Reads `text` as our own DELETE, and returns the first error in it that has Fallback::not_for_delete.
 std::optional<Problem> mistake_in_deletion(std::string_view text, const Session& session,
                                            std::span<const Parameter> parameters);
 
@@ -150,8 +150,10 @@ class Translator {
     // translate.cc
     Translation finished(Translation out);
     Value fail(std::size_t token, const char* state, std::string message);
+    Value fail(std::size_t token, Reason reason, std::string message);
     // We cannot compute this. Whoever finds that no row needs it restores `lack_`.
     Value lack(std::size_t token, const char* state, std::string message);
+    Value lack(std::size_t token, Reason reason, std::string message);
     // Whether the walk may go on. It counts the bytes that were printed.
     bool is_within_limits(std::size_t token, std::size_t bytes);
     const std::string* setting(std::string_view name) const;

@@ -1,6 +1,7 @@
 #include "query/scan/column_file.h"
 
 #include "base/crc32c.h"
+#include "base/reason.h"
 #include "base/wire.h"
 #include "sql/tokens.h"
 
@@ -89,7 +90,9 @@ Result<ColumnFile> ColumnFile::open(os::Disk& disk, const std::string& dir, cons
     if (footer.row_groups.size() != 1 || static_cast<std::int64_t>(footer.row_groups[0].rows) != name.to - name.from ||
         footer.columns.empty() || footer.metadata.empty() || footer.metadata[0].first != column_file_kind ||
         footer.metadata[0].second != column_file_version)
-        return make_error(Errc::corrupt, dir, "/", name.text(), " is not a column file of this version");
+        return with_reason(Reason::bad_file,
+                           make_error(Errc::corrupt, dir, "/", name.text(), " is not a column file of this version"),
+                           concat(dir, "/", name.text()));
     return out;
 }
 

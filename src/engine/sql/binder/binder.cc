@@ -1,6 +1,7 @@
 #include "sql/binder/binder.h"
 
 #include "base/ascii.h"
+#include "base/reason.h"
 #include "record/path.h"
 #include "record/subtypes.h"
 #include "sql/binder/decimals.h"
@@ -830,7 +831,8 @@ class Binder {
             --forward_reads_;
             if (commons_[index].state == Common::State::unbound)
                 typed_.fail(table.span.first,
-                            "too many tables of this WITH read later ones: put each after those that it reads");
+                            "too many tables of this WITH read later ones: put each after those that it reads",
+                            Reason::too_many_terms);
             return commons_[index].source;
         }
         if (reads_ && !find_named(reads_->tables, table.name)) reads_->tables.push_back(table.name);

@@ -1,5 +1,6 @@
 #include "sql/binder/scope.h"
 
+#include "base/reason.h"
 #include "sql/binder/early_rules.h"
 #include "sql/tokens.h"
 
@@ -118,7 +119,8 @@ class Resolver {
             if (second != scope->sources.end())
                 return typed_.fail(node_.token,
                                    concat("no such column: ", name, "; for a member of an event, write ",
-                                          first->qualifier, ".", name, " or ", second->qualifier, ".", name));
+                                          first->qualifier, ".", name, " or ", second->qualifier, ".", name),
+                                   Reason::no_such_column, name);
             const bool is_alone = (scope == &scope_ && scope->sources.size() == 1) || first->qualifier.empty();
             const Column* event = event_of(*first);
             found_ = {&*first, event, 0, false};

@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
 
@@ -221,6 +222,10 @@ void TypedTree::spell_parameter(Node& parameter) {
 
 void TypedTree::fail(std::size_t token, std::string why, Errc code) {
     if (!fault_) fault_ = error_at(tree_.tokens[token].position, std::move(why), code);
+}
+
+void TypedTree::fail(std::size_t token, std::string why, Reason reason, std::string_view subject) {
+    if (!fault_) fault_ = with_reason(reason, tree_.error(token, std::move(why)), subject);
 }
 
 void TypedTree::warn(std::string text) {

@@ -119,6 +119,7 @@ class TypedTree {
 
     // Binding goes on after an error, so that it finds all tables. The first one counts.
     void fail(std::size_t token, std::string why, Errc code = Errc::invalid_argument);
+    void fail(std::size_t token, std::string why, Reason reason, std::string_view subject = {});
     void fail_near(const Node& node, std::string_view why) { fail(node.token, concat(near(node), ": ", why)); }
     void warn(std::string text);
     const std::vector<std::string>& warnings() const { return warnings_; }

@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "base/text.h"
 #include "record/time.h"
 #include "syntax/parser.h"
@@ -197,7 +198,7 @@ Result<const syntax::Expr*> Cursor::tree(std::string_view what) {
         auto plain = parse_expression_at(*tree_, syntax::Grammar::sqlite, at_);
         if (plain && static_cast<std::int64_t>(tree_->end(plain.value()->span)) > fault) {
             parsed = std::move(plain);
-        } else if (parsed.error().detail.ends_with("expected an expression")) {
+        } else if (parsed.error().reason == Reason::missing_expression) {
             const Token where =
                 *std::ranges::lower_bound(tokens_, static_cast<std::size_t>(fault), {}, &Token::position);
             return error(where, concat(place_of(where), ": syntax error, expected ",

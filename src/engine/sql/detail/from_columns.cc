@@ -1,5 +1,6 @@
 #include "sql/detail/from_columns.h"
 
+#include "base/reason.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -38,7 +39,8 @@ class ColumnLister {
     using Columns = std::vector<FromColumns::Column>;
 
     Error too_many(const syntax::Table& table) const {
-        return tree_.error(table.span.first, "this table is made of too many others, or of itself");
+        return with_reason(Reason::too_many_terms,
+                           tree_.error(table.span.first, "this table is made of too many others, or of itself"));
     }
 
     static Columns named(const std::vector<std::string>& names) {

@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "sql/detail/view_aggregates.h"
 
 #include <algorithm>
@@ -159,7 +160,8 @@ Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::ve
     const auto [column, parts] = TRY(find(name));
     if (column != nullptr && parts < name.path.size() &&
         column_of_type({}, column->type).type != record::ColumnType::json)
-        return cursor_.error(token, "no such column: " + cursor_.text(name.span));
+        return with_reason(Reason::no_such_column, cursor_.error(token, "no such column: " + cursor_.text(name.span)),
+                           cursor_.text(name.span));
     if (column != nullptr && !ungrouped) {
         use(*column);
         edits.push_back(instead_of(name.span, member_of(*column, name, parts)));
@@ -176,7 +178,9 @@ Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::ve
     const std::vector<RowColumn>& columns = ungrouped ? ungrouped->columns : rows.columns;
     const auto is_payload = [](const RowColumn& one) { return one.source >= 0 && one.name == "payload"; };
     if (column == nullptr && (std::ranges::count_if(columns, is_payload) != 1 || is_hidden_column(token.text))) {
-        Error error = cursor_.error(token, "no such column: " + cursor_.text(name.span));
+        Error error =
+            with_reason(Reason::no_such_column, cursor_.error(token, "no such column: " + cursor_.text(name.span)),
+                        cursor_.text(name.span));
         explain_hidden_column(error);
         return error;
     }

@@ -1,5 +1,6 @@
 #include "sql/detail/spellings.h"
 
+#include "base/reason.h"
 #include "sql/detail/from_columns.h"
 #include "sql/tokens.h"
 #include "types/words.h"
@@ -97,7 +98,8 @@ class Respeller {
         if (!call.ignores_nulls || always_ignores) return {};
         const std::size_t least = call.text == "nth_value" ? 2 : 1;
         if (call.args.size() < least || call.args.size() > (is_shift ? 3 : least))
-            return tree_.error(call.token, concat("wrong number of arguments to ", call.text, "()"));
+            return with_reason(Reason::wrong_argument_count,
+                               tree_.error(call.token, concat("wrong number of arguments to ", call.text, "()")));
         const bool looks_back = call.text == "lag" || call.text == "last_value";
         const std::string function = looks_back ? "weir_last_present" : "weir_first_present";
         replace({call.token, call.token + 1}, call.args.size() == 3 ? "coalesce(" + function : function);

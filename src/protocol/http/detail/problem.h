@@ -23,12 +23,14 @@ struct Problem {
     std::string headers = {};             // further lines, each ended by CRLF
     std::int64_t position = -1;           // byte in the statement, -1: none
     std::int64_t line = -1, column = -1;  // of that byte, both from 1
+    std::string resume_from = {};         // the cursor of a log_changed() error
 };
 
 // The error for a cursor whose events were lost in a restore, and the members that it adds to an error's JSON object:
-// `log_changed` and `resume_from`. Any other detail adds nothing.
+// `log_changed` and `resume_from`. resume_cursor() is empty for any other error, which adds nothing.
 Error log_changed(const std::string& resume_from);
-void append_log_change(std::string& out, std::string_view detail);
+std::string resume_cursor(const Error& error);
+void append_log_change(std::string& out, std::string_view resume_from);
 
 struct Answer {
     int status = 200;

@@ -300,7 +300,7 @@ void Tails::hear(Client& client, std::string_view message) {
     const auto answer = [&](std::string_view op, const Error& error) {
         std::string out = "{";
         append_members(out, {{"op", op}, {"id", id}, {"code", errc_name(error.code)}, {"detail", error.detail}});
-        append_log_change(out, error.detail);
+        append_log_change(out, resume_cursor(error));
         if (error.position >= 0) append_member(out, "position", error.position);
         send(client, out + '}');
     };

@@ -2,6 +2,8 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/reason.h"
+#include "base/utf8.h"
 
 #include <algorithm>
 #include <cstring>
@@ -24,6 +26,33 @@ Error damaged(const char* what) {
 }
 
 }  // namespace
+
+Frame failure_frame(const Error& error, ShardId shard, std::uint64_t call, bool peer_reads_reasons) {
+    constexpr std::size_t subject_bytes_max = 4 * limits::kib;
+    Frame frame{FrameType::failure, static_cast<std::uint8_t>(error.code), shard, call, {}};
+    if (peer_reads_reasons && error.reason != Reason::none) {
+        frame.type = FrameType::failure_with_reason;
+        WireWriter out(frame.bytes);
+        out.u8(static_cast<std::uint8_t>(error.reason));
+        out.bytes(cut_utf8(error.subject, subject_bytes_max));
+    }
+    frame.bytes += cut_utf8(error.detail, short_frame_bytes_max - frame.bytes.size());
+    return frame;
+}
+
+Error failure_in(const Frame& frame) {
+    Error error;
+    error.code =
+        frame.kind <= static_cast<std::uint8_t>(Errc::shutting_down) ? static_cast<Errc>(frame.kind) : Errc::corrupt;
+    WireReader in(frame.bytes);
+    if (frame.type == FrameType::failure_with_reason) {
+        error.reason = static_cast<Reason>(in.u8());
+        error.subject = in.bytes();
+    }
+    if (!in.ok()) return {Errc::corrupt, "an error from another node cannot be read"};
+    error.detail = in.take(in.left());
+    return error;
+}
 
 std::size_t lane_of(const Frame& frame) {
     if (frame.type == FrameType::keepalive || frame.type == FrameType::hello || frame.type == FrameType::message)
@@ -142,7 +171,7 @@ Result<bool> FrameReader::take(Partial& partial, std::string_view segment) {
         std::memcpy(&head, segment.data(), sizeof head);
         segment.remove_prefix(sizeof head);
         const auto type = static_cast<FrameType>(head.type);
-        if (type < FrameType::keepalive || type > FrameType::failure) return damaged("a frame's type");
+        if (type < FrameType::keepalive || type > FrameType::failure_with_reason) return damaged("a frame's type");
         if (head.bytes > frame_bytes_max_) return damaged("a frame's length");
         partial = {{type, head.kind, ShardId(head.shard), head.call, {}}, head.bytes, /*is_open=*/true};
         partial.frame.bytes.reserve(partial.bytes);  // the kernel provides large blocks only as they fill

@@ -1,6 +1,7 @@
 #include "cluster/detail/link_loop.h"
 
 #include "base/check.h"
+#include "base/reason.h"
 #include "base/wire.h"
 #include "obs/log.h"
 #include "os/clock.h"
@@ -27,11 +28,6 @@ constexpr std::int64_t never_us = INT64_MAX;
 
 constexpr std::int64_t us(std::int64_t ms) {
     return ms * 1000;
-}
-
-// A code that this version does not know becomes `corrupt`.
-Errc errc_from(std::uint8_t code) {
-    return code <= static_cast<std::uint8_t>(Errc::shutting_down) ? static_cast<Errc>(code) : Errc::corrupt;
 }
 
 }  // namespace
@@ -446,7 +442,8 @@ void LinkLoop::take_frame(Peer& peer, Frame frame) {
         case FrameType::answer:
             return finish_call(peer, frame.call, std::move(frame.bytes));
         case FrameType::failure:
-            return finish_call(peer, frame.call, Error{errc_from(frame.kind), std::move(frame.bytes)});
+        case FrameType::failure_with_reason:
+            return finish_call(peer, frame.call, failure_in(frame));
     }
 }
 

@@ -22,7 +22,7 @@
 //   pass    process   -                                               what the last run has noted of its pass
 //   note    process   that text; which changed keys are written:      -
 //                     "all", or "some" and the first that is left
-//   end     process   Errc as a number ("": success), text            -
+//   end     process   Errc ("": success), text, Reason, its subject   -
 //
 // The process of a replication slot also asks:
 //

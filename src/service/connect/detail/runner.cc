@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "connect/detail/dead_letter.h"
@@ -75,7 +76,8 @@ Status check_not_archive(const Parts& parts, const std::string& connection) {
 Result<std::string> outcome_of(const Message& end, const connection::Connection& connection) {
     std::string text = printable(connection.without_secrets(end.text(1)).substr(0, error_bytes_max));
     if (end.text(0).empty()) return text;
-    return Error{static_cast<Errc>(end.number(0)), std::move(text)};
+    return with_reason(static_cast<Reason>(end.number(2)), {static_cast<Errc>(end.number(0)), std::move(text)},
+                       connection.without_secrets(end.text(3)).substr(0, error_bytes_max));
 }
 
 Runner::Runner(const Parts& parts, shard::Handle& shard, const std::atomic<bool>& is_closing,

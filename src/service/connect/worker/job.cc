@@ -1,5 +1,6 @@
 #include "connect/worker/job.h"
 
+#include "base/reason.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "connect/memory_budget.h"
@@ -166,10 +167,11 @@ Result<record::StreamPtr> Job::find_stream(const std::string& name) {
 Result<record::StreamPtr> Job::stream() {
     record::StreamPtr found = TRY(find_stream());
     if (found != nullptr && found->id.packed() == definition.relation_id) return found;
-    return make_error(Errc::unsupported, "stream ", definition.said.relation, " was dropped. ",
-                      definition.said.is_source
-                          ? "Drop this source"
-                          : "To read a new one of that name: RESUME SINK " + definition.said.name + " FROM BEGINNING");
+    return with_reason(Reason::position_lost,
+                       make_error(Errc::unsupported, "stream ", definition.said.relation, " was dropped. ",
+                                  definition.said.is_source ? "Drop this source"
+                                                            : "To read a new one of that name: RESUME SINK " +
+                                                                  definition.said.name + " FROM BEGINNING"));
 }
 
 }  // namespace weir::connect

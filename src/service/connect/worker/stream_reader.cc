@@ -2,6 +2,7 @@
 #include "apply/tables.h"
 #include "base/encodings.h"
 #include "base/limits.h"
+#include "base/reason.h"
 #include "base/text.h"
 #include "connect/worker/readers.h"
 #include "connect/worker/sink_columns.h"
@@ -259,10 +260,12 @@ class StreamReader final : public RowReader {
     Status check_missed() {
         const std::int64_t missed = TRY(count_before(next_.cursor)) - passed_;
         if (missed <= 0) return {};
-        return make_error(
-            Errc::unsupported, people_count_of(missed, "event"),
-            " expired before the sink could write them. To go on with what the stream still has: RESUME SINK ",
-            job_.definition.said.name, " FROM BEGINNING");
+        return with_reason(
+            Reason::position_lost,
+            make_error(
+                Errc::unsupported, people_count_of(missed, "event"),
+                " expired before the sink could write them. To go on with what the stream still has: RESUME SINK ",
+                job_.definition.said.name, " FROM BEGINNING"));
     }
 
     Status read_planned(const query::EventPlan& plan, const query::LogSnapshot& log, std::size_t rows_max,

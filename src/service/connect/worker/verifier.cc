@@ -1,6 +1,7 @@
 #include "connect/worker/verifier.h"
 
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "connect/worker/comparison.h"
 
 #include <algorithm>
@@ -212,7 +213,7 @@ Result<Message> Verifier::verify(const target::Sink& sink, target::Target& targe
     } else {
         // A reader's advice would be for a sink that has missed rows.
         const Error& failure = compared.error();
-        const bool is_of_reader = failure.code == Errc::recovering || failure.detail.ends_with("FROM BEGINNING");
+        const bool is_of_reader = failure.code == Errc::recovering || failure.reason == Reason::position_lost;
         (outcome = begun).state = VerificationState::failed;
         outcome.error = is_of_reader ? "the relation was altered, or old rows expired meanwhile; try again"
                                      : job_.shown(failure.detail);

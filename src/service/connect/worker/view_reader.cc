@@ -3,6 +3,7 @@
 #include "apply/table_key.h"
 #include "apply/tables.h"
 #include "base/encodings.h"
+#include "base/reason.h"
 #include "connect/detail/statements.h"
 #include "connect/worker/readers.h"
 #include "connect/worker/sink_columns.h"
@@ -91,10 +92,12 @@ class ShardViewReader final : public ViewReader {
         TRY(read_page(rows_max, bytes_max, out));
         // Asked afterwards, so that no removal can come between the answer and the page.
         if (TRY(last_removed_key()) <= from) return {};
-        return make_error(Errc::unsupported,
-                          "KEEP has removed windows before the sink could write them. To go on with what the view "
-                          "still has: RESUME SINK ",
-                          job_.definition.said.name, " FROM BEGINNING");
+        return with_reason(
+            Reason::position_lost,
+            make_error(Errc::unsupported,
+                       "KEEP has removed windows before the sink could write them. To go on with what the view "
+                       "still has: RESUME SINK ",
+                       job_.definition.said.name, " FROM BEGINNING"));
     }
 
     std::string cursor_after(std::size_t row) const override { return to_hex(keys_.at(row)); }

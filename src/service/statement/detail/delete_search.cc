@@ -28,7 +28,7 @@ std::string member_of_raw(const std::string& path) {
 
 bool is_unfit(const Error& error) {
     return error.code == Errc::invalid_argument ||
-           (error.code == Errc::not_found && error.detail.starts_with("no such column"));
+           (error.code == Errc::not_found && error.reason == Reason::no_such_column);
 }
 
 DeleteSearch::DeleteSearch(const Run& run, const sql::DeleteRows& deletion, const query::QueryLog::Running& listed)

@@ -7,10 +7,12 @@
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/json_cursor.h"
+#include "base/reason.h"
 #include "base/text.h"
 #include "cluster/directory.h"
 #include "query/row_source.h"
 #include "record/batch.h"
+#include "record/rejection_reason.h"
 #include "sql/on_conflict.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
@@ -156,9 +158,11 @@ Status check_upsert_keys(const Context& context, const record::StreamPtr& table,
                               : std::to_string(events.columns.columns[c].number[row]));
         }
         if (!keys.insert(std::move(key)).second)
-            return make_error(Errc::invalid_argument, "ON CONFLICT DO UPDATE cannot affect a row a second time: two ",
-                              "rows of this INSERT have the same key of ", table->name,
-                              ". Send each key once, or leave the clause out so that the last row wins");
+            return with_reason(
+                Reason::repeated_key,
+                make_error(Errc::invalid_argument, "ON CONFLICT DO UPDATE cannot affect a row a second time: two ",
+                           "rows of this INSERT have the same key of ", table->name,
+                           ". Send each key once, or leave the clause out so that the last row wins"));
     }
     return {};
 }
@@ -210,7 +214,7 @@ class Inserter {
                    are_kept() ? " went to " + stream_->name + "_dead_letters" : " could not be stored",
                    is_dry_run_ ? ", so none was" : "", ". The first: ", first_rejection_);
         if (!are_kept() || rejected_ == done())
-            return {Error{Errc::invalid_argument, text}, Cause::statement, has_changed};
+            return {with_reason(first_reason_, {Errc::invalid_argument, text}), Cause::statement, has_changed};
         summary_.warnings.push_back(text);
         return {std::move(summary_), Cause::statement, has_changed};
     }
@@ -459,7 +463,10 @@ class Inserter {
         for (const std::string& warning : outcome.warnings)
             if (std::ranges::count(summary_.warnings, warning) == 0) summary_.warnings.push_back(warning);
         summary_.applied_index = std::max(summary_.applied_index, outcome.applied_index);
-        if (first_rejection_.empty() && !outcome.errors.empty()) first_rejection_ = outcome.errors[0].message;
+        if (first_rejection_.empty() && !outcome.errors.empty()) {
+            first_rejection_ = outcome.errors[0].message;
+            first_reason_ = record::reason_of_rejection(stream_->schema, outcome.errors[0].reason, first_rejection_);
+        }
         return outcome.status;
     }
 
@@ -472,7 +479,8 @@ class Inserter {
     query::QuerySummary summary_{run_.context.catalog.home().visible()};  // its rows are the events that were stored
     std::int64_t duplicates_ = 0, rejected_ = 0;
     std::string first_rejection_;
-    bool is_dry_run_ = false;  // the counts are those of one
+    Reason first_reason_ = Reason::invalid_value;  // of that rejection
+    bool is_dry_run_ = false;                      // the counts are those of one
     bool has_query_warnings_ = false;
 };
 

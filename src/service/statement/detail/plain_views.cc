@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "base/reason.h"
 #include "cluster/shard_calls.h"
 #include "query/explain.h"
 #include "sql/tokens.h"
@@ -114,7 +115,8 @@ Status ExpandedQuery::write(const std::string& text) {
             if (!has_same_name(part.reads, own)) continue;
             // A key that does not see the view must learn neither that it exists nor what it reads.
             if (!TRY(sees_view(*run_, part.reached_by)))
-                return make_error(Errc::not_found, "no such table: ", part.reached_by);
+                return with_reason(Reason::no_such_table,
+                                   make_error(Errc::not_found, "no such table: ", part.reached_by), part.reached_by);
             return make_error(Errc::invalid_argument, "WITH ", own, " hides a table that view ", part.reached_by,
                               " reads; give it another name");
         }
@@ -134,7 +136,6 @@ Status ExpandedQuery::write(const std::string& text) {
 }
 
 Error ExpandedQuery::in_own_text(Error error) const {
-    constexpr std::string_view no_table = "no such table: ";
     const auto position = static_cast<std::size_t>(error.position);
     const bool is_added = error.position >= 0 && position >= added_at_ && position < added_at_ + added_bytes_;
     if (is_added || candidate_ != nullptr)
@@ -143,13 +144,13 @@ Error ExpandedQuery::in_own_text(Error error) const {
         error.position -= static_cast<std::int64_t>(added_bytes_);
     for (const Part& part : parts_) {
         const bool is_within = is_added && position >= part.begin && position <= part.begin + part.view.sql.size();
-        const bool lacks_table =
-            error.detail.starts_with(no_table) && has_same_name(part.reads, error.detail.substr(no_table.size()));
+        const bool lacks_table = error.reason == Reason::no_such_table && has_same_name(part.reads, error.subject);
         if (!is_within && !lacks_table) continue;
         if (candidate_ != nullptr && part.view.name == candidate_->name) {
             if (is_within) error.position = static_cast<std::int64_t>(position - part.begin);
         } else if (lacks_table && run_->caller.streams.is_limited()) {  // it must not learn the table's name
-            error.detail = concat(no_table, part.reached_by);
+            error.detail = concat("no such table: ", part.reached_by);
+            error.subject = part.reached_by;
         } else {
             error.detail = concat("in view ", part.view.name, ": ", error.detail);
         }

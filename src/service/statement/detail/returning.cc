@@ -1,5 +1,6 @@
 // RETURNING: what the columns of a stream will read in the events of an INSERT, with their defaults and masks.
 #include "base/limits.h"
+#include "base/reason.h"
 #include "record/exact_number.h"
 #include "record/json_look_up.h"
 #include "record/subtypes.h"
@@ -53,7 +54,8 @@ Result<std::string> returned_values(const Run& run, const record::StreamPtr& str
     std::vector<std::size_t> places;
     for (const std::string& name : run.request.returning) {
         const int place = stream->schema.column(name);
-        if (place < 0) return make_error(Errc::not_found, "no such column: ", name);
+        if (place < 0)
+            return with_reason(Reason::no_such_column, make_error(Errc::not_found, "no such column: ", name), name);
         places.push_back(static_cast<std::size_t>(place));
     }
     if (places.empty()) return values;

@@ -19,6 +19,9 @@
 
 namespace weir::log::detail {
 
+// Returns `error` with Reason::bad_file, by which the scrubber finds the file (partition.cc).
+Error damaged_file(const std::string& path, Error error);
+
 constexpr std::size_t number_digits = 20;  // of the greatest u64, so that names sort as their numbers do
 // In a partition's folder. No copy takes a file with a dash in its name.
 constexpr std::string_view rewrite_scratch_name = "being-rewritten";
@@ -83,7 +86,7 @@ Result<bool> read_struct(os::File& file, std::uint64_t position, auto& out) {
 }
 
 Error corrupt_at(const std::string& path, std::uint64_t position, const auto&... what) {
-    return make_error(Errc::corrupt, path, " at byte ", position, ": ", what...);
+    return damaged_file(path, make_error(Errc::corrupt, path, " at byte ", position, ": ", what...));
 }
 
 // The names in `dir`; none where it was not made yet.
@@ -97,7 +100,8 @@ inline Result<std::vector<std::string>> names_in(os::Disk& disk, const std::stri
 inline Status cut_file(os::Disk& disk, const std::string& path, std::uint64_t bytes, Unsynced& unsynced) {
     auto opened = disk.open(path, os::OpenMode::write);
     if (!opened && opened.error().code == Errc::not_found)
-        return make_error(Errc::corrupt, path, " is missing, but the checkpoint lists ", bytes, " bytes of it");
+        return damaged_file(
+            path, make_error(Errc::corrupt, path, " is missing, but the checkpoint lists ", bytes, " bytes of it"));
     std::shared_ptr<os::File> file = TRY(std::move(opened));
     std::uint64_t has = TRY(file->size());
     if (has < bytes)

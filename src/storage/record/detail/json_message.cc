@@ -2,11 +2,13 @@
 
 #include "base/encodings.h"
 #include "base/limits.h"
+#include "base/reason.h"
 #include "base/utf8.h"
 #include "record/detail/decimal.h"
 #include "record/detail/number_format.h"
 #include "record/detail/time_forms.h"
 #include "record/json_look_up.h"
+#include "record/rejection_reason.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 
@@ -276,6 +278,10 @@ std::string fitting_type(const Column& column, const Token& token) {
     return "TEXT";
 }
 
+static std::string table_null_message(const Column& column) {
+    return within_limit(where(column) + ": NOT NULL, but it has no value");
+}
+
 std::string check_message(const Column& column, std::optional<std::string_view> value) {
     std::string_view check = column.stated_check();
     // A deletion has only the key, so the parser puts the NOT NULL of a table's column in front of its CHECK.
@@ -283,8 +289,7 @@ std::string check_message(const Column& column, std::optional<std::string_view> 
         const std::string not_null = concat("_deleted IS TRUE OR ", quote, column.name, quote, " IS NOT NULL");
         const std::string before_own = not_null + " AND (";
         const bool has_own = check.starts_with(before_own) && check.ends_with(')');
-        if (!value && (has_own || check == not_null))
-            return within_limit(where(column) + ": NOT NULL, but it has no value");
+        if (!value && (has_own || check == not_null)) return table_null_message(column);
         if (has_own) check = check.substr(before_own.size(), check.size() - before_own.size() - 1);
     }
     return within_limit(
@@ -292,3 +297,16 @@ std::string check_message(const Column& column, std::optional<std::string_view> 
 }
 
 }  // namespace weir::record::detail
+
+namespace weir::record {
+
+Reason reason_of_rejection(const Schema& schema, Reject reject, std::string_view message) {
+    if (reject == Reject::not_null) return Reason::null_violation;
+    if (reject != Reject::check_failed) return Reason::invalid_value;
+    // A table's NOT NULL is a CHECK, and the log and the dead letters call it check_failed. Only its message differs.
+    // That message quotes no value, and all of it is compared, so an event cannot imitate it.
+    const auto is_null = [message](const Column& column) { return message == detail::table_null_message(column); };
+    return std::ranges::any_of(schema.columns, is_null) ? Reason::null_violation : Reason::check_violation;
+}
+
+}  // namespace weir::record

@@ -45,7 +45,7 @@ Status register_scalars(sqlite3* db, std::span<const ScalarFunction> functions, 
 
 // For a function that was registered with its Warnings as user data.
 void warn(sqlite3_context* context, Warnings::Kind kind, std::string_view value);
-void fail_with(sqlite3_context* context, std::string_view message);
+void fail_with(sqlite3_context* context, std::string_view message, Reason reason = {});
 void give_string(sqlite3_context* context, std::string_view text);
 void give_made(sqlite3_context* context, const Result<std::string>& text);  // or its error
 std::size_t made_bytes_limit(sqlite3_context* context);                     // of a text or blob
@@ -67,7 +67,7 @@ std::shared_ptr<const T> compiled_argument(sqlite3_context* context, sqlite3_val
     if (const auto* held = static_cast<const Held*>(sqlite3_get_auxdata(context, index))) return *held;
     auto made = make(argument_text(arguments[index]));
     if (!made) {
-        fail_with(context, made.error().detail);
+        fail_with(context, made.error().detail, made.error().reason);
         return nullptr;
     }
     Held held = std::make_shared<const T>(std::move(made).value());

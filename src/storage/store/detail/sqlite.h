@@ -69,6 +69,10 @@ Result<Connection> open_connection(const std::string& path, int flags, const std
 // What a result code of `db` means to a caller. `doing` opens the detail: "commit". Reads the message and the error
 // offset of the last call on `db`, so nothing may run on `db` in between.
 Error error_of(sqlite3* db, int code, std::string_view doing);
+// sqlite_reasons.cc. classify() sets the reason and the subject of `error`. It also knows the codes of
+// result_code_of().
+void classify(int code, std::string_view message, Error& error);
+int result_code_of(Reason reason);                                // for a function of ours that fails
 Status status_of(sqlite3* db, int code, std::string_view doing);  // the same, unless `code` is SQLITE_OK
 
 // Runs statements of our own; rows are dropped.

@@ -1,0 +1,57 @@
+// The one place that reads SQLite's error messages. SQLite reports most faults of a statement with the same code.
+#include "base/reason.h"
+#include "store/detail/sqlite.h"
+
+#include <string_view>
+
+namespace weir::store::detail {
+namespace {
+
+// Our functions put their reason into bits of the result code that SQLite does not use.
+constexpr int reason_shift = 16;
+
+struct SqliteMessage {
+    std::string_view start;  // the rest of the message is the subject. It may quote the user, so it is not searched
+    Reason reason;
+};
+
+// Our functions that replace one of SQLite's also use its messages.
+constexpr SqliteMessage sqlite_messages[] = {
+    {"no such table: ", Reason::no_such_table},
+    {"no such column: ", Reason::no_such_column},
+    {"no such function: ", Reason::no_such_function},
+    {"incomplete input", Reason::incomplete_input},
+    {"wrong number of arguments to function ", Reason::wrong_argument_count},
+    {"misuse of ", Reason::misplaced_aggregate},
+    {"aggregate functions are not allowed in ", Reason::misplaced_aggregate},
+    {"too many ", Reason::too_many_terms},
+    {"parser stack overflow", Reason::too_complex},
+    {"Expression tree is too large", Reason::too_complex},
+    {"integer overflow", Reason::numeric_overflow},
+    {"malformed JSON", Reason::malformed_json},
+    {"JSON path error near ", Reason::bad_json_path},
+    {"bad JSON path: ", Reason::bad_json_path},
+    {"ESCAPE expression ", Reason::bad_escape},
+    {"LIKE or GLOB pattern too complex", Reason::pattern_too_long},
+};
+
+}  // namespace
+
+int result_code_of(Reason reason) {
+    return SQLITE_ERROR | static_cast<int>(reason) << reason_shift;
+}
+
+void classify(int code, std::string_view message, Error& error) {
+    if ((code & 0xff) == SQLITE_NOMEM) error.reason = Reason::out_of_memory;
+    if ((code & 0xff) != SQLITE_ERROR) return;
+    error.reason = static_cast<Reason>(code >> reason_shift);
+    if (error.reason != Reason::none) return;
+    for (const SqliteMessage& known : sqlite_messages) {
+        if (!message.starts_with(known.start)) continue;
+        error.reason = known.reason;
+        error.subject = message.substr(known.start.size());
+        return;
+    }
+}
+
+}  // namespace weir::store::detail
