@@ -4,7 +4,7 @@ set(sql_sources
     binder/plain_forms.cc binder/scope.cc binder/typed_tree.cc flow_expressions.cc join_interval.cc reads.cc
     alter.cc alter_columns.cc masks.cc detail/cursor.cc detail/parse_alert.cc detail/parse_connector.cc detail/edits.cc detail/parse_stream.cc detail/parse_view.cc detail/parse_window.cc detail/parse_having.cc
     detail/view_aggregates.cc detail/row_scope.cc row_plan.cc on_conflict.cc over.cc parse.cc canonical.cc
-    definition_text.cc difference.cc
+    definition_text.cc difference.cc same_definition.cc same_sql.cc
     rows/conditions.cc rows/from.cc rows/joins.cc rows/key_joins.cc rows/subqueries.cc
     rows/planner.cc rows/select.cc
     rows/groups.cc rows/query.cc rows/ranks.cc rows/sources.cc

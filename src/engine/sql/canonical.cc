@@ -20,12 +20,6 @@ std::string column_names(const record::Schema& schema, const std::vector<int>& c
     return out;
 }
 
-std::string item_text(const CreateView& view, const ViewItem& item) {
-    if (!item.computed_sql.empty()) return item.computed_sql;
-    if (!item.is_aggregate) return view.keys[static_cast<std::size_t>(item.key)].sql;
-    return aggregate_text(item) + (item.filter_sql.empty() ? "" : " FILTER (WHERE " + item.filter_sql + ")");
-}
-
 // " SEMANTICS 4 PRINTED (...)"
 std::string semantics_text(int semantics, const std::vector<Printed>& printed) {
     std::string out = concat(" SEMANTICS ", semantics);
@@ -46,6 +40,12 @@ bool slides_by_weeks(const ViewWindow& window) {
 }
 
 }  // namespace
+
+std::string item_text(const CreateView& view, const ViewItem& item) {
+    if (!item.computed_sql.empty()) return item.computed_sql;
+    if (!item.is_aggregate) return view.keys[static_cast<std::size_t>(item.key)].sql;
+    return aggregate_text(item) + (item.filter_sql.empty() ? "" : " FILTER (WHERE " + item.filter_sql + ")");
+}
 
 std::string column_text(const record::Column& column) {
     std::string out = quoted_if_needed(column.name) + " " + column.stored_type();

@@ -5,6 +5,7 @@
 #include "sql/tokens.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -161,20 +162,6 @@ std::string written_type(const record::Column& column) {
     bare.not_null = false;
     bare.check_sql = bare.default_sql = "";
     return written_column(std::move(bare), false).substr(2);
-}
-
-bool is_same_sql(std::string_view a, std::string_view b) {
-    for (Token x = next_token(a, 0), y = next_token(b, 0);; x = next_token(a, x.end()), y = next_token(b, y.end())) {
-        if (x.kind == TokenKind::end || y.kind == TokenKind::end) return x.kind == y.kind;
-        if (x.text == y.text) continue;
-        if (!x.is_name() || !y.is_name()) return false;
-        const std::string name = token_value(x);
-        const bool is_keyword = quoted_if_needed(name) != name || next_token(a, x.end()).is("(") ||
-                                same_word(name, "BY") || same_word(name, "DESC") || same_word(name, "ASC");
-        const bool are_words = x.kind == TokenKind::word && y.kind == TokenKind::word;
-        if (are_words ? !is_keyword || !same_word(name, y.text) : name != token_value(y)) return false;
-        if (!are_words && x.kind != y.kind && quoted_if_needed(name) != name) return false;  // NULL is not "NULL"
-    }
 }
 
 }  // namespace weir::sql

@@ -6,7 +6,6 @@
 #include "sql/statement.h"
 
 #include <string>
-#include <string_view>
 
 namespace weir::sql {
 
@@ -18,9 +17,5 @@ std::string written_text(CreateView view);
 std::string written_column(record::Column column, bool is_of_table);
 // Returns its type with FORMAT and ZONE.
 std::string written_type(const record::Column& column);
-
-// Says whether two texts differ at most in spaces, comments, the quotes of names, and the case of keywords and
-// functions. The case of other names counts, because a member of an event has one.
-bool is_same_sql(std::string_view a, std::string_view b);
 
 }  // namespace weir::sql

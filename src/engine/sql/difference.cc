@@ -6,6 +6,7 @@
 #include "record/time_rule.h"
 #include "sql/definition_text.h"
 #include "sql/detail/parsers.h"
+#include "sql/same_sql.h"
 #include "sql/tokens.h"
 #include "sql/topic.h"
 
@@ -174,13 +175,14 @@ class StreamComparison {
             const bool is_path = wanted.source == record::ColumnSource::value;
             clauses.push_back(alter + "SET FROM " + (is_path ? quote_string(wanted.path_text) : wanted.path_text));
         }
-        if (!is_same_sql(stored.default_sql, wanted.default_sql))
+        if (!is_same_expression(stored.default_sql, wanted.default_sql))
             clauses.push_back(
                 concat(alter, wanted.default_sql.empty() ? "DROP DEFAULT" : "SET DEFAULT (" + wanted.default_sql + ")",
                        stored_.is_table ? "" : " FROM NOW"));
         // A CHECK of SEMANTICS 2 is stored as the parser has rewritten it.
-        const bool has_same_check = is_same_sql(check_text_of(stored), check_text_of(wanted)) ||
-                                    (stored.check_semantics < 3 && is_same_sql(stored.check_sql, wanted.check_sql));
+        const SqlReading reading{.semantics = stored.check_semantics, .has_bare_members = false};
+        const bool has_same_check = is_same_expression(check_text_of(stored), check_text_of(wanted), reading) ||
+            (stored.check_semantics < 3 && is_same_expression(stored.check_sql, wanted.check_sql, reading));
         if (!has_same_check)
             clauses.push_back(alter +
                               (wanted.check_sql.empty() ? "DROP CHECK" : "SET CHECK (" + check_text_of(wanted) + ")"));
@@ -270,7 +272,7 @@ class StreamComparison {
 
 }  // namespace
 
-Result<Difference> difference(const CreateStream& stored, const CreateStream& wanted, bool states_retain,
+Result<Difference> difference(const CreateStream& stored, const CreateStream& wanted,
                               const std::function<bool(const record::Column&)>& is_kept) {
     CreateStream whole = wanted;
     if (wanted.query && wanted.schema.columns.empty()) whole.schema = stored.schema;
@@ -278,6 +280,7 @@ Result<Difference> difference(const CreateStream& stored, const CreateStream& wa
         whole.retain_ms = wanted.query->retain_ms.value_or(wanted.retain_ms);
         whole.retain_bytes = wanted.query->retain_bytes.value_or(wanted.retain_bytes);
     }
+    const bool states_retain = wanted.states_retain || (wanted.query && wanted.query->retain_ms);
     if (!states_retain && !only_compacts(whole.schema)) {
         whole.retain_ms = stored.retain_ms;
         if (whole.retain_bytes < 0) whole.retain_bytes = stored.retain_bytes;

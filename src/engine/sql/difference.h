@@ -24,9 +24,9 @@ struct Difference {
 };
 
 // `wanted` is as it was parsed. The order of columns does not count, and neither do the columns and the SELECT of a
-// derived stream or table. Without `states_retain`, the stored RETAIN and MAX stay. A stored column for which
+// derived stream or table. If it states no RETAIN, the stored RETAIN and MAX stay. A stored column for which
 // `is_kept` is true is never dropped. Errors: conflict, if no ALTER can change what differs.
-Result<Difference> difference(const CreateStream& stored, const CreateStream& wanted, bool states_retain,
+Result<Difference> difference(const CreateStream& stored, const CreateStream& wanted,
                               const std::function<bool(const record::Column&)>& is_kept);
 
 // Returns the paths that `from` masks, and `to` does not mask or masks in another way.

@@ -112,10 +112,7 @@ record::Stream view_as_table(const CreateView& view, const TableShape& shape) {
     rows.has_sessions = view.window.kind == WindowKind::session;
     rows.keep_ms = view.keep_ms;
     // The key of a row view that groups nothing is that of a table.
-    const auto groups = [](const Token& token) { return token.is_one_of({"GROUP", "DISTINCT", "PARTITION"}); };
-    const auto tokens = tokenize(view.query.sql);
-    rows.groups_by_value =
-        view.semantics >= 5 && (!view.is_row_view || (tokens && std::ranges::any_of(tokens.value(), groups)));
+    rows.groups_by_value = view.semantics >= 5 && (!view.is_row_view || view.says_grouping);
     if (rows.has_windows)
         add_part(std::ranges::find(view.keys, ViewKey::Kind::window_start, &ViewKey::kind) - view.keys.begin(),
                  "window_start");

@@ -1,5 +1,6 @@
 #include "sql/script.h"
 
+#include "base/text.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
 
@@ -14,6 +15,17 @@ Status syntax_within(const auto& parsed, std::int64_t position) {
     Error error = parsed.error();
     if (error.position >= 0) error.position += position;
     return error;
+}
+
+std::string with_verb(std::string_view verb, std::string_view create) {
+    const auto after = [create](const Token& token) { return next_token(create, token.end()); };
+    Token first = after(next_token(create, 0));
+    if (first.is_word("OR")) first = after(after(first));
+    const Token last = first.is_word("MATERIALIZED") ? after(first) : first;
+    Token name = after(last);
+    if (name.is_word("IF") && after(name).is_word("NOT")) name = after(after(after(name)));
+    return concat(verb, ' ', create.substr(first.position, last.end() - first.position), ' ',
+                  create.substr(name.position));
 }
 
 }  // namespace
@@ -36,6 +48,26 @@ Result<Statement> parse_whole(std::string_view text) {
     };
     TRY(std::visit(check_parts, statement));
     return statement;
+}
+
+std::vector<ScriptStatement> statements_of(std::string_view script) {
+    std::vector<ScriptStatement> statements;
+    for (Token token = next_token(script, 0); token.kind != TokenKind::end; token = next_token(script, token.end())) {
+        const std::size_t from = token.position;
+        std::size_t to = from;
+        for (; token.kind != TokenKind::end && !token.is(";"); token = next_token(script, to))
+            to = token.end();
+        if (to > from) statements.push_back({script.substr(from, to - from), from});
+    }
+    return statements;
+}
+
+std::string as_create(std::string_view create) {
+    return with_verb("CREATE", create);
+}
+
+std::string as_replacement(std::string_view create) {
+    return with_verb("CREATE OR REPLACE", create);
 }
 
 }  // namespace weir::sql

@@ -47,6 +47,7 @@ struct CreateStream {
     // SHARD n and SHARD OF name. They only choose where it is created, so canonical() leaves them out.
     std::int32_t shard = -1;  // -1: not said
     std::string shard_of = {};
+    bool states_retain = false;  // the parsed text has RETAIN or 'retention.ms' behind its list of columns
 };
 
 // The stream that a stored definition makes, without its id, version and time.
@@ -85,6 +86,7 @@ struct ViewItem {
     Places filter_places;
     std::string computed_sql;        // as written; empty: a key or an aggregate
     std::vector<RowPiece> computed;  // the same in pieces
+    bool has_alias = true;           // false: the parser has named it after its text
 };
 
 // One GROUP BY term.
@@ -145,6 +147,7 @@ struct CreateView {
     bool is_row_view = false;
     bool keeps_history = false;  // KEEP HISTORY: OR REPLACE keeps the rows of windows that have lost events
     bool rebuilds = false;       // only in the log: it comes from a RebuildView, and repeats the view's definition
+    bool says_grouping = false;  // `query` has the word GROUP, DISTINCT or PARTITION
 };
 
 // ALTER MATERIALIZED VIEW ... REBUILD.

@@ -37,7 +37,9 @@ std::string view_text(const catalog::CatalogSnapshot& present, sql::CreateView s
     std::string text = sql::written_text(stored);
     const Result<sql::Statement> parsed = sql::parse(text);
     const auto* again = parsed ? std::get_if<sql::CreateView>(&parsed.value()) : nullptr;
-    if (!stored.is_row_view || (again != nullptr && is_same_view(present, stored, *again))) return text;
+    const record::StreamPtr source = present.source(stored.stream);
+    const bool stays_row_view = again != nullptr && (again->is_row_view || (source != nullptr && source->is_table()));
+    if (!stored.is_row_view || stays_row_view) return text;
     stored.query.sql = '(' + stored.query.sql + ')';
     return sql::written_text(std::move(stored));
 }

@@ -6,8 +6,9 @@
 #include "catalog/stars.h"
 #include "catalog/trial.h"
 #include "cluster/shard_calls.h"
-#include "sql/definition_text.h"
 #include "sql/difference.h"
+#include "sql/same_sql.h"
+#include "sql/script.h"
 #include "sql/tokens.h"
 #include "statement/detail/pipeline.h"
 #include "statement/detail/placement.h"
@@ -44,34 +45,6 @@ struct Goal {
         return {object->name, object->kind(), action, std::move(statement), std::move(why)};
     }
 };
-
-// Returns a CREATE that begins with `verb`, and has no OR REPLACE or IF NOT EXISTS of its own.
-std::string with_verb(std::string_view verb, const std::string& create) {
-    const auto after = [&create](const sql::Token& token) { return sql::next_token(create, token.end()); };
-    sql::Token first = after(sql::next_token(create, 0));
-    if (first.is_word("OR")) first = after(after(first));
-    const sql::Token last = first.is_word("MATERIALIZED") ? after(first) : first;
-    sql::Token name = after(last);
-    if (name.is_word("IF") && after(name).is_word("NOT")) name = after(after(after(name)));
-    return concat(verb, ' ', create.substr(first.position, last.end() - first.position), ' ',
-                  create.substr(name.position));
-}
-
-bool states_retain(const PipelineObject& object) {
-    const sql::CreateStream& create = *object.as<sql::CreateStream>();
-    if (create.query && create.query->retain_ms) return true;
-    if (create.retain_ms != sql::CreateStream().retain_ms) return true;
-    int depth = 0;
-    for (sql::Token token = sql::next_token(object.text, 0); token.kind != sql::TokenKind::end;) {
-        const sql::Token next = sql::next_token(object.text, token.end());
-        depth += token.is("(") ? 1 : token.is(")") ? -1 : 0;
-        const bool is_length = next.kind == sql::TokenKind::duration || next.kind == sql::TokenKind::string;
-        if ((depth == 0 && token.is_word("RETAIN") && is_length) || (token.text == "'retention.ms'" && next.is("=")))
-            return true;
-        token = next;
-    }
-    return false;
-}
 
 // A stored DEFAULT is the value of what was written. A DECIMAL could lose digits on the way.
 sql::CreateStream with_default_values(sql::CreateStream create) {
@@ -269,7 +242,7 @@ class Planner {
             return propose_for_view(goal, *present, *flow);
         const auto* plain = object.as<sql::CreatePlainView>();
         if (const auto view = plain == nullptr ? std::nullopt : apply::find_plain_view(*present->objects, name)) {
-            const bool is_same = sql::is_same_sql(view->sql, plain->query) && view->columns == plain->columns;
+            const bool is_same = sql::is_same_query(view->sql, plain->query) && view->columns == plain->columns;
             return replacing(object, is_same || !plain->fields_of.empty(), "alter");
         }
         if (!goal.taken.empty()) return std::vector<Proposal>();
@@ -278,7 +251,7 @@ class Planner {
         if (const auto* alert = object.as<sql::ChangeAlert>()) {
             const sql::ChangeAlert& old = *stored->second->as<sql::ChangeAlert>();
             return replacing(object,
-                             sql::is_same_sql(old.query, alert->query) && old.every_ms == alert->every_ms &&
+                             sql::is_same_query(old.query, alert->query) && old.every_ms == alert->every_ms &&
                                  old.for_ms == alert->for_ms && old.connection == alert->connection,
                              "alter");
         }
@@ -294,7 +267,7 @@ class Planner {
     }
 
     std::vector<Proposal> creating(const PipelineObject& object) const {
-        std::string text = with_verb("CREATE", object.text);
+        std::string text = sql::as_create(object.text);
         const auto is_unplaced = [](const auto* create) { return create->shard < 0 && create->shard_of.empty(); };
         const auto* source = object.as<sql::ChangeConnector>();
         const bool needs_shard = object.takes_events()
@@ -307,7 +280,7 @@ class Planner {
 
     static std::vector<Proposal> replacing(const PipelineObject& object, bool is_same, const char* action) {
         if (is_same) return {};
-        return {{action, with_verb("CREATE OR REPLACE", object.text)}};
+        return {{action, sql::as_replacement(object.text)}};
     }
 
     static void note_state(Goal& goal, const catalog::ViewPtr& flow) {
@@ -324,7 +297,7 @@ class Planner {
         const auto is_of_schema = [&fields](const record::Column& column) {
             return column.path.size() == 1 && fields.contains(column.path[0].name);
         };
-        sql::Difference difference = TRY(sql::difference(stored, wanted, states_retain(object), is_of_schema));
+        sql::Difference difference = TRY(sql::difference(stored, wanted, is_of_schema));
         goal.notes = std::move(difference.notes);
         note_state(goal, present.flow(stream.name));
         std::vector<Proposal> proposals;
@@ -335,14 +308,14 @@ class Planner {
             proposals.push_back({"alter", std::move(alteration.statement), std::move(alteration.loss)});
         }
         if (stored.query && !is_same_select(present, stored, wanted))
-            proposals.push_back({"alter", with_verb("CREATE OR REPLACE", object.text)});
+            proposals.push_back({"alter", sql::as_replacement(object.text)});
         return proposals;
     }
 
     Result<std::vector<Proposal>> propose_for_view(Goal& goal, const catalog::CatalogSnapshot& present,
                                                    const catalog::ViewDefinition& view) const {
         const sql::CreateView& wanted = *goal.object->as<sql::CreateView>();
-        const bool is_same = is_same_view(present, TRY(sql::stored_view(latest_statement(view))), wanted);
+        const bool is_same = view_difference(present, TRY(sql::stored_view(latest_statement(view))), wanted) == sql::ViewDifference::none;
         goal.notes.clear();
         note_state(goal, present.flow(view.name));
         if (is_same && catalog::has_grown_star(present, TRY(sql::stored_view(latest_statement(view)))))

@@ -1,7 +1,5 @@
 #include "sql/difference.h"
 
-#include "sql/definition_text.h"
-
 #include <catch2/catch_test_macros.hpp>
 
 #include <string>
@@ -20,7 +18,7 @@ CreateStream stream_with(const std::string& columns) {
 // Returns the first proposal without its head, or the refusal.
 std::string first_alteration(const std::string& stored, const std::string& wanted) {
     const auto found =
-        difference(stream_with(stored), stream_with(wanted), false, [](const record::Column&) { return false; });
+        difference(stream_with(stored), stream_with(wanted), [](const record::Column&) { return false; });
     if (!found) return found.error().detail;
     if (found.value().alterations.empty()) return "";
     return found.value().alterations[0].statement.substr(std::string("ALTER STREAM s ").size());
@@ -51,12 +49,26 @@ TEST_CASE("difference: a column is known by its path before its name") {
               .find("EVENT TIME must remain a") != std::string::npos);
 }
 
-TEST_CASE("definition text: only the spelling of keywords and functions does not count") {
-    CHECK(is_same_sql("SELECT count(*) FROM t GROUP BY a", "select COUNT( * ) -- all\n from \"t\" group by a"));
-    CHECK_FALSE(is_same_sql("SELECT userId FROM t", "SELECT userid FROM t"));
-    CHECK_FALSE(is_same_sql("SELECT 'a'", "SELECT 'A'"));
-    CHECK_FALSE(is_same_sql("SELECT NULL", "SELECT \"NULL\""));
-    CHECK_FALSE(is_same_sql("SELECT a", "SELECT a, b"));
+TEST_CASE("difference: a CHECK and a DEFAULT are compared as trees") {
+    CHECK(first_alteration("a REAL CHECK (CAST(a AS INTEGER) BETWEEN 1 AND 5)",
+                           "a real check ((cast(\"a\" as integer) between 1 and (5)))").empty());
+    CHECK(first_alteration("a BOOLEAN DEFAULT (TRUE)", "a BOOLEAN DEFAULT true").empty());
+    CHECK(first_alteration("a REAL CHECK (a - (1 - 2) > 0)", "a REAL CHECK (a - 1 - 2 > 0)") ==
+          "ALTER COLUMN a SET CHECK (a - 1 - 2 > 0)");
+}
+
+TEST_CASE("difference: the stored RETAIN stays unless the statement has one") {
+    const auto statement = [](const std::string& rest) {
+        return std::get<CreateStream>(parse("CREATE STREAM s (retain TEXT) " + rest).value());
+    };
+    const auto changes = [&](const std::string& rest) {
+        const auto is_kept = [](const record::Column&) { return false; };
+        return difference(statement("RETAIN 3d"), statement(rest), is_kept).value().alterations.size();
+    };
+    CHECK(changes("") == 0);
+    CHECK(changes("retain 7d") == 1);
+    CHECK(changes("RETAIN FOREVER") == 1);
+    CHECK(changes("WITH ('retention.ms' = '604800000')") == 1);
 }
 
 }  // namespace weir::sql

@@ -474,6 +474,8 @@ class StreamParser {
         const std::int64_t retain_ms = std::exchange(stream_.retain_ms, defaults.retain_ms);
         const std::int64_t retain_bytes = std::exchange(stream_.retain_bytes, defaults.retain_bytes);
         configure(stream_, configs_);
+        stream_.states_retain =
+            cursor_.has_had("RETAIN") || std::ranges::count(configs_, "retention.ms", &ConfigChange::name) > 0;
         for (const ConfigChange& config : configs_) {
             const bool is_twice = (cursor_.has_had("RETAIN") && config.name == "retention.ms") ||
                                   (cursor_.has_had("MAX") && config.name == "retention.bytes") ||

@@ -23,6 +23,11 @@ bool begins_view_clause(const Cursor& cursor, std::size_t at) {
     return is_value && word.is_one_of({"LATENESS", "KEEP", "SEMANTICS"});
 }
 
+bool has_any_word(const Cursor& cursor, TokenSpan span, std::initializer_list<std::string_view> words) {
+    return std::ranges::any_of(cursor.tokens().subspan(span.first, span.last - span.first),
+                               [words](const Token& token) { return token.is_one_of(words); });
+}
+
 struct QueryOutline {
     std::size_t end = 0;           // the token behind the query
     std::size_t inner_clause = 0;  // of a view, in a subquery; 0: none
@@ -124,6 +129,8 @@ Error refuse_view_clause(const Cursor& cursor, const Token& word) {
 Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateView named, Result<CreateView> grouping) {
     const QueryOutline outline = outline_of(cursor, first);
     TokenSpan span{first, outline.end};
+    // Stored flows that join the view were planned by this rule, so IS DISTINCT FROM must go on counting.
+    named.says_grouping = has_any_word(cursor, span, {"GROUP", "DISTINCT", "PARTITION"});
     if (grouping && outline.is_nested)
         grouping = cursor.unsupported(cursor.token(first), "a view with a subquery needs SEMANTICS 4 or later");
     if (grouping && outline.reads_clock && (grouping.value().semantics == 0 || grouping.value().is_semantics_implied))
@@ -133,6 +140,7 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     if (grouping) {
         CreateView& view = grouping.value();
         view.query = cursor.placed(span);
+        view.says_grouping = named.says_grouping;
         for (const Token& later : cursor.tokens().subspan(span.last))  // HAVING may follow EMIT
             if (later.is_word("HAVING")) view.query.sql += " HAVING " + view.having_sql;
         return grouping;
@@ -504,7 +512,8 @@ class ViewParser {
             ViewItem out;
             if (item.aggregate) out = aggregate_item(cursor_, *item.aggregate);
             out.position = static_cast<std::int64_t>(where.position);
-            out.name = !item.alias.empty() ? item.alias : plain_name(item.span);
+            out.has_alias = !item.alias.empty();
+            out.name = out.has_alias ? item.alias : plain_name(item.span);
             const std::string key = key_of_item(item.span);
             // The window's other bound: the one in GROUP BY determines it.
             if (std::ranges::count(key_texts_, key) == 0 && is_window_bound(where, item.span)) add_key(item.span);

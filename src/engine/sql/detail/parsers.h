@@ -39,6 +39,7 @@ std::vector<record::PathStep> default_path(std::string_view column);
 
 // canonical.cc. Returns a column as a stored definition has it, without its history.
 std::string column_text(const record::Column& column);
+std::string item_text(const CreateView& view, const ViewItem& item);  // its expression, without the alias
 
 // alter.cc. The cursor stands behind ALTER STREAM.
 Result<AlterStream> parse_alter_stream(Cursor& cursor);

@@ -4,8 +4,8 @@
 #include "apply/plain_view.h"
 #include "apply/tables.h"
 #include "base/ascii.h"
-#include "sql/definition_text.h"
 #include "sql/joined_row.h"
+#include "sql/same_definition.h"
 #include "sql/script.h"
 #include "sql/tokens.h"
 #include "statement/detail/placement.h"
@@ -53,13 +53,13 @@ Result<PipelineObject> object_of(sql::Statement statement, std::string text) {
         if (!plain->fields_of.empty()) object.reads.push_back(relation_key(plain->fields_of));
         add_queried(plain->query, object.reads);
     } else if (const auto* connector = object.as<sql::ChangeConnector>()) {
-        object.name = connector->name;
+        if (connector->verb == sql::ChangeConnector::Verb::create) object.name = connector->name;
         if (!connector->relation.empty()) object.reads.push_back(relation_key(connector->relation));
     } else if (const auto* alert = object.as<sql::ChangeAlert>()) {
-        object.name = alert->name;
+        if (alert->verb == sql::ChangeAlert::Verb::create) object.name = alert->name;
         add_queried(alert->query, object.reads);
     }
-    if (!object.name.empty() && sql::next_token(object.text, 0).is_word("CREATE")) return object;
+    if (!object.name.empty()) return object;
     return sql::error_at(0, "a pipeline's file has only CREATE statements; send others with `weir sql`");
 }
 
@@ -100,14 +100,29 @@ sql::FindStream sources_in(const catalog::CatalogSnapshot& present) {
 }
 
 // Returns the SELECT and the key of a derived stream or table.
-std::string select_of(sql::CreateStream stream) {
-    for (const int key : std::exchange(stream.primary_key, {}))
-        stream.query->primary_key.push_back({stream.schema.columns[static_cast<std::size_t>(key)].name, {}});
-    stream.name = "s";
-    stream.schema.columns.clear();
-    stream.query->retain_ms = stream.query->retain_bytes = std::nullopt;
-    stream.query->from_now = false;  // it only concerns the start
-    return sql::written_text(std::move(stream), false);
+sql::FlowQuery select_of(const sql::CreateStream& stream) {
+    sql::FlowQuery query = *stream.query;
+    for (const int key : stream.primary_key)
+        query.primary_key.push_back({stream.schema.columns[static_cast<std::size_t>(key)].name, {}});
+    return query;
+}
+
+bool reads_payload(const catalog::CatalogSnapshot& present, const sql::CreateView& view) {
+    const auto has_payload = [&present](const std::string& name) {
+        const record::StreamPtr source = present.source(name);
+        return source == nullptr || source->schema.column("payload") >= 0;
+    };
+    return has_payload(view.stream) || std::ranges::any_of(view.joins, has_payload, &sql::Join::name);
+}
+
+// Parentheses around the whole query make a row view. Returns the view that the statement defines without them.
+sql::CreateView without_parentheses(sql::CreateView view) {
+    const Result<sql::Statement> parsed = sql::parse("CREATE MATERIALIZED VIEW v AS " + view.query.sql);
+    const auto* bare = parsed ? std::get_if<sql::CreateView>(&parsed.value()) : nullptr;
+    if (bare == nullptr || bare->is_row_view) return view;
+    sql::CreateView grouping = *bare;
+    grouping.keep_ms = view.keep_ms;
+    return grouping;
 }
 
 }  // namespace
@@ -136,21 +151,15 @@ bool PipelineObject::takes_events() const {
 Result<std::vector<PipelineObject>> listed_objects(std::string_view script) {
     std::vector<PipelineObject> objects;
     std::set<std::string> keys;
-    for (sql::Token token = sql::next_token(script, 0); token.kind != sql::TokenKind::end;
-         token = sql::next_token(script, token.end())) {
-        const std::size_t from = token.position;
-        std::size_t to = from;
-        for (; token.kind != sql::TokenKind::end && !token.is(";"); token = sql::next_token(script, to))
-            to = token.end();
-        if (to == from) continue;
-        const std::string text(script.substr(from, to - from));
+    for (const sql::ScriptStatement& statement : sql::statements_of(script)) {
+        const std::string text(statement.text);
         Result<sql::Statement> parsed = sql::parse_whole(text);
         Result<PipelineObject> object = parsed ? object_of(std::move(parsed).value(), text) : parsed.error();
         if (object && !keys.insert(object.value().key()).second)
             object = sql::error_at(0, "the file defines " + object.value().name + " twice");
         if (!object) {
             Error error = std::move(object).error();
-            error.position = std::max<std::int64_t>(error.position, 0) + static_cast<std::int64_t>(from);
+            error.position = std::max<std::int64_t>(error.position, 0) + static_cast<std::int64_t>(statement.position);
             return error;
         }
         objects.push_back(std::move(object).value());
@@ -190,36 +199,30 @@ const std::string& latest_statement(const catalog::ViewDefinition& view) {
     return view.replacement.is_null() ? view.statement : view.replacement_statement;
 }
 
-bool is_same_view(const catalog::CatalogSnapshot& present, sql::CreateView stored, sql::CreateView wanted) {
-    wanted.name = stored.name;
+sql::ViewDifference view_difference(const catalog::CatalogSnapshot& present, const sql::CreateView& stored,
+                                    sql::CreateView wanted) {
+    if (wanted.is_row_view && !stored.is_row_view) wanted = without_parentheses(std::move(wanted));
     const record::StreamPtr source = present.source(wanted.stream);
     wanted.is_row_view = wanted.is_row_view || (source != nullptr && source->is_table());
-    if (!wanted.is_row_view) {
-        wanted.stream = present.declared_name(wanted.stream);
-        wanted.semantics = stored.semantics;
-        wanted.is_semantics_implied = false;
-        sql::settle(wanted, stored.semantics);
-    }
-    const std::string text = sql::written_text(std::move(stored));
-    if (sql::is_same_sql(text, sql::written_text(wanted))) return true;
-    if (source == nullptr || wanted.is_row_view) return false;
+    const sql::ViewDifference as_written = sql::view_difference(stored, wanted, reads_payload(present, stored));
+    if (as_written == sql::ViewDifference::none || source == nullptr || wanted.is_row_view || stored.is_row_view)
+        return as_written;
     const auto row =
-        sql::JoinedRow::make(wanted.stream, source->schema, wanted.alias, wanted.joins, sources_in(present));
-    return row && sql::write_members(wanted, row.value()) &&
-           sql::is_same_sql(text, sql::written_text(std::move(wanted)));
+        sql::JoinedRow::make(source->name, source->schema, wanted.alias, wanted.joins, sources_in(present));
+    return row && sql::write_members(wanted, row.value()) ? sql::view_difference(stored, wanted) : as_written;
 }
 
 bool is_same_select(const catalog::CatalogSnapshot& present, const sql::CreateStream& stored,
                     const sql::CreateStream& wanted) {
-    const std::string text = select_of(stored);
+    const sql::FlowQuery query = select_of(stored);
     // A star stands for the columns that its stream has now, unless the statement lists them.
     const record::StreamPtr source = present.source(wanted.query->stream);
     const std::size_t count = wanted.schema.columns.empty() && source != nullptr ? source->schema.columns.size()
                                                                                  : wanted.schema.columns.size();
     if (!stored.is_table && stored.query->is_whole_event() && count != stored.schema.columns.size()) return false;
-    if (sql::is_same_sql(text, select_of(wanted))) return true;
+    if (sql::is_same_flow(query, select_of(wanted))) return true;
     const Result<sql::CreateStream> settled = apply::settle_flow(wanted, &stored, sources_in(present), present.format);
-    return settled && sql::is_same_sql(text, select_of(settled.value()));
+    return settled && sql::is_same_flow(query, select_of(settled.value()));
 }
 
 }  // namespace weir::statement

@@ -3,6 +3,7 @@
 
 #include "base/result.h"
 #include "catalog/catalog.h"
+#include "sql/same_definition.h"
 #include "sql/statement.h"
 #include "statement/context.h"
 
@@ -41,8 +42,9 @@ Result<std::vector<PipelineObject>> stored_objects(const Context& context);
 // Returns the statement that defines the view now, or will when its replacement is live.
 const std::string& latest_statement(const catalog::ViewDefinition& view);
 
-// `wanted` is as it was parsed. These ignore what the server adds to a definition (sql/definition_text.h).
-bool is_same_view(const catalog::CatalogSnapshot& present, sql::CreateView stored, sql::CreateView wanted);
+// `wanted` is as it was parsed. These ignore what the server adds to a definition (sql/same_definition.h).
+sql::ViewDifference view_difference(const catalog::CatalogSnapshot& present, const sql::CreateView& stored,
+                                    sql::CreateView wanted);
 bool is_same_select(const catalog::CatalogSnapshot& present, const sql::CreateStream& stored,
                     const sql::CreateStream& wanted);
 
