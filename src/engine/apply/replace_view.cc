@@ -4,8 +4,9 @@
 #include "apply/flow_plan.h"
 #include "base/ascii.h"
 #include "base/text.h"
+#include "sql/definition_text.h"
 #include "sql/row_plan.h"
-#include "sql/tokens.h"
+#include "sql/same_definition.h"
 
 #include <algorithm>
 #include <functional>
@@ -213,17 +214,10 @@ Status check_chains(const std::vector<ViewPtr>& flows, const ViewDefinition& old
     return {};
 }
 
-// Returns the terms of GROUP BY that are not the window's, without regard to spaces and the letter case of names.
-std::vector<std::string> group_terms(const sql::CreateView& view) {
-    std::vector<std::string> terms;
-    for (const sql::ViewKey& key : view.keys) {
-        if (key.kind != sql::ViewKey::Kind::expression) continue;
-        std::string& term = terms.emplace_back();
-        for (auto token = sql::next_token(key.sql, 0); token.kind != sql::TokenKind::end;
-             token = sql::next_token(key.sql, token.end()))
-            append_all(term, token.is_name() ? lower_ascii(sql::token_value(token)) : std::string(token.text), " ");
-    }
-    return terms;
+// Nodes of format 5 compare only the tokens, and all nodes must refuse the same entries.
+bool has_same_groups(const sql::CreateView& before, const sql::CreateView& next, Format in_force) {
+    return sql::group_tokens(before) == sql::group_tokens(next) ||
+           (in_force >= Format::v6 && sql::has_same_group_terms(before, next));
 }
 
 bool has_same_windows(const sql::CreateView& before, const sql::CreateView& next) {
@@ -234,16 +228,16 @@ bool has_same_windows(const sql::CreateView& before, const sql::CreateView& next
 }
 
 // A rollup cannot count its expired rows again, so they must stay apart from the rows of the new view.
-Status check_rollup(const ViewDefinition& reader, const ViewDefinition& old, const sql::CreateView& next) {
+Status check_rollup(const ViewDefinition& reader, const ViewDefinition& old, const sql::CreateView& next, Format in_force) {
     if (reader.as_table == nullptr || reader.as_table->view->has_windows || reader.as_table->view->keep_ms < 0)
         return {};
     const sql::CreateView before = TRY(sql::stored_view(old.statement));
-    if (has_same_windows(before, next) && group_terms(before) == group_terms(next)) return {};
+    if (has_same_windows(before, next) && has_same_groups(before, next, in_force)) return {};
     return make_error(Errc::conflict, "has its own KEEP, so the new view must also read FROM ",
                       sql::source_text(before), ", with the same GROUP BY");
 }
 
-Status check_same_windows(const ViewDefinition& old, const sql::CreateView& next, const record::Stream& next_columns) {
+Status check_same_windows(const ViewDefinition& old, const sql::CreateView& next, const record::Stream& next_columns, Format in_force) {
     const auto refusal = [&old](const auto&... why) {
         return make_error(Errc::conflict, "KEEP HISTORY cannot keep the rows of ", old.name, ": ", why...);
     };
@@ -253,7 +247,7 @@ Status check_same_windows(const ViewDefinition& old, const sql::CreateView& next
         return refusal("it needs a view that groups a stream by TUMBLE or HOP. Leave it out, or use FROM RETAINED");
     if (!has_same_windows(before, next))
         return refusal("the new view must also read FROM ", sql::source_text(before), ". Or use FROM RETAINED");
-    if (group_terms(before) != group_terms(next))
+    if (!has_same_groups(before, next, in_force))
         return refusal("the new view must have the same GROUP BY. Or use FROM RETAINED");
     for (const record::Column& column : next_columns.schema.columns) {
         const std::string* const was = type_in_view(*old.as_table, column.name);
@@ -279,7 +273,7 @@ Result<std::vector<log::Restated>> check_replacement(const Definitions& present,
     FlowPlan plan = TRY(plan_flow(*root, next, [&present](std::string_view name) { return present.source(name); }));
     const std::vector<ViewPtr> flows = present.flows_in_order();
     TRY(check_chains(flows, old, plan));
-    if (next.keeps_history) TRY(check_same_windows(old, next, plan.as_table));
+    if (next.keeps_history) TRY(check_same_windows(old, next, plan.as_table, present.format));
 
     plan.as_table.id = old.id;
     const ReaderCheck check(present, old.as_table, std::make_shared<const record::Stream>(std::move(plan.as_table)));
@@ -287,7 +281,7 @@ Result<std::vector<log::Restated>> check_replacement(const Definitions& present,
     std::vector<std::string> obstacles;
     for (const ViewPtr& reader : flows) {
         if (std::ranges::count(reader->sources, old.id) == 0) continue;
-        const Status rolls_up = check_rollup(*reader, old, next);
+        const Status rolls_up = check_rollup(*reader, old, next, present.format);
         Result<std::string> statement = rolls_up ? check.statement_of(*reader) : rolls_up.error();
         if (!statement)
             obstacles.push_back(concat(reader->name, " ", statement.error().detail));

@@ -115,7 +115,8 @@ Result<Placed> with_terms(const Placed& expression, const SlotTerms& terms) {
     std::string out;
     sql::Places places{{0, 0}};
     std::size_t copied = 0;
-    for (const sql::Token& token : TRY(sql::tokenize(expression.sql))) {
+    TRY(sql::check_length(expression.sql, "with its conversions written out"));
+    for (const sql::Token& token : sql::names_in(expression.sql)) {
         const auto term = terms.find(token.text);
         if (term == terms.end()) continue;
         out += expression.sql.substr(copied, token.position - copied) + term->second;

@@ -84,9 +84,10 @@ Translation translate_text(std::string_view text, bool is_change, const Session&
 
 // Returns the query of an EXPLAIN, at the same position in its text. Nothing: it is no EXPLAIN.
 std::optional<std::string> explained_query(std::string_view text) {
-    const syntax::Token first = syntax::next_token(text, 0);
-    if (!first.is_word("explain")) return std::nullopt;
-    return std::string(text).replace(first.position, first.text.size(), first.text.size(), ' ');
+    const std::string_view first = syntax::first_word(text);
+    if (!syntax::same_word(first, "explain")) return std::nullopt;
+    const auto position = static_cast<std::size_t>(first.data() - text.data());
+    return std::string(text).replace(position, first.size(), first.size(), ' ');
 }
 
 // Says whether our own SQL has the syntax of the query, which names no schema.
@@ -115,10 +116,9 @@ Translation Translator::run(const syntax::Query& root) {
     }
     out.sql = whole.sql();
     // The engine wants as many arguments as the highest number that is left in the SQL.
-    for (syntax::Token at = syntax::next_token(out.sql, 0); !arguments_.empty() && !at.text.empty();
-         at = syntax::next_token(out.sql, at.end())) {
-        const auto number =
-            at.kind == syntax::TokenKind::parameter ? leading_number<std::size_t>(at.text.substr(1)) : 0;
+    if (arguments_.empty()) return finished(std::move(out));
+    for (const syntax::Token& parameter : syntax::parameters_in(out.sql)) {
+        const auto number = leading_number<std::size_t>(parameter.text.substr(1));
         if (number == 0 || number > arguments_.size()) continue;
         out.arguments.resize(std::max(out.arguments.size(), number));
         out.arguments[number - 1] = arguments_[number - 1];

@@ -52,11 +52,11 @@ class PlainShapes {
         if (depth_ > depth_max) return nullptr;
         // It has the columns that it had when it was created, each as a name, a type and a comma.
         shape.name = row[0].text;
-        const auto tokens = sql::tokenize(row[types_column].text);
+        const std::vector<sql::Token> words = sql::names_in(row[types_column].text);
         std::string names;
-        for (std::size_t i = 0; tokens && i + 2 < tokens.value().size(); i += 3) {
-            shape.columns.emplace_back(sql::token_value(tokens.value()[i]), tokens.value()[i + 1].text);
-            append_all(names, i == 0 ? "" : ", ", tokens.value()[i].text);
+        for (std::size_t i = 0; i + 1 < words.size(); i += 2) {
+            shape.columns.emplace_back(sql::token_value(words[i]), words[i + 1].text);
+            append_all(names, i == 0 ? "" : ", ", words[i].text);
         }
         const std::string text = concat("WITH \"plain view\"", row[names_column].text, " AS (", row[sql_column].text,
                                         "\n) SELECT ", names, " FROM \"plain view\"");

@@ -1,5 +1,6 @@
 #include "sql/definition_text.h"
 
+#include "base/ascii.h"
 #include "base/text.h"
 #include "sql/detail/parsers.h"
 #include "sql/tokens.h"
@@ -162,6 +163,17 @@ std::string written_type(const record::Column& column) {
     bare.not_null = false;
     bare.check_sql = bare.default_sql = "";
     return written_column(std::move(bare), false).substr(2);
+}
+
+std::vector<std::string> group_tokens(const CreateView& view) {
+    std::vector<std::string> terms;
+    for (const ViewKey& key : view.keys) {
+        if (key.kind != ViewKey::Kind::expression) continue;
+        std::string& term = terms.emplace_back();
+        for (Token at = next_token(key.sql, 0); at.kind != TokenKind::end; at = next_token(key.sql, at.end()))
+            append_all(term, at.is_name() ? lower_ascii(token_value(at)) : std::string(at.text), " ");
+    }
+    return terms;
 }
 
 }  // namespace weir::sql

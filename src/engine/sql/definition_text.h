@@ -6,6 +6,7 @@
 #include "sql/statement.h"
 
 #include <string>
+#include <vector>
 
 namespace weir::sql {
 
@@ -17,5 +18,9 @@ std::string written_text(CreateView view);
 std::string written_column(record::Column column, bool is_of_table);
 // Returns its type with FORMAT and ZONE.
 std::string written_type(const record::Column& column);
+
+// Returns the tokens of each term of GROUP BY that is not the window's, with names in lower case. Apply compares these
+// before format 6, so they must not change. All others compare trees (same_definition.h).
+std::vector<std::string> group_tokens(const CreateView& view);
 
 }  // namespace weir::sql

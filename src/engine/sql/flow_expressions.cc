@@ -71,8 +71,8 @@ Result<BoundExpression> FlowExpressions::bind(const Placed& text, const TableSha
         bound = TRY(with_origin(bind_expression(text.sql, shape, semantics_, bound_as), text.places));
         bound.text.places = through(bound.text.places, text.places);
     }
-    const Token first = next_token(text.sql, 0);
-    const bool is_column = role == Role::value && first.is_name() && first.end() == text.sql.size();
+    const std::optional<Token> only = only_token(text.sql);
+    const bool is_column = role == Role::value && only && only->is_name() && only->end() == text.sql.size();
     if (is_column || std::ranges::count(used_, written, &Printed::written) > 0) return bound;
     used_.push_back({written, bound.type, bound.text.sql});
     for (const auto& [name, type] : shape.columns)

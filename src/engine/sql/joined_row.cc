@@ -187,16 +187,15 @@ Result<CreateView> JoinedRow::bind(CreateView view) const {
 }
 
 int JoinedRow::column_of(std::string_view bound) const {
-    const Token name = next_token(bound, 0);
-    const bool is_name = name.kind == TokenKind::quoted && next_token(bound, name.end()).kind == TokenKind::end;
-    return is_name ? schema_.column(token_value(name)) : -1;
+    const std::optional<Token> name = only_token(bound);
+    return name && name->kind == TokenKind::quoted ? schema_.column(token_value(*name)) : -1;
 }
 
 std::vector<std::size_t> JoinedRow::columns_in(std::string_view bound) const {
     std::vector<std::size_t> columns;
     // Any name counts: whatever SQLite takes for a column must have its values.
-    for (Token token = next_token(bound, 0); token.kind != TokenKind::end; token = next_token(bound, token.end())) {
-        const int column = token.is_name() ? schema_.column(token_value(token)) : -1;
+    for (const Token& name : names_in(bound)) {
+        const int column = schema_.column(token_value(name));
         if (column >= 0) columns.push_back(static_cast<std::size_t>(column));
     }
     return columns;

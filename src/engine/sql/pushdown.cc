@@ -620,7 +620,7 @@ std::optional<Pushdown> push_down(const std::string& sql, const PushdownCatalog&
 
 std::size_t parameter_count(std::string_view sql) {
     std::size_t count = 0;
-    for (Token token = next_token(sql, 0); token.kind != TokenKind::end; token = next_token(sql, token.end()))
+    for (const Token& token : parameters_in(sql))
         if (token.text.starts_with('?')) count = std::max(count, leading_number<std::size_t>(token.text.substr(1)));
     return count;
 }

@@ -223,6 +223,15 @@ Result<Reads> query_reads(std::string_view text, const FindShape& find) {
     return binder::query_reads(parsed.tree, *parsed.root, find, false);
 }
 
+std::optional<std::string> starred_source(std::string_view query) {
+    if (!same_word(first_word(query), "SELECT")) return std::nullopt;  // VALUES may be long
+    const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
+    if (!parsed) return std::nullopt;
+    const syntax::Select& select = *parsed.value().root->selects[0];
+    if (select.is_distinct || select.items[0].value != nullptr || !select.items[0].table.empty()) return std::nullopt;
+    return select.items.size() == 1 && !select.from.empty() ? select.from[0].name : "";
+}
+
 Result<Reads> expression_reads(std::string_view text, std::span<const NamedShape> sources) {
     const auto parsed = TRY(stored_expression(text));
     return binder::expression_reads(parsed.tree, *parsed.root, sources);

@@ -49,6 +49,10 @@ struct Reads {
 // Tables that `find` does not know are listed without columns. Errors: those of the parser.
 Result<Reads> query_reads(std::string_view text, const FindShape& find);
 
+// Of a query that begins with SELECT *: the name of its first source, if the star is its only item, and else "".
+// Nothing: it begins in another way.
+std::optional<std::string> starred_source(std::string_view query);
+
 // An entry of FROM, for an expression that stands alone.
 struct NamedShape {
     std::string qualifier;

@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "sql/rows/planner.h"
+#include "syntax/parser.h"
 #include "types/type.h"
 
 #include <algorithm>
@@ -12,7 +13,8 @@
 namespace weir::sql {
 
 Result<RowPlan> plan_rows(const CreateView& view, const FindStream& find, const CheckExpression& check) {
-    return with_origin(RowViewPlanner(view, TRY(tokenize(view.query.sql)), find, check).plan(), view.query.places);
+    const auto query = TRY(with_origin(syntax::read_query(view.query.sql, syntax::Grammar::weir), view.query.places));
+    return with_origin(RowViewPlanner(view, query.tokens, find, check).plan(*query.root), view.query.places);
 }
 
 Status check_time_column(const record::Stream& stream, const ViewWindow& window) {

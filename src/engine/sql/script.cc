@@ -62,6 +62,16 @@ std::vector<ScriptStatement> statements_of(std::string_view script) {
     return statements;
 }
 
+std::string on_one_line(std::string_view statement) {
+    std::string line;
+    std::size_t end = 0;
+    for (Token token = next_token(statement, 0); token.kind != TokenKind::end; token = next_token(statement, end)) {
+        append_all(line, token.position > end ? " " : "", token.text);
+        end = token.end();
+    }
+    return line;
+}
+
 std::string as_create(std::string_view create) {
     return with_verb("CREATE", create);
 }

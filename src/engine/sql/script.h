@@ -21,6 +21,9 @@ struct ScriptStatement {
 };
 std::vector<ScriptStatement> statements_of(std::string_view script);
 
+// Returns the statement with one space in the place of each comment and each run of white space.
+std::string on_one_line(std::string_view statement);
+
 // These return a CREATE that parse() accepts, with its own OR REPLACE or IF NOT EXISTS left out, and the rest as it was
 // written. The second begins with CREATE OR REPLACE.
 std::string as_create(std::string_view create);

@@ -8,8 +8,12 @@ namespace weir::sql {
 using syntax::bad_token_reason;
 using syntax::error_at;
 using syntax::find_named;
+using syntax::first_word;
 using syntax::format_size;
+using syntax::names_in;
 using syntax::next_token;
+using syntax::only_token;
+using syntax::parameters_in;
 using syntax::parse_size_bytes;
 using syntax::place_of;
 using syntax::quote_string;

@@ -137,7 +137,7 @@ Checked<std::vector<std::string>> run_request(const statement::Context& context,
         if (!can_hold) return Problem{"25001", can_hold.error().detail};
     }
     if (const std::optional<ShardId> shard = outcome.elsewhere)
-        outcome.summary = sql::next_token(request.text, 0).is_word("INSERT")
+        outcome.summary = sql::same_word(sql::first_word(request.text), "INSERT")
                               ? statement::insert_in_shard(context, *shard, job.caller, request)
                               : statement::change_in_shard(*context.shards, *shard, job.caller, request.text);
     if (sink.problem) return *sink.problem;

@@ -156,8 +156,8 @@ class NameCheck {
             return nullptr;
         });
         if (!dropped.empty()) return no_relation(dropped);
-        for (auto at = sql::next_token(text, 0); !at.text.empty(); at = sql::next_token(text, at.end()))
-            if (at.is_name() && fate_of(sql::token_value(at)) != Fate::kept) return {};
+        for (const sql::Token& name : sql::names_in(text))
+            if (fate_of(sql::token_value(name)) != Fate::kept) return {};
         TRY(engine_.count_rows(job_, concat(prefix, text)));
         return {};
     }

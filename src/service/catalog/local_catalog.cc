@@ -193,7 +193,7 @@ void unquote_default(record::Column& column) {
     using record::ColumnType;
     const ColumnType type = column.written_type();
     if (type != ColumnType::integer && type != ColumnType::real && type != ColumnType::boolean) return;
-    const sql::Token literal = sql::next_token(column.default_sql, 0);
+    const sql::Token literal = sql::only_token(column.default_sql).value_or(sql::Token());
     if (literal.kind != sql::TokenKind::string || literal.text != column.default_sql) return;
     std::string inside = sql::token_value(literal);
     if (!trimmed(inside).empty() && record::default_fault(type, inside).empty()) column.default_sql = std::move(inside);
@@ -228,7 +228,7 @@ Status settle_defaults(sql::CreateStream& statement) {
         if (column.default_sql.empty()) continue;
         const std::string fault = record::default_fault(column.written_type(), column.default_sql);
         if (!fault.empty()) return wrong(Errc::invalid_argument, fault);
-        const std::string text = sql::token_value(sql::next_token(column.default_sql, 0));
+        const std::string text = sql::token_value(sql::only_token(column.default_sql).value_or(sql::Token()));
         if (const auto uuid = column.subtype == record::Subtype::uuid ? record::uuid_of_text(text) : std::nullopt)
             column.default_sql = sql::quote_string(*uuid);
         if (column.subtype != record::Subtype::date && column.subtype != record::Subtype::time) continue;

@@ -100,7 +100,7 @@ Result<query::QuerySummary> change_on_node(cluster::Shards& shards, std::string_
     if (!owner.empty() || !parameters.empty()) out.bytes(owner);  // version 0.2 does not read so far
     for (const query::OwnedValue& value : parameters)
         query::put_value(out, query::borrow(value));
-    const bool is_insert = sql::next_token(text, 0).is_word("INSERT");
+    const bool is_insert = sql::same_word(sql::first_word(text), "INSERT");
     const std::string answer =
         TRY(shards.ask(node, cluster::ShardCall::statement, bytes, is_insert ? insert_patience : change_patience));
     MessageReader in(answer);

@@ -19,10 +19,7 @@ namespace {
 constexpr std::size_t tiles_member = 2, variables_member = 4;  // of a dashboard
 
 bool has_from(const std::string& query) {
-    sql::Token token = sql::next_token(query, 0);
-    while (token.kind != sql::TokenKind::end && !token.is_word("from"))
-        token = sql::next_token(query, token.end());
-    return token.kind != sql::TokenKind::end;
+    return std::ranges::any_of(sql::names_in(query), [](const sql::Token& word) { return word.is_word("from"); });
 }
 
 }  // namespace

@@ -121,6 +121,13 @@ bool ends_with_array(const std::vector<Token>& tokens) {
            tokens[tokens.size() - 3].is_one_of({"any", "some", "all"});
 }
 
+std::vector<Token> tokens_that(std::string_view text, bool (*is_wanted)(const Token&)) {
+    std::vector<Token> found;
+    for (Token token = next_token(text, 0); token.kind != TokenKind::end; token = next_token(text, token.end()))
+        if (is_wanted(token)) found.push_back(token);
+    return found;
+}
+
 constexpr std::array<std::string_view, 13> long_operators = {"!~*", "!~", "~*", "->>", "->", "||", "<<",
                                                              ">>",  "<=", ">=", "<>",  "!=", "=="};
 constexpr std::string_view short_operators = "+-*/%&|~<>=,().;^";
@@ -236,6 +243,24 @@ Result<std::vector<Token>> tokenize(std::string_view text) {
         if (token.kind == TokenKind::end) return tokens;
         at = token.end();
     }
+}
+
+std::string_view first_word(std::string_view text) {
+    return next_token(text, 0).text;
+}
+
+std::optional<Token> only_token(std::string_view text) {
+    const Token token = next_token(text, 0);
+    if (token.kind == TokenKind::end || next_token(text, token.end()).kind != TokenKind::end) return std::nullopt;
+    return token;
+}
+
+std::vector<Token> names_in(std::string_view text) {
+    return tokens_that(text, [](const Token& token) { return token.is_name(); });
+}
+
+std::vector<Token> parameters_in(std::string_view text) {
+    return tokens_that(text, [](const Token& token) { return token.kind == TokenKind::parameter; });
 }
 
 std::string token_value(const Token& token) {

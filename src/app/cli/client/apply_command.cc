@@ -5,6 +5,7 @@
 #include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/shell/sql_command.h"
+#include "sql/script.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -36,17 +37,6 @@ struct PlannedStep {
     bool is_refused() const { return action == "refused"; }
     bool changes() const { return action != "unchanged" && action != "unlisted" && !is_refused(); }
 };
-
-std::string statement_on_one_line(std::string_view statement) {
-    std::string line;
-    std::size_t end = 0;
-    for (sql::Token token = sql::next_token(statement, 0); token.kind != sql::TokenKind::end;
-         token = sql::next_token(statement, end)) {
-        append_all(line, token.position > end ? " " : "", token.text);
-        end = token.end();
-    }
-    return line;
-}
 
 // Its functions report a failure themselves, and return its exit code.
 class ApplyCommand {
@@ -123,7 +113,7 @@ class ApplyCommand {
         RowSet rows{{"name", "action", "statement"}};
         for (const PlannedStep& step : steps_)
             rows.rows.push_back({text_cell(step.name), text_cell(step.action),
-                                 text_cell(is_table ? statement_on_one_line(step.statement) : step.statement)});
+                                 text_cell(is_table ? sql::on_one_line(step.statement) : step.statement)});
         if (ask_.format == OutputFormat::json)
             print_lines(ask_.console, answer_);
         else if (is_table)

@@ -155,7 +155,7 @@ bool Shell::run_one(const std::string& statement) {
     }
     say_outcome(console_, outcome, statement, 1);
     constexpr auto changes = std::to_array<std::string_view>({"CREATE", "ALTER", "DROP"});
-    catalog_is_old_ |= sql::next_token(statement, 0).is_one_of(changes);
+    catalog_is_old_ |= sql::find_named(changes, sql::first_word(statement)) != nullptr;
     return outcome.ok();
 }
 

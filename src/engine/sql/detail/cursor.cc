@@ -76,6 +76,12 @@ Cursor::Cursor(std::vector<Token> tokens) : tokens_(std::move(tokens)) {
     CHECK(!tokens_.empty() && tokens_.back().kind == TokenKind::end);
 }
 
+std::vector<Token> Cursor::tokens_before(std::size_t index) const {
+    std::vector<Token> before(tokens_.data(), &tokens_[index]);
+    before.push_back({TokenKind::end, tokens_[index].position, tokens_[index].text.substr(0, 0)});
+    return before;
+}
+
 bool Cursor::sees(std::initializer_list<std::string_view> words) const {
     std::size_t ahead = 0;
     return std::ranges::all_of(words, [&](std::string_view word) { return peek(ahead++).is_word(word); });
@@ -234,11 +240,16 @@ std::string Cursor::key(TokenSpan span) const {
     for (std::size_t i = span.first; i < span.last; ++i) {
         const Token& token = tokens_[i];
         // A quoted name and a bare one are the same column; the mark keeps a name and a string of one spelling apart.
-        out.push_back(token.is_name() ? '\x1e' : '\x1f');
-        out += token.is_name() || token.kind == TokenKind::number ? lower_ascii(token_value(token))
-                                                                  : std::string(token.text);
+        if (token.is_name())
+            out += key_of_name(token_value(token));
+        else
+            out += '\x1f' + (token.kind == TokenKind::number ? lower_ascii(token.text) : std::string(token.text));
     }
     return out;
+}
+
+std::string Cursor::key_of_name(std::string_view name) {
+    return '\x1e' + lower_ascii(name);
 }
 
 Error Cursor::unexpected(std::initializer_list<std::string_view> expected) const {

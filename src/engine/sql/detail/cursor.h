@@ -39,6 +39,7 @@ class Cursor {
     const Token& next() { return tokens_[std::exchange(at_, std::min(at_ + 1, tokens_.size() - 1))]; }  // takes it
     std::span<const Token> tokens() const { return tokens_; }
     const Token& token(std::size_t index) const { return tokens_[index]; }
+    std::vector<Token> tokens_before(std::size_t index) const;  // with an `end` token in the place of that one
 
     // Takes the words when all of them stand here in this order.
     bool accept(std::initializer_list<std::string_view> words);
@@ -84,6 +85,7 @@ class Cursor {
     }
     // Equal for spans that mean the same column or expression: case of names, quotes and gaps do not count.
     std::string key(TokenSpan span) const;
+    static std::string key_of_name(std::string_view name);
 
     // At a token, at the one of this index, or else at the cursor.
     Error error(const Token& where, std::string why) const { return error_at(where.position, std::move(why)); }

@@ -151,8 +151,7 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     if (cursor.token(first).is("(") && cursor.token(span.last - 1).is(")") && !outline.is_union)
         span = {first + 1, span.last - 1};
 
-    std::vector<Token> tokens(&cursor.token(0), &cursor.token(span.last));
-    tokens.push_back({TokenKind::end, cursor.token(span.last).position, cursor.token(span.last).text.substr(0, 0)});
+    const std::vector<Token> tokens = cursor.tokens_before(span.last);
     syntax::Tree tree(tokens);
     const auto query = parse_query(tree, syntax::Grammar::weir, span.first);
     const bool is_ungrouped = grouping.error().detail.ends_with("an aggregate or GROUP BY");  // fine over a table
@@ -316,7 +315,7 @@ class ViewParser {
         implies_window_ = implies_window_ && has_window() && !windowed;
         if (implies_window_) {
             view_.keys.insert(view_.keys.begin(), {"window_start", ViewKey::Kind::window_start, "window_start", {}});
-            key_texts_.insert(key_texts_.begin(), Cursor(TRY(tokenize("window_start"))).key({0, 1}));
+            key_texts_.insert(key_texts_.begin(), Cursor::key_of_name("window_start"));
         } else if (has_window() && !windowed) {
             return cursor_.error(
                 where, "GROUP BY must contain window_start or window_end; for totals over all time, read FROM " +

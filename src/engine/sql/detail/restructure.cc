@@ -27,8 +27,7 @@ bool is_aggregate_call(const syntax::Expr& call) {
     if (call.kind != syntax::Kind::call || call.over != nullptr) return false;
     if (call.filter != nullptr || !call.order_by.empty()) return true;
     if (const types::Alias* alias = types::find_alias(call.text, call.args.size())) {
-        const Token name = next_token(alias->form, 0);
-        const types::Function* meant = types::find_function(name.text, 1);
+        const types::Function* meant = types::find_function(first_word(alias->form), 1);
         return meant != nullptr && meant->kind == types::Kind::aggregate;
     }
     const types::Function* function = types::find_function(call.text, call.args.size());

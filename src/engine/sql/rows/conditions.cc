@@ -67,7 +67,7 @@ class JoinOrder {
 }  // namespace
 
 RowText::RowText(Placed written) : text(std::move(written)) {
-    for (Token token = next_token(text.sql, 0); token.kind != TokenKind::end; token = next_token(text.sql, token.end()))
+    for (const Token& token : names_in(text.sql))
         if (token.kind == TokenKind::quoted && token.text.find('#') != std::string_view::npos)
             ids.push_back(token_value(token));
 }

@@ -2,7 +2,6 @@
 #include "sql/rows/planner.h"
 
 #include "base/limits.h"
-#include "syntax/parser.h"
 
 #include <algorithm>
 #include <utility>
@@ -17,9 +16,8 @@ RowViewPlanner::RowViewPlanner(const CreateView& view, std::vector<Token> tokens
       check_(check),
       expressions_(view.semantics == 0 ? row_view_semantics : view.semantics, view.printed) {}
 
-Result<RowPlan> RowViewPlanner::plan() {
-    syntax::Tree tree(cursor_.tokens());
-    const RowRelation rows = TRY(plan_query(*TRY(parse_query(tree, syntax::Grammar::weir)), {}, {}));
+Result<RowPlan> RowViewPlanner::plan(const syntax::Query& query) {
+    const RowRelation rows = TRY(plan_query(query, {}, {}));
     if (rows.is_events)
         return cursor_.error(0,
                              "a view needs an aggregate or GROUP BY, or ORDER BY ... LIMIT, if it reads a stream; "

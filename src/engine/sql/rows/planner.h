@@ -76,7 +76,7 @@ class RowViewPlanner {
     // All but the tokens outlive it.
     RowViewPlanner(const CreateView& view, std::vector<Token> tokens, const FindStream& find,
                    const CheckExpression& check);
-    Result<RowPlan> plan();
+    Result<RowPlan> plan(const syntax::Query& query);  // which was parsed from `tokens`
 
   private:
     using Expr = syntax::Expr;

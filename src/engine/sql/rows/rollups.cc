@@ -1,6 +1,7 @@
 // Rollups: row views that group the windows of another view by a bucket, and have a KEEP of their own.
 #include "record/time.h"
 #include "sql/rows/planner.h"
+#include "syntax/parser.h"
 
 #include <algorithm>
 #include <utility>
@@ -10,14 +11,13 @@ namespace {
 
 // Returns the name that a printed expression begins with, if it is bucket() of that column and of literals.
 std::optional<std::string> bucketed_name(const std::string& sql) {
-    const auto read = tokenize(sql);
-    if (!read || read.value().size() < 7) return std::nullopt;
-    const std::vector<Token>& tokens = read.value();
-    const auto is_literal = [](const Token& token) { return token.is(",") || token.kind == TokenKind::string; };
-    if (!tokens[0].is_word("bucket") || !tokens[2].is_name() ||
-        !std::all_of(tokens.begin() + 3, tokens.end() - 2, is_literal))
+    const auto read = syntax::read_expression(sql, syntax::Grammar::sqlite);
+    if (!read || !read.value().root->is_call("bucket")) return std::nullopt;
+    const std::vector<const syntax::Expr*>& args = read.value().root->args;
+    const auto is_literal = [](const syntax::Expr* argument) { return argument->kind == syntax::Kind::string; };
+    if (args.size() < 2 || args[0]->path.size() != 1 || !std::all_of(args.begin() + 1, args.end(), is_literal))
         return std::nullopt;
-    return token_value(tokens[2]);
+    return args[0]->path[0].text;
 }
 
 // Whether this column of what the step gives is the start of its source's windows. Only `map` steps lie between them.

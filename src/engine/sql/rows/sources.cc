@@ -18,7 +18,7 @@ Result<ViewWindow> RowViewPlanner::window_of(const syntax::Table& table, std::st
                       concat(name, "() cannot stand in such a view: use it in a ",
                              same_word(name, "session") ? "view" : "derived stream", " of its own, and read that"));
     }
-    Cursor cursor(TRY(tokenize(std::string_view(view_.query.sql).substr(0, cursor_.token(table.span.last - 1).end()))));
+    Cursor cursor(cursor_.tokens_before(table.span.last));
     cursor.back_to(table.span.first);
     TRY(parse_source(cursor, windowed));
     if (!windowed.window.time_column.empty() || cursor_.token(table.span.first).is_word("TABLE") ||

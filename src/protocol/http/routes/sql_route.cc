@@ -139,8 +139,8 @@ std::optional<std::int64_t> sql_deadline_us(const Call& call, const Parameters& 
     const auto request = read_sql_request(call.content_type, call.body, parameters);
     if (!request) return std::nullopt;
     // The loop asks, and to read a definition may take longer than it has: a CHECK of 4 KB was good for 100 ms.
-    const sql::Token first = sql::next_token(request.value().statement, 0);
-    if (first.is_word("CREATE") || first.is_word("ALTER")) return std::nullopt;
+    const std::string_view first = sql::first_word(request.value().statement);
+    if (sql::same_word(first, "CREATE") || sql::same_word(first, "ALTER")) return std::nullopt;
     const auto statement = sql::parse(request.value().statement);
     if (!statement || !sql::is_read(statement.value())) return std::nullopt;
     // SHOW computes next to nothing, but may wait for its min_index as long.

@@ -27,7 +27,7 @@ std::vector<std::string> warnings_of_columns(const sql::CreateStream& create, co
         const bool is_key = index == schema.partition_by || std::ranges::count(schema.dedup_key, index) > 0 ||
                             std::ranges::count(stream.primary_key, index) > 0;
         const bool is_canonical = create.query && c < create.query->items.size() &&
-                                  sql::next_token(create.query->items[c].value.sql, 0).is_word("json_canonical");
+                                  sql::same_word(sql::first_word(create.query->items[c].value.sql), "json_canonical");
         if (is_key && column.declared_type() == "JSON" && !is_canonical)
             warnings.push_back(concat("column ", column.name,
                                       " is JSON, and as a key it is compared by its text, so a blank or another order "

@@ -14,6 +14,7 @@
 #include "record/batch.h"
 #include "record/rejection_reason.h"
 #include "sql/on_conflict.h"
+#include "sql/reads.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
 #include "statement/detail/arrival_order.h"
@@ -251,7 +252,7 @@ class Inserter {
         Request request = run_.request;
         request.on_read = nullptr;
         // A query that is behind would leave out events. A copy's pages are within what its first look has seen.
-        if (purpose != Purpose::page && !sql::same_word(sql::next_token(text, 0).text, "VALUES"))
+        if (purpose != Purpose::page && !sql::same_word(sql::first_word(text), "VALUES"))
             request.on_read = [&rows](const Freshness& freshness, std::int64_t) {
                 if (freshness.is_current()) return;
                 rows.status = Error{Errc::recovering,
@@ -339,20 +340,17 @@ class Inserter {
 
     // With LIMIT, for example, SELECT * is no copy. Its columns go by position, and the rest of each event is left out.
     void warn_of_positions(const std::vector<query::QueryColumn>& given) {
-        const sql::Token first = sql::next_token(insert_.query, 0);
-        const sql::Token star = sql::next_token(insert_.query, first.end());
-        if (!insert_.columns.empty() || !star.is("*")) return;
+        const std::optional<std::string> source = sql::starred_source(insert_.query);
+        if (!insert_.columns.empty() || !source) return;
         const record::Schema& schema = stream_->schema;
         std::string moved;
         for (std::size_t i = 0; i < std::min(given.size(), schema.columns.size()); ++i)
             if (const int same = schema.column(given[i].name); same >= 0 && static_cast<std::size_t>(same) != i)
                 append_all(moved, moved.empty() ? "" : ", ", schema.columns[i].name, " gets ", given[i].name);
-        const sql::Token from = sql::next_token(insert_.query, star.end());
-        const sql::Token source = sql::next_token(insert_.query, from.end());
         if (!moved.empty())
             summary_.warnings.push_back("this INSERT is no copy, so its columns go by position and not by name: " +
                                         moved);
-        else if (from.is_word("FROM") && source.is_name() && can_copy_from(sql::token_value(source)))
+        else if (!source->empty() && can_copy_from(*source))
             summary_.warnings.emplace_back(
                 "this INSERT is no copy, so it leaves out the events' keys, headers and members that are no column. "
                 "To keep them, write only SELECT * FROM stream, with or without WHERE");
@@ -515,7 +513,7 @@ Outcome store_rows(const Run& run, HeldRows rows) {
 
 std::string without_values(const sql::Insert& insert) {
     const std::string head = "INSERT INTO " + sql::quoted_if_needed(insert.name) + " ";
-    if (insert.source.empty()) return concat(head, sql::next_token(insert.query, 0).text, " ...");
+    if (insert.source.empty()) return concat(head, sql::first_word(insert.query), " ...");
     return concat(head, "SELECT * FROM ", sql::quoted_if_needed(insert.source),
                   insert.condition.empty() ? "" : " WHERE ...");
 }
