@@ -223,6 +223,19 @@ Result<Reads> query_reads(std::string_view text, const FindShape& find) {
     return binder::query_reads(parsed.tree, *parsed.root, find, false);
 }
 
+std::vector<std::string> distinct_arguments(const CreateView& view) {
+    std::vector<std::string> arguments;
+    for (const auto* items : {&view.items, &view.inner_aggregates})
+        for (const ViewItem& item : *items)
+            if (item.aggregate == AggregateKind::count_distinct) arguments.push_back(item.argument_sql);
+    if (!view.is_row_view) return arguments;
+    const auto parsed = syntax::read_query(view.query.sql, syntax::Grammar::weir);
+    if (!parsed) return arguments;
+    for (const syntax::Expr& call : parsed.value().tree.exprs)
+        if (call.is_distinct && !call.args.empty()) arguments.emplace_back(parsed.value().tree.text(call.args[0]->span));
+    return arguments;
+}
+
 std::optional<std::string> starred_source(std::string_view query) {
     if (!same_word(first_word(query), "SELECT")) return std::nullopt;  // VALUES may be long
     const auto parsed = syntax::read_query(query, syntax::Grammar::weir);

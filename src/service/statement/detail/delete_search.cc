@@ -4,11 +4,14 @@
 #include "base/ascii.h"
 #include "base/reason.h"
 #include "base/text.h"
+#include "sql/reads.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
 #include "statement/detail/missing_member.h"
+#include "syntax/parser.h"
 
 #include <algorithm>
+#include <deque>
 #include <utility>
 
 namespace weir::statement {
@@ -36,22 +39,21 @@ DeleteSearch::DeleteSearch(const Run& run, const sql::DeleteRows& deletion, cons
     request_.rows_max = deleted_rows_max;
     request_.stays_here = true;
     request_.on_read = nullptr;
-    bool follows_arrow = false;
-    for (sql::Token token = sql::next_token(deletion.condition, 0); token.kind != sql::TokenKind::end;
-         token = sql::next_token(deletion.condition, token.end())) {
-        const bool is_qualifier = sql::next_token(deletion.condition, token.end()).is(".") &&
-                                  same_text(sql::token_value(token), deletion.name);
-        if (token.is_name() && !is_qualifier) names_.insert(lower_ascii(sql::token_value(token)));
-        if (token.is_name() && same_text(sql::token_value(token), "mask_hash")) hashes_++;
+    // A condition that does not parse fails in the first search.
+    const auto parsed = syntax::read_expression(deletion.condition, syntax::Grammar::weir);
+    const std::deque<syntax::Expr> none;
+    for (const syntax::Expr& part : parsed ? parsed.value().tree.exprs : none) {
+        for (const syntax::Name& name : part.path)
+            if (&name == &part.path.back() || !same_text(name.text, deletion.name)) names_.insert(lower_ascii(name.text));
+        if (part.is_call("mask_hash")) hashes_++;
+        if (part.kind != syntax::Kind::string) continue;
+        const std::string& text = part.text;
         // The text after an arrow is a path, not a value.
-        const bool is_path = std::exchange(follows_arrow, token.text.starts_with("->"));
-        if (token.kind != sql::TokenKind::string) continue;
-        if (is_path) {
-            paths_.insert(sql::token_value(token));
+        if (part.token > 0 && parsed.value().tokens[part.token - 1].text.starts_with("->")) {
+            paths_.insert(text);
             continue;
         }
         // Without the wildcards of LIKE and GLOB.
-        const std::string text = sql::token_value(token);
         const std::size_t first = std::min(text.find_first_not_of("%*"), text.size());
         texts_.push_back(text.substr(first, text.find_last_not_of("%*") + 1 - first));
     }
@@ -169,17 +171,13 @@ Result<std::string> DeleteSearch::mask_note(const record::Stream& stream, bool f
 }
 
 void DeleteSearch::note_counted_values(const apply::ViewDefinition& flow, Doomed& doomed) const {
-    bool keeps_values = false, follows_bracket = false;
-    int depth = 0;  // within an aggregate over DISTINCT
-    for (sql::Token token = sql::next_token(flow.statement, 0); token.kind != sql::TokenKind::end;
-         token = sql::next_token(flow.statement, token.end())) {
-        const std::string text = token.kind == sql::TokenKind::string ? "" : sql::token_value(token);
-        if (depth > 0) depth += (text == "(" ? 1 : 0) - (text == ")" ? 1 : 0);
-        if (depth == 0 && follows_bracket && same_text(text, "DISTINCT")) depth = 1;
-        keeps_values = keeps_values || (depth > 0 && (!doomed.count || (token.is_name() && names(text))));
-        follows_bracket = text == "(";
-    }
-    if (!keeps_values) return;
+    const Result<sql::CreateView> view = sql::stored_view(flow.statement);
+    if (!view) return;
+    const auto is_named = [this](const sql::Token& name) { return names(sql::token_value(name)); };
+    const auto keeps_values = [&](const std::string& argument) {
+        return !doomed.count || std::ranges::any_of(sql::names_in(argument), is_named);
+    };
+    if (std::ranges::none_of(sql::distinct_arguments(view.value()), keeps_values)) return;
     append_all(
         doomed.note, doomed.note.empty() ? "not reached: " : ". Also not reached: ",
         "the values that count(DISTINCT ...) remembers for the groups that stay. Delete those groups, or replace "
