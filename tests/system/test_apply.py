@@ -2,6 +2,7 @@
 import hashlib
 import json
 import os
+import re
 import tempfile
 
 from harness import ROOT, Server, free_ports, wait_for
@@ -54,10 +55,16 @@ def refuses(server, script, name, why, *words):
     assert definitions(server) == before
 
 
+def in_lower_case(script):
+    """For scripts that write only keywords and types in capitals."""
+    return re.sub(r"""'[^']*'|"[^"]*"|\b([A-Z][A-Z_]+)\b""", lambda word: (word[1] or "").lower() or word[0], script)
+
+
 def matches_its_definitions(server):
     script = definitions(server)
     code, changes, steps = apply(server, script)
     assert code == 0 and steps and {step["action"] for step in steps} == {"unchanged"}, (changes, script)
+    assert apply(server, in_lower_case(script), "--dry-run")[:2] == (0, []), script
     assert not any(word in script for word in ("SEMANTICS", "PRINTED", " EXACT", " NUMBER ", "REVISION")), script
     return script
 
@@ -401,3 +408,26 @@ def test_apply_describes_one_shard_through_any_node():
         view = "CREATE VIEW large AS SELECT id FROM orders"
         refuses(first, view, "large", "belongs to shard 0", "--shard", "1")
         assert applies(second, view) == ["create large"]
+
+
+def test_apply_finds_nothing_to_do_after_an_sql_formatter():
+    script = SHOP + EVERY_KIND + """
+        CREATE MATERIALIZED VIEW live AS SELECT note, sum(CAST(cents AS REAL)), count(*) AS n FROM orders
+          WHERE cents > 0 AND note IS NOT NULL AND extract(YEAR FROM ts) > 2000 GROUP BY note FROM NOW;
+        CREATE MATERIALIZED VIEW ranked AS SELECT id, rank() OVER (ORDER BY age NULLS LAST ROWS UNBOUNDED PRECEDING)
+          AS place, TRUE AS known FROM customers;"""
+    with Server() as server:
+        applies(server, script)
+        server.sql("INSERT INTO orders VALUES ('a', 1, 50, 'x', now())")
+        formatted = edited(script, "sum(CAST(cents AS REAL))", 'SUM( "cents"::float8 /* all */ )',
+                           "count(*) AS n", "COUNT(*) n", "cents > 0 AND note IS NOT NULL",
+                           "((cents > 0) AND (note IS NOT NULL))", "LEFT JOIN customers c",
+                           'LEFT OUTER JOIN "customers" AS c', "r.rate * l.v AS x", "(r.rate * l.v) x",
+                           "WHEN n = 0", "WHEN (n == 0)", "(cents >= 0)", "((cents) >= 0)", "SELECT x FROM named",
+                           "(SELECT x AS x FROM named)", "SELECT window_start, tag,", "(SELECT window_start, tag,",
+                           "5m) GROUP BY 1, 2", "5m) GROUP BY 1, 2)")
+        for same in (in_lower_case(script), formatted):
+            assert apply(server, same, "--dry-run")[:2] == (0, [])
+        changed = edited(formatted, "::float8", "::integer", "NULLS LAST", "NULLS FIRST", "(n == 0)", "(n <> 0)")
+        assert {step["name"]: step["action"] for step in apply(server, changed, "--dry-run")[1]} == {
+            "live": "refused", "ranked": "rebuild", "tags": "alter"}
