@@ -208,6 +208,51 @@ def check_files(cmake):
                     fail(f"{shown}:{line}", f"'{match.group(0).strip()}' is banned: {instead}")
 
 
+# The files below src/ that may cut SQL into tokens, and why a tree does not serve them.
+TOKENIZERS = {
+    "storage/syntax/tokens.cc": "is the tokenizer",
+    "storage/syntax/parser.cc": "parses queries and expressions",
+    "engine/sql/parse.cc": "parses statements",
+    "engine/sql/script.cc": "cuts scripts into statements",
+    "engine/sql/on_conflict.cc": "parses ON CONFLICT",
+    "engine/sql/detail/parse_flow.cc": "parses WINDOW, whose text takes the place of its name",
+    "engine/query/explain.cc": "parses EXPLAIN and DESCRIBE",
+    "engine/query/short_reads.cc": "parses pages of views, without the cost of a tree",
+    "engine/pgsql/detail/lexer.cc": "is the tokenizer of PostgreSQL's dialect",
+    "protocol/postgres/command.cc": "parses the commands of a session",
+    "engine/sql/definition_text.cc": "lays out stored definitions",
+    "service/statement/detail/plain_views.cc": "puts views in front of a query that may not parse",
+    "protocol/http/routes/dashboards_route.cc": "numbers the variables of a query that may not parse",
+    "engine/pgsql/detail/mistakes.cc": "explains statements that have failed",
+    "app/cli/shell/sql_completion.cc": "completes half a statement",
+    "engine/sql/stream_scope.cc": "filters recorded statements, which may be cut off",
+    "engine/sql/alter_columns.cc": "must find a column in text that may not parse",
+    "engine/query/tables.cc": "must find a table in text that may not parse",
+    "engine/query/where.cc": "guards the parentheses around a condition",
+    "protocol/http/routes/resend_route.cc": "guards the parentheses around a condition",
+    "storage/store/expression.cc": "guards what SQLite compiles",
+    "storage/store/reader.cc": "guards what SQLite compiles",
+}
+
+
+def check_tokenizers():
+    """Whatever reads tokens has its own idea of the grammar, so all other files read the tree."""
+    callers = set()
+    for path in glob.glob(os.path.join(SRC, "**", "*.[ch]*"), recursive=True):
+        name = os.path.relpath(path, SRC)
+        if not name.endswith((".h", ".cc")) or name in ("storage/syntax/tokens.h", "engine/sql/tokens.h"):
+            continue
+        text = read(path)
+        code = strip_comments_and_strings(text) if "tokenize" in text or "next_token" in text else ""
+        for match in re.finditer(r"\b(tokenize|next_token)\b", code):
+            callers.add(name)
+            if name not in TOKENIZERS:
+                fail(f"src/{name}:{code.count(chr(10), 0, match.start()) + 1}",
+                     f"calls {match.group(1)}(): read the tree (syntax/parser.h), or let the parser record it")
+    for name in sorted(TOKENIZERS.keys() - callers):
+        fail("tests/tidy/tidy.py", f"TOKENIZERS lists {name}, which calls no tokenizer: remove it")
+
+
 def check_map(cmake):
     for group in GROUPS:
         page = f"src/{group}/README.md"
@@ -328,6 +373,7 @@ def main():
     checks = 1
     failed = int(bool(failures))
     for check in (lambda: check_sources(cmake), lambda: check_files(cmake), lambda: check_map(cmake),
+                  check_tokenizers,
                   lambda: check_tests_mirror(cmake), check_rules, check_top_level, check_format):
         before = len(failures)
         skipped += check() or 0

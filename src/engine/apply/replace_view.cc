@@ -228,7 +228,8 @@ bool has_same_windows(const sql::CreateView& before, const sql::CreateView& next
 }
 
 // A rollup cannot count its expired rows again, so they must stay apart from the rows of the new view.
-Status check_rollup(const ViewDefinition& reader, const ViewDefinition& old, const sql::CreateView& next, Format in_force) {
+Status check_rollup(const ViewDefinition& reader, const ViewDefinition& old, const sql::CreateView& next,
+                    Format in_force) {
     if (reader.as_table == nullptr || reader.as_table->view->has_windows || reader.as_table->view->keep_ms < 0)
         return {};
     const sql::CreateView before = TRY(sql::stored_view(old.statement));
@@ -237,7 +238,8 @@ Status check_rollup(const ViewDefinition& reader, const ViewDefinition& old, con
                       sql::source_text(before), ", with the same GROUP BY");
 }
 
-Status check_same_windows(const ViewDefinition& old, const sql::CreateView& next, const record::Stream& next_columns, Format in_force) {
+Status check_same_windows(const ViewDefinition& old, const sql::CreateView& next, const record::Stream& next_columns,
+                          Format in_force) {
     const auto refusal = [&old](const auto&... why) {
         return make_error(Errc::conflict, "KEEP HISTORY cannot keep the rows of ", old.name, ": ", why...);
     };

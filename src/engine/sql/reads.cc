@@ -232,7 +232,8 @@ std::vector<std::string> distinct_arguments(const CreateView& view) {
     const auto parsed = syntax::read_query(view.query.sql, syntax::Grammar::weir);
     if (!parsed) return arguments;
     for (const syntax::Expr& call : parsed.value().tree.exprs)
-        if (call.is_distinct && !call.args.empty()) arguments.emplace_back(parsed.value().tree.text(call.args[0]->span));
+        if (call.is_distinct && !call.args.empty())
+            arguments.emplace_back(parsed.value().tree.text(call.args[0]->span));
     return arguments;
 }
 

@@ -95,8 +95,8 @@ ViewDifference grouping_difference(const CreateView& stored, const CreateView& w
 
 // Whether it has a clause behind its query that a row view cannot have.
 bool has_grouping_clause(const CreateView& view) {
-    return !view.is_row_view && (view.lateness_ms || view.emit != EmitMode::changes || view.emit_every_ms > 0 ||
-                                 view.from_now);
+    return !view.is_row_view &&
+           (view.lateness_ms || view.emit != EmitMode::changes || view.emit_every_ms > 0 || view.from_now);
 }
 
 }  // namespace

@@ -315,7 +315,8 @@ class Planner {
     Result<std::vector<Proposal>> propose_for_view(Goal& goal, const catalog::CatalogSnapshot& present,
                                                    const catalog::ViewDefinition& view) const {
         const sql::CreateView& wanted = *goal.object->as<sql::CreateView>();
-        const bool is_same = view_difference(present, TRY(sql::stored_view(latest_statement(view))), wanted) == sql::ViewDifference::none;
+        const bool is_same = view_difference(present, TRY(sql::stored_view(latest_statement(view))), wanted) ==
+                             sql::ViewDifference::none;
         goal.notes.clear();
         note_state(goal, present.flow(view.name));
         if (is_same && catalog::has_grown_star(present, TRY(sql::stored_view(latest_statement(view)))))

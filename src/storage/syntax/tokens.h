@@ -69,9 +69,9 @@ Result<std::vector<Token>> tokenize(std::string_view text);
 
 // These answer questions that need no grammar, also about a text that does not parse. For all others, read the tree
 // (parser.h): only the files that tests/tidy lists may call next_token() and tokenize().
-std::string_view first_word(std::string_view text);       // the first token as written; empty: there is none
-std::optional<Token> only_token(std::string_view text);   // nothing: there are several, or none
-std::vector<Token> names_in(std::string_view text);       // quoted names and all words, so also keywords
+std::string_view first_word(std::string_view text);      // the first token as written; empty: there is none
+std::optional<Token> only_token(std::string_view text);  // nothing: there are several, or none
+std::vector<Token> names_in(std::string_view text);      // quoted names and all words, so also keywords
 std::vector<Token> parameters_in(std::string_view text);
 
 // A name without its quotes, a string without its quotes; other tokens as written.

@@ -51,7 +51,8 @@ TEST_CASE("difference: a column is known by its path before its name") {
 
 TEST_CASE("difference: a CHECK and a DEFAULT are compared as trees") {
     CHECK(first_alteration("a REAL CHECK (CAST(a AS INTEGER) BETWEEN 1 AND 5)",
-                           "a real check ((cast(\"a\" as integer) between 1 and (5)))").empty());
+                           "a real check ((cast(\"a\" as integer) between 1 and (5)))")
+              .empty());
     CHECK(first_alteration("a BOOLEAN DEFAULT (TRUE)", "a BOOLEAN DEFAULT true").empty());
     CHECK(first_alteration("a REAL CHECK (a - (1 - 2) > 0)", "a REAL CHECK (a - 1 - 2 > 0)") ==
           "ALTER COLUMN a SET CHECK (a - 1 - 2 > 0)");

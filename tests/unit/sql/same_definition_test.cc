@@ -177,11 +177,14 @@ TEST_CASE("same definition: a view differs in nothing, in its columns, or in its
     CHECK(differs(items + " FROM TUMBLE(s, 1h) GROUP BY 1, 2") == rows);
     CHECK(differs(items + " FROM TUMBLE(s, 2h) WHERE b GROUP BY 1, 2") == rows);
 
-    CHECK(difference_of_views("SELECT sum(a) AS n FROM s HAVING n > 1", "SELECT sum(b) AS n FROM s HAVING n > 1") == rows);
+    CHECK(difference_of_views("SELECT sum(a) AS n FROM s HAVING n > 1", "SELECT sum(b) AS n FROM s HAVING n > 1") ==
+          rows);
     CHECK(difference_of_views("SELECT sum(a) AS n FROM s HAVING n > 1",
                               "SELECT sum(a) AS n, max(a) FROM s HAVING n > 1") == columns);
-    CHECK(difference_of_views("SELECT count(*) FROM s JOIN t ON t.k = a", "SELECT count(*) FROM s JOIN t ON t.k = b") == rows);
-    CHECK(difference_of_views("SELECT count(*) FROM s JOIN t ON t.k = a", "SELECT count(*) FROM s LEFT JOIN t ON t.k = a") == rows);
+    CHECK(difference_of_views("SELECT count(*) FROM s JOIN t ON t.k = a", "SELECT count(*) FROM s JOIN t ON t.k = b") ==
+          rows);
+    CHECK(difference_of_views("SELECT count(*) FROM s JOIN t ON t.k = a",
+                              "SELECT count(*) FROM s LEFT JOIN t ON t.k = a") == rows);
     const std::string weeks = "SELECT count(*) AS n FROM TUMBLE(s, 1w) GROUP BY window_start";
     CHECK(difference_of_views(weeks, weeks, 1) == none);
     CHECK(difference_of_views(weeks, weeks + " OFFSET THURSDAY", 2) == none);
@@ -222,7 +225,8 @@ TEST_CASE("same definition: derived streams and tables") {
 }
 
 TEST_CASE("script: a CREATE gets another verb, and keeps the rest of its text") {
-    CHECK(as_create("create or replace materialized view v AS -- why\n x") == "CREATE materialized view v AS -- why\n x");
+    CHECK(as_create("create or replace materialized view v AS -- why\n x") ==
+          "CREATE materialized view v AS -- why\n x");
     CHECK(as_replacement("CREATE STREAM IF NOT EXISTS s (a TEXT)") == "CREATE OR REPLACE STREAM s (a TEXT)");
     const std::vector<ScriptStatement> statements = statements_of("; -- a;\n A ';' /* b */; B");
     REQUIRE(statements.size() == 2);

@@ -44,7 +44,8 @@ DeleteSearch::DeleteSearch(const Run& run, const sql::DeleteRows& deletion, cons
     const std::deque<syntax::Expr> none;
     for (const syntax::Expr& part : parsed ? parsed.value().tree.exprs : none) {
         for (const syntax::Name& name : part.path)
-            if (&name == &part.path.back() || !same_text(name.text, deletion.name)) names_.insert(lower_ascii(name.text));
+            if (&name == &part.path.back() || !same_text(name.text, deletion.name))
+                names_.insert(lower_ascii(name.text));
         if (part.is_call("mask_hash")) hashes_++;
         if (part.kind != syntax::Kind::string) continue;
         const std::string& text = part.text;
