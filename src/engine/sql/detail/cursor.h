@@ -68,6 +68,7 @@ class Cursor {
     Result<TokenSpan> parenthesised(std::string_view what);
     // The longest expression that begins here. It lives as long as the cursor.
     Result<const syntax::Expr*> tree(std::string_view what);
+    const syntax::Tree* parsed_expressions() const { return tree_.get(); }  // all that tree() has read; null: none
 
     // Nodes of storage format 3 have a simpler parser. A flow that they could not read gets SEMANTICS 4, which waits
     // for format 4. Errors: invalid_argument (it says an earlier one).

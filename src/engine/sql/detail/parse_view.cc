@@ -7,6 +7,8 @@
 #include "syntax/parser.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <initializer_list>
 #include <utility>
 
 namespace weir::sql {
@@ -28,43 +30,62 @@ bool has_any_word(const Cursor& cursor, TokenSpan span, std::initializer_list<st
                                [words](const Token& token) { return token.is_one_of(words); });
 }
 
-struct QueryOutline {
-    std::size_t end = 0;           // the token behind the query
-    std::size_t inner_clause = 0;  // of a view, in a subquery; 0: none
-    bool is_nested = false;        // it has a subquery
-    bool has_top = false;          // LIMIT, QUALIFY, OVER or UNION
-    bool has_window = false;       // or another function, in FROM
-    bool is_union = false;         // outside of parentheses
-    bool reads_clock = false;      // after WHERE
-    bool reads_windows = false;    // it names window_start or a bucket, as a rollup does
+// The grammar of queries does not have the clauses of views, so their tokens say where a view's query ends.
+struct QueryBounds {
+    std::size_t end = 0;                 // the token behind the query
+    std::size_t inner_clause = 0;        // a clause of a view that stands in parentheses; 0: none
+    std::size_t first_where = SIZE_MAX;  // the first WHERE, also that of a FILTER
+    bool is_union = false;               // it has UNION outside of parentheses
 };
 
-QueryOutline outline_of(const Cursor& cursor, std::size_t first) {
-    QueryOutline outline{first};
+QueryBounds bounds_of(const Cursor& cursor, std::size_t first) {
+    QueryBounds bounds{first};
     bool has_from = false;  // a stream may be called `now`
-    bool has_where = false;
-    for (int depth = 0; cursor.token(outline.end).kind != TokenKind::end; ++outline.end) {
-        const Token &token = cursor.token(outline.end), &next = cursor.token(outline.end + 1);
-        const bool is_clause = has_from && begins_view_clause(cursor, outline.end);
+    for (int depth = 0; cursor.token(bounds.end).kind != TokenKind::end; ++bounds.end) {
+        const Token &token = cursor.token(bounds.end), &next = cursor.token(bounds.end + 1);
+        const bool is_clause = has_from && begins_view_clause(cursor, bounds.end);
         if (depth == 0 &&
             (is_clause || token.is(";") || (has_from && token.is_word("KEEP") && next.is_word("HISTORY"))))
             break;
-        if (is_clause) outline.inner_clause = outline.end;
+        if (is_clause) bounds.inner_clause = bounds.end;
         depth += token.is("(") ? 1 : token.is(")") ? -1 : 0;
         has_from = has_from || token.is_word("FROM");
-        outline.is_nested = outline.is_nested || (token.is("(") && (next.is_word("SELECT") || next.is_word("WITH")));
-        outline.has_top = outline.has_top || token.is_one_of({"LIMIT", "QUALIFY", "row_number", "OVER", "UNION"});
-        outline.is_union = outline.is_union || (depth == 0 && token.is_word("UNION"));
-        has_where = has_where || token.is_word("WHERE");
-        const bool is_clock = token.is_word("current_timestamp") || (token.is_one_of({"now", "ago"}) && next.is("("));
-        outline.reads_clock = outline.reads_clock || (has_where && is_clock && !cursor.token(outline.end - 1).is("."));
-        outline.reads_windows =
-            outline.reads_windows || token.is_one_of({"window_start", "bucket", "time_bucket", "date_trunc"});
-        outline.has_window = outline.has_window || (depth == 0 && token.is_word("FROM") && next.is_name() &&
-                                                    cursor.token(outline.end + 2).is("("));
+        bounds.is_union = bounds.is_union || (depth == 0 && token.is_word("UNION"));
+        if (token.is_word("WHERE")) bounds.first_where = std::min(bounds.first_where, bounds.end);
     }
-    return outline;
+    return bounds;
 }
+
+// What chooses the engine of a view. Stored views are parsed at each start, so their answers must not change.
+struct QueryTraits {
+    bool is_nested = false;    // it has a SELECT in parentheses
+    bool has_top = false;      // it has LIMIT, QUALIFY, OVER or UNION
+    bool has_window = false;   // its FROM begins with a window or another function
+    bool reads_clock = false;  // it asks for the time behind a WHERE
+
+    bool is_plain() const { return !is_nested && !has_top; }
+
+    // The tree may be incomplete. After a syntax error it has the nodes up to that place.
+    void add(const syntax::Tree& tree, const QueryBounds& bounds) {
+        for (const syntax::Query& query : tree.queries) {
+            const std::size_t first = query.span.first;
+            is_nested = is_nested || (first < bounds.end && tree.tokens[first - 1].is("(") &&
+                                      tree.tokens[first].is_one_of({"SELECT", "WITH"}));
+            has_top = has_top || query.limit != nullptr;
+        }
+        for (const syntax::Select& select : tree.selects) {
+            has_top = has_top || select.qualify != nullptr || select.compound == syntax::Compound::union_all ||
+                      select.compound == syntax::Compound::union_distinct;
+            has_window = has_window || (!select.from.empty() && select.from[0].form == syntax::Table::Form::function);
+        }
+        for (const syntax::Expr& expr : tree.exprs) {
+            has_top = has_top || expr.over != nullptr;
+            const bool is_clock = expr.is_call("now") || expr.is_call("ago") ||
+                                  (expr.kind == syntax::Kind::clock && expr.text == "current_timestamp");
+            reads_clock = reads_clock || (is_clock && expr.token > bounds.first_where && expr.token < bounds.end);
+        }
+    }
+};
 
 void add_source(const syntax::Tree& tree, const syntax::Table& table, const std::vector<std::string>& with,
                 CreateView& view) {
@@ -124,18 +145,42 @@ Error refuse_view_clause(const Cursor& cursor, const Token& word) {
                                         "stream: create that view first, and read it in this one");
 }
 
+// What follows the query of a row view. False: it names a SEMANTICS that has no row views.
+Result<bool> parse_row_view_clauses(Cursor& cursor, TokenSpan query, CreateView& view) {
+    const bool may_roll_up = has_any_word(cursor, query, {"window_start", "bucket", "time_bucket", "date_trunc"});
+    if (may_roll_up && !cursor.sees({"KEEP", "HISTORY"}) && cursor.accept({"KEEP"})) {
+        view.keep_ms = cursor.accept({"FOREVER"}) ? record::retain_forever_ms : TRY(cursor.duration("KEEP"));
+        if (view.keep_ms == 0) return cursor.error(cursor.previous(), "KEEP needs a duration above zero");
+    }
+    cursor.accept({"EMIT", "CHANGES"});
+    view.from_retained = cursor.accept({"FROM", "RETAINED"});
+    view.keeps_history = !view.from_retained && cursor.accept({"KEEP", "HISTORY"});
+    if (!cursor.accept({"SEMANTICS"})) return true;
+    const Result<std::int64_t> said = cursor.integer("SEMANTICS", 4, row_view_semantics);
+    if (!said) return false;
+    view.semantics = static_cast<int>(said.value());
+    view.printed = TRY(parse_printed(cursor));
+    read_printed_columns(view);
+    view.rebuilds = cursor.accept({"REBUILD"});
+    return true;
+}
+
 // The view's query begins at token `first`. `named` has only the view's name. `grouping`: the statement read as a view
-// that groups a stream; it is the answer unless only a row view can say the query.
-Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateView named, Result<CreateView> grouping) {
-    const QueryOutline outline = outline_of(cursor, first);
-    TokenSpan span{first, outline.end};
+// that groups a stream; it is the answer unless only a row view can say the query. `is_ungrouped`: that reading has
+// failed only because the query has no aggregate and no GROUP BY, which is fine over a table.
+Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateView named, Result<CreateView> grouping,
+                                     bool is_ungrouped) {
+    const QueryBounds bounds = bounds_of(cursor, first);
+    TokenSpan span{first, bounds.end};
     // Stored flows that join the view were planned by this rule, so IS DISTINCT FROM must go on counting.
     named.says_grouping = has_any_word(cursor, span, {"GROUP", "DISTINCT", "PARTITION"});
-    if (grouping && outline.is_nested)
+    QueryTraits traits;
+    if (const syntax::Tree* expressions = cursor.parsed_expressions()) traits.add(*expressions, bounds);
+    if (grouping && traits.is_nested)
         grouping = cursor.unsupported(cursor.token(first), "a view with a subquery needs SEMANTICS 4 or later");
-    if (grouping && outline.reads_clock && (grouping.value().semantics == 0 || grouping.value().is_semantics_implied))
+    if (grouping && traits.reads_clock && (grouping.value().semantics == 0 || grouping.value().is_semantics_implied))
         grouping = cursor.unsupported(
-            cursor.token(outline.end),
+            cursor.token(bounds.end),
             "a view that reads the clock cannot have LATENESS, KEEP, EMIT or FROM NOW: leave that out");
     if (grouping) {
         CreateView& view = grouping.value();
@@ -145,40 +190,26 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
             if (later.is_word("HAVING")) view.query.sql += " HAVING " + view.having_sql;
         return grouping;
     }
-    const bool is_plain = !outline.is_nested && !outline.has_top;
-    if (span.empty() || (is_plain && outline.has_window && !outline.reads_clock)) return grouping;
-    if (outline.inner_clause != 0) return refuse_view_clause(cursor, cursor.token(outline.inner_clause));
-    if (cursor.token(first).is("(") && cursor.token(span.last - 1).is(")") && !outline.is_union)
+    if (span.empty()) return grouping;
+    if (cursor.token(first).is("(") && cursor.token(span.last - 1).is(")") && !bounds.is_union)
         span = {first + 1, span.last - 1};
 
     const std::vector<Token> tokens = cursor.tokens_before(span.last);
     syntax::Tree tree(tokens);
     const auto query = parse_query(tree, syntax::Grammar::weir, span.first);
-    const bool is_ungrouped = grouping.error().detail.ends_with("an aggregate or GROUP BY");  // fine over a table
-    if (!query) return is_plain && !is_ungrouped ? grouping.error() : query.error();
+    traits.add(tree, bounds);
+    if (traits.is_plain() && traits.has_window && !traits.reads_clock) return grouping;
+    if (bounds.inner_clause != 0) return refuse_view_clause(cursor, cursor.token(bounds.inner_clause));
+    if (!query) return traits.is_plain() && !is_ungrouped ? grouping.error() : query.error();
     list_sources(tree, *query.value(), {}, named);
     if (named.stream.empty()) return grouping;
     named.is_row_view = true;
     named.query = cursor.placed(span);
 
-    cursor.back_to(outline.end);
-    if (outline.reads_windows && !cursor.sees({"KEEP", "HISTORY"}) && cursor.accept({"KEEP"})) {
-        named.keep_ms = cursor.accept({"FOREVER"}) ? record::retain_forever_ms : TRY(cursor.duration("KEEP"));
-        if (named.keep_ms == 0) return cursor.error(cursor.previous(), "KEEP needs a duration above zero");
-    }
-    cursor.accept({"EMIT", "CHANGES"});
-    named.from_retained = cursor.accept({"FROM", "RETAINED"});
-    named.keeps_history = !named.from_retained && cursor.accept({"KEEP", "HISTORY"});
-    if (cursor.accept({"SEMANTICS"})) {
-        const Result<std::int64_t> said = cursor.integer("SEMANTICS", 4, row_view_semantics);
-        if (!said) return grouping;
-        named.semantics = static_cast<int>(said.value());
-        named.printed = TRY(parse_printed(cursor));
-        read_printed_columns(named);
-        named.rebuilds = cursor.accept({"REBUILD"});
-    }
+    cursor.back_to(bounds.end);
+    if (!TRY(parse_row_view_clauses(cursor, span, named))) return grouping;
     if (cursor.at_end()) return named;
-    if (is_plain && grouping.error().position >= static_cast<std::int64_t>(cursor.token(outline.end).position))
+    if (traits.is_plain() && grouping.error().position >= static_cast<std::int64_t>(cursor.token(bounds.end).position))
         return grouping;
     return refuse_view_clause(cursor, cursor.peek());
 }
@@ -202,7 +233,8 @@ class ViewParser {
         TRY(cursor_.expect({"AS"}));
         const std::size_t first = cursor_.at();
         CreateView named = view_;
-        return parse_either_view(cursor_, first, std::move(named), parse_grouping());
+        Result<CreateView> grouping = parse_grouping();
+        return parse_either_view(cursor_, first, std::move(named), std::move(grouping), is_ungrouped_);
     }
 
   private:
@@ -293,6 +325,7 @@ class ViewParser {
             if (std::ranges::any_of(items_, &Item::has_aggregate)) return {};
             if (where.kind == TokenKind::word && !nearest_word(where.text, {"GROUP"}).empty())
                 return cursor_.unexpected({"GROUP"});
+            is_ungrouped_ = true;
             return cursor_.error(select, "a view needs an aggregate or GROUP BY");
         }
         if (!cursor_.sees({"GROUP"})) {
@@ -584,6 +617,7 @@ class ViewParser {
     std::vector<std::pair<std::string, std::string>> joined_keys_;  // of those like p.kind: that, and the key of kind
     const syntax::Expr* having_ = nullptr;
     bool implies_window_ = false;
+    bool is_ungrouped_ = false;         // the query has no window, no aggregate and no GROUP BY
     const Token* semantics_ = nullptr;  // the word, where it is said
     const Token* emit_ = nullptr;       // the same
 };
