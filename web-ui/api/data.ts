@@ -25,12 +25,18 @@ const sqlOptions = [
   query("timeout_ms", "The time limit. A JSON body has it as a member instead.", count(1)),
   query("max_rows", "The row limit. A JSON body has it as a member instead.", count(1)),
   query("min_index", "Waits until the server has applied this applied_index. A JSON body has it as a member instead."),
+  query("require_current", "Fails with 409 instead of warning if the rows are not current.", flag()),
 ];
 const sqlResult = {
   200: response(
     "The result. Rows are streamed, and an error in the middle breaks the connection.",
     { ...json({ anyOf: [ref("SqlResult"), ref("SqlObjects")] }), "application/x-ndjson": text(), "text/csv": text(), "application/vnd.apache.parquet": bytes },
-    { "X-Truncated": "In formats that have only rows: there were more than max_rows.", "X-Warning": "In those formats: a warning." },
+    {
+      "X-Truncated": "In formats that have only rows: there were more than max_rows.",
+      "X-Warning": "In those formats: a warning.",
+      "Weir-Health": "The worst health of what the query has read, unless that is current: behind, incomplete or stopped.",
+      "Weir-Health-Since": "Since when that has been so.",
+    },
   ),
 };
 

@@ -106,6 +106,7 @@ export const schemas: Record<string, Part> = {
     "min_index?": text("Waits until the server has applied this applied_index."),
     "timeout_ms?": count(1, undefined, 10_000),
     "max_rows?": count(1, undefined, 10_000),
+    "require_current?": flag("Fails with 409 instead of warning if the rows are not current."),
   }),
   SqlResult: object({
     columns: list(object({ name: text(), type: text("Empty for an expression whose type is not known."), "declared?": text() })),
@@ -113,6 +114,7 @@ export const schemas: Record<string, Part> = {
     truncated: flag("Whether there were more rows than max_rows."),
     "warnings?": list(text()),
     "behind?": flag("The node may not have had the newest events."),
+    "health?": text("The worst health of what the query has read, unless that is current: behind, incomplete or stopped. The first warning says why."),
     applied_index: text(),
     elapsed_ms: number(),
   }),
@@ -124,6 +126,7 @@ export const schemas: Record<string, Part> = {
       truncated: flag(),
       "warnings?": list(text()),
       "behind?": flag(),
+      "health?": text(),
       applied_index: text(),
       statistics: object({ elapsed: number("Seconds.") }),
     },

@@ -23,6 +23,7 @@ export interface Handlers {
   events?: (events: LiveEvent[], more: { scanned: number; atEnd: boolean; next: string }) => void;
   rows?: (rows: ViewRow[], more: { snapshot: boolean }) => void;
   resync?: () => void;
+  health?: () => void; // it has changed, or was not current at the start
   point?: (ms: number, values: (number | null)[]) => void;
   skipped?: (events: number | null, reason: string) => void;
   end?: (code: string, detail: string) => void;
@@ -141,6 +142,8 @@ function hear(text: string) {
       return h.rows?.(m["rows"] as unknown as ViewRow[], { snapshot: m["phase"] === "snapshot" });
     case "resync":
       return h.resync?.();
+    case "health":
+      return h.health?.();
     case "point":
       return h.point?.(m["time"] as number, m["values"] as (number | null)[]);
     case "skipped":

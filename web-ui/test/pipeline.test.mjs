@@ -56,6 +56,7 @@ test("sources are drawn before their stream, and alerts after what they read, ea
   const page = await tab(`${node.url}/`);
   for (const text of [/drops\s*source · cannot read from lake/, /archive\s*source · from lake, paused/, /any_order\s*alert · is firing/, /rejected\s*alert · ok/]) await step(page, text).waitFor();
   await step(page, /totals\s*view · 1 row/).waitFor();
+  await step(page, /imports\s*stream · .* · behind/).waitFor();
   const drawn = await page.locator(".flow a").evaluateAll((all) => all.map((a) => {
     const own = a.closest("li"), other = a.closest(".flow-sources") ? own : own.parentElement.closest("li");
     return `${a.title} ${other?.querySelector(":scope > .flow-step a").title ?? "-"} ${a.pathname}${a.closest(".slow > .flow-step") ? " !" : ""}`;

@@ -5,6 +5,7 @@
 #include "catalog/trial.h"
 #include "connect/archiver.h"
 #include "connect/connectors.h"
+#include "connect/source_faults.h"
 #include "http/starting_server.h"
 #include "intake/lines.h"
 #include "login/keyring.h"
@@ -15,6 +16,7 @@
 #include "os/priority.h"
 #include "os/process.h"
 #include "server/first_key.h"
+#include "server/health_table.h"
 #include "server/identity.h"
 #include "server/resume.h"
 #include "server/server_tables.h"
@@ -181,6 +183,10 @@ Status Node::open_directory(Opening& opening) {
     TRY(check_not_falling_open(*disk_, settings));
     opening.identity = TRY(load_identity(*disk_, settings.data_dir, settings.is_clustered() ? settings.node_id : ""));
     catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
+    catalog_->set_fault_finder(
+        [this, sources = std::make_shared<connect::SourceFaults>()](const catalog::CatalogSnapshot& present) {
+            return sources->find(present, settings_.now()->settings.alerts.lag_ms);
+        });
     if (settings.is_clustered()) {
         std::unique_ptr<http::StartingServer>& waiting = opening.waiting;
         // If the port is taken, the HTTP server reports that below.
@@ -273,6 +279,7 @@ void Node::make_pools(const Opening& opening) {
                           nodes_table([this] { return shard_states(); }),
                           shards_table([this] { return shard_states(); }),
                           metrics_table(*metrics_),
+                          health_table(*catalog_),
                           keys_table([this] { return keyring_->now(); }),
                           history_table(*history_, clock(), last_hour),
                           history_table(*history_, clock(), last_day)};
@@ -351,6 +358,7 @@ Status Node::open_shard(const Opening& opening) {
     shard_->start();
     register_stream_metrics(*metrics_, catalog_->home(), clock_);
     register_group_metrics(*metrics_, *shard_, clock_);
+    register_health_metrics(*metrics_, *catalog_);
     short_reads_ = query::ShortReads::make(shard::shard_dir(settings.data_dir, identity.shard), *disk_, clock());
     return {};
 }

@@ -258,6 +258,11 @@ void Applier::stop_view(View& view, const std::string& why) {
 
 void Applier::set_stopped(View& view, const std::string& why) {
     view.state = FlowState::stopped(why);
+    if (present_.format >= Format::v6) {
+        // How far the log is when a build stops differs between replicas.
+        view.state.stopped_ms = view.build ? view.created_at_ms : last_append_ms_;
+        view.state.has_no_rows = view.build && view.kind == FlowKind::view;
+    }
     view.state_changed = view.changed = view.touched = true;
     tell_view(view);
     for (const View* reader : view.readers)

@@ -230,12 +230,14 @@ std::string ViewRecord::encode() const {
     MessageWriter out(bytes);
     view_fields(out, *this);
     out(engines);
-    const bool is_short = is_plain_view() && !history.has_kept_rows();
+    const bool has_stop = state.stopped_ms != 0;
+    const bool is_short = is_plain_view() && !history.has_kept_rows() && !has_stop;
     if (is_replacement || !is_short) out(is_replacement);
     if (is_short) return bytes;
     flow_fields(out, kind, history);
     out(sources);
-    if (history.has_kept_rows()) out(history.kept_before_ms);
+    if (history.has_kept_rows() || has_stop) out(history.kept_before_ms);
+    if (has_stop) out(state.stopped_ms, state.has_no_rows);
     return bytes;
 }
 
@@ -252,6 +254,7 @@ Result<ViewRecord> ViewRecord::decode(std::string_view bytes) {
             in(source);
     }
     if (in.goes_on()) in(record.history.kept_before_ms);
+    if (in.goes_on()) in(record.state.stopped_ms, record.state.has_no_rows);
     if (!in.is_whole() || record.kind > FlowKind::table)
         return Error{Errc::corrupt, "a view's record in the checkpoint is malformed"};
     return record;

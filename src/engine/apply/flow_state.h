@@ -15,6 +15,9 @@ struct FlowState {
     enum class Phase : std::uint8_t { live, building, stopped };
     Phase phase = Phase::live;
     std::string reason = {};  // why it has stopped
+    // Only the checkpoint has these, from format 6 on.
+    std::int64_t stopped_ms = 0;  // the append time at which it stopped; 0: unknown
+    bool has_no_rows = false;     // a view that stopped before its first build had ended
 
     static FlowState live() { return {Phase::live}; }
     static FlowState building() { return {Phase::building}; }

@@ -132,7 +132,8 @@ class Restater {
     const sql::FindStream before_, after_;
 };
 
-// Plain views, system tables and the tables of other shards stay unknown. `shape` holds the last one that was found.
+}  // namespace
+
 sql::FindShape query_shapes(const Definitions& present, sql::TableShape& shape) {
     return [&present, &shape](std::string_view name) -> const sql::TableShape* {
         if (const record::StreamPtr source = present.source(name)) return &(shape = sql::source_shape(*source));
@@ -142,8 +143,6 @@ sql::FindShape query_shapes(const Definitions& present, sql::TableShape& shape) 
         return &(shape = sql::stream_shape(concat(table->name, changes_suffix), table->schema));
     };
 }
-
-}  // namespace
 
 sql::Renaming renaming_in_queries(const record::Stream& from, const record::Schema& to) {
     sql::Renaming renaming = sql::renaming_of(from, to);

@@ -19,6 +19,10 @@ namespace weir::apply {
 Result<std::vector<log::Restated>> restated_readers(const Definitions& present, const record::Stream& from,
                                                     const record::StreamPtr& to);
 
+// Finds the tables of a query. Plain views, system tables and the tables of other shards stay unknown. `shape` holds
+// the last one that was found. Both arguments outlive the result.
+sql::FindShape query_shapes(const Definitions& present, sql::TableShape& shape);
+
 // Returns the renaming for queries, which can also read a table's stream of changes.
 sql::Renaming renaming_in_queries(const record::Stream& from, const record::Schema& to);
 // Whether a query names one of the renamed columns, or has a star that stands for one.

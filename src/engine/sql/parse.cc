@@ -148,6 +148,10 @@ constexpr Shown shown_lists[] = {
      "SELECT name, kind FROM sys.views UNION ALL SELECT name, 'stream' FROM sys.streams WHERE name NOT IN (SELECT name "
      "FROM sys.views) ORDER BY name"},
     {Show::What::connections, "CONNECTIONS", "SELECT * FROM sys.connections ORDER BY name"},
+    // The worst come first, and each cause before its readers.
+    {Show::What::health, "HEALTH",
+     "SELECT * FROM sys.health WHERE health <> 'current' ORDER BY health <> 'stopped', health <> 'incomplete', cause, "
+     "name <> cause, name"},
 };
 
 Result<Statement> parse_show(Cursor& cursor) {
@@ -157,7 +161,7 @@ Result<Statement> parse_show(Cursor& cursor) {
     if (cursor.sees_any({"COLUMNS", "CREATE"}))
         return cursor.unsupported("DESCRIBE name lists columns; `weir stream info` and EXPLAIN VIEW show definitions");
     return cursor.unexpected(
-        {"STREAMS", "VIEWS", "WATERMARKS", "QUERIES", "SINKS", "SOURCES", "ALERTS", "TABLES", "CONNECTIONS"});
+        {"STREAMS", "VIEWS", "WATERMARKS", "QUERIES", "SINKS", "SOURCES", "ALERTS", "TABLES", "CONNECTIONS", "HEALTH"});
 }
 
 Result<Statement> parse_cancel(Cursor& cursor) {

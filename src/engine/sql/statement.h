@@ -312,7 +312,18 @@ struct ChangeAlert {
 };
 
 struct Show {
-    enum class What : std::uint8_t { streams, views, watermarks, queries, sinks, sources, alerts, tables, connections };
+    enum class What : std::uint8_t {
+        streams,
+        views,
+        watermarks,
+        queries,
+        sinks,
+        sources,
+        alerts,
+        tables,
+        connections,
+        health
+    };
     What what = What::streams;
 };
 

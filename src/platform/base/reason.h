@@ -71,6 +71,7 @@ enum class Reason : std::uint8_t {
     keys_on_hold,       // the stored keys cannot be changed yet
     shard_unavailable,  // subject: the number of the shard, which the detail names too
     decimal_overflow,   // the numeric overflow that flows count
+    not_current,        // the health of what a query reads is worse than its caller accepts
 };
 
 // with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", name), name)

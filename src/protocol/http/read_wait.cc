@@ -77,6 +77,13 @@ std::string freshness_fields(const statement::Freshness& freshness) {
     return fields;
 }
 
+std::string health_fields(const catalog::Fault& fault) {
+    if (fault.health == catalog::Health::current) return {};
+    std::string fields = concat("Weir-Health: ", enum_name(fault.health), "\r\n");
+    if (fault.since_ms != 0) fields += concat("Weir-Health-Since: ", record::format_rfc3339(fault.since_ms), "\r\n");
+    return fields;
+}
+
 std::string catch_up_with_leader(const RouteContext& context) {
     return freshness_fields(statement::catch_up_with_leader(context.statements));
 }

@@ -259,6 +259,7 @@ void ResultWriter::end(const ResultEnd& end, std::string& out) {
     if (!end.warnings.empty()) out += ",\"warnings\":" + json_strings(end.warnings);
     append_flag(out, "truncated", end.truncated);
     if (end.behind) append_flag(out, "behind", true);
+    if (!end.health.empty()) append_member(out, "health", end.health);
     append_member(out, "applied_index", end.applied_index);
     if (format_ == ResultFormat::rows) {
         out += ",\"elapsed_ms\":";
@@ -277,9 +278,13 @@ std::string_view end_field_names(ResultFormat format) {
 
 std::string end_fields(ResultFormat format, const ResultEnd& end) {
     if (end_field_names(format).empty()) return {};
-    std::string fields =
-        concat("X-Applied-Index: ", end.applied_index, "\r\nX-Truncated: ", end.truncated ? "true" : "false", "\r\n");
-    for (const std::string& warning : end.warnings) {
+    return concat("X-Applied-Index: ", end.applied_index, "\r\nX-Truncated: ", end.truncated ? "true" : "false", "\r\n",
+                  warning_fields(end.warnings));
+}
+
+std::string warning_fields(const std::vector<std::string>& warnings) {
+    std::string fields;
+    for (const std::string& warning : warnings) {
         fields += "X-Warning: ";
         for (const char c : warning)  // it quotes events
             fields += c >= ' ' && c <= '~' ? c : '?';

@@ -60,6 +60,10 @@ Result<Answer> ShortSql::read(const Call& call) {
     const shard::Handle& shard = parts_.catalog.home();
     const bool is_current = shard.ready() && shard.knows_read_index() && is_visible(call, request, shard);
     if (!is_current || parts_.queries.held()) return not_here;
+    if (const catalog::HealthReport::Ptr health = parts_.catalog.health(); !health->is_all_current()) {
+        const auto page = query::parse_page_statement(request.statement);
+        if (!page || !health->faults_of(page->table).empty()) return not_here;  // only statements word warnings
+    }
     query::QueryRequest query;
     query.sql = std::move(request.statement);
     query.parameters = std::move(request.parameters);

@@ -82,9 +82,12 @@ Status read_json(std::string_view body, SqlRequest& out) {
             out.timeout_ms = TRY(positive(value, name, timeout_ms_max));
         } else if (name == "max_rows") {
             out.rows_max = TRY(positive(value, name, INT64_MAX));
+        } else if (name == "require_current") {
+            if (!value.is_boolean()) return bad_input("require_current is true or false");
+            out.requires_current = value.get<bool>();
         } else {
             return bad_input("unknown member " + name.substr(0, 100) +
-                             "; known are query, params, min_index, timeout_ms, max_rows");
+                             "; known are query, params, min_index, timeout_ms, max_rows, require_current");
         }
     }
     if (!json.contains("query")) return bad_input("member query is missing");
@@ -128,6 +131,8 @@ Result<SqlRequest> read_sql_request(std::string_view content_type, std::string_v
                 return bad_input(
                     "unknown format; known are ndjson, csv, excel, parquet, JSON, JSONEachRow, CSVWithNames");
             out.format = *format;
+        } else if (name == "require_current") {
+            out.requires_current |= TRY(flag_parameter(url, name));
         } else if (name == "min_index" && !is_json) {
             out.min_index = TRY(parse_min_index(value));
         } else if (name == "timeout_ms" && !is_json) {

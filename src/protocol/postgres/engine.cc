@@ -120,7 +120,8 @@ statement::Request request_for(const statement::Context& context, const Job& job
             .rows_max = INT32_MAX,
             .arrived_us = job.began_us,
             .committed = context.catalog.home().committed(),
-            .has_own_limits = true};
+            .has_own_limits = true,
+            .worst_health = job.requires_current ? catalog::Health::current : catalog::Health::stopped};
 }
 
 // Returns the warnings. `is_translated`: the request is a query whose text the client has not written.
@@ -162,6 +163,7 @@ Checked<bool> look_up(const statement::Context& context, const Job& job, std::st
     statement::Request request = request_for(context, job, std::move(text));
     request.pool = &context.own_queries;
     request.stays_here = stays_here;
+    request.worst_health.reset();
     auth::Caller unmetered = job.caller;
     unmetered.meter = nullptr;
     const Job own{unmetered, job.memory, job.began_us, job.timeout_ms, job.is_cancelled, job.has_left};

@@ -32,6 +32,7 @@ struct Job {
     std::int64_t began_us = 0, timeout_ms = 0;
     const std::atomic<bool>& is_cancelled;
     const std::atomic<bool>& has_left;  // the client has closed its connection
+    bool requires_current = false;      // weir.require_current
 };
 
 struct Answer {

@@ -349,7 +349,13 @@ Checked<Job> Session::begin_job(bool needs_turn) {
     if (needs_turn) wanted_ = Need::turn;
     if (engine_ == nullptr || (needs_turn && engine_->is_quick())) return Problem();
     wanted_ = Need::engine;
-    return Job{caller_, memory_, began_us, timeout_ms(), backend_->is_cancelled, has_left};
+    return Job{caller_,
+               memory_,
+               began_us,
+               timeout_ms(),
+               backend_->is_cancelled,
+               has_left,
+               variables_.value("weir.require_current") == "on"};
 }
 
 Checked<Share> Session::reserve(std::size_t bytes) {

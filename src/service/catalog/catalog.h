@@ -9,6 +9,7 @@
 #include "apply/definitions.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "catalog/health.h"
 #include "log/entry.h"
 #include "record/stream.h"
 #include "shard/handle.h"
@@ -48,6 +49,7 @@ class Catalog {
   public:
     virtual ~Catalog() = default;
     virtual std::shared_ptr<const CatalogSnapshot> snapshot() const = 0;
+    virtual HealthReport::Ptr health() const { return HealthReport::of(snapshot()); }  // as of snapshot()
     virtual shard::Handle& shard_of(const record::Stream& stream) = 0;
     virtual shard::Handle& home() = 0;  // this node's
 

@@ -725,6 +725,15 @@ Result<Changed> LocalCatalog::rebuild(const sql::RebuildView& statement) {
     return changed;
 }
 
+HealthReport::Ptr LocalCatalog::health() const {
+    const auto present = snapshot();
+    HealthReport::Ptr report = health_.get();
+    if (report != nullptr && report->definitions() == present) return report;
+    report = HealthReport::of(present, find_faults_ ? find_faults_(*present) : std::vector<Fault>(), report.get());
+    health_.set(report);
+    return report;
+}
+
 Status LocalCatalog::wait_built(ObjectId id, const std::string& name) {
     for (;;) {
         const std::uint64_t change = changes_.value();

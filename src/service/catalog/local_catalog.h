@@ -31,6 +31,9 @@ class LocalCatalog final : public Catalog {
     // The shard that the catalog proposes to; once, before any statement.
     void attach(shard::Handle& shard) { shard_ = &shard; }
     void set_claims(Claims claims) { claims_ = std::move(claims); }  // the same
+    // Sets what finds the faults that definitions do not show; once, before any read. It must be thread-safe.
+    using FindFaults = std::function<std::vector<Fault>(const CatalogSnapshot&)>;
+    void set_fault_finder(FindFaults find) { find_faults_ = std::move(find); }
     // From the apply thread. The first call after a start proposes again what a crash left half done.
     void on_definitions(std::shared_ptr<const apply::Definitions> definitions);
     // The same for statements that were half done at the last call already: another node began them, and may be gone.
@@ -38,6 +41,7 @@ class LocalCatalog final : public Catalog {
     void finish_abandoned();
 
     std::shared_ptr<const CatalogSnapshot> snapshot() const override { return snapshot_.get(); }
+    HealthReport::Ptr health() const override;  // the first caller after a change computes it
     shard::Handle& shard_of(const record::Stream&) override { return *shard_; }
     shard::Handle& home() override { return *shard_; }
     Result<Changed> create(const sql::CreateStream& statement) override;
@@ -89,6 +93,8 @@ class LocalCatalog final : public Catalog {
     Claims claims_;  // empty: this is shard 0, or the node is alone
     os::Snapshot<CatalogSnapshot> snapshot_{std::make_shared<CatalogSnapshot>()};
     mutable os::Progress changes_;  // of the snapshot
+    FindFaults find_faults_;        // may be empty
+    mutable os::Snapshot<HealthReport> health_{nullptr};
     std::atomic<bool> resumed_{false};
     // Ids whose catalog entry has been proposed to go. Several threads add to it; one that is lost is proposed twice.
     os::Snapshot<std::set<ObjectId>> finishing_{std::make_shared<std::set<ObjectId>>()};

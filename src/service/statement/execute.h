@@ -61,6 +61,9 @@ struct Request {
     HeldRows* held = nullptr;
     std::vector<std::string> returning = {};  // with `held`: the columns of RETURNING
     const query::TableRows* table = nullptr;  // a SELECT may read it besides the others
+    // A query fails if what it reads has a worse health, and warns if that is not current. Nothing: it does neither.
+    std::optional<catalog::Health> worst_health = catalog::Health::stopped;
+    bool hides_causes = false;  // it is told only the health and its time, as a limited key is
 
     std::int64_t deadline_us() const { return arrived_us + timeout_ms * 1000; }
 };

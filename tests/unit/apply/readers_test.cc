@@ -152,6 +152,25 @@ TEST_CASE("readers: a view that keeps too much stops, and so do those that read 
     CHECK(b.definitions->flow("best")->state.text() == "stopped: sums, which it reads, has stopped");
 }
 
+TEST_CASE("readers: from format 6 on, the checkpoint has when a view stopped, and whether it was ever built") {
+    for (const Format format : {Format::v5, Format::v6}) {
+        ReaderBench b([](ApplyOptions& options) { options.groups_max = 4; }, format);
+        b.view("sums", "SELECT * FROM (SELECT k, sum(n) AS n FROM s GROUP BY k)");
+        b.send("s", {{1, 1}, {2, 2}, {3, 0}, {4, 0}, {5, 0}, {6, 0}, {7, 0}, {8, 0}, {9, 0}});
+        b.view("never", "SELECT * FROM (SELECT k, sum(n) AS n FROM s GROUP BY k)");
+        b.make_live();
+        const FlowState sums = b.definitions->flow("sums")->state, never = b.definitions->flow("never")->state;
+        REQUIRE((sums.is_stopped() && never.is_stopped()));
+        CHECK((sums.stopped_ms != 0) == (format == Format::v6));
+        CHECK(!sums.has_no_rows);
+        CHECK(never.has_no_rows == (format == Format::v6));
+        b.checkpoint();
+        b.reopen_and_replay();
+        CHECK(b.definitions->flow("sums")->state == sums);
+        CHECK(b.definitions->flow("never")->state == never);
+    }
+}
+
 TEST_CASE("readers: the pairs of a join count towards the limit of its view, and those that go no longer do") {
     ReaderBench b([](ApplyOptions& options) { options.groups_max = 20; });
     REQUIRE(b.add({log::RaiseFormat{Format::v5}}));

@@ -20,6 +20,7 @@ interface Answer {
   columns: Column[];
   rows: string[];
   truncated: boolean;
+  unhealthy?: string | undefined; // why the rows are not current
   tookMs: number;
 }
 
@@ -31,11 +32,12 @@ function useChanges(views: string[], result: Resource<Answer>) {
   useEffect(() => {
     let held: Subscription[] = [];
     let timer: ReturnType<typeof setTimeout> | undefined;
+    const reload = () => visible.peek() && result.reload();
     const subscribe = () => {
       timer = undefined;
       if (result.loading.peek() && held.length > 0) return later(50);
       const before = held;
-      held = views.map((view) => listen({ topic: `views/${view}`, from: "end" }, { subscribed: () => visible.peek() && result.reload(), rows: changed, resync: changed, end: () => later(5000) }, 1));
+      held = views.map((view) => listen({ topic: `views/${view}`, from: "end" }, { subscribed: reload, health: reload, rows: changed, resync: changed, end: () => later(5000) }, 1));
       before.forEach((s) => s.close());
     };
     const later = (ms: number) => void (timer ??= setTimeout(subscribe, ms));
@@ -73,7 +75,7 @@ export function TileBox({ tile, run, views, polls, columns, now, isPast, handle,
     reader.take(await run(abort), true);
     const hasValue = answer.rows.some((row) => cells(row).some((value) => value !== "null"));
     emptySince.current = hasValue ? undefined : emptySince.current ?? Date.now();
-    return { ...answer, truncated: reader.end?.truncated ?? false, tookMs: performance.now() - began };
+    return { ...answer, truncated: reader.end?.truncated ?? false, unhealthy: reader.end?.health && reader.end.warnings?.[0], tookMs: performance.now() - began };
   }, (last) => (views.length > 0 && (polls || socketBlocked.peek()) ? Math.min(refreshMs, Math.max(700, 3 * (last?.tookMs ?? 0))) : refreshMs));
   useChanges(polls ? [] : views, result);
 
@@ -93,6 +95,7 @@ export function TileBox({ tile, run, views, polls, columns, now, isPast, handle,
     error && !isOffline ? ["failed", answer ? `Failed; showing the result of ${since(result.at.value)}: ${error.detail}` : `Failed: ${error.detail}`]
     : !answer ? ["loading", isOffline ? "The server is not responding." : ""]
     : isOffline || isOverdue ? ["old", `Not updated since ${since(result.at.value)}`]
+    : answer.unhealthy ? ["old", answer.unhealthy]
     // A series of days is a record, such as an uploaded file, and is not expected to be live.
     : hasEnded ? [drawn.stepMs < 86_400_000 ? "old" : "fresh", `No new data since ${since(end)}`]
     : ["fresh", ""];
@@ -109,7 +112,7 @@ export function TileBox({ tile, run, views, polls, columns, now, isPast, handle,
         {!answer ? state === "loading" && !note && <div class="bone" /> : emptySince.current !== undefined ? <p class="board-empty">No rows since {since(emptySince.current)}</p>
           : drawn ? <Figure drawn={drawn} display={display} title={tile.title} height="fill" /> : <Table answer={answer} name={tile.title} />}
       </div>
-      {note && <p class="board-note" title={note}><Icon name={state === "failed" ? "warn" : "clock"} /> {note}</p>}
+      {note && <p class="board-note" title={note}><Icon name={state === "failed" || note === answer?.unhealthy ? "warn" : "clock"} /> {note}</p>}
     </section>
   );
 }

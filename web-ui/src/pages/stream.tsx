@@ -7,6 +7,7 @@ import * as f from "../format.ts";
 import { unquote } from "../json.ts";
 import { useKeys } from "../keys.ts";
 import type { LiveEvent } from "../live.ts";
+import { HealthNotice } from "../health.tsx";
 import { may } from "../me.ts";
 import type { PageProps } from "../pages.ts";
 import { go, Link, query, setQuery, streamPath, viewPath } from "../router.tsx";
@@ -123,6 +124,7 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
       {(info.data.value?.settings.table || info.data.value?.settings.derived) && (
         <p class="dim">{info.data.value.settings.table ? "These are the changes of a table." : "This stream is derived from another."} <Link to={viewPath(name)}>{info.data.value.settings.table ? "Show its rows" : "Show its state"}</Link></p>
       )}
+      <HealthNotice key={name} name={name} />
       {info.data.value?.settings.undeclared && <Notices key={made} info={info.data.value} />}
       <nav class="tabs" aria-label={`Parts of ${name}`}>
         {tabs.filter(([id]) => id !== "send" || may("write")).map(([id, title]) => <Link key={id} to={streamPath(name, id)} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}

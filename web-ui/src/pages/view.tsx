@@ -1,6 +1,7 @@
 // One view: its rows as they change, its open windows against the watermark, what came too late, how it is made.
 import { ident, quote, rows, useResource } from "../api.ts";
 import * as f from "../format.ts";
+import { HealthNotice } from "../health.tsx";
 import { may } from "../me.ts";
 import type { PageProps } from "../pages.ts";
 import { SqlEditor } from "../pipeline/edit.tsx";
@@ -48,6 +49,7 @@ function One({ name, tab }: { name: string; tab: string }) {
       <Shown of={state} what="The view" all="views">
         {(s) => (
           <>
+            <HealthNotice name={name} saysOwn={s.view.state !== "live"} />
             <Why s={s} withholds={definition.data.value?.withholds ?? false} />
             <nav class="tabs" aria-label="Of this view">
               {Object.entries(tabs).filter(([id]) => (id === "windows" ? hasFixedWindows(s.view) : id !== "late" || s.view.windows !== null)).map(([id, title]) => (

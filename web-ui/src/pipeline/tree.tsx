@@ -3,6 +3,7 @@
 import { useMemo, useRef } from "preact/hooks";
 import { rows } from "../api.ts";
 import * as f from "../format.ts";
+import { type Health, healthWord } from "../health.tsx";
 import { now } from "../history.ts";
 import { type Lagging, slowness } from "../lag.ts";
 import { Link, streamPath, viewPath } from "../router.tsx";
@@ -12,13 +13,14 @@ import { Name } from "../ui/values.tsx";
 
 // `count` only grows, so it gives a rate. Connectors, groups and alerts have names of their own, and are leaves of the tree:
 // a source is filed under each stream or table that it fills.
-export const statement = `SELECT source, target, kind, NULL AS place, NULL AS state, NULL AS count, NULL AS lag_ms FROM sys.lineage
-UNION ALL SELECT relation, name, 'sink', connection, state, written, lag_ms FROM sys.sinks
-UNION ALL SELECT relation, name, 'source', connection, state, written, lag_ms FROM sys.sources WHERE relation IS NOT NULL
-UNION ALL SELECT t.relation, s.name, 'source', s.connection, iif(t.state = 'stopped', t.state, s.state), NULL, s.lag_ms
+export const statement = `SELECT source, target, kind, NULL AS place, NULL AS state, NULL AS count, NULL AS lag_ms, health, cause FROM sys.lineage
+  LEFT JOIN (SELECT name, health, cause FROM sys.health WHERE health <> 'current') ON name = target
+UNION ALL SELECT relation, name, 'sink', connection, state, written, lag_ms, nullif(health, 'current'), NULL FROM sys.sinks
+UNION ALL SELECT relation, name, 'source', connection, state, written, lag_ms, NULL, NULL FROM sys.sources WHERE relation IS NOT NULL
+UNION ALL SELECT t.relation, s.name, 'source', s.connection, iif(t.state = 'stopped', t.state, s.state), NULL, s.lag_ms, NULL, NULL
   FROM sys.source_tables t JOIN sys.sources s ON s.name = t.source WHERE s.relation IS NULL AND t.state <> 'skipped'
-UNION ALL SELECT r.value, name, 'alert', connection, iif(silenced_until IS NULL, state, 'silenced'), NULL, NULL FROM sys.alerts, json_each(reads) r
-UNION ALL SELECT stream, group_name, 'consumer group', NULL, NULL, sum(committed), max(lag_ms) FROM sys.group_offsets GROUP BY 1, 2`;
+UNION ALL SELECT r.value, name, 'alert', connection, iif(silenced_until IS NULL, state, 'silenced'), NULL, NULL, NULL, NULL FROM sys.alerts, json_each(reads) r
+UNION ALL SELECT stream, group_name, 'consumer group', NULL, NULL, sum(committed), max(lag_ms), NULL, NULL FROM sys.group_offsets GROUP BY 1, 2`;
 
 export interface Edge {
   source: string | null; // null: producers
@@ -28,6 +30,8 @@ export interface Edge {
   state: string | null;
   count: f.Num;
   lag_ms: f.Num;
+  health: Health | null; // of a relation, or of the one that a sink reads; null: it is current
+  cause: string | null; // the relation where that begins
 }
 export interface Graph {
   edges: Map<string | null, Edge[]>; // by source
@@ -62,13 +66,17 @@ export function useGraph(all: Edge[], streams: StreamRow[], views: Lagging[]): G
   }, [all, streams, views]);
 }
 
-// Why a box needs attention; nothing if it does not.
+// Why a box needs attention; nothing if it does not. Rows that are only behind need none: their source says why.
 export function trouble(g: Graph, e: Edge): string | undefined {
   if (e.state === "retrying") return `cannot ${e.kind === "sink" ? "write to" : "read from"} ${e.place}`;
   if (e.state === "stopped") return "has stopped";
   if (e.state === "firing") return "is firing";
   const view = isLeaf(e) ? undefined : g.views.get(e.target);
-  return view && slowness(view);
+  const own = view && slowness(view);
+  const isInherited = e.cause !== null && e.cause !== e.target;
+  if (!e.health || e.health === "behind" || (own !== undefined && !isInherited)) return own;
+  if (e.kind === "sink") return `reads rows that are ${healthWord(e.health)}`;
+  return `is ${healthWord(e.health)}${isInherited ? ` because of ${e.cause}` : ""}`;
 }
 
 // An arrow and all that follow it. `above` ends a cycle.
@@ -114,7 +122,7 @@ function Card({ e, box: { icon, kind, facts, to }, why }: { e: Edge; box: Box; w
   const inner = (
     <>
       <b><Icon name={why ? "warn" : icon} /> <Name of={e.target} /></b>
-      <small>{[kind, why ?? facts].filter(Boolean).join(" · ")}</small>
+      <small>{[kind, why ?? facts, !why && e.health].filter(Boolean).join(" · ")}</small>
     </>
   );
   return to ? <Link to={to} class="flow-box" title={e.target}>{inner}</Link> : <div class="flow-box">{inner}</div>;

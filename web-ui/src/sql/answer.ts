@@ -7,6 +7,7 @@ interface End {
   applied_index: string;
   elapsed_ms: number;
   warnings?: string[];
+  health?: string; // absent while it is current; the first warning says why
 }
 
 // {"columns":[...],"rows":[[...],...],"truncated":...}, in pieces that end anywhere.

@@ -3,6 +3,7 @@
 #include "apply/connector_state.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "cli/client/node_command.h"
 #include "cli/command.h"
@@ -133,6 +134,36 @@ std::string format_faults(const std::vector<Fault>& faults) {
                 " more: see SHOW SOURCES, SHOW SINKS and SHOW ALERTS in weir sql\n";
     }
     return text;
+}
+
+// Takes the rows of SHOW HEALTH, and gives one line to each cause, with the relations that suffer from it.
+std::string format_health(const RowSet& unhealthy) {
+    constexpr std::size_t readers_named_max = 5;
+    const auto text = [&unhealthy](const std::vector<Cell>& row, const char* name) {
+        const std::size_t at = unhealthy.column(name);
+        return at < row.size() && row[at].kind != Cell::Kind::null ? row[at].text : std::string();
+    };
+    std::string lines;
+    auto row = unhealthy.rows.begin();
+    for (std::size_t count = 0; row != unhealthy.rows.end() && count < fault_lines_max; count++) {
+        const std::string cause = text(*row, "cause"), health = text(*row, "health"), since = text(*row, "since");
+        std::string line = text(*row, "message");
+        if (line.empty()) line = concat(text(*row, "name"), " is ", health, since.empty() ? "" : " since ", since);
+        std::vector<std::string> readers;
+        for (++row; row != unhealthy.rows.end() && !cause.empty() && text(*row, "cause") == cause &&
+                    text(*row, "health") == health;
+             ++row)
+            readers.push_back(text(*row, "name"));
+        if (const std::size_t all = readers.size(); all > readers_named_max) {
+            readers.resize(readers_named_max);
+            readers.back() += concat(" and ", all - readers_named_max, " more");
+        }
+        lines += printable(line) + "\n";
+        if (!readers.empty()) lines += printable(concat("  also ", health, ": ", join_with(readers, ", "))) + "\n";
+    }
+    if (row != unhealthy.rows.end())
+        lines += concat("and ", people_count(unhealthy.rows.end() - row), " more: see SHOW HEALTH in weir sql\n");
+    return lines;
 }
 
 // How many streams there are, also where `listed` has not all of them. -1: the server does not say.
@@ -294,6 +325,7 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
         listed.is_known && listed.missing_shards.is_null() ? count_streams(client, streams) : -1;
     // A server that did not answer one SHOW would only make the caller wait again.
     const std::optional<std::vector<Fault>> faults = shown_views ? faults_of(client) : std::nullopt;
+    const std::optional<RowSet> unhealthy = faults ? try_select(client, "SHOW HEALTH") : std::nullopt;
     const std::string address = client.choice().address.text();
     const std::string cluster_body = client.get("/v1/cluster").answer.body;
     const Result<ClusterReport> cluster = parse_cluster(cluster_body);
@@ -319,6 +351,8 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
         add("dead_lettered_per_s", rate(dead));
         // CSV has no place for lists: `weir stream ls` and SHOW have them.
         if (format != OutputFormat::csv) add("faults", faults ? cell_of(faults_as_json(*faults)) : Cell());
+        if (format != OutputFormat::csv)
+            add("unhealthy", unhealthy ? Cell{Cell::Kind::json, format_array(*unhealthy)} : Cell());
         const auto all_of = [&](const RowSet& members, std::int64_t count) {
             if (format != OutputFormat::csv) return Cell{Cell::Kind::json, format_array(members)};
             return known_number(count);
@@ -356,6 +390,7 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
         head += "\n";
     }
     if (faults) head += format_faults(*faults);
+    if (unhealthy) head += format_health(*unhealthy);
     if (const Json said = parse_or_null(cluster_body); member(said, "format_waits_for").is_string())
         head += concat("data format ", integer_of(member(said, "format")),
                        " is not raised yet: ", printable(string_of(member(said, "format_waits_for"))), "\n");
@@ -370,14 +405,13 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
 
 void declare_status(Command& weir) {
     Command& status = weir.add("status", "show a server's health, cluster, streams, views and ingest rate");
-    status.help = {
-        "",
-        "  weir status\n"
-        "  weir status -o json | jq .ready\n"
-        "  weir status -o json | jq .cluster.highly_available\n",
-        "Rates are measured over one second. Exit code 0: healthy; 1: not ready; 3: the server cannot be\n"
-        "reached; 6: its cluster has no leader or no majority, so writes fail. Failing sinks and sources and\n"
-        "firing alerts are listed, and do not change the exit code.\n"};
+    status.help = {"",
+                   "  weir status\n"
+                   "  weir status -o json | jq .ready\n"
+                   "  weir status -o json | jq .cluster.highly_available\n",
+                   "Rates are measured over one second. Exit code 0: healthy; 1: not ready; 3: the server cannot be\n"
+                   "reached; 6: its cluster has no leader or no majority, so writes fail. Failing sinks and sources,\n"
+                   "firing alerts, and rows that are not current are listed, and do not change the exit code.\n"};
     status.with_output().asks([](const Asking& ask) -> Result<Exit> {
         os::StopSignals stop = TRY(os::StopSignals::take());
         return unless_stopped(stop, run_status(ask.console, ask.client, ask.format, stop.fd()));

@@ -92,6 +92,7 @@ struct Source {
     bool asks_last = false;  // the next page is the last events
     bool has_ended = false;
     std::deque<TailEvent> page{};  // read and not printed
+    std::string warning{};         // about its health, as it was last shown
     // While following.
     std::optional<EventStream> events{};
     std::string last_id{};
@@ -217,10 +218,11 @@ class TailRun {
         return std::nullopt;
     }
 
-    std::optional<Exit> ask(const Source& source, std::string query, TailPage& page) {
+    std::optional<Exit> ask(Source& source, std::string query, TailPage& page) {
         if (!options_.where.empty()) query += "&where=" + percent_encoded(options_.where);
         const Client::Outcome outcome = client_.get(source.path + "/events?" + query);
         if (!outcome.ok()) return refused(source, outcome.problem);
+        say_health(source, outcome.answer.warnings.substr(0, outcome.answer.warnings.find('\n')));
         Result<TailPage> answered = parse_tail_page(outcome.answer.body);
         if (!answered) return fail(answered.error());
         page = std::move(answered).value();
@@ -340,6 +342,8 @@ class TailRun {
             if (is_bounded_ && --source.left == 0) end(source, Exit::ok);
         } else if (event.event == "skipped") {
             say_skipped(source, integer_of(member(parse_or_null(event.data), "events"), -1));
+        } else if (event.event == "health") {
+            say_health(source, string_of(member(parse_or_null(event.data), "message")));
         } else if (event.event == "end") {
             const Result<Json> said = parse_json(event.data);
             const std::string code = said ? string_of(member(said.value(), "code")) : "";
@@ -364,6 +368,15 @@ class TailRun {
         }
         ::poll(fds.data(), fds.size(), static_cast<int>(std::max<std::int64_t>(until - now, 0)));
         return fds[0].revents != 0 || fds[1].revents != 0;
+    }
+
+    // An empty warning means that the stream is current.
+    void say_health(Source& source, std::string warning) const {
+        if (warning == source.warning) return;
+        console_.flush();
+        console_.say(warning.empty() ? concat("weir: ", source.stream, " is current again")
+                                     : "warning: " + printable(warning));
+        source.warning = std::move(warning);
     }
 
     void say_skipped(const Source& source, std::int64_t events) const {

@@ -179,6 +179,7 @@ std::string sql_request(const std::string& statement, const SqlOptions& options)
     if (!options.min_index.empty()) request["min_index"] = options.min_index;
     if (options.timeout_ms > 0) request["timeout_ms"] = options.timeout_ms;
     if (options.rows_max > 0) request["max_rows"] = options.rows_max;
+    if (options.requires_current) request["require_current"] = true;
     return to_text(request);
 }
 
@@ -257,6 +258,7 @@ std::optional<RowSet> try_select(Client& client, const char* statement) {
 void add_query_limits(Command& command, SqlOptions& options, std::string& timeout) {
     command.option("--timeout", &timeout, "TIME", "time limit, such as 30s; default 10s");
     command.option("--max-rows", &options.rows_max, "N", "maximum number of rows; default 10000").between(1, 0x1p40);
+    command.flag("--require-current", &options.requires_current, "fail instead of warning if the rows are not current");
 }
 
 void declare_sql(Command& weir) {

@@ -20,11 +20,12 @@ struct SqlOptions {
     std::string min_index{};      // "shard:index", "" none
     std::int64_t timeout_ms = 0;  // 0: the server's default
     std::int64_t rows_max = 0;    // 0: the server's default
+    bool requires_current = false;
 };
 
 struct Asking;
 struct Command;
-// --timeout and --max-rows.
+// --timeout, --max-rows and --require-current.
 void add_query_limits(Command& command, SqlOptions& options, std::string& timeout);
 
 // A syntax error in a script, if a statement before it would change something. Then none of the script is sent.

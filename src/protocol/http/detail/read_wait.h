@@ -31,6 +31,7 @@ inline bool wait_for_own_writes(const RouteContext& context, const Call& call, s
 }
 // Header lines for the answer; "" if the read is current.
 std::string freshness_fields(const statement::Freshness& freshness);
+std::string health_fields(const catalog::Fault& fault);         // the same for Weir-Health and Weir-Health-Since
 std::string catch_up_with_leader(const RouteContext& context);  // returns such lines
 
 // A place that a client kept must be one of this log: at most behind the end of what is committed here, for whoever

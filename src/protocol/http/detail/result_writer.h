@@ -32,12 +32,14 @@ struct ResultEnd {
     double elapsed_ms = 0;
     bool behind = false;  // the result lacks events that were acknowledged before the query came
     std::vector<std::string> warnings = {};
+    std::string_view health = {};  // of what the query has read, unless that is current. The first warning says why
 };
 
 // NDJSON and CSV hold rows and nothing else: what is to be said of the whole is said in fields, in front of the answer
 // where it is known by then, else behind it if there were more rows. Other formats say it themselves: "".
 std::string_view end_field_names(ResultFormat format);  // "A, B"
 std::string end_fields(ResultFormat format, const ResultEnd& end);
+std::string warning_fields(const std::vector<std::string>& warnings);  // an X-Warning for each
 
 // One value as JSON, shown by its column's type: TIMESTAMP as RFC 3339, BOOLEAN as true or false, BLOB as base64,
 // JSON as itself where it is valid, else as text.

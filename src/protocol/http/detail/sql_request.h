@@ -22,6 +22,7 @@ struct SqlRequest {
     std::int64_t timeout_ms = limits::sql_timeout_ms_default;
     std::int64_t rows_max = limits::sql_rows_default;
     ResultFormat format = ResultFormat::rows;
+    bool requires_current = false;
 };
 
 // From the body (the statement, or JSON) and the URL (format, and the rest for plain statements; query if there is no

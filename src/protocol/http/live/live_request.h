@@ -14,6 +14,8 @@
 //   {"op":"rows","id":N,"rows":[{"key":K,"row":{..}|null},...],"phase":"snapshot"|"changes","index":"0:17"}
 //   {"op":"resync","id":N,"columns":[..]}           more changed than was kept, or the view was replaced and may have
 //                                     other columns: forget its rows, all come again
+//   {"op":"health","id":N,"health":HEALTH,"since":TIME|null,"message":TEXT|null}    at first unless it is current,
+//                                     and then whenever it changes
 //   {"op":"point","id":N,"time":MS,"values":[..]}
 //   {"op":"skipped","id":N,"events":N|null,"reason":"retention","from":CURSOR}      null: it cannot be said how many
 //   {"op":"end","id":N,"code":CODE,"detail":TEXT,"cursor":CURSOR}                   nothing more comes of it

@@ -145,6 +145,9 @@ Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
     const auto snapshot = catalog::within(definitions_with(parts_.catalog, tail.name), client_of(tail).open.streams);
     const auto view = snapshot->view(snapshot->declared_name(tail.name));
     if (!view) return catalog::no_view(*snapshot, tail.name);
+    if (view->state.has_no_rows)
+        return Error{Errc::conflict,
+                     parts_.catalog.health()->worst_of(view->name).message_for(client_of(tail).open.streams)};
     shard::Handle* port = &parts_.catalog.home();
     for (const auto& stream : snapshot->streams)
         if (stream.value->id == view->stream) port = &parts_.catalog.shard_of(*stream.value);
@@ -254,6 +257,7 @@ void Tails::confirm(Tail& tail) {
         }
         say(tail, "subscribed", members);
     }
+    say_health(tail, *parts_.catalog.health());
     if (tail.topic == Topic::metrics) send_points();  // the newest there is: the next may be a second away
     enqueue(tail);
 }

@@ -120,6 +120,8 @@ class Tails {
         bool said_live = false;    // that it has caught up for the first time
         bool waits_large = false;  // its next page is large, and was held back
         TailFrom from;             // as it was asked for
+        // What it was last told: the health, and a hash of the cause.
+        std::pair<catalog::Health, std::size_t> said_health = {catalog::Health::current, 0};
         // A stream's.
         query::Cursor cursor;
         log::JournalPlace at;                 // of cursor, where known
@@ -212,6 +214,7 @@ class Tails {
     std::int64_t until_due(std::int64_t now_us) const;
 
     // Saying
+    void say_health(Tail& tail, const catalog::HealthReport& report);  // if it has changed
     void say(Tail& tail, std::string_view event, std::string_view members);
     void send(Client& client, std::string&& payload, std::string_view before = {}, std::string_view behind = {});
     void post(Client& client, std::string&& bytes, bool last, int status = 200);

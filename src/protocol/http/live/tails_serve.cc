@@ -1,9 +1,12 @@
 // What tails are sent, and when.
+#include "base/json_text.h"
 #include "base/limits.h"
 #include "http/live/live_text.h"
 #include "http/live/tails.h"
+#include "record/time.h"
 
 #include <algorithm>
+#include <functional>
 #include <span>
 #include <utility>
 
@@ -215,6 +218,11 @@ void Tails::tick(std::int64_t now_us) {
     check_catalog();
     feed_.age();
     send_points();
+    if (!tails_.empty()) {
+        const catalog::HealthReport::Ptr health = parts_.catalog.health();
+        for (auto& [id, tail] : tails_)
+            if (tail.phase != Phase::checking && may_be_told(client_of(tail))) say_health(tail, *health);
+    }
     for (auto& [id, client] : clients_) {
         // A WebSocket's pings are the loop's. Who has bytes on their way is not idle; who does not take them must not
         // get more, which would look like progress.
@@ -542,6 +550,23 @@ void Tails::serve_metrics(Tail& tail) {
 }
 
 // ---- saying ---------------------------------------------------------------------------------------------------------
+
+void Tails::say_health(Tail& tail, const catalog::HealthReport& report) {
+    if (tail.topic == Topic::metrics) return;
+    const catalog::Fault fault = report.worst_of(tail.name);
+    const Client& client = client_of(tail);
+    const bool is_current = fault.health == catalog::Health::current;
+    const bool has_cause = !is_current && !client.open.streams.is_limited();
+    const std::pair now(fault.health, has_cause ? std::hash<std::string>()(fault.why) : 0);
+    if (std::exchange(tail.said_health, now) == now) return;
+    const std::string since = record::format_rfc3339(fault.since_ms), message = fault.message_for(client.open.streams);
+    const RawJson null{"null"};
+    const std::string object =
+        json_object({{"health", std::string_view(enum_name(fault.health))},
+                     fault.since_ms != 0 ? JsonMember("since", since) : JsonMember("since", null),
+                     is_current ? JsonMember("message", null) : JsonMember("message", message)});
+    say(tail, "health", client.is_socket ? ',' + object.substr(1, object.size() - 2) : object);
+}
 
 // A WebSocket's message {"op":event,"id":..} with further members, or a server-sent event with them as its data.
 void Tails::say(Tail& tail, std::string_view event, std::string_view members) {

@@ -4,6 +4,7 @@
 #include "base/json_text.h"
 #include "http/detail/call.h"
 #include "http/detail/read_wait.h"
+#include "http/detail/result_writer.h"
 #include "http/live/live_request.h"
 #include "http/live/live_text.h"
 #include "query/histogram.h"
@@ -133,6 +134,9 @@ Result<Answer> handle_events(const RouteContext& context, const Call& call, cons
         page = TRY(query::read_events(context.parts.disk, query));
     }
     Answer answer;
+    if (const catalog::Fault fault = context.parts.catalog.health()->worst_of(stream->name);
+        fault.health != catalog::Health::current)
+        answer.headers = health_fields(fault) + warning_fields({fault.message_for(call.caller.streams)});
     std::string& out = answer.body;
     out.reserve(answer_head_bytes + room_for(page.events));
     out += "{\"events\":[";

@@ -1,4 +1,5 @@
 // GET and POST /v1/sql: a statement (statement/execute.h), and its rows as they come.
+#include "base/reason.h"
 #include "http/detail/bearer.h"
 #include "http/detail/call.h"
 #include "http/detail/ingest_plan.h"
@@ -37,7 +38,16 @@ class AnswerSink : public query::ResultSink {
 
     void begin_read(const statement::Freshness& freshness, std::int64_t deadline_us) {
         is_read_ = true;
+        is_behind_ = !freshness.is_current();
         fields_ = freshness_fields(freshness);
+        if (!freshness.faults.empty()) {
+            health_ = enum_name(freshness.faults.front().health);
+            fields_ += health_fields(freshness.faults.front());
+        }
+        if (!end_field_names(format_).empty()) {
+            fields_ += warning_fields(freshness.warnings);
+            warnings_in_head_ = std::ssize(freshness.warnings);
+        }
         reply_.wait_until(deadline_us);
     }
     bool columns(const std::vector<query::QueryColumn>& columns) override {
@@ -65,7 +75,9 @@ class AnswerSink : public query::ResultSink {
 
     // The whole answer, or nothing if its beginning was sent already.
     Result<Answer> finish(ResultEnd end) {
-        end.behind = !fields_.empty();
+        end.behind = is_behind_;
+        end.health = health_;
+        end.warnings.erase(end.warnings.begin(), end.warnings.begin() + warnings_in_head_);
         if (format_ == ResultFormat::parquet) {
             TRY(parquet_.end(text_));
             for (std::string& warning : parquet_.warnings())
@@ -107,8 +119,10 @@ class AnswerSink : public query::ResultSink {
 
     const RouteContext& context_;
     ResultFormat format_;
-    bool is_read_ = false;
-    std::string fields_;  // of the answer's head
+    bool is_read_ = false, is_behind_ = false;
+    std::string_view health_;
+    std::string fields_;                   // of the answer's head
+    std::ptrdiff_t warnings_in_head_ = 0;  // those about health, because few clients read trailers
     ResultWriter writer_;
     ParquetResult parquet_;
     Status written_;
@@ -119,6 +133,7 @@ class AnswerSink : public query::ResultSink {
 
 Problem statement_problem(const statement::Outcome& outcome, const std::string& text) {
     const Error& error = outcome.summary.error();
+    if (error.reason == Reason::not_current) return {.status = 409, .code = "not_current", .detail = error.detail};
     switch (outcome.cause) {
         case statement::Cause::statement:
             break;
@@ -167,6 +182,7 @@ Result<Answer> handle_sql(const RouteContext& context, const Call& call, const P
         if (value.type == store::ValueType::real && context.parts.catalog.snapshot()->format < Format::v5)
             value.text.clear();
     AnswerSink sink(context, asked.format, reply);
+    const bool is_shared_tile = call.route->handler != handle_sql;
     const statement::Request request{
         .text = std::move(asked.statement),
         .parameters = std::move(asked.parameters),
@@ -178,8 +194,10 @@ Result<Answer> handle_sql(const RouteContext& context, const Call& call, const P
         .on_read = [&sink](const statement::Freshness& freshness,
                            std::int64_t until_us) { sink.begin_read(freshness, until_us); },
         // A shared dashboard's link is checked only here.
-        .may_pass = call.route->handler == handle_sql,
-        .was_passed = call.was_passed};
+        .may_pass = !is_shared_tile,
+        .was_passed = call.was_passed,
+        .worst_health = asked.requires_current ? catalog::Health::current : catalog::Health::stopped,
+        .hides_causes = is_shared_tile};
     const statement::Outcome outcome = statement::execute(context.statements, call.caller, request, sink);
     if (outcome.elsewhere) {
         reply.pass_to(*outcome.elsewhere, outcome.is_read);

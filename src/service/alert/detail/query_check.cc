@@ -96,6 +96,7 @@ Result<query::QuerySummary> run_as_author(const Parts& parts, const Definition& 
     request.rows_max = message_rows_max;
     request.arrived_us = parts.statements.clock.monotonic_us();
     request.pool = &pool;
+    request.worst_health = catalog::Health::incomplete;  // on rows that no longer change it would stay quiet for good
     return statement::execute(parts.statements, author, request, sink).summary;
 }
 

@@ -45,7 +45,7 @@ void members_of_source_table(auto& t, const auto& visit) {
     visit("warning", t.warning), visit("is_filled", t.is_filled), visit("copies", t.copies);
     visit("copied_rows", t.copied_rows), visit("estimated_rows", t.estimated_rows), visit("refused", t.refused);
     visit("published", t.published), visit("dropped_columns", t.dropped_columns);
-    visit("generated_columns", t.generated_columns);
+    visit("generated_columns", t.generated_columns), visit("fault_ms", t.fault_ms);
     visit("dropped_lsn", t.dropped_lsn), visit("file", t.file), visit("altered", t.altered);
     visit("partitions", t.partitions), visit("enum_labels", t.enum_labels);
 }
@@ -53,6 +53,7 @@ void members_of_source_table(auto& t, const auto& visit) {
 void members_of_mirrored_column(auto& c, const auto& visit) {
     visit("number", c.number), visit("name", c.name), visit("type_id", c.type_id), visit("type", c.type);
     visit("path", c.path), visit("own_number", c.own_number), visit("is_dropped", c.is_dropped);
+    visit("dropped_ms", c.dropped_ms);
 }
 
 void members_of_progress(auto& p, const auto& visit) {
@@ -61,7 +62,7 @@ void members_of_progress(auto& p, const auto& visit) {
     visit("are_numbers", p.are_numbers), visit("followed", p.followed);
     visit("warning", p.warning), visit("refused_in_a_row", p.refused_in_a_row), visit("skip_revision", p.skip_revision);
     visit("has_begun", p.has_begun), visit("types", p.types), visit("types_revision", p.types_revision);
-    visit("retries", p.retries), visit("added_columns", p.added_columns);
+    visit("retries", p.retries), visit("added_columns", p.added_columns), visit("fault_ms", p.fault_ms);
     visit("column_names", p.column_names), visit("named_in", p.named_in);
     visit("stalled_since_ms", p.stalled_since_ms);
 }
@@ -228,37 +229,49 @@ SourceTable decode_source_table(std::string_view text) {
 }
 
 std::string table_part(std::size_t index) {
-    return concat("table.", index);
+    return concat(table_part_prefix, index);
+}
+
+std::optional<SourceTable> table_at(const apply::ObjectMap& objects, const Definition& source, std::size_t index) {
+    const bool has_only_into = source.has_into() && source.tables.empty();
+    const Revised stored = find_state(objects, source.id, table_part(index));
+    if (stored.revision == 0 && index >= (has_only_into ? 1 : source.tables.size())) return std::nullopt;
+    SourceTable table = decode_source_table(stored.text);
+    if (stored.revision == 0 || (source.has_into() && table.relation_id != source.relation_id)) {
+        const FoundTable first = has_only_into
+                                     ? FoundTable{source.said.target, source.said.relation, source.relation_id}
+                                     : source.tables[index];
+        table = {};
+        table.target = first.target;
+        table.relation = first.relation;
+        table.relation_id = first.relation_id;
+        table.is_created = first.is_created;
+        table.error = first.error;
+        table.id = first.id;
+        table.first_numbers = first.first_numbers;
+        if (!table.error.empty()) table.state = MirrorState::skipped;
+        return table;
+    }
+    if (table.epoch != source.epoch) table.is_dropped = false;
+    const bool is_resumed =
+        table.state == MirrorState::stopped && table.revision != source.revision && !source.is_paused;
+    if (table.state == MirrorState::skipped || (!is_resumed && table.epoch == source.epoch)) return table;
+    table.state = MirrorState::copying;
+    table.error.clear();
+    return table;
 }
 
 std::vector<SourceTable> tables_of(const apply::ObjectMap& objects, const Definition& source) {
-    if (source.slot.empty()) return {};
-    std::vector<FoundTable> first = source.tables;
-    if (source.has_into() && first.empty()) first = {{source.said.target, source.said.relation, source.relation_id}};
     std::vector<SourceTable> tables;
-    for (std::size_t index = 0;; index++) {
-        const Revised stored = find_state(objects, source.id, table_part(index));
-        if (stored.revision == 0 && index >= first.size()) return tables;
-        SourceTable& table = tables.emplace_back(decode_source_table(stored.text));
-        if (stored.revision == 0 || (source.has_into() && table.relation_id != source.relation_id)) {
-            table = {};
-            table.target = first[index].target;
-            table.relation = first[index].relation;
-            table.relation_id = first[index].relation_id;
-            table.is_created = first[index].is_created;
-            table.error = first[index].error;
-            table.id = first[index].id;
-            table.first_numbers = first[index].first_numbers;
-            if (!table.error.empty()) table.state = MirrorState::skipped;
-            continue;
-        }
-        if (table.epoch != source.epoch) table.is_dropped = false;
-        const bool is_resumed =
-            table.state == MirrorState::stopped && table.revision != source.revision && !source.is_paused;
-        if (table.state == MirrorState::skipped || (!is_resumed && table.epoch == source.epoch)) continue;
-        table.state = MirrorState::copying;
-        table.error.clear();
-    }
+    if (source.slot.empty()) return tables;
+    while (std::optional<SourceTable> table = table_at(objects, source, tables.size()))
+        tables.push_back(std::move(*table));
+    return tables;
+}
+
+bool was_copied_before_tables(const Definition& source, const Progress& progress, const SourceTable& table) {
+    const bool is_from_now = source.said.from == sql::ChangeConnector::From::now;
+    return table.epoch.empty() && (is_from_now ? progress.slot.lsn : progress.slot.copied) != 0;
 }
 
 std::vector<Definition> definitions_in(const apply::ObjectMap& objects) {

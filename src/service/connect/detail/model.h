@@ -31,6 +31,7 @@ inline constexpr const char* definition_kind = "connector";
 inline constexpr const char* state_kind = "connector_state";
 inline constexpr const char* progress_part = "progress";
 inline constexpr const char* errors_part = "errors";
+inline constexpr const char* table_part_prefix = "table.";
 inline constexpr const char* request_part = "verify";
 inline constexpr const char* verification_part = "verified";
 inline constexpr std::size_t refusals_kept = 100;
@@ -115,6 +116,7 @@ struct MirroredColumn {
     std::string path;              // of the mirror's column that it fills; empty: it is left out
     std::uint32_t own_number = 0;  // of that column, from format 5 on
     bool is_dropped = false;       // and the mirror's column keeps its values
+    std::int64_t dropped_ms = 0;   // when the source noticed that; 0: unknown
     bool operator==(const MirroredColumn&) const = default;
 };
 
@@ -129,7 +131,8 @@ struct SourceTable {
     std::int64_t revision = 0;  // of the definition under which it was last inspected
     MirrorState state = MirrorState::copying;
     std::string error = {}, warning = {};
-    bool is_filled = false;  // a copy has ended, in any epoch
+    std::int64_t fault_ms = 0;  // as in Progress
+    bool is_filled = false;     // a copy has ended, in any epoch
     std::int64_t copies = 0, copied_rows = 0, estimated_rows = 0;
     std::int64_t refused = 0;  // since the last whole copy began
     // PostgreSQL's table at the last inspection.
@@ -149,10 +152,13 @@ std::string table_part(std::size_t index);
 // Returns a source's tables by their index, in the state that the last RESUME has left them in. Those of an earlier
 // epoch keep it until a run has inspected them.
 std::vector<SourceTable> tables_of(const apply::ObjectMap& objects, const Definition& source);
+// Returns one of them, or nothing if the source has fewer.
+std::optional<SourceTable> table_at(const apply::ObjectMap& objects, const Definition& source, std::size_t index);
 
 struct Progress {
     ConnectorState state = ConnectorState::running;
-    std::string error;  // why it is retrying or has stopped
+    std::string error;          // why it is retrying or has stopped
+    std::int64_t fault_ms = 0;  // since when a source has not been running, as with_fault_time() notes it; 0: unknown
     std::string node;
     std::int64_t revision = 0;  // of the definition that it ran under
     std::string epoch;
@@ -184,6 +190,8 @@ struct Progress {
 };
 std::string encode_progress(const Progress& progress);
 Progress decode_progress(std::string_view text);
+// A source of version 0.3 has only its progress, until a run of this version has inspected its table.
+bool was_copied_before_tables(const Definition& source, const Progress& progress, const SourceTable& table);
 
 struct Refusal {
     std::int64_t time_ms = 0;

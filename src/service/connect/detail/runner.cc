@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "connect/detail/dead_letter.h"
+#include "connect/source_faults.h"
 #include "intake/lines.h"
 #include "obs/log.h"
 #include "os/inbox.h"
@@ -382,6 +383,7 @@ void Runner::note_progress(const std::string& id, const std::string& progress) {
 // If the entry fails, the run ends, and the next one reads the parts again.
 std::string Runner::next_section(const std::string& id, const std::string& name, std::string text) {
     Revised& object = part(id, name);
+    if (definition_.said.is_source) text = with_fault_time(name, std::move(text), object.text, parts_.clock.wall_ms());
     replaced_[state_name(id, name)] = std::exchange(object, {object.revision + 1, id, std::move(text)});
     return log::encode_section(log::ObjectPut{state_kind, state_name(id, name), object.body()});
 }

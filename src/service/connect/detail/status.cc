@@ -71,7 +71,6 @@ Status measure_lag(const Parts& parts, std::unique_ptr<store::Reader>& reader, c
     return {};
 }
 
-// A source of version 0.3 has only its progress, until a run of this version has inspected its table.
 std::vector<SourceTable> shown_tables(const apply::ObjectMap& objects, const Definition& source) {
     if (source.slot.empty()) return {};
     std::vector<SourceTable> tables = tables_of(objects, source);
@@ -79,9 +78,7 @@ std::vector<SourceTable> shown_tables(const apply::ObjectMap& objects, const Def
     Progress progress = decode_progress(find_state(objects, source.id, progress_part).text);
     if (progress.epoch != source.epoch) progress = {};
     for (SourceTable& table : tables) {
-        const bool is_from_now = source.said.from == sql::ChangeConnector::From::now;
-        if (table.epoch.empty() && (is_from_now ? progress.slot.lsn : progress.slot.copied) != 0)
-            table.state = MirrorState::running;
+        if (was_copied_before_tables(source, progress, table)) table.state = MirrorState::running;
         if (progress.state != ConnectorState::stopped || progress.revision != source.revision ||
             table.state == MirrorState::skipped)
             continue;
@@ -182,14 +179,24 @@ bool sees_relation(const catalog::CatalogSnapshot& visible, const Definition& si
     return (stream && stream->id.packed() == sink.relation_id) || (view && view->id.packed() == sink.relation_id);
 }
 
+// The health of the rows that a sink reads. Its own is in `state`.
+void add_health(const catalog::Fault& fault, const sql::StreamScope& scope, std::vector<query::OwnedValue>& row) {
+    const bool has_message = fault.health != catalog::Health::current && !scope.is_limited();
+    row.insert(row.end(), {text_or_null(enum_name(fault.health)),
+                           number_or_null(fault.since_ms != 0 ? std::optional(fault.since_ms) : std::nullopt),
+                           text_or_null(has_message ? fault.message() : "")});
+}
+
 query::ServerTable status_table(const Parts& parts, bool of_sources) {
     const std::string columns = concat(
         "name TEXT, relation TEXT, connection TEXT, target TEXT, state TEXT, node TEXT, written INTEGER, refused "
         "INTEGER, lag INTEGER, lag_ms INTEGER, ",
         of_sources ? "error TEXT, statement TEXT, warning TEXT, slot TEXT, slot_bytes INTEGER, slot_limit INTEGER"
-                   : "retain_used REAL, error TEXT, statement TEXT, dead_letters INTEGER, warning TEXT");
+                   : "retain_used REAL, error TEXT, statement TEXT, dead_letters INTEGER, warning TEXT, health TEXT, "
+                     "health_since TIMESTAMP, health_message TEXT");
     const auto rows_within = [parts, of_sources](const sql::StreamScope& scope) {
         const auto visible = catalog::within(parts.catalog.snapshot(), scope);
+        const catalog::HealthReport::Ptr health = parts.catalog.health();
         query::OwnedRows rows;
         for (const ConnectorStatus& one : statuses(parts, of_sources, true)) {
             if (scope.is_limited() && (of_sources || !sees_relation(*visible, one.definition))) continue;
@@ -206,6 +213,7 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
             if (!of_sources) row.push_back({used_type, 0, one.retain_used.value_or(0), {}});
             row.insert(row.end(), {text_or_null(progress.error), text_or_null(one.definition.statement())});
             if (!of_sources) row.insert(row.end(), {number_or_null(one.dead_letters), text_or_null(progress.warning)});
+            if (!of_sources) add_health(health->worst_of(said.relation), scope, row);
             if (of_sources)
                 row.insert(row.end(), {text_or_null(progress.warning), text_or_null(one.definition.slot),
                                        number_or_null(one.of_slot(progress.slot.bytes)),

@@ -137,6 +137,7 @@ class ColumnFollower {
             if (alters_ && !old.is_dropped && TRY(alter("DROP COLUMN " + sql::quoted_name(own->name)))) continue;
             kept_.push_back(old);
             kept_.back().is_dropped = true;
+            if (!old.is_dropped) kept_.back().dropped_ms = table_.job.clock.wall_ms();
         }
         return {};
     }

@@ -10,6 +10,7 @@
 #include "statement/detail/column_warnings.h"
 #include "statement/detail/id_changes.h"
 #include "statement/detail/plain_views.h"
+#include "statement/detail/query_health.h"
 #include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
 #include "statement/detail/stored_members.h"
@@ -284,6 +285,7 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
         warn_of_lost_digits(column, present->format, outcome);
     if (const record::StreamPtr made = catalog.snapshot()->stream(create.name); made != nullptr && outcome.has_changed)
         std::ranges::move(warnings_of_columns(create, *made), std::back_inserter(outcome.summary.value().warnings));
+    if (as_written.query) warn_if_stopped(run, create.name, outcome);
     if (!as_written.query || as_written.query->is_from_topic) return outcome;
     if (!create.query->joins.empty()) warn_of_join_keys(run, create.name, outcome);
     if (const record::StreamPtr source = present->stream(create.query->stream);
@@ -320,6 +322,7 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
         create.or_replace ? replaced_view_warnings(run, create.name) : std::vector<std::string>();
     Outcome outcome = changed(run, catalog.create(create));
     if (outcome.has_changed) outcome.summary.value().warnings = std::move(of_sinks);
+    warn_if_stopped(run, create.name, outcome);
     const record::StreamPtr source = catalog.snapshot()->source(create.stream);
     const bool is_row_view = create.is_row_view || (source != nullptr && source->is_table());
     if (is_row_view || !create.joins.empty()) warn_of_join_keys(run, create.name, outcome);

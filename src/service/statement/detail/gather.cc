@@ -1,14 +1,17 @@
 // Rows that travel between shards: the tables that a query brings along, and whole queries whose request cannot be
 // passed on.
 //
-//   call:    is system u8 | count u32, {shard u16 | index u64} of min_index | the query (query/sent_rows.h)
-//   answer:  is behind u8 | stale ms i64, -1: not stale | the result
+//   call:    flags u8 | count u32, {shard u16 | index u64} of min_index | the query (query/sent_rows.h)
+//   answer:  is behind u8 | stale ms i64, -1: not stale | the faults, if they are wanted | the result
+//
+// The flags are "is system" and, from format 6 on, "wants the faults of what the query reads".
 #include "base/message.h"
 #include "query/groups.h"
 #include "query/sent_rows.h"
 #include "query/stored_tables.h"
 #include "sql/tokens.h"
 #include "statement/detail/placement.h"
+#include "statement/detail/query_health.h"
 #include "statement/detail/run.h"
 #include "statement/groups.h"
 #include "statement/other_shards.h"
@@ -26,9 +29,15 @@ namespace {
 
 constexpr std::int64_t answer_grace_ms = 2'000;  // for the other node to report its own deadline
 
-void rows_call_fields(auto& wire, auto& is_system, auto& min_index) {
-    wire(is_system);
+void rows_call_fields(auto& wire, auto& is_system, auto& wants_faults, auto& min_index) {
+    wire.flags(is_system, wants_faults);
     wire.list(min_index, [&](auto& wanted) { wire(wanted.shard, wanted.index); });
+}
+
+void fault_fields(auto& wire, auto& faults) {
+    wire.list(faults, [&](auto& fault) {
+        wire(fault.relation, fault.health, fault.since_ms, fault.why, fault.column, fault.origin, fault.has_no_rows);
+    });
 }
 
 query::RowsFrom rows_from(const Context& context, const std::string& name) {
@@ -73,7 +82,8 @@ class Gatherer {
             std::max<std::int64_t>((run_.request.deadline_us() - context.clock.monotonic_us()) / 1000, 1);
         std::string call;
         MessageWriter out(call);
-        rows_call_fields(out, is_system, run_.request.min_index);
+        const bool wants_faults = run_.checks_health && !is_system && context.catalog.snapshot()->format >= Format::v6;
+        rows_call_fields(out, is_system, wants_faults, run_.request.min_index);
         out.raw(query::encode_query(asked));
         std::vector<std::pair<ShardId, std::string>> calls;
         for (const ShardId shard : where)
@@ -84,8 +94,8 @@ class Gatherer {
         auto answer = answers.begin();
         for (const ShardId shard : where) {
             query::Pool& pool = is_system ? context.own_queries : context.queries;
-            auto result =
-                shard == shards_.own() ? query::run_to_bytes(pool, asked) : result_of(shard, std::move(*answer++));
+            auto result = shard == shards_.own() ? query::run_to_bytes(pool, asked)
+                                                 : result_of(shard, std::move(*answer++), wants_faults);
             if (!result && !may_lack.empty() && result.error().code == Errc::not_leader)
                 freshness_.missing.push_back(
                     concat(may_lack, " lacks the rows of shard ", shard.value, ": ", result.error().detail));
@@ -96,12 +106,16 @@ class Gatherer {
     }
 
   private:
-    Result<std::string> result_of(ShardId shard, Result<std::string> answer) {
+    Result<std::string> result_of(ShardId shard, Result<std::string> answer, bool has_faults) {
         if (!answer) return cluster::failed_in(shard, std::move(answer).error());
-        WireReader in(answer.value());
+        MessageReader in(answer.value());
         freshness_.is_behind |= in.u8() != 0;
         if (const std::int64_t stale_ms = in.i64(); stale_ms >= 0)
             freshness_.stale_ms = std::max(freshness_.stale_ms.value_or(0), stale_ms);
+        if (has_faults) fault_fields(in, freshness_.faults);
+        for (const catalog::Fault& fault : freshness_.faults)
+            in.require(fault.health <= catalog::Health::stopped);
+        if (!in.ok()) return malformed_call();
         answer.value().erase(0, answer.value().size() - in.left());
         return answer;
     }
@@ -120,7 +134,8 @@ class Gatherer {
                             " takes it beyond that; query it on its own, or create it in the shard of the other "
                             "tables with SHARD OF"};
         // Who looks for what is wrong needs these most when a shard is down.
-        const bool may_lack = is_system && where.size() > 1 && (run_.shows || name == "sys.alerts");
+        const bool may_lack =
+            is_system && where.size() > 1 && (run_.shows || name == "sys.alerts" || name == "sys.health");
         auto results = run_in(where, std::move(all), is_system, may_lack ? name : "");
         if (!results) return results.error().code == Errc::too_large ? too_large : std::move(results).error();
         query_.tables.push_back({name, {}, {}});
@@ -147,12 +162,18 @@ Result<std::optional<std::string>> gather(const Run& run, query::QueryRequest& q
     if (!brought && brought.error().code == Errc::not_found) {
         query.tables.resize(given);
         freshness.missing.clear();
+        freshness.faults.clear();
         placed = TRY(place_query(run, query.sql, true));
         brought = gatherer.bring(placed, true);  // the query itself then says what does not exist
     }
     TRY(brought);
     if (placed.shard == run.context.shards->own()) return std::optional<std::string>();
-    return std::optional(std::move(TRY(gatherer.run_in({placed.shard}, query, false)).front()));
+    const std::size_t brought_faults = freshness.faults.size();
+    std::string result = std::move(TRY(gatherer.run_in({placed.shard}, query, false)).front());
+    // That shard has checked which of its columns the query reads.
+    for (std::size_t i = brought_faults; i < freshness.faults.size(); ++i)
+        freshness.faults[i].column.clear();
+    return std::optional(std::move(result));
 }
 
 Result<query::TableRows> ask_first_shard(const Run& run, std::string text) {
@@ -167,9 +188,9 @@ Result<query::TableRows> ask_first_shard(const Run& run, std::string text) {
 
 Result<std::string> answer_rows(const Context& context, std::string_view bytes) {
     MessageReader in(bytes);
-    bool is_system = false;
+    bool is_system = false, wants_faults = false;
     Request request{.text = {}, .committed = context.catalog.home().committed()};
-    rows_call_fields(in, is_system, request.min_index);
+    rows_call_fields(in, is_system, wants_faults, request.min_index);
     query::QueryRequest query = TRY(query::decode_query(in.take(in.left())));
     const Freshness freshness = TRY(wait_for_writes(context, request, query.timeout_ms));
     query.append_ms = context.catalog.home().append_clock_ms();
@@ -177,6 +198,10 @@ Result<std::string> answer_rows(const Context& context, std::string_view bytes) 
     std::string answer;
     MessageWriter out(answer);
     out(freshness.is_behind, freshness.stale_ms.value_or(-1));
+    if (wants_faults) {
+        const std::vector<catalog::Fault> faults = faults_of_query(context, query);
+        fault_fields(out, faults);
+    }
     out.raw(TRY(query::run_to_bytes(is_system ? context.own_queries : context.queries, query)));
     return answer;
 }

@@ -266,7 +266,9 @@ class Inserter {
             request.timeout_ms = std::max(request.timeout_ms, copy_page_ms);
         }
         query::Pool& pool = request.pool != nullptr ? *request.pool : run_.context.queries;
-        auto result = read_rows({run_.context, run_.caller, request, rows}, pool, std::move(text), rows);
+        Run reading{run_.context, run_.caller, request, rows};
+        reading.checks_health = purpose != Purpose::look;
+        auto result = read_rows(reading, pool, std::move(text), rows);
         TRY(Status(rows.status));
         if (result && result.value().truncated) return Error{Errc::too_large, "the query has too many rows"};
         if (result && purpose != Purpose::look && !has_query_warnings_) {

@@ -3,6 +3,7 @@
 #include "query/sent_rows.h"
 #include "query/tables.h"
 #include "statement/detail/plain_views.h"
+#include "statement/detail/query_health.h"
 #include "statement/detail/run.h"
 
 #include <algorithm>
@@ -78,6 +79,7 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
         result = TRY(std::move(gathered));
         query.timeout_ms = std::max<std::int64_t>(1, (deadline_us - clock.monotonic_us()) / 1000);
     }
+    TRY(check_health(run, query, freshness));
     if (run.request.on_read) run.request.on_read(freshness, deadline_us);
     auto summary = result ? query::replay_rows(*result, sink) : pool.run(query, sink);
     // To the pool, a client that is not waited for any longer looks like one that has gone.
@@ -85,8 +87,10 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
         return Error{Errc::deadline, "the query ran out of time while its client read the result"};
     if (!summary && expanded) return expanded->in_own_text(std::move(summary).error());
     if (!summary) return summary;
+    std::vector<std::string>& warnings = summary.value().warnings;
+    warnings.insert(warnings.begin(), freshness.warnings.begin(), freshness.warnings.end());
     for (std::string& why : freshness.missing)
-        summary.value().warnings.push_back(std::move(why));
+        warnings.push_back(std::move(why));
     return summary;
 }
 
@@ -115,7 +119,9 @@ Result<Freshness> wait_for_writes(const Context& context, const Request& request
     return Freshness{.is_behind = !is_visible};
 }
 
-Outcome perform(const Run& run, const sql::Select&) {
+Outcome perform(const Run& asked, const sql::Select&) {
+    Run run = asked;
+    run.checks_health = true;
     if (run.request.pool != nullptr) return {read_rows(run, *run.request.pool, run.request.text, run.sink)};
     query::Pool& pool = run.context.queries;
     const std::string& logged = run.request.logged_text.empty() ? run.request.text : run.request.logged_text;

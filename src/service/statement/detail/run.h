@@ -25,6 +25,7 @@ struct Run {
     query::ResultSink& sink;
     bool shows = false;                       // it is SHOW, which lists what the shards that answer have
     const query::TableRows* table = nullptr;  // that a query may read besides the others
+    bool checks_health = false;  // the query is the caller's, and not one that a statement needs for itself
 };
 
 inline constexpr std::chrono::seconds insert_patience{3600};  // for an INSERT that runs on another node

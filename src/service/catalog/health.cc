@@ -1,0 +1,161 @@
+#include "catalog/health.h"
+
+#include "apply/tables.h"
+#include "base/ascii.h"
+#include "record/time.h"
+#include "sql/reads.h"
+#include "sql/statement.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+namespace weir::catalog {
+namespace {
+
+// Adds the faults that a relation's own definition shows.
+void own_faults(const apply::Definitions& present, std::vector<Fault>& faults) {
+    for (const auto& [name, flow] : present.views) {
+        if (!flow->state.is_stopped()) continue;
+        faults.push_back(
+            {.relation = name,
+             .health = Health::stopped,
+             .since_ms = flow->state.stopped_ms,
+             .why = concat("the ", apply::flow_kind_name(flow->kind), ' ', name, " has stopped: ", flow->state.reason),
+             .has_no_rows = flow->state.has_no_rows});
+    }
+}
+
+Result<std::vector<sql::ColumnRead>> columns_read_by(const apply::Definitions& present,
+                                                     const apply::ViewDefinition& flow) {
+    const sql::FindStream find = [&present](std::string_view name) { return present.source(name); };
+    if (flow.kind == apply::FlowKind::view) return sql::flow_reads(TRY(sql::stored_view(flow.statement)), find);
+    const sql::Statement parsed = TRY(sql::parse(flow.statement));
+    const auto* const create = std::get_if<sql::CreateStream>(&parsed);
+    if (create == nullptr || !create->query) return std::vector<sql::ColumnRead>();
+    return sql::flow_reads(*create->query, find);
+}
+
+// A flow whose statement cannot be bound may read any column.
+bool is_affected(const apply::Definitions& present, const apply::ViewDefinition& flow, const Fault& fault) {
+    if (fault.column.empty()) return true;
+    const auto reads = columns_read_by(present, flow);
+    return !reads || std::ranges::any_of(reads.value(), [&fault](const sql::ColumnRead& read) {
+        return same_text(relation_of_table(read.table), fault.relation) && same_text(read.column, fault.column);
+    });
+}
+
+// Keeps the worst fault of each column, and of the whole relation.
+void add_fault(std::vector<Fault>& faults, Fault fault) {
+    const auto known = std::ranges::find(faults, fault.column, &Fault::column);
+    if (known == faults.end())
+        faults.push_back(std::move(fault));
+    else if (is_worse(fault, *known))
+        *known = std::move(fault);
+    std::ranges::stable_sort(faults, is_worse);
+}
+
+template <class Value>
+bool has_same_values(const NameMap<Value>& a, const NameMap<Value>& b) {
+    return std::ranges::equal(a, b, {}, &Named<Value>::value, &Named<Value>::value);
+}
+
+std::string since_text(std::int64_t since_ms) {
+    return since_ms == 0 ? "" : " since " + record::format_rfc3339(since_ms);
+}
+
+}  // namespace
+
+std::string Fault::message() const {
+    if (has_no_rows) return concat(relation, " has no rows to show, because its first build did not end: ", why);
+    return concat(relation, since_ms == 0 ? " is " : " has been ",
+                  health == Health::stopped ? "out of date" : enum_name(health), since_text(since_ms), ", because ",
+                  why);
+}
+
+std::string Fault::anonymous_message() const {
+    return concat("these rows are not current: their health ", since_ms == 0 ? "is '" : "has been '", enum_name(health),
+                  '\'', since_text(since_ms), ". An administrator can see the cause in sys.health");
+}
+
+Fault lost_column(std::string relation, std::string column, std::int64_t since_ms, std::string why) {
+    return {std::move(relation), Health::incomplete, since_ms, std::move(why), std::move(column)};
+}
+
+bool is_worse(const Fault& a, const Fault& b) {
+    if (a.health != b.health) return a.health > b.health;
+    if (a.has_no_rows != b.has_no_rows) return a.has_no_rows;
+    if (a.since_ms != b.since_ms) return a.since_ms < b.since_ms;
+    // A flow stops in the same entry as the one that it reads, and that one has the cause.
+    return !a.origin.empty() && b.origin.empty();
+}
+
+std::string_view relation_of_table(std::string_view table) {
+    for (const std::string_view suffix : {apply::changes_suffix, sql::late_suffix})
+        if (table.size() > suffix.size() && same_text(table.substr(table.size() - suffix.size()), suffix))
+            return table.substr(0, table.size() - suffix.size());
+    return table;
+}
+
+HealthReport::Ptr HealthReport::of(std::shared_ptr<const apply::Definitions> present, std::vector<Fault> faults,
+                                   const HealthReport* last) {
+    own_faults(*present, faults);
+    auto report = std::make_shared<HealthReport>();
+    if (!faults.empty()) {
+        const bool is_same = last != nullptr && last->origins_ == faults &&
+                             has_same_values(last->present_->views, present->views) &&
+                             has_same_values(last->present_->streams, present->streams);
+        report->by_relation_ =
+            is_same ? last->by_relation_ : std::make_shared<const ByRelation>(follow_lineage(*present, faults));
+    }
+    report->present_ = std::move(present);
+    report->origins_ = std::move(faults);
+    return report;
+}
+
+HealthReport::ByRelation HealthReport::follow_lineage(const apply::Definitions& present,
+                                                      const std::vector<Fault>& origins) {
+    ByRelation all;
+    std::map<ObjectId, std::vector<Fault>*> by_id;
+    for (const Fault& fault : origins) {
+        const auto* const stream = present.streams.find(fault.relation);
+        const auto* const flow = present.views.find(fault.relation);
+        if (stream == nullptr && flow == nullptr) continue;
+        add_fault(*(by_id[stream != nullptr ? stream->value->id : flow->value->id] = &all[fault.relation]), fault);
+    }
+    for (const apply::ViewPtr& flow : present.flows_in_order()) {
+        for (const ObjectId source : flow->sources) {
+            const auto upstream = by_id.find(source);
+            if (upstream == by_id.end() || source == flow->id) continue;  // a declared table reads its own changes
+            for (const Fault& fault : *upstream->second) {
+                if (!is_affected(present, *flow, fault)) continue;
+                add_fault(*(by_id[flow->id] = &all[flow->name]),
+                          {.relation = flow->name,
+                           .health = fault.health,
+                           .since_ms = fault.since_ms,
+                           .why = fault.why,
+                           .origin = fault.origin.empty() ? fault.relation : fault.origin});
+            }
+        }
+    }
+    return all;
+}
+
+std::span<const Fault> HealthReport::faults_of(std::string_view relation) const {
+    if (by_relation_ == nullptr) return {};
+    const auto found = by_relation_->find(relation);
+    return found == by_relation_->end() ? std::span<const Fault>() : std::span<const Fault>(found->second);
+}
+
+Fault HealthReport::worst_of(std::string_view relation) const {
+    const std::span<const Fault> faults = faults_of(relation);
+    return faults.empty() ? Fault() : faults.front();
+}
+
+std::size_t HealthReport::count(Health health) const {
+    if (by_relation_ == nullptr) return 0;
+    return static_cast<std::size_t>(
+        std::ranges::count(*by_relation_, health, [](const auto& item) { return item.second.front().health; }));
+}
+
+}  // namespace weir::catalog

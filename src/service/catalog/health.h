@@ -1,0 +1,85 @@
+// Health: whether the rows of a stream, table or view can be trusted, and if not, since when and why.
+//
+//   stopped flows, lost columns (own_faults() in health.cc) --+
+//   sources (connect/source_faults.h) ------------------------+--> along the lineage --> HealthReport
+//
+// A report follows from one catalog snapshot, so all nodes of a shard give the same one. Reports are immutable.
+#pragma once
+
+#include "apply/definitions.h"
+#include "base/enum_names.h"
+#include "base/name_map.h"
+#include "sql/stream_scope.h"
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::catalog {
+
+// From the best to the worst. Nodes send these numbers to each other.
+enum class Health : std::uint8_t { current, behind, incomplete, stopped };
+constexpr auto enum_names(Health /*unused*/) {
+    return std::array{"current", "behind", "incomplete", "stopped"};
+}
+
+// Why the rows of a relation are not current.
+struct Fault {
+    std::string relation = {};
+    Health health = Health::current;
+    std::int64_t since_ms = 0;  // 0: unknown, because the fault is older than data format 6
+    std::string why = {};       // follows "because", and says what to do: "the mirror orders has stopped: ..."
+    std::string column = {};    // only readers of this column are affected; empty: all readers
+    std::string origin = {};    // the relation upstream that it comes from; empty: this one
+    bool has_no_rows = false;   // a view that stopped before its first build had ended
+
+    std::string message() const;  // "revenue has been behind since TIME, because ..."
+    // The same without any name or cause, for limited keys and shared dashboards.
+    std::string anonymous_message() const;
+    std::string message_for(const sql::StreamScope& scope) const {
+        return scope.is_limited() ? anonymous_message() : message();
+    }
+    bool operator==(const Fault&) const = default;
+};
+
+// A column whose values have lost their meaning. Queries and flows that read it are incomplete, and no others.
+Fault lost_column(std::string relation, std::string column, std::int64_t since_ms, std::string why);
+
+// Of two faults with the same health, the older one is worse.
+bool is_worse(const Fault& a, const Fault& b);
+
+// Returns the relation whose rows a table of a query shows: the name without the suffix of changes or late events.
+std::string_view relation_of_table(std::string_view table);
+
+class HealthReport {
+  public:
+    using Ptr = std::shared_ptr<const HealthReport>;
+
+    // `faults` are those that the definitions do not show by themselves. With `last`, the lineage is followed again
+    // only if a fault or a definition has changed. Takes time in proportion to the number of flows.
+    static Ptr of(std::shared_ptr<const apply::Definitions> present, std::vector<Fault> faults = {},
+                  const HealthReport* last = nullptr);
+
+    const std::shared_ptr<const apply::Definitions>& definitions() const { return present_; }
+    bool is_all_current() const { return by_relation_ == nullptr; }
+    // The worst comes first. At most one of them has no column. The name may be in any letter case.
+    std::span<const Fault> faults_of(std::string_view relation) const;
+    // For a reader of all columns. Its health is `current` if there is no fault.
+    Fault worst_of(std::string_view relation) const;
+    std::size_t count(Health health) const;  // of relations, for a health other than `current`
+
+  private:
+    using ByRelation = std::map<std::string, std::vector<Fault>, NameLess>;
+    static ByRelation follow_lineage(const apply::Definitions& present, const std::vector<Fault>& origins);
+
+    std::shared_ptr<const apply::Definitions> present_;
+    std::vector<Fault> origins_;
+    std::shared_ptr<const ByRelation> by_relation_;  // null: there is no fault
+};
+
+}  // namespace weir::catalog

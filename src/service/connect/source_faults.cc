@@ -1,0 +1,193 @@
+#include "connect/source_faults.h"
+
+#include "apply/archive_objects.h"
+#include "connect/detail/model.h"
+#include "sql/tokens.h"
+
+#include <optional>
+#include <utility>
+
+namespace weir::connect {
+namespace {
+
+using catalog::Fault;
+using catalog::Health;
+using ObjectPtr = std::shared_ptr<const apply::CatalogObject>;
+
+template <class Value>
+struct DecodedObject {
+    ObjectPtr object;  // null: nothing is stored
+    std::shared_ptr<const Value> value;
+};
+
+ObjectPtr state_object(const apply::ObjectMap& objects, const Definition& source, std::string_view part) {
+    const auto found = objects.find({state_kind, state_name(source.id, part)});
+    return found == objects.end() ? nullptr : found->second;
+}
+
+// One source, as one snapshot has it.
+struct SourceView {
+    const Definition& definition;
+    std::int64_t defined_ms;  // the time of its last CREATE, PAUSE or RESUME
+    const Progress& progress;
+    std::int64_t lagging_since_ms;  // 0: its lag is within the limit
+    bool is_held;
+
+    std::string name() const { return sql::quoted_if_needed(definition.said.name); }
+    bool is_copying(const SourceTable& table) const {
+        return progress.slot.lsn == 0 ||
+               (table.state == MirrorState::copying && !was_copied_before_tables(definition, progress, table));
+    }
+};
+
+// `table` is null unless the source reads PostgreSQL.
+std::optional<Fault> fault_of_source(const SourceView& source, const record::Stream& filled, const SourceTable* table) {
+    const Definition& definition = source.definition;
+    const Progress& progress = source.progress;
+    const auto fault = [&](Health health, std::int64_t since_ms, const auto&... what) {
+        const std::string subject = filled.is_table() && table != nullptr
+                                        ? concat("the mirror ", filled.name, " of source ", source.name())
+                                        : concat("source ", source.name(), ", which fills ", filled.name, ',');
+        return Fault{filled.name, health, since_ms, concat(subject, ' ', what...)};
+    };
+    // A relation has been stale since the first of several troubles that follow each other.
+    const auto earliest = [&](std::int64_t fallback_ms) {
+        std::int64_t since_ms = fallback_ms;
+        for (const std::int64_t ms : {progress.fault_ms, table != nullptr ? table->fault_ms : 0})
+            if (ms != 0 && (since_ms == 0 || ms < since_ms)) since_ms = ms;
+        return since_ms;
+    };
+    if (progress.state == ConnectorState::stopped && progress.revision == definition.revision)
+        return fault(Health::stopped, earliest(0), "has stopped: ", progress.error);
+    if (table != nullptr && table->state == MirrorState::stopped)
+        return fault(Health::stopped, earliest(0), "has stopped: ", table->error);
+    if (definition.is_paused)
+        return fault(Health::behind, earliest(source.defined_ms), "is paused. To continue: RESUME SOURCE ",
+                     source.name());
+    if (source.is_held)
+        return fault(Health::behind, earliest(0), "is on hold after a restore. To continue: weir archive resume");
+    if (progress.state == ConnectorState::retrying)
+        return fault(Health::behind, earliest(0), "is retrying: ", progress.error);
+    if (table != nullptr && source.is_copying(*table)) {
+        const std::int64_t since_ms = earliest(0) != 0 ? earliest(0) : source.defined_ms;
+        return table->error.empty()
+                   ? fault(Health::behind, since_ms, "is copying ", table->target, ". It will catch up by itself")
+                   : fault(Health::behind, since_ms, "is retrying: ", table->error);
+    }
+    if (source.lagging_since_ms != 0)
+        return fault(Health::behind, source.lagging_since_ms, "lags by more than alerts.lag. See sys.sources");
+    return std::nullopt;
+}
+
+void add_dropped_columns(const SourceTable& table, const record::Stream& mirror, std::vector<Fault>& faults) {
+    for (const MirroredColumn& column : table.columns) {
+        if (!column.is_dropped) continue;
+        for (const record::Column& own : mirror.schema.columns) {
+            const bool is_it = own.path.size() == 1 && own.path[0].name == column.path &&
+                               (column.own_number == 0 || own.number == column.own_number);
+            if (!is_it) continue;
+            faults.push_back(catalog::lost_column(
+                mirror.name, own.name, column.dropped_ms,
+                concat("PostgreSQL has dropped the column ", own.name, " of the mirror ", mirror.name,
+                       ". Change what reads it, then ALTER TABLE ", sql::quoted_if_needed(mirror.name), " DROP COLUMN ",
+                       sql::quoted_if_needed(own.name))));
+        }
+    }
+}
+
+// By id, because the name may be somebody else's by now.
+const record::Stream* filled_relation(const catalog::CatalogSnapshot& present, const std::string& name,
+                                      std::uint64_t id) {
+    const auto* const found = present.streams.find(name);
+    return found != nullptr && found->value->id.packed() == id ? found->value.get() : nullptr;
+}
+
+template <class State>
+std::string stamped(std::string text, std::string_view stored, std::int64_t now_ms, State (*decode)(std::string_view),
+                    std::string (*encode)(const State&)) {
+    constexpr auto running = decltype(State::state)::running;
+    State next = decode(text);
+    std::int64_t fault_ms = 0;
+    if (next.state != running) {
+        const State before = decode(stored);
+        fault_ms = stored.empty() || before.state == running ? now_ms : before.fault_ms;
+    }
+    return std::exchange(next.fault_ms, fault_ms) == fault_ms ? std::move(text) : encode(next);
+}
+
+}  // namespace
+
+struct SourceFaults::Connector {
+    DecodedObject<Definition> definition;
+    DecodedObject<Progress> progress = {};
+    std::vector<DecodedObject<SourceTable>> tables = {};
+
+    // Brings the state of a source up to date.
+    void refresh(const apply::ObjectMap& objects) {
+        const Definition& source = *definition.value;
+        if (ObjectPtr object = state_object(objects, source, progress_part);
+            !progress.value || object != progress.object) {
+            Progress now = decode_progress(find_state(objects, source.id, progress_part).text);
+            if (now.epoch != source.epoch) now = {};
+            progress = {std::move(object), std::make_shared<const Progress>(std::move(now))};
+        }
+        for (std::size_t index = 0; !source.slot.empty(); index++) {
+            ObjectPtr object = state_object(objects, source, table_part(index));
+            if (index < tables.size() && tables[index].object == object) continue;
+            std::optional<SourceTable> table = table_at(objects, source, index);
+            if (!table) return tables.resize(index);
+            if (index == tables.size()) tables.emplace_back();
+            tables[index] = {std::move(object), std::make_shared<const SourceTable>(std::move(*table))};
+        }
+    }
+
+    void add_faults(const catalog::CatalogSnapshot& present, std::int64_t lag_ms_max,
+                    std::vector<Fault>& faults) const {
+        const Definition& source = *definition.value;
+        const std::int64_t lag_ms = progress.value->slot.lag_ms;
+        const SourceView view{source, definition.object->updated_at_ms, *progress.value,
+                              lag_ms > lag_ms_max ? progress.object->updated_at_ms - lag_ms : 0,
+                              apply::is_held(*present.objects)};
+        const auto add = [&](const record::Stream* filled, const SourceTable* table) {
+            if (filled == nullptr) return;
+            if (std::optional<Fault> fault = fault_of_source(view, *filled, table)) faults.push_back(std::move(*fault));
+            if (table != nullptr && filled->is_table()) add_dropped_columns(*table, *filled, faults);
+        };
+        if (source.slot.empty()) add(filled_relation(present, source.said.relation, source.relation_id), nullptr);
+        for (const DecodedObject<SourceTable>& table : tables)
+            add(filled_relation(present, table.value->relation, table.value->relation_id), table.value.get());
+    }
+};
+
+std::vector<Fault> SourceFaults::find(const catalog::CatalogSnapshot& present, std::int64_t lag_ms_max) {
+    const apply::ObjectMap& objects = *present.objects;
+    const std::shared_ptr<const Connectors> before = decoded_.get();
+    auto all = std::make_shared<Connectors>();
+    std::vector<Fault> faults;
+    for (auto at = objects.lower_bound({definition_kind, ""});
+         at != objects.end() && at->first.first == definition_kind; ++at) {
+        const auto& [name, object] = *at;
+        const auto known = before->find(name.second);
+        std::shared_ptr<const Connector>& connector = (*all)[name.second];
+        if (known != before->end() && known->second->definition.object == object)
+            connector = known->second;
+        else
+            connector = std::make_shared<const Connector>(
+                Connector{{object, std::make_shared<const Definition>(decode_definition(object->body[2]))}});
+        if (!connector->definition.value->said.is_source) continue;
+        auto source = std::make_shared<Connector>(*connector);
+        source->refresh(objects);
+        source->add_faults(present, lag_ms_max, faults);
+        connector = std::move(source);
+    }
+    decoded_.set(std::move(all));
+    return faults;
+}
+
+std::string with_fault_time(std::string_view part, std::string text, std::string_view stored, std::int64_t now_ms) {
+    if (part == progress_part) return stamped(std::move(text), stored, now_ms, decode_progress, encode_progress);
+    if (!part.starts_with(table_part_prefix)) return text;
+    return stamped(std::move(text), stored, now_ms, decode_source_table, encode_source_table);
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,24 @@
+// The health of what a statement reads or creates (catalog/health.h), as its caller may know it.
+#pragma once
+
+#include "catalog/health.h"
+#include "query/pool.h"
+#include "statement/detail/run.h"
+
+#include <string>
+#include <vector>
+
+namespace weir::statement {
+
+// Returns the faults of this shard's relations that the query reads, and that its scope has. A fault of a column counts
+// only if the query reads that column. `query.sql` has no plain views left.
+std::vector<catalog::Fault> faults_of_query(const Context& context, const query::QueryRequest& query);
+
+// Adds this shard's faults to those that other shards have put into `freshness`, and words the warnings.
+// Errors: conflict, if a view has no rows to show, or the request does not accept this health.
+Status check_health(const Run& run, const query::QueryRequest& query, Freshness& freshness);
+
+// After the CREATE of a flow: warns if it, or something that it reads, has stopped.
+void warn_if_stopped(const Run& run, const std::string& name, Outcome& outcome);
+
+}  // namespace weir::statement

@@ -1,0 +1,34 @@
+import test from "node:test";
+import { looks, Node, noFaults, tab } from "./harness.mjs";
+
+test("a stopped view shows on an open dashboard, in the pipeline, and on the screen of what reads it", async () => {
+  const node = await Node.start({ env: { WEIR_CONNECTIONS: '{ lake = { url = "file:///nonexistent/weir-lake" } }' } });
+  for (const statement of [
+    "CREATE TABLE items (id INTEGER PRIMARY KEY, k INTEGER)",
+    "CREATE MATERIALIZED VIEW pairs AS SELECT count(*) AS n FROM items a JOIN items b ON a.k = b.k",
+    "CREATE MATERIALIZED VIEW doubled AS SELECT 2 * n AS n FROM pairs",
+    "CREATE STREAM imports (n INTEGER)",
+    "CREATE SOURCE drops FROM lake('*.csv') INTO imports",
+    "PAUSE SOURCE drops",
+  ]) await node.sql(statement);
+  const tiles = [{ title: "Doubled", sql: "SELECT n FROM doubled", display: { refresh: "1d" } }, { title: "Items", sql: "SELECT count(*) FROM items" }];
+  await node.ask("/v1/dashboards/shop", { method: "PUT", body: JSON.stringify({ title: "Shop", tiles }), headers: { "Content-Type": "application/json" } });
+  const page = await tab(`${node.url}/dashboards/shop`);
+  await page.locator("[data-state=fresh]", { hasText: "Doubled" }).waitFor();
+  await node.sql("INSERT INTO items SELECT value, 1 FROM generate_series(1, 1001)");
+  await page.locator("[data-state=old]", { hasText: /doubled has been out of date since .* the view pairs has stopped/ }).waitFor();
+  await page.locator("[data-state=fresh]", { hasText: "Items" }).waitFor();
+  await looks(page, "health-tile");
+  await page.goto(`${node.url}/pipeline`);
+  await page.locator(".slow > .flow-step", { hasText: /doubled.*is out of date because of pairs/ }).waitFor();
+  await looks(page, "health-pipeline");
+  await page.goto(`${node.url}/v/doubled`);
+  await page.locator(".headline", { hasText: /These rows are out of date.*too many pairs/ }).waitFor();
+  await page.goto(`${node.url}/s/imports`);
+  await page.locator(".headline", { hasText: /These rows are behind.*RESUME SOURCE drops/ }).waitFor();
+  await looks(page, "health-stream");
+  await node.sql("DROP SOURCE drops");
+  await page.getByText("These rows are behind").waitFor({ state: "detached" });
+  noFaults(page);
+  await page.context().close();
+});
