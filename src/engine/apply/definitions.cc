@@ -246,7 +246,8 @@ Status Applier::define_stream(const log::DefineStream& define, std::int64_t appe
 // log.
 Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
     log::DefineStream define = sent;
-    const record::Stream& old = *stream.def;
+    const record::StreamPtr earlier = stream.def;
+    const record::Stream& old = *earlier;
     // CREATE proposed twice, as after a crash; or this very ALTER.
     if (define.version == 1 || (define.version == old.version && define.statement == old.statement)) return {};
     if (define.version != old.version + 1) {
@@ -319,7 +320,8 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
     record_change(def->id, def->name, define.author);
     tell_stream(def);
     if (recovered_ && outputs_.stream_altered) outputs_.stream_altered(facts_of(stream, false));
-    return flows_->restate(define.readers, last_append_ms_);
+    TRY(flows_->restate(define.readers, last_append_ms_));
+    return flows_->pass_on_paths(stream, old.schema);
 }
 
 // RENAME TO and SWAP WITH. Files, offsets and ids go by the stream's id, so only names change.

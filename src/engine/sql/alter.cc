@@ -5,6 +5,7 @@
 #include "record/time.h"
 #include "record/time_rule.h"
 #include "sql/alter_columns.h"
+#include "sql/column_paths.h"
 #include "sql/detail/parsers.h"
 #include "sql/flow_expressions.h"
 #include "sql/settle_stream.h"
@@ -171,7 +172,7 @@ Status add(CreateStream& stream, const AlterStream::NewColumn& added) {
                                             "add DEFAULT ..., or leave NOT NULL out");
     if (stream.schema.columns.size() == limits::columns_max)
         return error_at(added.position, concat("a stream has at most ", limits::columns_max, " columns"));
-    const auto has_path = [&column](const record::Column& other) { return other.path == column.path; };
+    const auto has_path = [&column](const record::Column& other) { return other.has_path(column.path); };
     if (stream.is_table && column.path == default_path(column.name) &&
         std::ranges::any_of(stream.schema.columns, has_path))
         return error_at(added.position,
@@ -254,7 +255,7 @@ std::string partitions_fault(const record::Schema& schema, std::int32_t count) {
 
 bool same_column(const record::Column& a, const record::Column& b) {
     return a.name == b.name && a.not_null == b.not_null && a.check_sql == b.check_sql &&
-           a.check_semantics == b.check_semantics && reads_alike(a, b);
+           a.check_semantics == b.check_semantics && reads_alike(a, b) && !gains_paths(a, b);
 }
 
 // `before`: the column's rule so far, or null. A column keeps its table of time zones until it is told otherwise.
@@ -320,7 +321,22 @@ Status settle_uuid(record::Column& column, const record::Column* before, Format 
     return column.subtype == record::Subtype::uuid ? require_format(in_force, Format::v5, "UUID EXACT") : Status();
 }
 
+Status check_format_6_parts(const record::Column& column, Format in_force) {
+    if (!column.further_paths.empty()) TRY(require_format(in_force, Format::v6, "a column with several paths"));
+    return column.default_keeps_null ? require_format(in_force, Format::v6, "IF ABSENT") : Status();
+}
+
+// A CREATE may leave out the paths that its columns have gained since, and the masks of those paths.
+Status keep_gained_paths(record::Schema& schema, const record::Schema& present) {
+    for (std::size_t c = 0; c < std::min(schema.columns.size(), present.columns.size()); ++c)
+        if (schema.columns[c].name == present.columns[c].name) (void)adopt_paths(schema.columns[c], present.columns[c]);
+    TRY(extend_masks(schema));
+    if (std::ranges::is_permutation(schema.masks, present.masks)) schema.masks = present.masks;
+    return {};
+}
+
 Status check_source(const record::Column& column, Format in_force) {
+    TRY(check_format_6_parts(column, in_force));
     if (column.subtype != record::Subtype::none)
         TRY(require_format(in_force, Format::v4, "the type " + column.declared_type()));
     if (column.number_format != record::NumberFormat::plain)
@@ -340,6 +356,7 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
         TRY(require_format(in_force, Format::v3, statement.is_table ? "a table" : "a derived stream"));
     if (statement.query && statement.query->is_from_topic) TRY(require_format(in_force, Format::v5, "FROM TOPIC"));
     number_columns(statement.schema, present, statement.is_table);
+    if (present != nullptr) TRY(keep_gained_paths(statement.schema, *present));
     statement.schema.revision = present != nullptr ? present->revision : 0;
     if (present != nullptr && present->may_have_tombstones()) remember_tombstones(statement.schema);
     if (!statement.schema.masks.empty()) TRY(require_format(in_force, Format::v4, "MASK"));
@@ -385,6 +402,8 @@ Status settle_stream(AlterStream& statement, Format in_force) {
     for (AlterStream::ColumnChange& change : statement.changes) {
         TRY(require_format(in_force, Format::v4, "changing a column"));
         if (change.from_now) TRY(require_format(in_force, Format::v5, "a DEFAULT with FROM NOW"));
+        if (change.kind == AlterStream::ColumnChange::Kind::path) TRY(require_format(in_force, Format::v6, "ADD FROM"));
+        TRY(check_format_6_parts(change.to.column, in_force));
         TRY(settle_time_rule(change.to.column, nullptr, in_force));
         TRY(settle_exactness(change.to.column, nullptr, in_force));
         TRY(settle_uuid(change.to.column, nullptr, in_force));
@@ -438,9 +457,10 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
         TRY(add(stream, added));
     if (changes_columns && !statement.keeps_numbers) number_columns(schema, nullptr, stream.is_table);
     const auto stays = [](const record::Column& a, const record::Column& b) {
-        return a.name == b.name && reads_alike(a, b);
+        return a.name == b.name && reads_alike(a, b) && !gains_paths(a, b);
     };
     if (std::ranges::mismatch(before.columns, schema.columns, stays).in1 != before.columns.end()) ++schema.revision;
+    TRY(extend_masks(schema));
     if (statement.masks) TRY(set_masks(stream, *statement.masks));
     TRY(check_masks(stream));
     TRY(bind_checks(stream, changes_columns ? 0 : columns_before));

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "record/exact_number.h"
 #include "record/time_rule.h"
+#include "sql/column_paths.h"
 #include "sql/detail/parsers.h"
 #include "sql/reads.h"
 #include "syntax/parser.h"
@@ -81,6 +82,7 @@ Status drop_column(CreateStream& stream, int index, std::int64_t position) {
 Result<ChangeKind> parse_change_kind(Cursor& cursor) {
     if (cursor.accept({"TYPE"}) || cursor.accept({"SET", "DATA", "TYPE"})) return ChangeKind::type;
     if (cursor.accept({"SET", "FROM"})) return ChangeKind::source;
+    if (cursor.accept({"ADD", "FROM"})) return ChangeKind::path;
     if (cursor.accept({"SET", "DEFAULT"}) || cursor.accept({"DROP", "DEFAULT"})) return ChangeKind::default_value;
     if (cursor.accept({"SET", "CHECK"}) || cursor.accept({"DROP", "CHECK"})) return ChangeKind::check;
     if (cursor.accept({"DROP", "NOT", "NULL"})) return ChangeKind::nullable;
@@ -89,7 +91,7 @@ Result<ChangeKind> parse_change_kind(Cursor& cursor) {
             "SET NOT NULL is not supported, because stored events may have no value; for new events, use SET CHECK "
             "(column IS NOT NULL)");
     return cursor.unexpected(
-        {"TYPE", "SET FROM", "SET DEFAULT", "SET CHECK", "DROP DEFAULT", "DROP CHECK", "DROP NOT NULL"});
+        {"TYPE", "SET FROM", "ADD FROM", "SET DEFAULT", "SET CHECK", "DROP DEFAULT", "DROP CHECK", "DROP NOT NULL"});
 }
 
 // Whether every value of a table's column fits the other type.
@@ -108,7 +110,7 @@ std::string table_change_fault(const record::Column& column, const AlterStream::
                       ", and a table's column can only become TEXT, REAL for INTEGER, or a DECIMAL with more digits "
                       "and the same scale. For another type, add a column and send the rows again");
     if (change.kind == ChangeKind::source)
-        return "the rows of a table are not read from their events again: add a column with that FROM";
+        return "the rows of a table are not read from their events again: use ADD FROM, or add a column with that FROM";
     if (change.kind == ChangeKind::nullable && column.stated_check().starts_with("_deleted IS TRUE OR "))
         return concat("the NOT NULL of column ", column.name, " is a part of its CHECK: use DROP CHECK or SET CHECK");
     if (change.kind == ChangeKind::default_value && column.not_null && change.to.column.default_sql.empty())
@@ -330,6 +332,12 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
             column.path = to.path;
             column.path_text = to.path_text;
             column.header = to.header;
+            column.further_paths.clear();
+            [[fallthrough]];
+        case ChangeKind::path:
+            for (const record::ColumnPath& path : to.paths())
+                if (const Status added = add_path(column, path, schema.masks); !added)
+                    return error_at(change.to.position, added.error().detail, added.error().code);
             break;
         case ChangeKind::default_value:
             if (change.from_now)
@@ -337,6 +345,11 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
             else
                 column.earlier_defaults.clear();
             column.default_sql = to.default_sql;
+            if (!change.from_now) column.default_keeps_null = to.default_keeps_null;
+            if (to.default_keeps_null && !column.default_keeps_null)
+                return error_at(change.to.position,
+                                "IF ABSENT also applies to the DEFAULTs of stored events, so it cannot be added by "
+                                "FROM NOW or in a table: add another column");
             stream.default_places[c] = change.to.default_places;
             break;
         case ChangeKind::check:
@@ -372,7 +385,7 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
 
 bool reads_alike(const record::Column& a, const record::Column& b) {
     // With NOT NULL, the DEFAULT also stands in for what cannot be read.
-    return a.stored_type() == b.stored_type() && a.path == b.path && a.source == b.source && a.header == b.header &&
+    return a.stored_type() == b.stored_type() && keeps_paths(a, b) && a.default_keeps_null == b.default_keeps_null &&
            a.default_sql == b.default_sql && (a.not_null == b.not_null || a.default_sql.empty()) &&
            a.earlier_defaults == b.earlier_defaults && a.number_format == b.number_format &&
            (a.time_rule == b.time_rule || (a.time_rule && b.time_rule && b.time_rule->continues(*a.time_rule)));

@@ -1,5 +1,6 @@
 #include "record/time.h"
 #include "record/time_rule.h"
+#include "sql/column_paths.h"
 #include "sql/detail/parsers.h"
 #include "sql/detail/view_aggregates.h"
 #include "sql/row_plan.h"
@@ -63,9 +64,12 @@ std::string column_text(const record::Column& column) {
         if (column.check_semantics >= 3) out += concat(" SEMANTICS ", column.check_semantics);
         if (column.check_semantics >= 4) out += " PRINTED " + quote_string(column.check_sql);
     }
-    if (!column.default_sql.empty()) out += " DEFAULT (" + column.default_sql + ")";
-    if (column.source != record::ColumnSource::value) return out + " FROM " + column.path_text;
-    if (column.path != default_path(column.name)) out += " FROM " + quote_string(column.path_text);
+    if (column.default_keeps_null)  // it also holds for earlier DEFAULTs
+        append_all(out, " DEFAULT (", column.default_sql.empty() ? "NULL" : column.default_sql, ") IF ABSENT");
+    else if (!column.default_sql.empty())
+        out += " DEFAULT (" + column.default_sql + ")";
+    const bool reads_its_name = column.path == default_path(column.name) && column.further_paths.empty();
+    if (column.source != record::ColumnSource::value || !reads_its_name) out += " FROM " + source_text(column);
     return out;
 }
 

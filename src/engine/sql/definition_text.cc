@@ -159,8 +159,9 @@ std::string written_type(const record::Column& column) {
     record::Column bare = column;
     bare.name = "c";
     bare.path = default_path(bare.name);
+    bare.further_paths.clear();
     bare.source = record::ColumnSource::value;
-    bare.not_null = false;
+    bare.not_null = bare.default_keeps_null = false;
     bare.check_sql = bare.default_sql = "";
     return written_column(std::move(bare), false).substr(2);
 }

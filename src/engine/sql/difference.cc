@@ -4,6 +4,7 @@
 #include "record/stream.h"
 #include "record/time.h"
 #include "record/time_rule.h"
+#include "sql/column_paths.h"
 #include "sql/definition_text.h"
 #include "sql/detail/parsers.h"
 #include "sql/same_sql.h"
@@ -16,8 +17,8 @@
 namespace weir::sql {
 namespace {
 
-bool has_same_source(const record::Column& a, const record::Column& b) {
-    return a.source == b.source && a.path == b.path && a.header == b.header;
+bool has_same_source(const record::Column& stored, record::Column wanted) {
+    return adopt_paths(wanted, stored);
 }
 
 // A column of version 0.3 has the type that it was declared with, although it is not exact.
@@ -47,7 +48,7 @@ class StreamComparison {
         if (!stored_.query) {
             match_columns();
             TRY(check_identity());
-            if (propose_renames()) return std::move(result_);
+            if (TRY(propose_paths()) || propose_renames()) return std::move(result_);
             propose_new_columns();
             for (std::size_t w = 0; w < partners_.size(); ++w)
                 if (partners_[w] >= 0) propose_changes(stored_column(partners_[w]), wanted_.schema.columns[w]);
@@ -127,6 +128,23 @@ class StreamComparison {
                           " cannot be removed, because clients that resend events rely on it. Create another stream");
     }
 
+    // These come before the renames, because whether RENAME adds a path depends on the stored events.
+    Result<bool> propose_paths() {
+        std::vector<std::string> clauses;
+        for (std::size_t w = 0; w < partners_.size(); ++w) {
+            record::Column& wanted = wanted_.schema.columns[w];
+            if (partners_[w] < 0) continue;
+            const record::Column& stored = stored_column(partners_[w]);
+            if (!adopt_paths(wanted, stored)) continue;
+            for (std::size_t p = stored.further_paths.size(); p < wanted.further_paths.size(); ++p)
+                clauses.push_back(concat("ALTER COLUMN ", quoted_if_needed(stored.name), " ADD FROM ",
+                                         quote_string(wanted.further_paths[p].text)));
+        }
+        TRY(extend_masks(wanted_.schema));
+        propose(clauses);
+        return !clauses.empty();
+    }
+
     // A column whose name is needed gets another one first.
     bool propose_renames() {
         record::Schema now = stored_.schema;
@@ -171,13 +189,11 @@ class StreamComparison {
                                            " stays TEXT, which is how version 0.3 stored a UUID; only an ALTER COLUMN "
                                            "... TYPE UUID of your own converts it"));
         }
-        if (!has_same_source(stored, wanted)) {
-            const bool is_path = wanted.source == record::ColumnSource::value;
-            clauses.push_back(alter + "SET FROM " + (is_path ? quote_string(wanted.path_text) : wanted.path_text));
-        }
-        if (!is_same_expression(stored.default_sql, wanted.default_sql))
+        if (!has_same_source(stored, wanted)) clauses.push_back(alter + "SET FROM " + source_text(wanted));
+        if (!is_same_expression(stored.default_sql, wanted.default_sql) || (wanted.default_keeps_null && !stored.default_keeps_null))
             clauses.push_back(
                 concat(alter, wanted.default_sql.empty() ? "DROP DEFAULT" : "SET DEFAULT (" + wanted.default_sql + ")",
+                       wanted.default_keeps_null && !wanted.default_sql.empty() ? " IF ABSENT" : "",
                        stored_.is_table ? "" : " FROM NOW"));
         // A CHECK of SEMANTICS 2 is stored as the parser has rewritten it.
         const SqlReading reading{stored.check_semantics, stored_.schema.column("payload") >= 0};
@@ -265,7 +281,7 @@ class StreamComparison {
     }
 
     const CreateStream& stored_;
-    const CreateStream wanted_;
+    CreateStream wanted_;  // its columns take the paths that they have gained since
     const std::function<bool(const record::Column&)>& is_kept_;
     std::vector<int> partners_;  // by wanted column: the stored one; -1: it is new
     Difference result_;

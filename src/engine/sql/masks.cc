@@ -1,8 +1,10 @@
 // MASK: its syntax, and which columns a mask may cover.
+#include "record/members.h"
 #include "record/path.h"
 #include "sql/detail/parsers.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 namespace weir::sql {
@@ -14,14 +16,36 @@ constexpr std::size_t masks_max = 64;
 constexpr std::int64_t last_characters_max = 64;
 
 // Whether one of the two paths leads through the other.
-bool overlaps(const Mask& mask, const record::Column& column) {
+bool overlaps(const Mask& mask, const std::vector<record::PathStep>& path) {
     const auto is_same = [](const record::PathStep& masked, const record::PathStep& read) {
         return (masked.index == read.index && same_word(masked.name, read.name)) ||
                (masked.index == record::PathStep::any_index && read.index >= 0);
     };
-    const auto steps = static_cast<std::ptrdiff_t>(std::min(mask.path.size(), column.path.size()));
-    return column.source == record::ColumnSource::value &&
-           std::equal(mask.path.begin(), mask.path.begin() + steps, column.path.begin(), is_same);
+    const auto steps = static_cast<std::ptrdiff_t>(std::min(mask.path.size(), path.size()));
+    return std::equal(mask.path.begin(), mask.path.begin() + steps, path.begin(), is_same);
+}
+
+// Returns the mask that does at `to` what `mask` does at `from`, which it overlaps.
+Mask moved_mask(const Mask& mask, const record::ColumnPath& from, const record::ColumnPath& to) {
+    if (mask.path.size() < from.steps.size()) return {to.steps, to.text};  // nothing is left of what is inside it
+    Mask moved{to.steps, to.text, mask.kind, mask.characters};
+    for (const record::PathStep& step : std::span(mask.path).subspan(from.steps.size())) {
+        moved.path.push_back(step);
+        moved.path_text += step.index == -1  ? record::path_step_text(step.name)
+                           : step.index >= 0 ? concat('[', step.index, ']')
+                                             : "[*]";
+    }
+    return moved;
+}
+
+// Returns the mask that is used for the path of `wanted`, or null.
+const Mask* mask_in_effect(const std::vector<Mask>& masks, const Mask& wanted) {
+    const Mask* found = nullptr;
+    for (const Mask& mask : masks) {
+        const std::size_t size_max = found == nullptr ? wanted.path.size() : found->path.size() - 1;
+        if (mask.path.size() <= size_max && overlaps(mask, wanted.path)) found = &mask;
+    }
+    return found;
 }
 
 bool is_key_column(const CreateStream& stream, std::size_t c) {
@@ -31,14 +55,15 @@ bool is_key_column(const CreateStream& stream, std::size_t c) {
 }
 
 // Empty: the column can read what the mask leaves.
-std::string mask_fault(const CreateStream& stream, const Mask& mask, std::size_t c) {
+std::string mask_fault(const CreateStream& stream, const Mask& mask, std::size_t c,
+                       const std::vector<record::PathStep>& path) {
     const record::Column& column = stream.schema.columns[c];
-    if (!overlaps(mask, column)) return {};
-    const bool is_gone = mask.path.size() < column.path.size() || mask.kind == Mask::Kind::null;
+    if (!overlaps(mask, path)) return {};
+    const bool is_gone = mask.path.size() < path.size() || mask.kind == Mask::Kind::null;
     if (static_cast<int>(c) == stream.schema.event_time) return "is the EVENT TIME, which cannot be masked";
     if (is_key_column(stream, c) && (is_gone || mask.kind != Mask::Kind::hash))
         return "is part of a key, so its own path can only be masked AS HASH";
-    if (mask.path.size() > column.path.size()) return {};
+    if (mask.path.size() > path.size()) return {};
     if (is_gone) return column.not_null && column.default_sql.empty() ? "is NOT NULL, and would always be NULL" : "";
     const bool takes_text = column.type == record::ColumnType::json || column.declared_type() == "TEXT";
     return takes_text ? "" : "is " + column.declared_type() + ", but HASH and LAST give text: make it TEXT";
@@ -97,7 +122,8 @@ Status check_masks(const CreateStream& stream) {
             return make_error(Errc::invalid_argument, "MASK applies to events that are sent: mask ",
                               stream.query->stream);
         for (std::size_t c = 0; c < stream.schema.columns.size(); ++c)
-            if (const std::string fault = mask_fault(stream, mask, c); !fault.empty())
+            for (const record::ColumnPath& path : stream.schema.columns[c].paths())
+            if (const std::string fault = mask_fault(stream, mask, c, path.steps); !fault.empty())
                 return make_error(Errc::invalid_argument, "MASK ", quote_string(mask.path_text), ": column ",
                                   stream.schema.columns[c].name, " ", fault);
     }
@@ -105,20 +131,50 @@ Status check_masks(const CreateStream& stream) {
 }
 
 bool is_masked(const std::vector<Mask>& masks, const record::Column& column) {
-    return std::ranges::any_of(masks, [&column](const Mask& mask) { return overlaps(mask, column); });
+    const auto covers = [&column](const Mask& mask) { return overlaps(mask, column.path); };
+    return column.source == record::ColumnSource::value && std::ranges::any_of(masks, covers);
+}
+
+Status extend_masks(record::Schema& schema) {
+    // A new mask gets its turn too, because two columns can share a path.
+    for (std::size_t m = 0; m < schema.masks.size(); ++m) {
+        const Mask mask = schema.masks[m];
+        for (const record::Column& column : schema.columns) {
+            if (column.further_paths.empty()) continue;
+            const std::vector<record::ColumnPath> paths = column.paths();
+            const auto from = std::ranges::find_if(paths, [&](const auto& one) { return overlaps(mask, one.steps); });
+            for (std::size_t p = 0; from != paths.end() && p < paths.size(); ++p)
+                if (Mask moved = moved_mask(mask, *from, paths[p]); mask_in_effect(schema.masks, moved) == nullptr)
+                    schema.masks.push_back(std::move(moved));
+        }
+        if (schema.masks.size() > masks_max)
+            return make_error(Errc::too_large, "a MASK has at most ", masks_max,
+                              " paths, and it needs one for each path of a masked column: mask fewer members");
+    }
+    return {};
+}
+
+bool has_other_mask(const std::vector<Mask>& masks, const record::ColumnPath& path, const record::Column& column) {
+    return std::ranges::any_of(masks, [&](const Mask& mask) {
+        if (!overlaps(mask, path.steps)) return false;
+        const Mask moved = moved_mask(mask, path, {column.path, column.path_text});
+        const Mask* const own = mask_in_effect(masks, moved);
+        return own == nullptr || own->kind != moved.kind || own->characters != moved.characters;
+    });
 }
 
 Status set_masks(CreateStream& stream, std::vector<Mask> masks) {
+    const std::vector<Mask> before = std::exchange(stream.schema.masks, std::move(masks));
+    TRY(extend_masks(stream.schema));
     for (std::size_t c = 0; c < stream.schema.columns.size(); ++c) {
         const record::Column& column = stream.schema.columns[c];
-        const auto covers = [&column](const Mask& mask) { return overlaps(mask, column); };
+        const auto covers = [&column](const Mask& mask) { return is_masked({mask}, column); };
         if (is_key_column(stream, c) &&
-            std::ranges::count_if(masks, covers) != std::ranges::count_if(stream.schema.masks, covers))
+            std::ranges::count_if(before, covers) != std::ranges::count_if(stream.schema.masks, covers))
             return make_error(Errc::conflict, "column ", column.name,
                               " is part of a key, so its mask must stay as it is: the same value would "
                               "get another key. Create a second stream, and SWAP them");
     }
-    stream.schema.masks = std::move(masks);
     return {};
 }
 

@@ -10,6 +10,7 @@
 #include "sql/same_sql.h"
 #include "sql/script.h"
 #include "sql/tokens.h"
+#include "statement/detail/path_changes.h"
 #include "statement/detail/pipeline.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/run.h"
@@ -191,7 +192,12 @@ class Planner {
                 return make_error(Errc::conflict, "it belongs to shard ", shard.value,
                                   ", and this file describes shard ", own.value, ": move it to that shard's file");
         }
-        return std::visit([&run](const auto& one) { return perform(run, one); }, parsed);
+        Outcome outcome = std::visit([&run](const auto& one) { return perform(run, one); }, parsed);
+        // The trial has no events to count.
+        if (const auto* alter = std::get_if<sql::AlterStream>(&parsed); alter != nullptr && outcome.summary)
+            for (std::string& warning : warnings_of_new_paths({running_, caller_, request, none}, *alter))
+                outcome.summary.value().warnings.push_back(std::move(warning));
+        return outcome;
     }
 
     // The directory does not know what the trial has created, so it cannot place all that reads those objects.

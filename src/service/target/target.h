@@ -48,6 +48,7 @@ struct Column {
     std::uint32_t number = 0;
     std::string new_name = {};
     bool is_widened = false;  // the sink has written it with a narrower type, and nobody has used RESUME since
+    std::vector<record::ColumnPath> further_paths = {};  // as in record::Column
 };
 
 struct Relation {

@@ -74,6 +74,9 @@ const CsvColumn* column_of(std::string_view header, const CsvColumns& columns) {
             if (is_same(column.name)) return &column;
         for (const CsvColumn& column : columns)
             if (column.path.size() == 1 && is_same(column.path[0].name)) return &column;
+        for (const CsvColumn& column : columns)
+            for (const ColumnPath& path : column.further_paths)
+                if (path.steps.size() == 1 && is_same(path.steps[0].name)) return &column;
         return nullptr;
     };
     const CsvColumn* const exact = find([&](std::string_view name) { return name == header; });
@@ -166,7 +169,7 @@ CsvColumns csv_columns(const Schema& schema) {
     CsvColumns columns;
     if (schema.lenient) return columns;
     for (const Column& column : schema.columns)
-        columns.push_back({column.name, column.written_type(), column.path, column.number_format});
+        columns.push_back({column.name, column.written_type(), column.path, column.number_format, column.further_paths});
     return columns;
 }
 

@@ -52,6 +52,7 @@ struct CsvColumn {
     ColumnType type = ColumnType::text;
     std::vector<PathStep> path;
     NumberFormat format = NumberFormat::plain;
+    std::vector<ColumnPath> further_paths = {};
 };
 using CsvColumns = std::vector<CsvColumn>;
 // None of an undeclared stream: its first events come before it has any.

@@ -140,8 +140,8 @@ const detail::DefaultValue& default_of_event(const Column& column, const Planned
 }
 
 // A DEFAULT stands for what is absent. What cannot be read is null, which a NOT NULL column has no room for.
-bool takes_default(const Column& column, Read read) {
-    return read == Read::null || column.not_null;
+bool takes_default(const Column& column, Read read, const Token& token) {
+    return column.not_null || (read == Read::null && !(column.default_keeps_null && token.kind == Kind::null));
 }
 
 void put_value(ColumnData& column, bool sliced, std::size_t row, const Cell& cell) {
@@ -394,7 +394,7 @@ struct JsonDecoder::State {
     }
     const Token& token(std::size_t c) {
         const PlannedColumn& planned = scanner.plan().column(c);
-        return planned.source == ColumnSource::value ? scanner.token(planned.node)
+        return planned.source == ColumnSource::value ? scanner.token(planned)
                                                      : parts.token(call.schema->columns[c], call.record);
     }
 
@@ -737,7 +737,7 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
             Read read = time_ms == event_time_is_append_time ? Read::null : Read::wrong_type;
             if (!is_event_time) {
                 read = planned_column.source == ColumnSource::value
-                           ? detail::read_value(planned_column, scanner.token(planned_column.node), call.out->reader,
+                           ? detail::read_value(planned_column, scanner.token(planned_column), call.out->reader,
                                                 batch.bytes, scratch, cell)
                            : parts.read(schema.columns[c], planned_column, call.record, batch.bytes, cell);
             }
@@ -752,7 +752,7 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
                 call.out->rejected.back().fitting_type = detail::fitting_type(schema.columns[c], token(c));
                 return false;
             }
-            put_absent(batch, c, row, planned_column, planned_column.fallback, takes_default(schema.columns[c], read));
+            put_absent(batch, c, row, planned_column, planned_column.fallback, takes_default(schema.columns[c], read, scanner.token(planned_column)));
         }
         if (schema.columns[c].not_null && batch.columns[c].present[row] == 0) {
             reject(begin, end, index, Reject::not_null, static_cast<std::int32_t>(c),
@@ -924,7 +924,7 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
         }
         if ((is_of_value && event.is_null) || put_shared(out, c, planned_column, row)) continue;
         Cell cell;
-        Read read = is_of_value ? read_value(planned_column, stored_scanner.token(planned_column.node), event.reader,
+        Read read = is_of_value ? read_value(planned_column, stored_scanner.token(planned_column), event.reader,
                                              out.bytes, scratch, cell)
                                 : parts.read(schema.columns[c], planned_column, event, out.bytes, cell);
         // A time that the door found too far ahead counts as none.
@@ -935,7 +935,7 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
             put_value(column, sliced, row, cell);
         else
             put_absent(out, c, row, planned_column, default_of_event(schema.columns[c], planned_column, event),
-                       takes_default(schema.columns[c], read) || is_first);
+                       takes_default(schema.columns[c], read, stored_scanner.token(planned_column)) || is_first);
     }
 }
 

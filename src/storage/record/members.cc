@@ -63,8 +63,11 @@ void add_near_members(const Schema& schema, std::string_view event, const std::v
     const MemberList top = list_members(event.substr(0, looked_at_bytes_max));
     for (const std::size_t c : columns) {
         if (std::ranges::count(found, c, &NearMember::column) > 0) continue;
-        const auto path = nearest_path(top, schema.columns[c].path);
-        if (!path || std::ranges::count(schema.columns, *path, &Column::path) > 0) continue;
+        std::optional<std::vector<PathStep>> path;
+        for (const ColumnPath& own : schema.columns[c].paths())
+            if (auto near = nearest_path(top, own.steps); near && (!path || *near == own.steps)) path = std::move(near);
+        const auto reads_it = [&path](const Column& column) { return column.has_path(*path); };
+        if (!path || std::ranges::any_of(schema.columns, reads_it)) continue;
         std::string text = "$";
         for (const PathStep& step : *path)
             text += step.index < 0 ? path_step_text(step.name) : concat("[", step.index, "]");
@@ -147,6 +150,13 @@ std::string envelope_path(std::string_view event) {
         if (in.take('[')) return in.peek() == '{' ? path : std::string();
     }
     return {};
+}
+
+bool has_value_at(std::string_view json, const std::vector<PathStep>& path) {
+    JsonCursor in(json);
+    for (const PathStep& step : path)
+        if (step.index >= 0 || !enter_member(in, step.name)) return false;
+    return in.peek() != 'n';
 }
 
 Elements elements_at(std::string_view json, const std::vector<PathStep>& path) {

@@ -37,4 +37,7 @@ struct Elements {
 };
 Elements elements_at(std::string_view json, const std::vector<PathStep>& path);
 
+// Whether the event has something other than null at a path of members. A path into an array leads nowhere.
+bool has_value_at(std::string_view json, const std::vector<PathStep>& path);
+
 }  // namespace weir::record

@@ -23,6 +23,18 @@ std::string Column::stored_type() const {
     return declared_type() + (is_held() ? " EXACT" : "");
 }
 
+std::vector<ColumnPath> Column::paths() const {
+    if (source != ColumnSource::value) return {};
+    std::vector<ColumnPath> all{{path, path_text}};
+    all.insert(all.end(), further_paths.begin(), further_paths.end());
+    return all;
+}
+
+bool Column::has_path(const std::vector<PathStep>& steps) const {
+    return source == ColumnSource::value &&
+           (path == steps || std::ranges::count(further_paths, steps, &ColumnPath::steps) > 0);
+}
+
 void Column::make_exact() {
     if (subtype == Subtype::microseconds) {
         type = ColumnType::integer;

@@ -45,6 +45,13 @@ struct PathStep {
     static constexpr std::int32_t any_index = -2;  // [*], only in a MASK
 };
 
+// A JSON path with its text. Two spellings of one path are equal.
+struct ColumnPath {
+    std::vector<PathStep> steps;
+    std::string text;
+    bool operator==(const ColumnPath& other) const { return steps == other.steps; }
+};
+
 // What takes the place of the values at a path, before an event is stored (intake/detail/masker.h).
 struct Mask {
     enum class Kind : std::uint8_t { null, hash, last };
@@ -95,7 +102,12 @@ struct Column {
     // `_deleted`, or no column of a definition.
     std::uint32_t number = 0;
     std::vector<EarlierDefault> earlier_defaults = {};  // the oldest first
+    // Where an event has no value at `path`, the first of these that has one counts (sql/column_paths.h).
+    std::vector<ColumnPath> further_paths = {};
+    bool default_keeps_null = false;  // DEFAULT ... IF ABSENT: an event's own null stays NULL
 
+    std::vector<ColumnPath> paths() const;  // `path` and the further ones; none if its source is not the value
+    bool has_path(const std::vector<PathStep>& steps) const;
     bool is_exact() const { return subtype == Subtype::exact_decimal; }
     bool has_microseconds() const { return subtype == Subtype::exact_microseconds; }
     // Says whether its values are held in a form that only the binder may compute with.

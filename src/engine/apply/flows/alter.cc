@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "sql/alter_columns.h"
+#include "sql/column_paths.h"
 #include "sql/reads.h"
 
 #include <algorithm>
@@ -122,6 +123,8 @@ Result<std::string> Applier::Flows::obstacle_in(const View& reader, const Altera
         if (fate.is_changed && !fate.is_widened) return concat(reader.name, " reads the column ", read.column);
         const record::Column& before = old.columns[static_cast<std::size_t>(c)];
         const record::Column& after = now.columns[static_cast<std::size_t>(fate.index)];
+        // How far a build is differs between replicas, and the path may give stored events a value.
+        if (reader.build && sql::gains_paths(before, after)) return is_being_built(reader.name);
         // A stored SELECT * keeps the bytes of events, and reads them by columns of its own.
         const bool is_copied = derived != nullptr && read.by == sql::ColumnRead::By::star;
         if (is_copied && before.default_sql != after.default_sql)
@@ -253,6 +256,7 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
         widened = TRY(plan_widening(stream, def, restated));
     }
     TRY(check_restated(change));
+    TRY(check_gained_paths(stream, def->schema));
     std::optional<FlowPlan> plan = own == nullptr ? std::nullopt : TRY(plan_other_select(change, create));
     if (change.rewrites_rows) {
         if (own->stopped()) return make_error(Errc::conflict, def->name, " has ", own->state.text());

@@ -8,6 +8,7 @@
 //   replace.cc      a view that takes the place of another
 //   alter.cc        another definition of what flows read
 //   widen.cc        a wider type in what they read
+//   gained_paths.cc a further path of a column that derived streams copy
 //   step.cc         the step, and the turns of builds
 //   readers.cc      flows that follow the rows of tables and views
 //   row_times.cc    the clocks of row views, and the KEEP of rollups
@@ -79,6 +80,11 @@ class Applier::Flows {
     // After that, and once the stream has its definition.
     Status restate(const std::vector<log::Restated>& readers, std::int64_t append_ms);
 
+    // ---- gained_paths.cc. Before and after the stream's definition changes; errors as in alter.cc.
+
+    Status check_gained_paths(Stream& stream, const record::Schema& after) const;
+    Status pass_on_paths(Stream& stream, const record::Schema& before);
+
     // ---- replace.cc. Errors of hand_over() end the process, and the others are answers to the statement.
 
     static Status check_rebuild(const View* old, const sql::CreateView& create);  // null: no view has the name
@@ -125,6 +131,7 @@ class Applier::Flows {
     Status check_restated(const Alteration& change) const;
     Result<std::optional<FlowPlan>> plan_other_select(const Alteration& change, const sql::CreateStream& create) const;
     Status rewrite_rows(View& table, const record::StreamPtr& def);
+    Result<std::vector<Stream*>> copies_of(Stream& stream) const;
 
     Status check_input_kept(const View& old, const Stream& input, const sql::CreateView& create) const;
     Status keep_history(View& old, View& next, const std::string& old_rows);

@@ -158,6 +158,7 @@ class RowConverter {
             if (stays) continue;
             column.source = record::ColumnSource::value;
             column.path = {{concat('c', c)}};
+            column.further_paths.clear();
             if (old >= 0) column.default_sql.clear();
             column.earlier_defaults.clear();
             read_.columns.push_back(std::move(column));

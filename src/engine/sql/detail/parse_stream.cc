@@ -6,6 +6,7 @@
 #include "record/stream.h"
 #include "record/time.h"
 #include "record/time_rule.h"
+#include "sql/column_paths.h"
 #include "sql/detail/parsers.h"
 #include "sql/rewrite.h"
 #include "types/type.h"
@@ -126,6 +127,7 @@ class StreamParser {
         TRY(resolve());
         if (is_table) TRY(resolve_table());
         keep_places_of_keys(stream_);
+        TRY(extend_masks(stream_.schema));
         TRY(check_masks(stream_));
         return std::move(stream_);
     }
@@ -183,6 +185,7 @@ class StreamParser {
             column.type = record::ColumnType::timestamp;  // FROM TIMESTAMP is checked against the real type later
             TRY(source(column));
         }
+        if (kind == Kind::path) TRY(paths(column));
         if (kind == Kind::default_value) made.default_places = TRY(default_of(column));
         if (kind == Kind::check) made.check_places = TRY(check_of(column, cursor_.peek()));
         return made;
@@ -237,6 +240,8 @@ class StreamParser {
     Result<Places> default_of(record::Column& column) {
         const TokenSpan span = TRY(default_value());
         column.default_sql = cursor_.text(span);
+        column.default_keeps_null = cursor_.accept({"IF", "ABSENT"});
+        if (column.default_keeps_null && column.default_sql == "NULL") column.default_sql.clear();
         return cursor_.places(span);
     }
 
@@ -321,16 +326,31 @@ class StreamParser {
             column.source = record::ColumnSource::timestamp;
             column.path_text = "TIMESTAMP";
         } else {
-            return path(column);
+            return paths(column);
         }
         return {};
     }
 
-    Status path(record::Column& column) {
+    Status paths(record::Column& column) {
+        record::ColumnPath first = TRY(path(column));
+        column.path = std::move(first.steps);
+        column.path_text = std::move(first.text);
+        while (cursor_.accept({"OR"})) {
+            const Token& where = cursor_.peek();
+            record::ColumnPath next = TRY(path(column));
+            if (const std::string fault = further_path_fault(column, next, {}); !fault.empty())
+                return cursor_.error(where,
+                                     concat("column ", column.name, " cannot also read ", next.text, ", because ", fault));
+            column.further_paths.push_back(std::move(next));
+        }
+        return {};
+    }
+
+    Result<record::ColumnPath> path(const record::Column& column) {
         const std::int64_t position = cursor_.position();
-        column.path_text = TRY(cursor_.string(
+        std::string text = TRY(cursor_.string(
             "a JSON path in quotes after FROM, such as '$.properties.status', or KEY, HEADER 'name' or TIMESTAMP"));
-        auto steps = record::parse_path(column.path_text);
+        auto steps = record::parse_path(text);
         if (!steps) {
             const Error& problem = steps.error();
             // The inner position counts from behind the opening quote; a doubled quote before it shifts it by little.
@@ -338,8 +358,7 @@ class StreamParser {
             return error_at(position + inner, concat("path of column ", column.name, ": ", problem.detail),
                             problem.code);
         }
-        column.path = std::move(steps).value();
-        return {};
+        return record::ColumnPath{std::move(steps).value(), std::move(text)};
     }
 
     // AS SELECT or FROM TOPIC, if one of them stands here.

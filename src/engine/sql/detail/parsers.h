@@ -28,7 +28,7 @@ Status rewrite_checks(CreateStream& stream, std::size_t first, bool is_settled);
 Result<CreateStream> parse_create_stream(Cursor& cursor, bool is_table, bool or_replace);
 // A column as CREATE STREAM has it; `if_not_exists` and `position` are the caller's.
 Result<AlterStream::NewColumn> parse_column(Cursor& cursor);
-// The cursor stands behind the words that say `kind`, one of the first four.
+// The cursor stands behind the words that say `kind`, one that has a value.
 Result<AlterStream::NewColumn> parse_column_part(Cursor& cursor, AlterStream::ColumnChange::Kind kind,
                                                  const std::string& name);
 Result<std::int64_t> parse_size(Cursor& cursor);                // '50GB' behind MAX
@@ -51,10 +51,16 @@ Result<AlterStream::ColumnChange> parse_column_change(Cursor& cursor);
 // Checks what only ALTER TABLE asks of a statement, and gives it what that implies.
 Result<AlterStream> table_alteration(const CreateStream& table, AlterStream statement);
 Status change_column(CreateStream& stream, const AlterStream::ColumnChange& change);
-bool reads_alike(const record::Column& a, const record::Column& b);  // whatever their names and CHECKs are
+// Whatever their names and CHECKs are. `b` may have gained paths.
+bool reads_alike(const record::Column& a, const record::Column& b);
 // masks.cc. ('$.path' AS HASH, ...)
 Result<std::vector<record::Mask>> parse_masks(Cursor& cursor);
 std::string masks_text(const std::vector<record::Mask>& masks);  // " MASK (...)", or nothing
+// Gives each path of a column the masks of its other paths. Errors: too_large.
+Status extend_masks(record::Schema& schema);
+// Whether something at `path` is masked, and not in the same way as in the column.
+bool has_other_mask(const std::vector<record::Mask>& masks, const record::ColumnPath& path,
+                    const record::Column& column);
 // Whether the columns can read what the masks leave. Errors: invalid_argument.
 Status check_masks(const CreateStream& stream);
 bool is_masked(const std::vector<record::Mask>& masks, const record::Column& column);  // all of it, or a part

@@ -127,6 +127,11 @@ void append_columns(std::string& out, const record::Schema& schema) {
             append_member(out, "format", record::number_format_name(c.number_format));
         if (c.time_rule != nullptr && !c.time_rule->zone().empty()) append_member(out, "zone", c.time_rule->zone());
         append_members(out, {{"path", c.path_text}, {"not_null", c.not_null}});
+        for (const record::ColumnPath& path : c.further_paths) {
+            out += &path == c.further_paths.data() ? ",\"further_paths\":[" : ",";
+            append_json_string(out, path.text);
+        }
+        if (!c.further_paths.empty()) out += ']';
         if (!c.check_sql.empty()) append_member(out, "check", c.stated_check());
         if (!c.default_sql.empty()) append_member(out, "default", c.default_sql);
         out += '}';

@@ -55,6 +55,7 @@ class ExactValues {
             token.type = is_member ? record::ColumnType::json : record::ColumnType::text;
             if (column.source == record::ColumnSource::timestamp) token.type = column.type;
             token.path = column.path;
+            token.further_paths = column.further_paths;
             token.source = column.source;
             token.header = column.header;
         }
@@ -121,6 +122,7 @@ class StreamReader final : public RowReader {
                 added.scale = column.scale;
             }
             if (column.source == record::ColumnSource::value) added.path = column.path;
+            added.further_paths = column.further_paths;
         }
         use_sink_names(job_, *stream_, relation_.columns);
         for (const std::string& name : job_.definition.said.key) {

@@ -9,6 +9,7 @@
 #include "statement/detail/column_changes.h"
 #include "statement/detail/column_warnings.h"
 #include "statement/detail/id_changes.h"
+#include "statement/detail/path_changes.h"
 #include "statement/detail/plain_views.h"
 #include "statement/detail/query_health.h"
 #include "statement/detail/replacing.h"
@@ -369,9 +370,11 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
                            ? std::nullopt
                            : check_dependents(run, alter.name, "changing the columns of "))
         return std::move(*refused);
+    std::vector<std::string> warnings = warnings_of_new_paths(run, alter);
+    std::ranges::move(add_paths_of_new_names(run, alter), std::back_inserter(warnings));
     Result<std::vector<std::string>> checked = check_column_changes(run, alter);
     if (!checked) return {checked.error(), checked.error().code == Errc::forbidden ? Cause::access : Cause::statement};
-    std::vector<std::string> warnings = std::move(checked).value();
+    std::ranges::move(checked.value(), std::back_inserter(warnings));
     if (!alter.new_name.empty()) warnings = rename_warnings(run, alter);
     const record::StreamPtr before = run.context.catalog.snapshot()->stream(alter.name);
     if (alter.dedup_key) {

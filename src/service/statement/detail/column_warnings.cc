@@ -13,7 +13,11 @@ std::string sent_value_of(const record::Column& column) {
     if (column.source == record::ColumnSource::key) return "_key";
     if (column.source == record::ColumnSource::header) return "(_headers ->> " + sql::quote_string(column.header) + ")";
     if (column.source != record::ColumnSource::value) return {};
-    return "(iif(json_valid(_value), _value, NULL) ->> " + sql::quote_string(column.path_text) + ")";
+    std::string values;
+    for (const record::ColumnPath& path : column.paths())
+        append_all(values, "iif(json_valid(_value), _value, NULL) ->> ", sql::quote_string(path.text), ", ");
+    values.resize(values.size() - 2);
+    return concat(column.further_paths.empty() ? "(" : "coalesce(", values, ")");
 }
 
 }  // namespace
@@ -53,7 +57,7 @@ std::vector<std::string> warnings_of_unread_values(const Run& run, const sql::Al
     std::vector<std::string> warnings;
     for (const record::Column& column : stream->schema.columns) {
         const auto changes_it = [&column](const sql::AlterStream::ColumnChange& change) {
-            return (change.kind == Kind::type || change.kind == Kind::source) &&
+            return (change.kind == Kind::type || change.kind == Kind::source || change.kind == Kind::path) &&
                    sql::same_word(change.name, column.name);
         };
         const std::string sent = sent_value_of(column);

@@ -246,6 +246,7 @@ class Deletion {
     Status erase_new_letters(const Doomed& of) {
         const record::StreamPtr relation = all_->source(of.name);
         if (!run_.context.connectors_of || relation == nullptr || relation->id != of.id || !(of.count > 0)) return {};
+        search_.turn_to(of.id);
         for (const ConnectorCopies& sink : run_.context.connectors_of(of.id)) {
             if (sink.is_source) continue;
             auto found = search_.find_letters(*relation, sink);
@@ -281,6 +282,15 @@ class Deletion {
         return {};
     }
 
+    // A flow may have other names for the target's columns. Returns its origins as the condition for it names them.
+    ColumnOrigins translate_for(const record::Stream& flow, const ColumnOrigins& origins) {
+        ColumnOrigins translated = origins;
+        const record::Stream& target = *all_->source(parts_[0].doomed.name);
+        if (std::optional<std::string> condition = condition_in_flow(*all_, statement_, target, flow, translated))
+            search_.set_condition_of(flow.id, std::move(*condition), origins);
+        return translated;
+    }
+
     // Searches the flows below the target, each after its sources.
     Status search_below() {
         if (reached_.empty()) return {};
@@ -296,11 +306,12 @@ class Deletion {
                 hidden++;
                 continue;
             }
+            search_.turn_to(flow->id);
             std::string why = "add CASCADE";
             if (statement_.cascade && search_.names_places()) {
                 why = "its offsets are those of other events";
             } else if (statement_.cascade) {
-                Status found = search_.check_meaning(*relation, origins);
+                Status found = search_.check_meaning(*relation, translate_for(*relation, origins));
                 if (found) found = search(*relation);
                 if (found) continue;
                 if (!is_unfit(found.error())) return found;

@@ -134,8 +134,21 @@ Status DeleteSearch::check_members() {
     return {};
 }
 
+void DeleteSearch::set_condition_of(ObjectId flow, std::string condition, const ColumnOrigins& origins) {
+    FlowCondition& own = flow_conditions_[flow] = {std::move(condition), {}};
+    for (const auto& [name, origin] : origins.columns)
+        if (names_.contains(origin)) own.names.insert(name);
+}
+
+const std::string& DeleteSearch::condition() const {
+    const auto own = flow_conditions_.find(relation_);
+    return own == flow_conditions_.end() ? deletion_.condition : own->second.text;
+}
+
 bool DeleteSearch::names(std::string_view column) const {
-    return names_.contains(lower_ascii(column));
+    const auto own = flow_conditions_.find(relation_);
+    const std::string name = lower_ascii(column);
+    return names_.contains(name) || (own != flow_conditions_.end() && own->second.names.contains(name));
 }
 
 // By its column, or as a member: `payload ->> 'email'`.
@@ -198,7 +211,7 @@ Status DeleteSearch::select(const std::string& before, const std::string& after,
     request_.min_index = {{home.id(), home.committed()}};
     EachRow rows(on_row, [this] { return is_wanted(); });
     const Run search{run_.context, run_.caller, request_, rows, false, table};
-    auto summary = read_rows(search, run_.context.queries, before + '(' + deletion_.condition + ')' + after, rows);
+    auto summary = read_rows(search, run_.context.queries, before + '(' + condition() + ')' + after, rows);
     if (summary && summary.value().truncated)
         return make_error(Errc::too_large, "one DELETE removes at most ", deleted_rows_max,
                           " rows of a relation; nothing was deleted: split it, for example by time");
@@ -307,14 +320,16 @@ std::string DeleteSearch::columns_from_json(const record::Stream& relation) cons
         // A sink's row has the names of the columns, where an event has their paths.
         std::string value = member_of_raw("$." + sql::quoted_name(column.name));
         if (column.source == record::ColumnSource::key) value = "_key";
-        if (column.source == record::ColumnSource::value && column.path_text.starts_with('$'))
-            value = concat("coalesce(", member_of_raw(column.path_text), ", ", value, ")");
+        std::string sent;
+        for (const record::ColumnPath& path : column.paths())
+            if (path.text.starts_with('$')) append_all(sent, member_of_raw(path.text), ", ");
+        if (!sent.empty()) value = concat("coalesce(", sent, value, ")");
         const std::string type =
             column.subtype == record::Subtype::uuid ? "UUID" : sql::shown_type(shape.columns[c].second);
         if (!type.empty() && type != "BLOB") value = concat("TRY_CAST(", value, " AS ", type, ")");
         list += concat(", ", value, " AS ", sql::quoted_name(column.name));
     }
-    const auto query = sql::rewrite_query("SELECT 1" + from(sql::quoted_name(shape.name)) + deletion_.condition,
+    const auto query = sql::rewrite_query("SELECT 1" + from(sql::quoted_name(shape.name)) + condition(),
                                           [&shape](std::string_view) { return &shape; });
     for (const sql::Member& member : query ? query.value().members : std::vector<sql::Member>())
         if (!member.is_below_payload)

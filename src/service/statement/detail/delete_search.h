@@ -52,6 +52,12 @@ class Lineage {
     std::map<ObjectId, ColumnOrigins> known_;
 };
 
+// Returns the condition with the names that the target's columns have in a flow, and makes `origins` say so. Returns
+// nothing if all have their own names there, or if the condition would mean something else (lineage.cc).
+std::optional<std::string> condition_in_flow(const apply::Definitions& all, const sql::DeleteRows& deletion,
+                                             const record::Stream& target, const record::Stream& flow,
+                                             ColumnOrigins& origins);
+
 // The condition cannot be evaluated over the relation, usually because that lacks a column.
 bool is_unfit(const Error& error);
 
@@ -67,6 +73,11 @@ class DeleteSearch {
     // Errors: invalid_argument, if the condition has a bare name that no event has, and either a similar name exists or
     // the condition may match events because they lack it.
     Status check_members();
+
+    // Gives the condition another text for one flow, which has other names for the columns that it reads.
+    void set_condition_of(ObjectId flow, std::string condition, const ColumnOrigins& origins);
+    // The searches that follow are over this relation.
+    void turn_to(ObjectId relation) { relation_ = relation; }
 
     // Each adds to `doomed`, whose name it searches.
     Status find_events(Doomed& doomed) { return find_offsets("_partition, _offset", doomed); }
@@ -90,6 +101,11 @@ class DeleteSearch {
     std::vector<std::string> quoted_values() const { return {values_.begin(), values_.end()}; }
 
   private:
+    struct FlowCondition {
+        std::string text;
+        std::set<std::string> names;  // of the flow's columns that stand for those in `names_`
+    };
+    const std::string& condition() const;
     bool names(std::string_view column) const;
     bool reads(const record::Mask& mask, const record::Schema& schema) const;
     std::string from(const std::string& table) const;
@@ -110,6 +126,8 @@ class DeleteSearch {
     std::optional<std::vector<std::string>> warnings_;
     std::set<std::string> names_, paths_, values_;  // the names in lower case
     std::vector<std::string> texts_;                // of the condition alone
+    std::map<ObjectId, FlowCondition> flow_conditions_;
+    ObjectId relation_ = {};
     std::size_t hashes_ = 0;                        // its calls of mask_hash()
 };
 

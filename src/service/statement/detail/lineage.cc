@@ -3,9 +3,11 @@
 #include "base/ascii.h"
 #include "sql/reads.h"
 #include "sql/row_plan.h"
+#include "sql/tokens.h"
 #include "statement/detail/delete_search.h"
 
 #include <algorithm>
+#include <deque>
 #include <vector>
 
 namespace weir::statement {
@@ -151,6 +153,40 @@ OriginList view_origins(const sql::CreateView& view, const apply::Definitions& a
 std::string ColumnOrigins::of(std::string_view column) const {
     const auto found = columns.find(lower_ascii(column));
     return found == columns.end() ? "" : found->second;
+}
+
+std::optional<std::string> condition_in_flow(const apply::Definitions& all, const sql::DeleteRows& deletion,
+                                             const record::Stream& target, const record::Stream& flow,
+                                             ColumnOrigins& origins) {
+    // No relation can have this name, so a subquery of the condition that reads the target keeps its text.
+    sql::Renaming renaming{"the target", {}};
+    for (const record::Column& column : target.schema.columns) {
+        const auto repeats_it = [&](const record::Column& own) { return same_text(origins.of(own.name), column.name); };
+        const auto own = std::ranges::find_if(flow.schema.columns, repeats_it);
+        if (own != flow.schema.columns.end() && !same_text(origins.of(column.name), column.name))
+            renaming.columns.push_back({column.name, own->name});
+    }
+    const std::vector<sql::Renaming::Column> repeated = renaming.columns;
+    // A column that the flow lacks must not be mistaken for the one that has its name there.
+    for (const record::Column& column : target.schema.columns)
+        if (sql::find_named(repeated, column.name, &sql::Renaming::Column::to) != nullptr &&
+            sql::find_named(repeated, column.name, &sql::Renaming::Column::from) == nullptr)
+            renaming.columns.push_back({column.name, concat(column.name, " of ", target.name)});
+    std::deque<sql::TableShape> shapes{sql::source_shape(target)};
+    shapes[0].name = renaming.table;
+    const auto find = [&](std::string_view name) -> const sql::TableShape* {
+        if (name == renaming.table) return &shapes[0];
+        const record::StreamPtr source = all.source(name);
+        return source == nullptr ? nullptr : &shapes.emplace_back(sql::source_shape(*source));
+    };
+    const std::string head =
+        concat("SELECT 1 FROM ", sql::quoted_name(renaming.table), " AS ", sql::quoted_name(deletion.name), " WHERE ");
+    const Result<std::string> renamed = sql::renamed_in_query(head + deletion.condition, find, renaming);
+    if (!renamed || !renamed.value().starts_with(head) || renamed.value() == head + deletion.condition)
+        return std::nullopt;
+    for (const sql::Renaming::Column& column : repeated)
+        origins.columns[lower_ascii(column.to)] = lower_ascii(column.to);
+    return renamed.value().substr(head.size());
 }
 
 Lineage::Lineage(const apply::Definitions& all, const record::Stream& root) : all_(all) {

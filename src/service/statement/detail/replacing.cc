@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "record/time_rule.h"
+#include "sql/column_paths.h"
 #include "sql/difference.h"
 #include "sql/tokens.h"
 
@@ -36,9 +37,15 @@ bool may_have_events(const Run& run, const record::Stream& stream) {
 // Whether `column` reads what `shown` reads, or a member of that.
 bool reads_part_of(const record::Column& column, const record::Column& shown) {
     if (column.source != shown.source || column.header != shown.header) return false;
-    if (column.path == shown.path) return true;
+    // Stored events may have their value at any path of `shown`.
+    if (column.path == shown.path || column.has_path(shown.path))
+        return std::ranges::all_of(shown.further_paths, [&](const auto& one) { return column.has_path(one.steps); });
     return shown.type == record::ColumnType::json && shown.path.size() < column.path.size() &&
            std::equal(shown.path.begin(), shown.path.end(), column.path.begin());
+}
+
+std::string paths_text(const record::Column& column) {
+    return column.further_paths.empty() ? column.path_text : sql::source_text(column);
 }
 
 bool reads_times_alike(const record::Column& a, const record::Column& b) {
@@ -74,8 +81,8 @@ void warn_of_columns(const record::Stream& target, const std::string& source, co
         const record::Column* old = same < 0 ? nullptr : &schema.columns[static_cast<std::size_t>(same)];
         const auto is_read = [&column](const record::Column& shown) { return reads_part_of(column, shown); };
         if (old != nullptr && !is_read(*old))  // after RENAME COLUMN, for example
-            warnings.push_back(concat(keeps, "the column ", column.name, " is FROM ", old->path_text, " in ", source,
-                                      ", but FROM ", column.path_text, " in ", target.name));
+            warnings.push_back(concat(keeps, "the column ", column.name, " is FROM ", paths_text(*old), " in ", source,
+                                      ", but FROM ", paths_text(column), " in ", target.name));
         else if (old != nullptr && !reads_times_alike(column, *old))
             warnings.push_back(concat(keeps, "the column ", column.name, " has another FORMAT or ZONE in ", target.name,
                                       " than in ", source));

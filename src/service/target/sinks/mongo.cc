@@ -12,6 +12,7 @@
 #include "base/json.h"
 #include "os/clock.h"
 #include "record/json_syntax.h"
+#include "record/members.h"
 #include "record/time.h"
 #include "target/detail/bson.h"
 #include "target/detail/client_library.h"
@@ -463,12 +464,15 @@ class MongoTarget final : public Target {
         for (std::size_t c = 0; c < columns.size(); c++) {
             const store::Value& value = row.values[c];
             if (!columns[c].path) continue;
+            const std::vector<record::PathStep>* path = &*columns[c].path;
+            for (const record::ColumnPath& further : columns[c].further_paths)
+                if (!record::has_value_at(row.json, *path)) path = &further.steps;
             if (columns[c].subtype == record::Subtype::decimal && value.type == store::ValueType::text)
-                typed.push_back({&*columns[c].path, 0, value.text});
+                typed.push_back({path, 0, value.text});
             if (columns[c].type != Type::timestamp || sink_.created_in < Format::v4) continue;
             // A time with microseconds comes as text.
             const auto ms = value.type == store::ValueType::integer ? value.integer : record::parse_rfc3339(value.text);
-            if (ms) typed.push_back({&*columns[c].path, *ms});
+            if (ms) typed.push_back({path, *ms});
         }
         return JsonToBson::add(out.date("_time", row.time_ms), "value", row.json, true, typed);
     }

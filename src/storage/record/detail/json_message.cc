@@ -24,7 +24,10 @@ namespace {
 constexpr std::size_t shown_value_bytes_max = 80;
 
 std::string where(const Column& column) {
-    return column.path_text.empty() ? "$." + column.name : column.path_text;
+    std::string text = column.path_text.empty() ? "$." + column.name : column.path_text;
+    for (const ColumnPath& path : column.further_paths)
+        text += " or " + path.text;
+    return text;
 }
 
 std::string shown(std::string_view raw) {

@@ -125,7 +125,7 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
     for (std::size_t c = 0; c < schema.columns.size(); ++c) {
         const Column& column = schema.columns[c];
         PlannedColumn& planned = columns_[c];
-        sources_.push_back({column.path, column.default_sql, column.earlier_defaults});
+        sources_.push_back({column.path, column.default_sql, column.earlier_defaults, column.further_paths});
         planned.type = column.type;
         planned.subtype = column.subtype;
         planned.time_rule = column.time_rule;
@@ -143,10 +143,12 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
         }
         if (column.source != ColumnSource::value) continue;
         planned.node = place(column.path);
+        for (const ColumnPath& path : column.further_paths)
+            planned.further_nodes.push_back(place(path.steps));
         if (column.is_exact()) continue;  // another scale gives another text
         for (std::size_t earlier = 0; earlier < c && is_sliced(column.type) && planned.same_as < 0; ++earlier) {
             const PlannedColumn& other = columns_[earlier];
-            if (other.node == planned.node && other.type == planned.type && other.subtype == planned.subtype)
+            if (other.node == planned.node && other.further_nodes == planned.further_nodes && other.type == planned.type && other.subtype == planned.subtype)
                 planned.same_as = static_cast<int>(earlier);
         }
     }
@@ -156,8 +158,11 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
 void Plan::lay_out() {
     nodes_.assign(edges_.size(), Node{});
     places_ = 0;
-    for (const PlannedColumn& column : columns_)
+    for (const PlannedColumn& column : columns_) {
         if (column.node != 0 && !std::exchange(nodes_[column.node].place, true)) ++places_;
+        for (const std::uint32_t node : column.further_nodes)
+            if (!std::exchange(nodes_[node].place, true)) ++places_;
+    }
 
     elements_.clear();
     members_.assign(1, Member{});  // the empty table of every node without members
@@ -199,7 +204,7 @@ bool Plan::fits(const Schema& schema) const {
         if (column.type != planned.type || column.subtype != planned.subtype || column.source != planned.source ||
             column.time_rule != planned.time_rule || column.number_format != planned.number_format ||
             column.precision != planned.precision || column.scale != planned.scale ||
-            column.rounds() != planned.rounds || column.path != sources_[c].path ||
+            column.rounds() != planned.rounds || column.path != sources_[c].path || column.further_paths != sources_[c].further_paths ||
             column.default_sql != sources_[c].default_sql || column.earlier_defaults != sources_[c].earlier_defaults)
             return false;
     }

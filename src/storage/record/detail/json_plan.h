@@ -50,6 +50,7 @@ struct PlannedColumn {
     std::shared_ptr<const TimeRule> time_rule;
     DefaultValue fallback;
     std::vector<DefaultValue> earlier_fallbacks;  // of Column::earlier_defaults
+    std::vector<std::uint32_t> further_nodes;     // of Column::further_paths
 };
 
 class Plan {
@@ -106,6 +107,7 @@ class Plan {
         std::vector<PathStep> path;
         std::string default_sql;
         std::vector<EarlierDefault> earlier_defaults;
+        std::vector<ColumnPath> further_paths;
     };
     struct Edge {
         std::uint32_t parent = 0;

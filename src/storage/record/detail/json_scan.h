@@ -121,6 +121,15 @@ class Scanner {
         const Token& t = tokens_[node];
         return t.serial == serial_ ? t : nothing;
     }
+    // The value at the first of the column's paths that has one. If none has, it is null where any of them is.
+    const Token& token(const PlannedColumn& column) const {
+        const Token* found = &token(column.node);
+        for (const std::uint32_t node : column.further_nodes) {
+            if (found->kind != Kind::absent && found->kind != Kind::null) break;
+            if (token(node).kind != Kind::absent) found = &token(node);
+        }
+        return *found;
+    }
     Fault fault() const { return fault_; }
     const char* fault_at() const { return fault_at_; }
 

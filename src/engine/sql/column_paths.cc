@@ -1,0 +1,95 @@
+#include "sql/column_paths.h"
+
+#include "sql/detail/parsers.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::sql {
+
+std::string source_text(const record::Column& column) {
+    if (column.source != record::ColumnSource::value) return column.path_text;
+    std::string text = quote_string(column.path_text);
+    for (const record::ColumnPath& path : column.further_paths)
+        text += " OR " + quote_string(path.text);
+    return text;
+}
+
+record::ColumnPath member_path(const std::string& name) {
+    record::Column column = member_column(name, std::nullopt);
+    return {std::move(column.path), std::move(column.path_text)};
+}
+
+bool paths_overlap(const std::vector<record::PathStep>& a, const std::vector<record::PathStep>& b) {
+    const auto [in_a, in_b] = std::ranges::mismatch(a, b);
+    return in_a == a.end() || in_b == b.end();
+}
+
+std::string further_path_fault(const record::Column& column, const record::ColumnPath& path,
+                               const std::vector<record::Mask>& masks) {
+    if (column.source != record::ColumnSource::value) return "it is FROM " + column.path_text;
+    for (const record::ColumnPath& own : column.paths()) {
+        if (own == path) return "it has that path already";
+        if (paths_overlap(own.steps, path.steps))
+            return concat("it reads ", own.text, ", and one of the two contains the other");
+    }
+    if (1 + column.further_paths.size() >= column_paths_max)
+        return concat("a column has at most ", column_paths_max, " paths");
+    if (has_other_mask(masks, path, column)) return "that path has a MASK that the column does not have";
+    return {};
+}
+
+Status add_path(record::Column& column, const record::ColumnPath& path, const std::vector<record::Mask>& masks) {
+    if (column.has_path(path.steps)) return {};
+    if (const std::string fault = further_path_fault(column, path, masks); !fault.empty())
+        return make_error(Errc::conflict, "column ", column.name, " cannot also read ", path.text, ", because ", fault);
+    column.further_paths.push_back(path);
+    return {};
+}
+
+bool keeps_paths(const record::Column& from, const record::Column& to) {
+    return from.source == to.source && from.header == to.header && from.path == to.path &&
+           std::ranges::mismatch(from.further_paths, to.further_paths).in1 == from.further_paths.end();
+}
+
+bool gains_paths(const record::Column& from, const record::Column& to) {
+    return to.further_paths.size() > from.further_paths.size() && keeps_paths(from, to);
+}
+
+bool adopt_paths(record::Column& wanted, const record::Column& stored) {
+    if (wanted.source != stored.source || wanted.header != stored.header) return false;
+    if (wanted.source != record::ColumnSource::value) return true;
+    const std::vector<record::ColumnPath> listed = wanted.paths(), had = stored.paths();
+    auto next = listed.begin();
+    for (const record::ColumnPath& path : had)
+        if (next != listed.end() && *next == path) ++next;
+    const auto is_stored = [&stored](const record::ColumnPath& path) { return stored.has_path(path.steps); };
+    if (next == listed.begin() || std::any_of(next, listed.end(), is_stored)) return false;
+    if (wanted.path != stored.path) wanted.path_text = stored.path_text;
+    wanted.path = stored.path;
+    wanted.further_paths = stored.further_paths;
+    wanted.further_paths.insert(wanted.further_paths.end(), next, listed.end());
+    return true;
+}
+
+// A copy has the first columns of its source in their order, because a column that it copies cannot be dropped.
+Result<bool> copy_gained_paths(CreateStream& copy, const record::Schema& before, const record::Schema& after) {
+    bool has_gained = false;
+    for (std::size_t c = 0; c < std::min(before.columns.size(), copy.schema.columns.size()); ++c) {
+        const record::Column& old = before.columns[c];
+        record::Column& own = copy.schema.columns[c];
+        const int index = after.numbered(old.number);
+        if (index < 0 || own.path != old.path) continue;
+        const record::Column& now = after.columns[static_cast<std::size_t>(index)];
+        if (!gains_paths(old, now)) continue;
+        const std::size_t had = own.further_paths.size();
+        for (const record::ColumnPath& path : now.further_paths)
+            TRY(add_path(own, path, {}));
+        has_gained = has_gained || own.further_paths.size() > had;
+    }
+    if (has_gained) ++copy.schema.revision;
+    return has_gained;
+}
+
+}  // namespace weir::sql

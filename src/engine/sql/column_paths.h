@@ -1,0 +1,46 @@
+// Columns with several paths: `distance INTEGER FROM '$.km' OR '$.distance'`.
+//
+// A further path only gives a value to events that had none, so a column may gain one while flows read it. All paths of
+// a column have the same MASK.
+#pragma once
+
+#include "base/result.h"
+#include "record/schema.h"
+#include "sql/statement.h"
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::sql {
+
+constexpr std::size_t column_paths_max = 8;
+
+// Returns what follows FROM: `'$.km' OR '$.distance'`, or `KEY`.
+std::string source_text(const record::Column& column);
+// Returns the path of the top-level member with this name.
+record::ColumnPath member_path(const std::string& name);
+// Whether one of the paths leads through the other, or both are the same.
+bool paths_overlap(const std::vector<record::PathStep>& a, const std::vector<record::PathStep>& b);
+
+// Returns why the column cannot also read a path that it lacks. Empty: it can.
+std::string further_path_fault(const record::Column& column, const record::ColumnPath& path,
+                               const std::vector<record::Mask>& masks);
+// Does nothing if the column has the path. Errors: conflict, with the text of further_path_fault().
+Status add_path(record::Column& column, const record::ColumnPath& path, const std::vector<record::Mask>& masks);
+
+// Whether `to` has the paths of `from` in their order, and perhaps more after them.
+bool keeps_paths(const record::Column& from, const record::Column& to);
+// Whether it has more.
+bool gains_paths(const record::Column& from, const record::Column& to);
+
+// A definition need not list all paths that a column has got since. If `wanted` lists some paths of `stored` in their
+// order, and then only new ones, this gives it the others too. False: it reads something else, and stays as it is.
+bool adopt_paths(record::Column& wanted, const record::Column& stored);
+
+// Gives a derived stream that copies whole events the paths that its source has gained. False: it needs none.
+// Errors: conflict.
+Result<bool> copy_gained_paths(CreateStream& copy, const record::Schema& before, const record::Schema& after);
+
+}  // namespace weir::sql
