@@ -321,7 +321,8 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
     tell_stream(def);
     if (recovered_ && outputs_.stream_altered) outputs_.stream_altered(facts_of(stream, false));
     TRY(flows_->restate(define.readers, last_append_ms_));
-    return flows_->pass_on_paths(stream, old.schema);
+    TRY(flows_->pass_on_paths(stream, old.schema));
+    return def->schema.last_number > old.schema.last_number ? flows_->extend_topic_tables(stream) : Status();
 }
 
 // RENAME TO and SWAP WITH. Files, offsets and ids go by the stream's id, so only names change.

@@ -234,11 +234,17 @@ class FlowPlanner {
     sql::TableShape shape_;
 };
 
+// Whether an item of a table FROM TOPIC holds the place of key_bytes or value_bytes.
+bool is_record_part(const sql::FlowItem& item) {
+    return item.value.sql == "NULL";
+}
+
 // The stream's columns are copied as they are, so the table evaluates no expression.
 Status plan_from_topic(const sql::FlowQuery& query, const sql::JoinedRow& row, ProjectionPlan& projection) {
     projection.is_from_topic = true;
     projection.values.assign(projection.columns.size(), {0, ""});
-    for (std::size_t c = 1; c + 1 < query.items.size(); ++c) {
+    for (std::size_t c = 0; c < query.items.size(); ++c) {
+        if (is_record_part(query.items[c])) continue;
         projection.values[c].column = row.schema().column(query.items[c].name);
         if (projection.values[c].column < 0)
             return refusal_at(query.stream_position, query.stream, " has no column ", query.items[c].name);
@@ -344,8 +350,8 @@ void keep_column_types(sql::CreateStream& statement, const sql::CreateStream& pr
 }
 
 Status check_topic_columns(const sql::FlowQuery& query) {
-    for (std::size_t c = 1; c + 1 < query.items.size(); ++c) {
-        const sql::FlowItem& item = query.items[c];
+    for (const sql::FlowItem& item : query.items) {
+        if (is_record_part(item)) continue;
         for (const std::string_view own : {sql::key_bytes_column, sql::value_bytes_column, sql::deleted_column}) {
             if (!sql::same_word(item.name, own)) continue;
             return refusal_at(
@@ -378,10 +384,9 @@ Status settle_columns(sql::CreateStream& statement, const record::Schema& source
         schema.columns.push_back(item_column(item.name, bound, plain, row, query));
     }
     if (!statement.is_table) return {};
-    if (query.is_from_topic) {
-        for (record::Column* column : {&schema.columns.front(), &schema.columns.back()})
-            *column = sql::member_column(column->name, record::ColumnType::blob);
-    }
+    for (std::size_t c = 0; query.is_from_topic && c < query.items.size(); ++c)
+        if (is_record_part(query.items[c]))
+            schema.columns[c] = sql::member_column(query.items[c].name, record::ColumnType::blob);
     for (const sql::Placed& key : std::exchange(statement.query->primary_key, {})) {
         const int column = schema.column(key.sql);
         if (column < 0 || std::ranges::count(statement.primary_key, column) > 0) {
@@ -552,6 +557,17 @@ Status keep_stated_columns(sql::CreateStream& statement, const record::Schema& s
     return refusal_at(-1, "the SELECT gives " + statement.name + " its columns: leave the list of columns out");
 }
 
+// A table FROM TOPIC keeps its columns in their places, so those that its stream has gained go after value_bytes.
+std::vector<sql::FlowItem> extended_topic_items(const sql::CreateStream& table, const record::Schema& source) {
+    std::vector<sql::FlowItem> items = table.query->items;
+    for (const record::Column& column : source.columns) {
+        const sql::FlowItem* const own = sql::find_named(items, column.name, &sql::FlowItem::name);
+        if (own == nullptr || is_record_part(*own))
+            items.push_back({column.name, false, {sql::quoted_name(column.name)}});
+    }
+    return items;
+}
+
 Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement, const sql::CreateStream* present,
                                      const sql::FindStream& find) {
     const sql::CreateStream sent = statement;
@@ -560,6 +576,8 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
     query.semantics = semantics;
     // The expressions that stay keep their meaning, also those of an earlier SEMANTICS.
     query.printed = replaces && semantics >= 4 ? TRY(plan_flow(*present, find)).printed : std::vector<sql::Printed>();
+    if (replaces && query.is_from_topic && present->query->is_from_topic && sent.schema.columns.empty())
+        query.items = extended_topic_items(*present, TRY(source_of(query, find))->schema);
     record::Stream source = TRY(settle_selects(statement, find));
     // A compacted topic is kept for ever, but nothing compacts the table's changes.
     if (query.is_from_topic) source.retain_ms = std::min(source.retain_ms, sql::CreateStream().retain_ms);
@@ -684,6 +702,12 @@ Result<sql::CreateStream> settle_flow(const sql::CreateStream& statement, const 
     if (needed >= 4) TRY(require_format(in_force, static_cast<Format>(needed), concat("SEMANTICS ", needed)));
     if (said != 0 && !statement.query->is_from_topic)  // that only copies
         TRY(check_decimal_sources(said, TRY(sql::flow_reads(*statement.query, find)), find));
+    if (statement.query->is_from_topic) {
+        sql::CreateStream table = TRY(settled_as(said, statement, present, find));
+        if (!is_record_part(table.query->items.back()))
+            TRY(require_format(in_force, Format::v6, "a new column of a table FROM TOPIC"));
+        return table;
+    }
     if (said != 0) return settled_as(said, statement, present, find);
     const int newest = std::max(sql::newest_semantics(in_force), 3);
     const int before = present != nullptr && present->query ? std::max(present->query->semantics, 3) : newest;

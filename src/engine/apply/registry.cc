@@ -86,7 +86,10 @@ CatalogKinds registry_kinds() {
             {.name = stream_schemas_kind_name,
              .noun = "stream with schemas",
              .nouns = "streams with schemas",
-             .members = {registry_member("subject"), registry_member("latest"), registry_member("ids")},
+             .members = {registry_member("subject"),
+                         registry_member("latest"),
+                         registry_member("ids"),
+                         {.name = "misfits", .bytes_max = SIZE_MAX, .since = Format::v6}},
              .count_max = limits::streams_max,
              .bytes_max = SIZE_MAX}};
 }
@@ -190,6 +193,17 @@ StreamBinding StreamBinding::of(const CatalogObject* object) {
         for (std::size_t i = 2; i < row.size(); ++i)
             version.from.push_back(leading_number<std::int64_t>(row[i]));
     }
+    constexpr std::size_t misfits_member = 3, misfit_cells = 8;
+    if (object->body.size() <= misfits_member) return binding;
+    for (const ListRow& row : read_list(object->body[misfits_member], misfit_cells)) {
+        ColumnMisfit& misfit = binding.misfits.emplace_back(
+            ColumnMisfit{leading_number<std::uint32_t>(row[0]), leading_number<std::int32_t>(row[1]),
+                         static_cast<ColumnMisfit::Kind>(leading_number<int>(row[2])),
+                         static_cast<ColumnMisfit::State>(leading_number<int>(row[3])),
+                         leading_number<std::int64_t>(row[4]), leading_number<std::int64_t>(row[5]), row[6], row[7]});
+        for (std::size_t i = misfit_cells; i < row.size(); ++i)
+            misfit.flows.push_back(ObjectId::from_packed(leading_number<std::uint64_t>(row[i])));
+    }
     return binding;
 }
 
@@ -202,7 +216,18 @@ ObjectBody StreamBinding::body() const {
             cells += concat(",", offset);
         append_list_row(list, cells);
     }
-    return {subject, std::to_string(latest), list};
+    ObjectBody members{subject, std::to_string(latest), list};
+    if (!misfits.empty()) members.emplace_back();
+    for (const ColumnMisfit& misfit : misfits) {
+        std::string cells = concat(misfit.column, ",", misfit.version, ",", static_cast<int>(misfit.kind), ",",
+                                   static_cast<int>(misfit.state), ",", misfit.since_ms, ",", misfit.events);
+        for (const std::string* text : {&misfit.wanted, &misfit.obstacle})
+            record::append_json_string(*text, cells += ',');
+        for (const ObjectId flow : misfit.flows)
+            append_all(cells, ",", flow.packed());
+        append_list_row(members.back(), cells);
+    }
+    return members;
 }
 
 std::vector<std::int32_t> unused_schemas(const ObjectMap& objects) {

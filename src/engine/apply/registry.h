@@ -87,6 +87,23 @@ struct StoredSchema {
     ObjectBody body() const;
 };
 
+// A column that cannot read its field in a later version of the subject (schema_columns.h).
+struct ColumnMisfit {
+    enum class Kind : std::uint8_t { type, path };
+    // `waiting` is tried again after a build. `mended` fits by now, but `flows` may have missed values until then.
+    enum class State : std::uint8_t { waiting, blocked, mended };
+    std::uint32_t column = 0;  // its number
+    std::int32_t version = 0;
+    Kind kind = Kind::type;
+    State state = State::waiting;
+    std::int64_t since_ms = 0;
+    std::int64_t events = 0;    // that the stream had ever had by then
+    std::string wanted = {};    // the field's type, or its new path
+    std::string obstacle = {};  // why the column has not followed
+    std::vector<ObjectId> flows = {};
+    bool operator==(const ColumnMisfit&) const = default;
+};
+
 // The versions that a stream has got.
 struct StreamBinding {
     struct Version {
@@ -98,6 +115,7 @@ struct StreamBinding {
     std::string subject;
     std::int32_t latest = 0;
     std::vector<Version> versions;
+    std::vector<ColumnMisfit> misfits = {};  // from format 6 on
 
     static ObjectName name_of(ObjectId stream);
     static StreamBinding of(const CatalogObject* object);

@@ -9,6 +9,7 @@
 #include "apply/purge.h"
 #include "apply/registry.h"
 #include "apply/resent.h"
+#include "apply/schema_columns.h"
 #include "apply/tables.h"
 #include "base/limits.h"
 
@@ -179,6 +180,7 @@ class Applier::Sections {
 
     Status operator()(const log::ViewLive& live) {
         if (View* view = find_view(live.view)) TRY(self_.flows_->make_live(*view));
+        if (live.view.is_null()) TRY(self_.flows_->follow_after_build(append_ms_));
         return answer({});
     }
 
@@ -262,6 +264,10 @@ class Applier::Sections {
 
     Status operator()(const log::RaiseFormat& raise) {
         if (raise.to <= self_.present_.format) return answer({});  // two leaders may both have proposed it
+        if (self_.present_.format < Format::v6 && raise.to >= Format::v6)
+            TRY(note_earlier_misfits(self_.present_, self_.objects_.snapshot(), [this](const log::ObjectPut& put) {
+                return self_.change_objects(self_.objects_.put(put, append_ms_));
+            }));
         self_.present_.format = raise.to;
         return change_objects(self_.objects_.raise_format(raise.to));
     }

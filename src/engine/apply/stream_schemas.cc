@@ -3,11 +3,10 @@
 // applies from the stream's end offsets at that entry, and raises the version of the stream's definition as ALTER does.
 #include "apply/applier.h"
 #include "apply/detail/state.h"
+#include "apply/flows/flows.h"
 #include "apply/registry.h"
-#include "base/limits.h"
+#include "apply/schema_columns.h"
 #include "base/utf8.h"
-#include "schemas/exact_types.h"
-#include "schemas/json_tree.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
 
@@ -19,51 +18,6 @@
 
 namespace weir::apply {
 namespace {
-
-// The column for a field, as ALTER writes it; "": it has one already, or its name is taken.
-std::string column_for(const record::Schema& present, const schemas::Field& field, const std::string& exact_type,
-                       std::int32_t version) {
-    const std::string type =
-        !exact_type.empty() ? exact_type : std::string(field.is_untyped ? "ANY" : record::type_name(field.type));
-    const auto reads_field = [&field](const record::Column& column) {
-        return column.source == record::ColumnSource::value &&
-               column.path == std::vector<record::PathStep>{{field.name, -1}};
-    };
-    const auto is_its_column = [&](const record::Column& column) {
-        if (column.is_held()) return reads_field(column) && column.stored_type() == type;
-        if (column.subtype == record::Subtype::decimal && !type.starts_with(column.declared_type()))
-            return false;  // it may round
-        return reads_field(column) && column.type == field.type && column.is_untyped == field.is_untyped;
-    };
-    // Existing views may use these words in their SQL meaning.
-    for (const std::string_view word : {"true", "false", "rowid", "oid", "_rowid_"})
-        if (sql::same_word(field.name, word)) return "";
-    const auto is_control = [](char c) { return static_cast<unsigned char>(c) < ' '; };
-    if (std::ranges::any_of(present.columns, is_its_column) || std::ranges::any_of(field.name, is_control)) return "";
-    std::string name = field.name;
-    if (const int same = present.column(name); same >= 0) {
-        if (!reads_field(present.columns[static_cast<std::size_t>(same)])) return "";
-        name += concat("_v", version);
-    }
-    return concat(sql::quoted_if_needed(name), " ", type, " FROM ",
-                  sql::quote_string("$" + schemas::member_step(field.name)));
-}
-
-// Gives `topic` a column for each new field, and appends the clauses that did it to `clauses`.
-void add_columns(sql::CreateStream& topic, const schemas::Schema& schema,
-                 std::map<std::string, std::string> exact_types, std::int32_t version, std::string& clauses) {
-    for (const schemas::Field& field : schema.fields()) {
-        if (topic.schema.columns.size() >= limits::columns_max) return;
-        const std::string column = column_for(topic.schema, field, exact_types[field.name], version);
-        if (column.empty()) continue;
-        const auto alter = sql::parse("ALTER STREAM s ADD COLUMN " + column);
-        if (!alter) continue;  // no column can have this name
-        auto altered = sql::altered(topic, std::get<sql::AlterStream>(alter.value()));
-        if (!altered) continue;
-        topic = std::move(altered).value();
-        clauses += (clauses.empty() ? " ADD COLUMN " : ", ADD COLUMN ") + column;
-    }
-}
 
 // An id is unused between the two entries that register it, so a full registry may have dropped it.
 Status check_ids(const log::ObjectPut& put, const std::shared_ptr<const ObjectMap>& objects) {
@@ -133,17 +87,16 @@ Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
         if (listed.insert(version.id).second && is_new) binding.versions.push_back({version.id, ends, false, newest});
         // A schema that is registered again has its old id, and got no columns if it was deleted at the time.
         const bool is_back = &version == subject.latest() && version.id != binding.latest;
-        if (version.is_deleted || !def->schema.keeps_all() || (!is_new && !is_back)) continue;
-        const StoredSchema stored = TRY(StoredSchema::load(find, version.id));
-        schemas::Source source = TRY(stored.source(find));
-        source.mapping = is_new ? newest : known[version.id];
-        const auto schema = schemas::Schema::compile(source);
-        if (!schema) continue;
-        std::map<std::string, std::string> exact_types;
-        if (present_.format >= Format::v4) exact_types = schemas::exact_types_of(source);
-        for (auto& [field, type] : exact_types)
-            if (present_.format >= Format::v5 && !type.empty()) type += " EXACT";
-        add_columns(next, *schema.value(), std::move(exact_types), version.version, clauses);
+        const SubjectVersion* const previous = &version == subject.versions.data() ? nullptr : &version - 1;
+        const bool follows = format() >= Format::v6 && previous != nullptr;
+        if (version.is_deleted || (!def->schema.keeps_all() && !follows) || (!is_new && !is_back)) continue;
+        const auto fields_of = [&](std::int32_t id) {
+            return fields_of_version(find, id, known.contains(id) ? known.at(id) : newest, format());
+        };
+        const VersionChange change{version.version, TRY(fields_of(version.id)),
+                                   follows ? TRY(fields_of(previous->id)) : VersionFields()};
+        if (def->schema.keeps_all()) add_field_columns(next, change, clauses);
+        add_misfits(next.schema, change, {.since_ms = append_ms, .events = stream.events_ever()}, binding.misfits);
     }
     for (StreamBinding::Version& version : binding.versions)
         version.is_retired = !listed.contains(version.id);
@@ -151,7 +104,8 @@ Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
     if (format() >= Format::v4)
         std::erase_if(binding.versions, [&ends](const auto& one) { return one.is_retired && one.from == ends; });
     binding.latest = subject.latest() != nullptr ? subject.latest()->id : 0;
-    if (before != nullptr && before->body == binding.body()) return {};
+    if (before != nullptr && StreamBinding::of(before.get()).body() == binding.body())
+        return flows_->follow_schema(stream, append_ms);
     TRY(change_objects(objects_.put({name.first, name.second, binding.body()}, append_ms)));
 
     log::DefineStream define{def->id, def->version + 1, def->name, def->statement};
@@ -163,12 +117,14 @@ Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
                                      log::Author::text_bytes_max);
         // A new column can make a name in a join ambiguous. The stream must get its versions all the same.
         Status widened = alter_stream(stream, wider);
-        if (widened || stream.def != def) return widened;
+        if (widened) return flows_->follow_schema(stream, append_ms);
+        if (stream.def != def) return widened;
         define.author.text = cut_utf8(
             concat("-- the new fields of subject ", binding.subject, " got no columns: ", widened.error().detail),
             log::Author::text_bytes_max);
     }
-    return alter_stream(stream, define);
+    TRY(alter_stream(stream, define));
+    return flows_->follow_schema(stream, append_ms);
 }
 
 }  // namespace weir::apply

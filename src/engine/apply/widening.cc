@@ -76,7 +76,7 @@ class Widening {
             return std::optional<WidenedFlow>();
         WidenedFlow widened{flow, {}, TRY(plan_of(*flow, flow->statement, before_)), {}, {}};
         bool reads_decimals = false;
-        for (const sql::ColumnRead& read : TRY(reads_of(*flow))) {
+        for (const sql::ColumnRead& read : TRY(reads_of(*flow, before_))) {
             const record::StreamPtr table = before_(read.table);
             const auto source = table == nullptr ? sources_.end() : sources_.find(table->id);
             if (source == sources_.end()) continue;
@@ -114,13 +114,6 @@ class Widening {
         const record::StreamPtr root = present_.root_stream(flow.name);
         if (root == nullptr) return cannot_follow("what it reads is being dropped");
         return plan_flow(*find(root->name), TRY(sql::stored_view(text)), find);
-    }
-
-    Result<std::vector<sql::ColumnRead>> reads_of(const ViewDefinition& flow) const {
-        if (flow.kind == FlowKind::view) return sql::flow_reads(TRY(sql::stored_view(flow.statement)), before_);
-        const sql::CreateStream create = TRY(stored_stream(flow.name, flow.statement));
-        if (!create.query) return std::vector<sql::ColumnRead>();
-        return sql::flow_reads(*create.query, before_);
     }
 
     Status widen_own_columns(WidenedFlow& widened) {
@@ -196,6 +189,13 @@ Status check_same_steps(const sql::RowPlan& before, const sql::RowPlan& after) {
 }
 
 }  // namespace
+
+Result<std::vector<sql::ColumnRead>> reads_of(const ViewDefinition& flow, const sql::FindStream& find) {
+    if (flow.kind == FlowKind::view) return sql::flow_reads(TRY(sql::stored_view(flow.statement)), find);
+    const sql::CreateStream create = TRY(stored_stream(flow.name, flow.statement));
+    if (!create.query) return std::vector<sql::ColumnRead>();
+    return sql::flow_reads(*create.query, find);
+}
 
 Result<std::vector<WidenedFlow>> widened_flows(const Definitions& present, const record::Stream& from,
                                                const record::StreamPtr& to, const WidenedText& text_of) {

@@ -23,6 +23,9 @@ struct WidenedFlow {
     bool copies_reals = false;    // so does one of the rows that it keeps of tables or views
 };
 
+// Returns all columns that a stored flow reads. Errors: those of the parser.
+Result<std::vector<sql::ColumnRead>> reads_of(const ViewDefinition& flow, const sql::FindStream& find);
+
 // Returns a flow's statement for sources of the new types.
 using WidenedText = std::function<Result<std::string>(const ViewDefinition& flow, const sql::FindStream& after)>;
 

@@ -4,6 +4,7 @@
 #include "record/stream.h"
 #include "record/time.h"
 #include "record/time_rule.h"
+#include "sql/alter_columns.h"
 #include "sql/column_paths.h"
 #include "sql/definition_text.h"
 #include "sql/detail/parsers.h"
@@ -26,6 +27,11 @@ bool has_same_type(const record::Column& stored, record::Column wanted) {
     if (wanted.names_uuid) return stored.subtype == record::Subtype::uuid || stored.stored_type() == "TEXT";
     wanted.names_digits = wanted.names_digits || stored.loses_digits();
     return written_type(stored) == written_type(wanted);
+}
+
+bool has_been_widened(const record::Column& stored, record::Column wanted) {
+    if (wanted.loses_digits()) wanted.make_exact();
+    return is_wider(wanted, stored);
 }
 
 const std::string& check_text_of(const record::Column& column) {
@@ -182,7 +188,12 @@ class StreamComparison {
         std::vector<std::string> clauses;
         if (stored.not_null != wanted.not_null)
             clauses.push_back(alter + (wanted.not_null ? "SET" : "DROP") + " NOT NULL");
-        if (!has_same_type(stored, wanted)) {
+        // A file need not repeat what the versions of a subject have done to a column.
+        const bool follows_schema = is_kept_(stored);
+        if (follows_schema && has_been_widened(stored, wanted)) {
+            result_.notes.push_back(concat("column ", stored.name, " stays ", stored.declared_type(),
+                                           ", because its field may have a wider type in a later schema"));
+        } else if (!has_same_type(stored, wanted)) {
             clauses.push_back(alter + "TYPE " + written_type(wanted));
         } else if (wanted.names_uuid && stored.subtype != record::Subtype::uuid) {
             result_.notes.push_back(concat("column ", stored.name,
@@ -190,7 +201,9 @@ class StreamComparison {
                                            "... TYPE UUID of your own converts it"));
         }
         if (!has_same_source(stored, wanted)) clauses.push_back(alter + "SET FROM " + source_text(wanted));
-        if (!is_same_expression(stored.default_sql, wanted.default_sql) || (wanted.default_keeps_null && !stored.default_keeps_null))
+        const bool has_fields_default = follows_schema && stored.default_keeps_null && wanted.default_sql.empty();
+        if ((!has_fields_default && !is_same_expression(stored.default_sql, wanted.default_sql)) ||
+            (wanted.default_keeps_null && !stored.default_keeps_null))
             clauses.push_back(
                 concat(alter, wanted.default_sql.empty() ? "DROP DEFAULT" : "SET DEFAULT (" + wanted.default_sql + ")",
                        wanted.default_keeps_null && !wanted.default_sql.empty() ? " IF ABSENT" : "",

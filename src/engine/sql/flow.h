@@ -67,7 +67,7 @@ struct FlowQuery {
     // As they were sent behind the SELECT. A stored definition has them with its columns.
     std::vector<Placed> primary_key;
     std::optional<std::int64_t> retain_ms, retain_bytes;
-    // FROM TOPIC. The first and the last of `items` only hold the places of key_bytes and value_bytes.
+    // FROM TOPIC. The items key_bytes and value_bytes are NULL, and only hold their places.
     bool is_from_topic = false;
 
     // SELECT * of the first stream, and nothing else: events keep their bytes.

@@ -123,9 +123,9 @@ Status check_masks(const CreateStream& stream) {
                               stream.query->stream);
         for (std::size_t c = 0; c < stream.schema.columns.size(); ++c)
             for (const record::ColumnPath& path : stream.schema.columns[c].paths())
-            if (const std::string fault = mask_fault(stream, mask, c, path.steps); !fault.empty())
-                return make_error(Errc::invalid_argument, "MASK ", quote_string(mask.path_text), ": column ",
-                                  stream.schema.columns[c].name, " ", fault);
+                if (const std::string fault = mask_fault(stream, mask, c, path.steps); !fault.empty())
+                    return make_error(Errc::invalid_argument, "MASK ", quote_string(mask.path_text), ": column ",
+                                      stream.schema.columns[c].name, " ", fault);
     }
     return {};
 }

@@ -209,7 +209,16 @@ struct AlterStream {
     };
     struct ColumnChange {
         // A CHECK or DEFAULT is dropped by setting an empty one. `path` is ADD FROM.
-        enum class Kind : std::uint8_t { type, source, default_value, check, nullable, name, drop, path } kind = Kind::drop;
+        enum class Kind : std::uint8_t {
+            type,
+            source,
+            default_value,
+            check,
+            nullable,
+            name,
+            drop,
+            path
+        } kind = Kind::drop;
         std::string name;
         NewColumn to = {};  // has the part that `kind` names, and the position
         bool if_exists = false;

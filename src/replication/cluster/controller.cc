@@ -263,6 +263,7 @@ void Controller::lead(const ClusterView& cluster_view) {
         if (std::ranges::count(proposed_live_, view) > 0) continue;
         proposed_live_.push_back(view);
         propose(shard, log::ViewLive{view});
+        propose(shard, log::ViewLive{});
     }
     // A node of version 0.1 needs a copy that reaches the end of its log, even if that was never committed.
     const auto needs_entry = [this](const SeenNode& node) {

@@ -527,6 +527,7 @@ apply::Applier::Outputs Shard::applier_outputs(
     };
     out.view_caught_up = [this](ObjectId view) {
         tell_admission(replica::control_of(log::ViewLive{view}, /*alone=*/true));  // the build reads whole entries
+        tell_admission(replica::control_of(log::ViewLive{}, /*alone=*/true));
     };
     out.stream_altered = [this](apply::StreamFacts&& facts) {
         tell_admission(replica::message::StreamAltered{admission_of(std::move(facts))});

@@ -1,3 +1,3 @@
 room(catalog LEVEL 7
   SOURCES health.cc local_catalog.cc stars.cc trial.cc
-  USES base record obs os log dedup store sql stream replica apply shard)
+  USES base record schemas obs os log dedup store sql stream replica apply shard)

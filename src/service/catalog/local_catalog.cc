@@ -2,6 +2,7 @@
 
 #include "apply/archive_objects.h"
 #include "apply/flow_plan.h"
+#include "apply/registry.h"
 #include "apply/restate.h"
 #include "base/ascii.h"
 #include "base/encodings.h"
@@ -368,9 +369,11 @@ void LocalCatalog::release_dropped(const CatalogSnapshot& before) {
 bool LocalCatalog::propose(const log::Section& section, std::function<void(LogIndex, Status)> applied,
                            const std::string& mark) {
     const auto* define = std::get_if<log::DefineStream>(&section);
-    // Flows may be opened again for a wider type, and their state is whole only between entries.
+    const auto* put = std::get_if<log::ObjectPut>(&section);
+    // Flows may be opened again for a wider type or a new column, and their state is whole only between entries.
     const bool is_alone =
-        std::holds_alternative<log::CatalogPut>(section) || (define != nullptr && !define->readers.empty());
+        std::holds_alternative<log::CatalogPut>(section) || std::holds_alternative<log::RenameStream>(section) ||
+        (define != nullptr && define->version > 1) || (put != nullptr && put->kind == apply::subject_kind_name);
     return shard_->propose({mark + log::encode_section(section), std::move(applied), is_alone});
 }
 

@@ -184,6 +184,8 @@ class Target {
     virtual Status scan(std::int64_t /*from_ms*/, const OnContent& /*on_row*/) { return cannot_verify(); }
     // False: an event's key is not place_of() it, so that an old event looks like a row of somebody else.
     virtual bool has_places() const { return true; }
+    // After begin(). False: it may not alter its columns, whatever its Traits say of wider types.
+    virtual bool owns_columns() const { return true; }
 
   private:
     static Error cannot_verify() { return {Errc::io, "this kind of target cannot be verified"}; }

@@ -169,6 +169,7 @@ struct Tick {
 struct Flush {
     ObjectId view;
 };
+// With a null id it follows such an entry, and makes apply retry the changes that have waited for a build.
 struct ViewLive {
     ObjectId view;
 };

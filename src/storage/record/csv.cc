@@ -169,7 +169,8 @@ CsvColumns csv_columns(const Schema& schema) {
     CsvColumns columns;
     if (schema.lenient) return columns;
     for (const Column& column : schema.columns)
-        columns.push_back({column.name, column.written_type(), column.path, column.number_format, column.further_paths});
+        columns.push_back(
+            {column.name, column.written_type(), column.path, column.number_format, column.further_paths});
     return columns;
 }
 

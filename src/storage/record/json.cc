@@ -752,7 +752,8 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
                 call.out->rejected.back().fitting_type = detail::fitting_type(schema.columns[c], token(c));
                 return false;
             }
-            put_absent(batch, c, row, planned_column, planned_column.fallback, takes_default(schema.columns[c], read, scanner.token(planned_column)));
+            put_absent(batch, c, row, planned_column, planned_column.fallback,
+                       takes_default(schema.columns[c], read, scanner.token(planned_column)));
         }
         if (schema.columns[c].not_null && batch.columns[c].present[row] == 0) {
             reject(begin, end, index, Reject::not_null, static_cast<std::int32_t>(c),

@@ -48,7 +48,10 @@ struct Source {
 struct Field {
     std::string name;
     record::ColumnType type = record::ColumnType::json;
-    bool is_untyped = false;  // ANY: numbers and text
+    bool is_untyped = false;                // ANY: numbers and text
+    std::vector<std::string> aliases = {};  // its earlier names, in Avro
+    std::string identity = {};              // in Protobuf: its message and its number, which stay when it is renamed
+    std::string default_json = {};          // in Avro: its default as a record's JSON would have it; empty: none
     bool operator==(const Field&) const = default;
 };
 

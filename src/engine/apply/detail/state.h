@@ -113,6 +113,12 @@ struct Applier::Stream : StreamProgress {
             bounds.push_back(log::read_bound(log->state()));
         return bounds;
     }
+    std::int64_t events_ever() const {
+        std::int64_t count = 0;
+        for (const auto& log : partitions)
+            count += log->end_offset();
+        return count;
+    }
     // Of all its logs.
     log::Unsynced take_unsynced() {
         log::Unsynced all = journal->take_unsynced();

@@ -214,11 +214,14 @@ Result<std::optional<FlowPlan>> Applier::Flows::plan_other_select(const Alterati
     const record::Stream& old = *change.stream.def;
     const sql::CreateStream before = TRY(stored_stream(old.name, old.statement));
     const bool is_restated = own.statement == change.def->statement;
-    if (is_restated || !create.query || !before.query ||
-        sql::query_text(*create.query) == sql::query_text(*before.query))
-        return std::optional<FlowPlan>();
+    if (is_restated || !create.query || !before.query) return std::optional<FlowPlan>();
     const std::size_t items = before.query->items.size();
-    if (create.is_table && (!change.rewrites_rows || create.query->is_from_topic ||
+    // The text of FROM TOPIC does not show its items.
+    const bool has_gained = self_.format() >= Format::v6 && old.is_from_topic && create.query->is_from_topic &&
+                            create.query->items.size() > items;
+    if (!has_gained && sql::query_text(*create.query) == sql::query_text(*before.query))
+        return std::optional<FlowPlan>();
+    if (create.is_table && (!change.rewrites_rows || (create.query->is_from_topic && !has_gained) ||
                             first_items_of(*create.query, items) != first_items_of(*before.query, items)))
         return make_error(Errc::conflict, "table ", old.name,
                           " keeps its key and its SELECT, and can only gain columns at the end: create another");
@@ -306,7 +309,8 @@ Status Applier::Flows::rewrite_rows(View& table, const record::StreamPtr& def) {
     self_.exec_later(concat("DROP TABLE ", store::quote_name(view_table(table.id)), "; ",
                             rows_table_ddl(table.id, table.plan.columns, key)));
     self_.checkpoint_wanted_ = true;  // or each start would repeat this
-    return table.table->rewrite_rows(def, [&](std::size_t bytes) -> Status {
+    const record::StreamPtr topic = def->is_from_topic ? table.inputs[0]->def : nullptr;
+    return table.table->rewrite_rows(def, topic, [&](std::size_t bytes) -> Status {
         table.changed = table.touched = true;
         TRY(self_.write_dirty_rows(table));
         return count_fed(bytes);

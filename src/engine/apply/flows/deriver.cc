@@ -111,10 +111,11 @@ class Projection {
 
     // Writes key_bytes, value_bytes or _deleted of a table FROM TOPIC. False: column `v` is none of them.
     bool add_record_part(std::size_t v, const record::Record& origin) {
-        if (v > 0 && v + 2 < members_.size()) return false;
+        const bool is_value = plan_.columns[v].name == sql::value_bytes_column;
+        if (v > 0 && !is_value && v + 1 < members_.size()) return false;
         store::Value part = store::Value::of(std::int64_t{origin.has_value ? 0 : 1});
         if (v == 0) part = store::Value::of_blob(origin.key);
-        if (v + 2 == members_.size()) part = origin.has_value ? store::Value::of_blob(origin.value) : store::Value();
+        if (is_value) part = origin.has_value ? store::Value::of_blob(origin.value) : store::Value();
         append_json_value(events_, plan_.columns[v], part);
         return true;
     }

@@ -9,6 +9,7 @@
 //   alter.cc        another definition of what flows read
 //   widen.cc        a wider type in what they read
 //   gained_paths.cc a further path of a column that derived streams copy
+//   follow_source.cc what streams take over from their schemas, and tables from their topics
 //   step.cc         the step, and the turns of builds
 //   readers.cc      flows that follow the rows of tables and views
 //   row_times.cc    the clocks of row views, and the KEEP of rollups
@@ -20,6 +21,7 @@
 #include "apply/detail/state.h"
 #include "apply/flow_plan.h"
 #include "apply/flows/stored_events.h"
+#include "apply/registry.h"
 #include "apply/widening.h"
 
 #include <cstdint>
@@ -85,6 +87,12 @@ class Applier::Flows {
     Status check_gained_paths(Stream& stream, const record::Schema& after) const;
     Status pass_on_paths(Stream& stream, const record::Schema& before);
 
+    // ---- follow_source.cc. Errors end the process.
+
+    Status follow_schema(Stream& stream, std::int64_t append_ms);  // after its versions or its columns have changed
+    Status extend_topic_tables(const Stream& stream);              // after it has gained columns
+    Status follow_after_build(std::int64_t append_ms);
+
     // ---- replace.cc. Errors of hand_over() end the process, and the others are answers to the statement.
 
     static Status check_rebuild(const View* old, const sql::CreateView& create);  // null: no view has the name
@@ -132,6 +140,7 @@ class Applier::Flows {
     Result<std::optional<FlowPlan>> plan_other_select(const Alteration& change, const sql::CreateStream& create) const;
     Status rewrite_rows(View& table, const record::StreamPtr& def);
     Result<std::vector<Stream*>> copies_of(Stream& stream) const;
+    Status mend_misfits(Stream& stream, ColumnMisfit::Kind kind, std::vector<ColumnMisfit>& misfits);
 
     Status check_input_kept(const View& old, const Stream& input, const sql::CreateView& create) const;
     Status keep_history(View& old, View& next, const std::string& old_rows);
@@ -191,11 +200,12 @@ class Applier::Flows {
     std::set<ObjectId> due_;    // flows, in this entry
     std::set<ObjectId> timed_;  // the row views that read the clock, and the rollups
     record::ColumnBatch columns_;
-    const View* seeded_ = nullptr;      // by seed(), right now
-    std::set<std::string> seeds_;       // tables of view.db
-    std::vector<WidenedFlow> widened_;  // between alter() and restate()
-    bool is_widening_ = false;          // a derived stream or a table is altered for that, and was checked before
-    std::int64_t next_build_us_ = 0;    // when flows that are being built may go on
+    const View* seeded_ = nullptr;         // by seed(), right now
+    std::set<std::string> seeds_;          // tables of view.db
+    std::vector<WidenedFlow> widened_;     // between alter() and restate()
+    bool is_widening_ = false;             // a derived stream or a table is altered for that, and was checked before
+    std::set<ObjectId> widened_in_entry_;  // by follow_schema()
+    std::int64_t next_build_us_ = 0;       // when flows that are being built may go on
 };
 
 }  // namespace weir::apply

@@ -82,8 +82,7 @@ Status Applier::Flows::pass_on_paths(Stream& stream, const record::Schema& befor
             TRY(self_.alter_stream(*copy, {def->id, def->version + 1, def->name, statement}));
     }
     // RENAME only adds a path that no stored event has. Any other may give `weir doctor` values that the flows missed.
-    const auto has_events = [](const auto& partition) { return partition->end_offset() > 0; };
-    if (!has_gained_path(before, after, false) || std::ranges::none_of(stream.partitions, has_events)) return {};
+    if (!has_gained_path(before, after, false) || stream.events_ever() == 0) return {};
     streams.push_back(&stream);
     for (const Stream* source : streams) {
         for (View* reader : source->views)

@@ -34,6 +34,7 @@ void Applier::Flows::add_batch(const Stream& stream, const log::BatchSection& se
 }
 
 Status Applier::Flows::end_entry(std::int64_t append_ms) {
+    widened_in_entry_.clear();
     if (due_.empty()) return {};
     StoredBatches stored(self_.disk_, self_.options_.dir, limits::partitions_max);
     Entry entry = std::exchange(live_, {});

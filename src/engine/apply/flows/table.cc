@@ -144,11 +144,17 @@ void write_table_cell(WireWriter& out, const record::Column& column, const Table
 }
 
 // Makes the cells of a row for another definition. A new column, and one of another type, is read from the old row as
-// from an event, so it gets what a sender of that row would get.
+// from an event, so it gets what a sender of that row would get. In a table FROM TOPIC, a new column is read from
+// the key and the value of the record that the row has.
 class RowConverter {
   public:
-    // Both outlive it.
-    RowConverter(const record::Schema& from, const record::Schema& to) : from_(from), to_(to) {
+    // All outlive it.
+    RowConverter(const record::Schema& from, const record::Schema& to, const record::Schema* topic)
+        : from_(from), to_(to) {
+        if (topic != nullptr) {
+            record_.on_error = topic->on_error;
+            record_.registered = topic->registered;
+        }
         for (std::size_t c = 0; c + 1 < to.columns.size(); ++c) {
             record::Column column = to.columns[c];
             const int old = from.numbered(column.number);
@@ -156,6 +162,14 @@ class RowConverter {
                 old >= 0 && from.columns[static_cast<std::size_t>(old)].stored_type() == column.stored_type();
             origins_.push_back({old, stays});
             if (stays) continue;
+            const int copied = old < 0 && topic != nullptr ? topic->column(column.name) : -1;
+            // A row does not have the time of its record.
+            if (copied >= 0 &&
+                topic->columns[static_cast<std::size_t>(copied)].source != record::ColumnSource::timestamp) {
+                origins_.back().is_of_record = true;
+                record_.columns.push_back(topic->columns[static_cast<std::size_t>(copied)]);
+                continue;
+            }
             column.source = record::ColumnSource::value;
             column.path = {{concat('c', c)}};
             column.further_paths.clear();
@@ -172,12 +186,14 @@ class RowConverter {
         for (std::size_t c = 0; c + 1 < from_.columns.size(); ++c)
             cells_.push_back(read_table_cell(in, from_.columns[c]));
         if (!read_.columns.empty()) decode_others();
+        if (!record_.columns.empty()) decode_record();
         WireWriter out(item);
-        std::size_t next = 0;  // of read_
+        std::size_t next = 0, next_of_record = 0;
         for (std::size_t c = 0; c < origins_.size(); ++c)
-            write_table_cell(
-                out, to_.columns[c],
-                origins_[c].stays ? cells_[static_cast<std::size_t>(origins_[c].column)] : decoded(next++));
+            write_table_cell(out, to_.columns[c],
+                             origins_[c].stays          ? cells_[static_cast<std::size_t>(origins_[c].column)]
+                             : origins_[c].is_of_record ? decoded(record_, record_values_, next_of_record++)
+                                                        : decoded(read_, values_, next++));
         return in.ok();
     }
 
@@ -185,6 +201,7 @@ class RowConverter {
     struct Origin {
         int column = -1;
         bool stays = false;  // it has the same type
+        bool is_of_record = false;
     };
 
     void decode_others() {
@@ -202,17 +219,25 @@ class RowConverter {
         decoder_.decode_stored(read_, {event_}, values_);
     }
 
-    TableCell decoded(std::size_t c) const {
-        if (values_.columns[c].present[0] == 0) return {};
-        return record::is_sliced(read_.columns[c].type) ? TableCell{true, 0, values_.text(c, 0)}
-                                                        : TableCell{true, values_.columns[c].number[0]};
+    void decode_record() {
+        event_ = cells_[static_cast<std::size_t>(from_.column(sql::value_bytes_column))].text;
+        event_.reserve(event_.size() + record::JsonDecoder::padding_bytes);
+        record_values_.reset(record_);
+        record_decoder_.decode_stored(record_, {.bytes = event_, .key = cells_[0].text}, record_values_);
+    }
+
+    static TableCell decoded(const record::Schema& schema, const record::ColumnBatch& values, std::size_t c) {
+        if (values.columns[c].present[0] == 0) return {};
+        return record::is_sliced(schema.columns[c].type) ? TableCell{true, 0, values.text(c, 0)}
+                                                         : TableCell{true, values.columns[c].number[0]};
     }
 
     const record::Schema &from_, &to_;
     std::vector<Origin> origins_;  // by new column
     record::Schema read_;          // the new columns that do not stay
-    record::JsonDecoder decoder_;
-    record::ColumnBatch values_;
+    record::Schema record_;        // the new columns of the topic
+    record::JsonDecoder decoder_, record_decoder_;
+    record::ColumnBatch values_, record_values_;
     std::vector<TableCell> cells_;
     std::string event_, scratch_;
 };
@@ -547,9 +572,10 @@ Status Table::check_room_for(const record::Schema& next) const {
                       " would have more than 4 GiB: use a shorter DEFAULT, or drop a column first");
 }
 
-Status Table::rewrite_rows(record::StreamPtr changes, const std::function<Status(std::size_t bytes)>& on_some) {
+Status Table::rewrite_rows(record::StreamPtr changes, const record::StreamPtr& topic,
+                           const std::function<Status(std::size_t bytes)>& on_some) {
     const record::StreamPtr old = std::exchange(changes_, std::move(changes));
-    RowConverter converter(old->schema, changes_->schema);
+    RowConverter converter(old->schema, changes_->schema, topic == nullptr ? nullptr : &topic->schema);
     std::size_t bytes = 0;
     TRY(rows_->walk_keys("", [&](const std::string& key) -> Status {
         // Ends: each turn goes on to a later time.

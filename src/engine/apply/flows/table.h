@@ -75,7 +75,9 @@ class Table {
     void rename_columns(record::StreamPtr changes) { changes_ = std::move(changes); }
     Status check_room_for(const record::Schema& next) const;  // Errors: too_large
     // Gives each row the new columns, and makes it dirty. Calls `on_some` with their bytes after each few of them.
-    Status rewrite_rows(record::StreamPtr changes, const std::function<Status(std::size_t bytes)>& on_some);
+    // `topic`: the stream of a table FROM TOPIC, or null.
+    Status rewrite_rows(record::StreamPtr changes, const record::StreamPtr& topic,
+                        const std::function<Status(std::size_t bytes)>& on_some);
 
     // As those of stream::Operator.
     bool has_dirty_rows() const { return !dirty_.empty(); }

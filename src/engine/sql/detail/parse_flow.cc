@@ -319,16 +319,17 @@ Result<FlowQuery> parse_from_topic(Cursor& cursor, const CreateStream& stream) {
         query.items.push_back({std::string(name), name.empty(), {std::move(sql)}, query.stream_position});
     };
     const std::vector<record::Column>& listed = stream.schema.columns;
-    if (!listed.empty() && (listed.front().name != key_bytes_column || listed.back().name != value_bytes_column))
+    if (!listed.empty() && (listed.front().name != key_bytes_column ||
+                            std::ranges::count(listed, value_bytes_column, &record::Column::name) == 0))
         return cursor.error(where, "FROM TOPIC gives the table its columns and its key: leave the list of columns out");
     add(key_bytes_column, "NULL");
     if (listed.empty()) {
         add("", "");
         query.primary_key.push_back({std::string(key_bytes_column)});
+        add(value_bytes_column, "NULL");
     }
-    for (std::size_t c = 1; c + 1 < listed.size(); ++c)
-        add(listed[c].name, quoted_name(listed[c].name));
-    add(value_bytes_column, "NULL");
+    for (std::size_t c = 1; c < listed.size(); ++c)
+        add(listed[c].name, listed[c].name == value_bytes_column ? "NULL" : quoted_name(listed[c].name));
     return query;
 }
 

@@ -339,8 +339,8 @@ class StreamParser {
             const Token& where = cursor_.peek();
             record::ColumnPath next = TRY(path(column));
             if (const std::string fault = further_path_fault(column, next, {}); !fault.empty())
-                return cursor_.error(where,
-                                     concat("column ", column.name, " cannot also read ", next.text, ", because ", fault));
+                return cursor_.error(
+                    where, concat("column ", column.name, " cannot also read ", next.text, ", because ", fault));
             column.further_paths.push_back(std::move(next));
         }
         return {};

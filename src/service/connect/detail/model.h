@@ -7,6 +7,7 @@
 //                          cID.table.N     a SourceTable of a PostgreSQL source
 //                          cID.verified    the last Verification
 //                          cID.verify      the number of the last ALTER ... VERIFY, which writes it
+//                          cID.fixed_types  the types that a sink cannot widen (apply/fixed_sinks.h)
 //   kind sink_dead_letter  cID.NUMBER      a row that the target refused (dead_letter.h)
 #pragma once
 

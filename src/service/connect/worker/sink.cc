@@ -1,6 +1,7 @@
 // The one loop of all sinks: positions, batches, refused rows. Targets only write what they are given.
 //
 // A sink skips no row unless it keeps it: a refused row either becomes a dead letter first, or the run ends before it.
+#include "apply/fixed_sinks.h"
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/utf8.h"
@@ -121,7 +122,18 @@ class SinkRun {
             note_added_columns();
             TRY(job_.save_progress());
         }
+        TRY(note_fixed_types());
         return letters_.load();
+    }
+
+    // Tells apply which columns it must not widen by itself, because this sink would stop.
+    Status note_fixed_types() {
+        if (job_.format < Format::v6 || !traits_.reads_columns || traits_.replaces_files) return {};
+        const bool may_alter = target_->owns_columns();
+        std::string text = apply::fixed_types_text(may_alter && traits_.widens_integers,
+                                                   may_alter && traits_.widens_decimals, job_.definition.said.relation);
+        if (text == TRY(job_.load(apply::fixed_types_part))) return {};
+        return job_.save(apply::fixed_types_part, std::move(text));
     }
 
     // Notes from where on the target's events have each new column, for the verifier.

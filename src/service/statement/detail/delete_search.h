@@ -128,7 +128,7 @@ class DeleteSearch {
     std::vector<std::string> texts_;                // of the condition alone
     std::map<ObjectId, FlowCondition> flow_conditions_;
     ObjectId relation_ = {};
-    std::size_t hashes_ = 0;                        // its calls of mask_hash()
+    std::size_t hashes_ = 0;  // its calls of mask_hash()
 };
 
 }  // namespace weir::statement

@@ -95,11 +95,12 @@ std::string obstacle_to_path(const Run& run, const record::Stream& stream, const
                 return concat("column ", other.name, " reads ", read.text);
     const Result<bool> is_stored = StoredPaths(run, stream).has_value(path);
     if (is_stored && !is_stored.value()) return {};
-    return concat(is_stored ? "stored events have that member"
-                            : "the stored events could not be searched for that member (" + is_stored.error().detail + ")",
+    return concat(is_stored
+                      ? "stored events have that member"
+                      : "the stored events could not be searched for that member (" + is_stored.error().detail + ")",
                   ". If it is the same field, run ALTER ", stream.is_table() ? "TABLE " : "STREAM ",
-                  sql::quoted_if_needed(stream.name), " ALTER COLUMN ", sql::quoted_if_needed(column.name), " ADD FROM ",
-                  sql::quote_string(path.text));
+                  sql::quoted_if_needed(stream.name), " ALTER COLUMN ", sql::quoted_if_needed(column.name),
+                  " ADD FROM ", sql::quote_string(path.text));
 }
 
 std::string stored_values_text(std::int64_t count) {
@@ -111,12 +112,11 @@ std::string warning_of_hidden_values(const StoredPaths& stored, const record::Co
     const Result<std::int64_t> hidden =
         stored.count(concat("NOT (", stored.lacks_all(old.paths()), ") AND ", stored.lacks_all(now.paths())));
     if (hidden && hidden.value() == 0) return {};
-    return concat("FROM ", sql::source_text(now), " hides ",
-                  hidden ? stored_values_text(hidden.value()) : "any stored values", " of column ", now.name,
-                  ", whose events have only ", sql::source_text(old),
-                  hidden ? "" : concat(" (they were not counted: ", hidden.error().detail, ')'),
-                  ". The events have not changed. To read both, use FROM ", sql::source_text(old), " OR ",
-                  sql::source_text(now));
+    return concat(
+        "FROM ", sql::source_text(now), " hides ", hidden ? stored_values_text(hidden.value()) : "any stored values",
+        " of column ", now.name, ", whose events have only ", sql::source_text(old),
+        hidden ? "" : concat(" (they were not counted: ", hidden.error().detail, ')'),
+        ". The events have not changed. To read both, use FROM ", sql::source_text(old), " OR ", sql::source_text(now));
 }
 
 std::string warning_of_revealed_values(const StoredPaths& stored, const record::Stream& stream,
@@ -155,7 +155,8 @@ std::vector<std::string> add_paths_of_new_names(const Run& run, sql::AlterStream
                                       ", and not ", sql::quote_string(path.text), ", because ", why));
             continue;
         }
-        alter.changes.push_back({PathChange::Kind::path, column.name, {sql::member_column(column.name, std::nullopt)}});
+        PathChange& added = alter.changes.emplace_back(PathChange{PathChange::Kind::path, column.name});
+        added.to.column = sql::member_column(column.name, std::nullopt);
     }
     return warnings;
 }
@@ -169,7 +170,9 @@ std::vector<std::string> warnings_of_new_paths(const Run& run, const sql::AlterS
     if (stream == nullptr || std::ranges::none_of(alter.changes, changes_path)) return {};
     const std::optional<record::Schema> next = schema_after(*stream, alter);
     if (!next) return {};
-    const auto reads_it = [&stream](const auto& flow) { return std::ranges::count(flow.value->sources, stream->id) > 0; };
+    const auto reads_it = [&stream](const auto& flow) {
+        return std::ranges::count(flow.value->sources, stream->id) > 0;
+    };
     const bool has_flows = stream->is_table() || std::any_of(present->views.begin(), present->views.end(), reads_it) ||
                            (run.context.connectors_of && !run.context.connectors_of(stream->id).empty());
     const StoredPaths stored(run, *stream);

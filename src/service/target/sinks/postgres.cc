@@ -171,6 +171,7 @@ class PostgresTarget final : public Target {
     }
 
     bool follows_names() const override { return true; }
+    bool owns_columns() const override { return is_own_; }
     std::string identity() const override { return identity_; }
 
     // A key that its column cannot hold is not in the table, and would fail the sweep. Such keys are found by halving.

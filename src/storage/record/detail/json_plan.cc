@@ -148,7 +148,8 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
         if (column.is_exact()) continue;  // another scale gives another text
         for (std::size_t earlier = 0; earlier < c && is_sliced(column.type) && planned.same_as < 0; ++earlier) {
             const PlannedColumn& other = columns_[earlier];
-            if (other.node == planned.node && other.further_nodes == planned.further_nodes && other.type == planned.type && other.subtype == planned.subtype)
+            if (other.node == planned.node && other.further_nodes == planned.further_nodes &&
+                other.type == planned.type && other.subtype == planned.subtype)
                 planned.same_as = static_cast<int>(earlier);
         }
     }
@@ -204,8 +205,9 @@ bool Plan::fits(const Schema& schema) const {
         if (column.type != planned.type || column.subtype != planned.subtype || column.source != planned.source ||
             column.time_rule != planned.time_rule || column.number_format != planned.number_format ||
             column.precision != planned.precision || column.scale != planned.scale ||
-            column.rounds() != planned.rounds || column.path != sources_[c].path || column.further_paths != sources_[c].further_paths ||
-            column.default_sql != sources_[c].default_sql || column.earlier_defaults != sources_[c].earlier_defaults)
+            column.rounds() != planned.rounds || column.path != sources_[c].path ||
+            column.further_paths != sources_[c].further_paths || column.default_sql != sources_[c].default_sql ||
+            column.earlier_defaults != sources_[c].earlier_defaults)
             return false;
     }
     return true;

@@ -47,6 +47,8 @@ struct AvroField {
     std::size_t type = 0;
     // A default that is no value of the type is accepted, as other registries do, but no reader could use it.
     enum class Default : std::uint8_t { none, valid, invalid } default_value = Default::none;
+    std::string default_text = {};  // a valid one, as JSON
+    std::size_t default_type = 0;   // `type`, or the first branch of that union that it is a value of
 };
 
 struct AvroType {

@@ -1,6 +1,7 @@
 // An Avro schema from its JSON. The normalised text has full names and sorted attributes, and loses none of them.
 #include "base/ascii.h"
 #include "base/utf8.h"
+#include "base/varint.h"
 #include "record/json_string.h"
 #include "schemas/avro/avro.h"
 #include "schemas/exact_types.h"
@@ -75,8 +76,17 @@ class AvroParser {
         // Only now are the types complete that a default may be a value of.
         for (const StatedDefault& stated : std::exchange(defaults_, {})) {
             AvroField& field = schema_.types[stated.record].fields[stated.field];
-            if (!is_value_of(*stated.value, schema_.types[field.type]))
+            const AvroType& own = schema_.types[field.type];
+            const std::vector<std::size_t> branches =
+                own.kind == AvroKind::one_of ? own.parts : std::vector{field.type};
+            const auto branch = std::ranges::find_if(
+                branches, [&](std::size_t one) { return is_value_of(*stated.value, schema_.types[one]); });
+            if (branch == branches.end()) {
                 field.default_value = AvroField::Default::invalid;
+                continue;
+            }
+            field.default_type = *branch;
+            append_canonical(*stated.value, field.default_text);
         }
         return {};
     }
@@ -327,6 +337,26 @@ std::string exact_type(const AvroSchema& schema, const AvroType& type) {
     return types.size() == 1 ? *types.begin() : "";
 }
 
+// A default is written in terms of the underlying type, so one of a logical type or of bytes is encoded and read again.
+std::string default_as_read(const AvroSchema& schema, const AvroField& field) {
+    const AvroType& type = schema.types[field.default_type];
+    const bool is_bytes = type.kind == AvroKind::bytes || type.kind == AvroKind::fixed;
+    if (field.default_text.empty() || (!is_bytes && type.logical == AvroLogical::none)) return field.default_text;
+    JsonTree tree;
+    const JsonNode& value = tree.read_valid(field.default_text);
+    std::string bytes, body, json;
+    // Each byte is a code point below 256, which takes one or two bytes of UTF-8.
+    for (std::size_t at = 0; is_bytes && at < value.text.size(); ++at) {
+        const auto first = static_cast<unsigned char>(value.text[at]);
+        if (first > 0xC3) return {};
+        bytes += static_cast<char>(first < 0x80 ? first : (first << 6) | (value.text[++at] & 0x3F));
+    }
+    if (type.kind != AvroKind::fixed)
+        append_zigzag(body, is_bytes ? std::ssize(bytes) : static_cast<std::int64_t>(value.number()));
+    JsonOutput out(json, 2 * text_bytes_max);
+    return read_avro({{type}, 0, {}}, body + bytes, out) ? json : "";
+}
+
 // The first of each name. A union at the top is how a topic gets several types of events.
 std::vector<const AvroField*> top_fields(const AvroSchema& schema) {
     const AvroType& root = schema.types[schema.root];
@@ -352,7 +382,10 @@ Result<AvroSchema> parse_avro(const Source& source) {
 std::vector<Field> fields_of(const AvroSchema& schema) {
     std::vector<Field> fields;
     for (const AvroField* field : top_fields(schema))
-        fields.push_back({field->name, column_type(schema, schema.types[field->type])});
+        fields.push_back({.name = field->name,
+                          .type = column_type(schema, schema.types[field->type]),
+                          .aliases = field->aliases,
+                          .default_json = default_as_read(schema, *field)});
     return fields;
 }
 

@@ -366,8 +366,11 @@ std::vector<Field> fields_of(const ProtobufSchema& schema) {
         for (const ProtobufField& field : schema.messages[index].fields) {
             if (!names.insert(field.name).second) continue;
             const bool is_untyped = needs_untyped_column(schema, field);
-            fields.push_back(
-                {field.name, is_untyped ? record::ColumnType::json : column_type(schema, field), is_untyped});
+            fields.push_back({field.name,
+                              is_untyped ? record::ColumnType::json : column_type(schema, field),
+                              is_untyped,
+                              {},
+                              concat(schema.messages[index].name, ' ', field.number)});
         }
     }
     return fields;

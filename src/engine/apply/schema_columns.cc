@@ -1,0 +1,246 @@
+#include "apply/schema_columns.h"
+
+#include "apply/widening.h"
+#include "base/encodings.h"
+#include "base/limits.h"
+#include "record/json.h"
+#include "record/path.h"
+#include "schemas/exact_types.h"
+#include "schemas/json_tree.h"
+#include "sql/alter_columns.h"
+#include "sql/column_paths.h"
+#include "sql/row_plan.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+#include <variant>
+
+namespace weir::apply {
+namespace {
+
+std::vector<record::PathStep> steps_of_field(const std::string& name) {
+    return {{name, -1}};
+}
+
+std::string path_of_field(const std::string& name) {
+    return "$" + schemas::member_step(name);
+}
+
+const TypedField* find_field(const VersionFields& fields, const std::string& name) {
+    const auto found = std::ranges::find_if(fields, [&name](const TypedField& one) { return one.field.name == name; });
+    return found == fields.end() ? nullptr : &*found;
+}
+
+// Returns the field of the previous version that this one continues under another name, or null.
+const TypedField* renamed_from(const TypedField& now, const VersionChange& change) {
+    if (find_field(change.previous, now.field.name) != nullptr) return nullptr;
+    for (const TypedField& old : change.previous) {
+        const bool is_same = std::ranges::count(now.field.aliases, old.field.name) > 0 ||
+                             (!old.field.identity.empty() && old.field.identity == now.field.identity);
+        if (is_same && find_field(change.fields, old.field.name) == nullptr) return &old;
+    }
+    return nullptr;
+}
+
+// Returns the field's default as a literal of its column. Empty: it has none, or none that the column can hold.
+std::string default_literal(const schemas::Field& field) {
+    schemas::JsonTree tree;
+    const Result<const schemas::JsonNode*> parsed = tree.parse(field.default_json);
+    if (!parsed || parsed.value()->is(schemas::JsonNode::Kind::null)) return {};
+    const schemas::JsonNode& value = *parsed.value();
+    std::string literal = field.default_json;
+    if (field.type == record::ColumnType::json)
+        literal = sql::quote_string(field.default_json);
+    else if (field.type == record::ColumnType::blob)
+        literal = concat("x'", to_hex(bytes_of_base64(value.text).value_or("")), "'");
+    else if (value.is(schemas::JsonNode::Kind::string))
+        literal = sql::quote_string(value.text);
+    return record::default_fault(field.type, literal).empty() ? literal : "";
+}
+
+// Returns the name of a field's new column. Empty: it has one already, or its name is taken.
+std::string name_for(const record::Schema& present, const TypedField& typed, std::int32_t version) {
+    const schemas::Field& field = typed.field;
+    const auto reads_field = [&field](const record::Column& column) {
+        return column.source == record::ColumnSource::value && column.path == steps_of_field(field.name);
+    };
+    const auto is_its_column = [&](const record::Column& column) {
+        if (column.is_held()) return reads_field(column) && column.stored_type() == typed.type;
+        if (column.subtype == record::Subtype::decimal && !typed.type.starts_with(column.declared_type()))
+            return false;  // it may round
+        return reads_field(column) && column.type == field.type && column.is_untyped == field.is_untyped;
+    };
+    // Existing views may use these words in their SQL meaning.
+    for (const std::string_view word : {"true", "false", "rowid", "oid", "_rowid_"})
+        if (sql::same_word(field.name, word)) return "";
+    const auto is_control = [](char c) { return static_cast<unsigned char>(c) < ' '; };
+    if (std::ranges::any_of(present.columns, is_its_column) || std::ranges::any_of(field.name, is_control)) return "";
+    const int same = present.column(field.name);
+    if (same < 0) return field.name;
+    const bool reads_it = present.columns[static_cast<std::size_t>(same)].has_path(steps_of_field(field.name));
+    return reads_it ? concat(field.name, "_v", version) : "";
+}
+
+// False: no column can be like this.
+bool add_column(sql::CreateStream& topic, const std::string& column, std::string& clauses) {
+    const auto alter = sql::parse("ALTER STREAM s ADD COLUMN " + column);
+    if (!alter) return false;
+    auto altered = sql::altered(topic, std::get<sql::AlterStream>(alter.value()));
+    if (!altered) return false;
+    topic = std::move(altered).value();
+    clauses += (clauses.empty() ? " ADD COLUMN " : ", ADD COLUMN ") + column;
+    return true;
+}
+
+record::Column column_of_field_type(std::string_view type) {
+    constexpr std::string_view exact = " EXACT";
+    if (type.ends_with(exact)) type.remove_suffix(exact.size());
+    return sql::column_of_type({}, std::string(type));
+}
+
+// Whether the column reads each value of a field as what it is.
+bool holds_values_of(const record::Column& column, const record::Column& field) {
+    using record::ColumnType;
+    const ColumnType own = column.written_type(), sent = field.written_type();
+    if (own == ColumnType::json || column.declared_type() == field.declared_type()) return true;
+    if (column.declared_type() == "TEXT")
+        return (sent != ColumnType::json || field.is_untyped) && sent != ColumnType::blob;
+    if (own == ColumnType::timestamp) return sent == ColumnType::timestamp;
+    if (own != ColumnType::real || (sent != ColumnType::integer && sent != ColumnType::real)) return false;
+    if (!column.rounds() || sent == ColumnType::integer) return true;
+    return field.is_exact() && field.scale <= column.scale &&
+           field.precision - field.scale <= column.precision - column.scale;
+}
+
+}  // namespace
+
+Result<VersionFields> fields_of_version(const FindObject& find, std::int32_t id, schemas::Mapping mapping,
+                                        Format in_force) {
+    const StoredSchema stored = TRY(StoredSchema::load(find, id));
+    schemas::Source source = TRY(stored.source(find));
+    source.mapping = mapping;
+    const auto schema = schemas::Schema::compile(source);
+    VersionFields fields;
+    if (!schema) return fields;
+    std::map<std::string, std::string> exact_types;
+    if (in_force >= Format::v4) exact_types = schemas::exact_types_of(source);
+    for (schemas::Field& field : schema.value()->fields()) {
+        const std::string& exact = exact_types[field.name];
+        std::string type = exact.empty() ? std::string(field.is_untyped ? "ANY" : record::type_name(field.type))
+                                         : concat(exact, in_force >= Format::v5 ? " EXACT" : "");
+        fields.push_back({std::move(field), std::move(type)});
+    }
+    return fields;
+}
+
+void add_field_columns(sql::CreateStream& topic, const VersionChange& change, std::string& clauses) {
+    for (const TypedField& typed : change.fields) {
+        if (topic.schema.columns.size() >= limits::columns_max) return;
+        const std::string name = name_for(topic.schema, typed, change.version);
+        if (name.empty()) continue;
+        std::string column = concat(sql::quoted_if_needed(name), " ", typed.type, " FROM ",
+                                    sql::quote_string(path_of_field(typed.field.name)));
+        if (const TypedField* old = renamed_from(typed, change))
+            column += " OR " + sql::quote_string(path_of_field(old->field.name));
+        // Records of earlier versions lack the field. A null in a later record stays NULL.
+        const bool is_new = !change.previous.empty() && find_field(change.previous, typed.field.name) == nullptr;
+        const std::string literal = is_new ? default_literal(typed.field) : "";
+        if (literal.empty() || !add_column(topic, concat(column, " DEFAULT (", literal, ") IF ABSENT"), clauses))
+            (void)add_column(topic, column, clauses);
+    }
+}
+
+void add_misfits(const record::Schema& schema, const VersionChange& change, const ColumnMisfit& blank,
+                 std::vector<ColumnMisfit>& misfits) {
+    const auto add = [&](const record::Column& column, ColumnMisfit::Kind kind, const std::string& wanted) {
+        ColumnMisfit misfit = blank;
+        misfit.column = column.number;
+        misfit.version = change.version;
+        misfit.kind = kind;
+        misfit.wanted = wanted;
+        const auto earlier = std::ranges::find_if(misfits, [&](const ColumnMisfit& one) {
+            return one.column == column.number && one.kind == kind && one.state != ColumnMisfit::State::mended &&
+                   (kind == ColumnMisfit::Kind::type || one.wanted == wanted);
+        });
+        if (earlier == misfits.end()) {
+            if (!fits_now(column, misfit)) misfits.push_back(std::move(misfit));
+            return;
+        }
+        // The latest type counts, but values have been missed since the first one.
+        misfit.since_ms = earlier->since_ms;
+        misfit.events = earlier->events;
+        *earlier = std::move(misfit);
+    };
+    for (const TypedField& now : change.previous.empty() ? VersionFields() : change.fields) {
+        const TypedField* const renamed = renamed_from(now, change);
+        const TypedField* const old = renamed != nullptr ? renamed : find_field(change.previous, now.field.name);
+        for (const record::Column& column : schema.columns) {
+            const bool follows_name = renamed != nullptr && column.has_path(steps_of_field(renamed->field.name));
+            if (follows_name) add(column, ColumnMisfit::Kind::path, path_of_field(now.field.name));
+            if (schema.keeps_all() && (follows_name || column.has_path(steps_of_field(now.field.name))) &&
+                (old == nullptr || old->type != now.type))
+                add(column, ColumnMisfit::Kind::type, column_of_field_type(now.type).declared_type());
+        }
+    }
+}
+
+Status note_earlier_misfits(const Definitions& present, const std::shared_ptr<const ObjectMap>& objects,
+                            const std::function<Status(const log::ObjectPut&)>& put) {
+    const FindObject find = find_in(objects);
+    for (const auto& named : present.streams) {
+        const record::Stream& stream = *named.value;
+        const ObjectName name = StreamBinding::name_of(stream.id);
+        const auto object = TRY(find(name));
+        StreamBinding binding = StreamBinding::of(object.get());
+        if (binding.versions.size() < 2) continue;
+        const ColumnMisfit blank{.state = ColumnMisfit::State::blocked,
+                                 .since_ms = object->updated_at_ms,
+                                 .obstacle = "the schema was registered before the upgrade"};
+        VersionChange change;
+        for (const SubjectVersion& version :
+             Subject::of(TRY(find({subject_kind_name, binding.subject})).get()).versions) {
+            const auto bound = std::ranges::find(binding.versions, version.id, &StreamBinding::Version::id);
+            if (bound == binding.versions.end()) continue;
+            change = {version.version, TRY(fields_of_version(find, version.id, bound->mapping, Format::v6)),
+                      std::move(change.fields)};
+            add_misfits(stream.schema, change, blank, binding.misfits);
+        }
+        if (!binding.misfits.empty()) TRY(put({name.first, name.second, binding.body()}));
+    }
+    return {};
+}
+
+std::vector<ObjectId> readers_of_column(const Definitions& present, const record::Stream& stream,
+                                        const std::string& column) {
+    const sql::FindStream find = [&present](std::string_view name) { return present.source(name); };
+    const auto is_it = [&](const sql::ColumnRead& read) {
+        return read.table == stream.name && sql::same_word(read.column, column);
+    };
+    std::vector<ObjectId> readers;
+    for (const auto& named : present.views) {
+        const ViewDefinition& flow = *named.value;
+        if (std::ranges::count(flow.sources, stream.id) == 0) continue;
+        const Result<std::vector<sql::ColumnRead>> reads = reads_of(flow, find);
+        if (!reads || std::ranges::any_of(reads.value(), is_it)) readers.push_back(flow.id);
+    }
+    return readers;
+}
+
+bool fits_now(const record::Column& column, const ColumnMisfit& misfit) {
+    if (misfit.kind == ColumnMisfit::Kind::type) return holds_values_of(column, column_of_field_type(misfit.wanted));
+    const Result<std::vector<record::PathStep>> steps = record::parse_path(misfit.wanted);
+    return steps && column.has_path(steps.value());
+}
+
+Result<std::string> mending_clause(const record::Column& column, const ColumnMisfit& misfit) {
+    const std::string alter = "ALTER COLUMN " + sql::quoted_if_needed(column.name);
+    if (misfit.kind == ColumnMisfit::Kind::path) return concat(alter, " ADD FROM ", sql::quote_string(misfit.wanted));
+    const record::Column wanted = column_of_field_type(misfit.wanted);
+    if (sql::is_wider(column, wanted)) return concat(alter, " TYPE ", wanted.stored_type());
+    return make_error(Errc::conflict, misfit.wanted, " is not a wider type for ", column.declared_type());
+}
+
+}  // namespace weir::apply
