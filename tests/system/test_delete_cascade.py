@@ -73,7 +73,8 @@ def test_masks_match_any_letter_case_and_statements_say_what_may_surprise() -> N
 
         server.sql("ALTER STREAM signups RENAME COLUMN mail TO address")
         server.sql("CREATE STREAM other (address TEXT)")
-        assert b"address is FROM $.mail in signups" in server.sql_answer("INSERT INTO other SELECT * FROM signups")[2]
+        assert b"address is FROM '$.mail' OR '$.address' in signups" in server.sql_answer(
+            "INSERT INTO other SELECT * FROM signups")[2]
         server.sql("CREATE STREAM brief (address TEXT) RETAIN 1d")
         assert b"brief keeps events for a shorter" in server.sql_answer("INSERT INTO brief SELECT * FROM other")[2]
         assert b"shorter" not in server.sql_answer("INSERT INTO other SELECT * FROM brief")[2]

@@ -158,7 +158,7 @@ export const schemas: Record<string, Part> = {
     version: integer(),
     created_at: time(),
     partitions: list(object({ partition: integer(), leader: text(), start_offset: integer(), end_offset: integer(), "removed?": integer() })),
-    columns: list(object({ name: text(), type: text(), path: text(), not_null: flag(), ...optional({ declared: text(), format: text(), zone: text(), check: text(), default: text() }) })),
+    columns: list(object({ name: text(), type: text(), path: text(), not_null: flag(), ...optional({ declared: text(), format: text(), zone: text(), check: text(), default: text(), further_paths: list(text()) }) })),
     settings: object({
       partitions: integer(),
       retain: text(),

@@ -63,8 +63,56 @@ TEST_CASE("a topic gets the same columns whether it or its subject came first") 
         register_fields(b, R"({"name":"amount","type":"long"},{"name":"from","type":"string"})");
         register_fields(b, R"({"name":"amount","type":"double"})");
         if (!is_topic_first) b.make(log::ObjectKind::stream, "t", schema_topic_sql);
-        CHECK(topic_columns(b) == "key TEXT, payload JSON, amount INTEGER, from TEXT, amount_v3 REAL");
+        CHECK(topic_columns(b) == "key TEXT, payload JSON, amount REAL, from TEXT, amount_v3 REAL");
     }
+}
+
+TEST_CASE("a column waits for a build before it widens, and notes the flows that have missed values") {
+    for (const bool comes_between : {false, true}) {
+        Bench b;
+        REQUIRE(b.add({log::RaiseFormat{}}));
+        const ObjectId topic = b.make(log::ObjectKind::stream, "t", schema_topic_sql);
+        const auto misfits = [&] {
+            b.settle();
+            return StreamBinding::of(find_in(b.definitions->objects)(StreamBinding::name_of(topic)).value().get())
+                .misfits;
+        };
+        register_fields(b, R"({"name":"n","type":"long"})");
+        REQUIRE(b.add({b.batch_of(topic, 0, 0, {{t0, R"({"n":1})"}})}));
+        const ObjectId view = b.make(log::ObjectKind::view, "v",
+                                     "CREATE MATERIALIZED VIEW v AS SELECT window_start, sum(n) AS total FROM "
+                                     "TUMBLE(t, 1d) GROUP BY window_start",
+                                     topic);
+        register_fields(b, R"({"name":"n","type":"double"})");
+        REQUIRE(misfits().size() == 1);
+        CHECK(misfits()[0].state == ColumnMisfit::State::waiting);
+        if (comes_between) REQUIRE(b.add({b.batch_of(topic, 0, 1, {{t0, R"({"n":0.25})"}})}));
+        b.make_live();
+        REQUIRE(b.add({log::ViewLive{}}));
+        REQUIRE(b.add({b.batch_of(topic, 0, comes_between ? 2 : 1, {{t0, R"({"n":0.5})"}})}));
+        b.reopen_and_replay();
+        REQUIRE(misfits().size() == (comes_between ? 1 : 0));
+        if (comes_between) CHECK(misfits()[0].flows == std::vector{view});
+        CHECK(topic_columns(b) == "key TEXT, payload JSON, n REAL, n_v2 REAL");
+        CHECK(b.rows("SELECT c1 FROM \"" + view_table(view) + "\"") == "1.5");
+    }
+}
+
+TEST_CASE("a column does not follow its schema before format 6, and is a misfit from then on") {
+    Bench b;
+    REQUIRE(b.add({log::RaiseFormat{Format::v5}}));
+    const ObjectId topic = b.make(log::ObjectKind::stream, "t", schema_topic_sql);
+    register_fields(b, R"({"name":"n","type":"long"})");
+    register_fields(b, R"({"name":"n","type":"double"},{"name":"c","type":"string","default":"EUR"})");
+    CHECK(topic_columns(b) == "key TEXT, payload JSON, n INTEGER, n_v2 REAL, c TEXT");
+    CHECK(b.definitions->stream("t")->schema.columns.back().default_sql.empty());
+    REQUIRE(b.add({log::RaiseFormat{Format::v6}}));
+    b.settle();
+    const auto binding =
+        StreamBinding::of(find_in(b.definitions->objects)(StreamBinding::name_of(topic)).value().get());
+    REQUIRE(binding.misfits.size() == 1);
+    CHECK(binding.misfits[0].state == ColumnMisfit::State::blocked);
+    CHECK(binding.misfits[0].wanted == "REAL");
 }
 
 TEST_CASE("a record that came before its schema stays undecoded: live, in a build and after a restart") {

@@ -72,4 +72,15 @@ TEST_CASE("difference: the stored RETAIN stays unless the statement has one") {
     CHECK(changes("WITH ('retention.ms' = '604800000')") == 1);
 }
 
+TEST_CASE("difference: a file may list any of a column's paths, and adds those that follow them") {
+    const std::string both = "b TEXT FROM '$.a' OR '$.b'";
+    for (const char* same : {"b TEXT", "b TEXT FROM '$.a'", "b TEXT FROM '$.a' OR '$.b'"})
+        CHECK(first_alteration(both, same).empty());
+    CHECK(first_alteration(both, "b TEXT FROM '$.b' OR '$.c'") == "ALTER COLUMN b ADD FROM '$.c'");
+    CHECK(first_alteration(both, "b TEXT FROM '$.b' OR '$.a'") == "ALTER COLUMN b SET FROM '$.b' OR '$.a'");
+    CHECK(first_alteration(both, "b TEXT FROM '$.c'") == "ALTER COLUMN b SET FROM '$.c'");
+    CHECK(first_alteration(both, "a TEXT") == "RENAME COLUMN b TO a");
+    CHECK(first_alteration("a TEXT", both) == "ALTER COLUMN a ADD FROM '$.b'");
+}
+
 }  // namespace weir::sql

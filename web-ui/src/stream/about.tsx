@@ -21,7 +21,7 @@ export interface StreamInfo {
   version: number;
   created_at: string;
   partitions: { partition: number; leader: string; start_offset: f.Num; end_offset: f.Num; removed?: f.Num }[];
-  columns: { name: string; type: string; declared?: string; path: string; not_null: boolean; format?: string; zone?: string; check?: string; default?: string }[];
+  columns: { name: string; type: string; declared?: string; path: string; further_paths?: string[]; not_null: boolean; format?: string; zone?: string; check?: string; default?: string }[];
   settings: Record<string, string | number | boolean | string[]> & { statement: string; undeclared: boolean };
   counters: { received: number; stored: number; duplicate: number; dead_lettered: number; refused: number };
   changes: { time: string; key: string | null; statement: string }[];
@@ -63,7 +63,7 @@ export function Schema({ info, declare, reload }: { info: StreamInfo; declare: C
                 <tr key={c.name}>
                   <td class="mono">{c.name}</td>
                   <td>{c.declared ?? c.type}{c.format && <span class="dim mono"> {c.format}</span>}</td>
-                  <td class="mono whole" data-name="from">{c.path}</td>
+                  <td class="mono whole" data-name="from">{[c.path, ...(c.further_paths ?? [])].join(" or ")}</td>
                   <td class="mono whole" data-name="rule">{[c.not_null && "NOT NULL", c.check && `CHECK (${c.check})`, c.default !== undefined && `DEFAULT ${c.default}`].filter(Boolean).join(" ") || <span class="dim">–</span>}</td>
                   <td class="whole" data-name="dead letters">{of(c.name).length === 0 ? <span class="dim">none</span> : of(c.name).map((x) => <FaultLine key={x.reason} fault={x} info={info} />)}</td>
                   {mayAlter(info) && <td class="right"><Opener label="Edit" name={`Edit ${c.name}`}>{(close) => <ColumnDialog info={info} column={c} done={reload} close={close} />}</Opener></td>}

@@ -46,12 +46,25 @@ const typeOf = (c: Column) => (c.format && /^(money|percent|excel)$/.test(c.form
 const formatOf = (c: Column) => (/^TIMESTAMP(\(6\))?$/.test(typeOf(c)) ? (c.format ?? "") : "");
 const typeSql = (type: string, format: string, zone: string) => `${type}${format && ` FORMAT ${quote(format)}`}${zone && ` ZONE ${quote(zone)}`}`;
 const pathOf = (member: string) => (member.startsWith("$") ? member : `$${member.split(".").map(step).join("")}`);
+// Commas separate them, except within a quoted name.
+const furtherPaths = (field: Fields) => (field("further").match(/(?:"[^"]*"|[^,])+/g) ?? []).map((path) => path.trim()).filter(Boolean).map(pathOf);
+const fromSql = (paths: string[]) => `FROM ${paths.map((path) => quote(path)).join(" OR ")}`;
+
+// A path after those that the column has can be added while flows read the column.
+function pathChange(c: Column, field: Fields): string {
+  const before = [c.path, ...(c.further_paths ?? [])];
+  const first = field("path") && field("path") !== c.path ? pathOf(field("path")) : c.path;
+  const after = [first, ...furtherPaths(field)];
+  if (before.some((path, i) => path !== after[i])) return `SET ${fromSql(after)}`;
+  return after.length > before.length ? `ADD ${fromSql(after.slice(before.length))}` : "";
+}
+
 // The server has a DEFAULT as SQL. The field has it as people write it.
 const plainDefault = (c: Column) => (c.default ?? "").replace(/^'(.*)'$/s, (_, text: string) => text.replaceAll("''", "'"));
 const defaultSql = (field: Fields) => (/^(INTEGER|REAL|DECIMAL|BOOLEAN)/.test(field("type")) && /^(-?\d+(\.\d+)?|true|false)$/i.test(field("default")) ? field("default") : quote(field("default")));
 
 function addition(field: Fields): string {
-  const clauses = [field("default") && `DEFAULT ${defaultSql(field)}`, field("check") && `CHECK (${field("check")})`, field("path") && `FROM ${quote(pathOf(field("path")))}`];
+  const clauses = [field("default") && `DEFAULT ${defaultSql(field)}`, field("check") && `CHECK (${field("check")})`, field("path") && fromSql([pathOf(field("path"))])];
   return ["ADD COLUMN", ident(field("name")), typeSql(field("type"), field("format"), field("zone")), ...clauses.filter(Boolean)].join(" ");
 }
 
@@ -59,7 +72,7 @@ function changes(c: Column, field: Fields): string[] {
   const type = typeSql(field("type"), field("format"), field("zone"));
   const altered = [
     type !== typeSql(typeOf(c), formatOf(c), c.zone ?? "") && `TYPE ${type}`,
-    field("path") && field("path") !== c.path && `SET FROM ${quote(pathOf(field("path")))}`,
+    pathChange(c, field),
     field("default") !== plainDefault(c).trim() && (field("default") ? `SET DEFAULT ${defaultSql(field)}` : "DROP DEFAULT"),
     field("check") !== (c.check ?? "").replace(/[\r\n]/g, "").trim() && (field("check") ? `SET CHECK (${field("check")})` : "DROP CHECK"),
     c.not_null && !field("required") && "DROP NOT NULL",
@@ -86,6 +99,7 @@ export function ColumnDialog({ info, column, ...rest }: Props & { column?: Colum
             <Select label="Type" name="type" value={column && typeOf(column)} of={types} />
             <Field label="Read from" name="path" value={column?.path} placeholder="the member of this name" />
           </div>
+          {column && /^\$./.test(column.path) && <Field label="Further paths, for events without that member" name="further" value={column.further_paths?.join(", ")} placeholder="none, or $.distance, $.trip.km" />}
           {field("type").startsWith("TIMESTAMP") && (
             <div class="fields">
               {/^TIMESTAMP(\(6\))?$/.test(field("type")) && <Field label="Format" name="format" value={column && formatOf(column)} placeholder="any clear one, or %d/%m/%Y" />}

@@ -8,7 +8,7 @@ import { Marked } from "../ui/marked.tsx";
 import { Shown } from "../ui/states.tsx";
 import type { StreamInfo } from "./about.tsx";
 import { levelOf } from "./cells.ts";
-import { charsMost, conditionOf, type Field, literal, shortText, tokenAt, wholeText } from "./fields.ts";
+import { charsMost, conditionOf, type Field, literal, shortText, tokenAt, tokenOf, wholeText } from "./fields.ts";
 import { eventsName, eventTimeSql, timeColumns } from "./scope.ts";
 
 const step = 20;
@@ -35,7 +35,7 @@ async function readAround(info: StreamInfo, id: string, same: Field[], counts: {
   const select = (time: string) => `SELECT ${time} AS _time, _append_time, _partition, _offset, substr(_value, 1, ${charsMost}) FROM ${ident(eventsName(info))}`;
   const [hit] = await read(`${select(eventTimeSql(info))} WHERE _partition = ${partition} AND _offset = ${offset}`, signal);
   if (!hit) throw new Problem(404, "not_found", "this event is no longer stored");
-  const alike = same.map((field) => conditionOf(field, tokenAt(hit.value, field.path) ?? "null"));
+  const alike = same.map((field) => conditionOf(field, tokenOf(hit.value, field)));
   const side = (sign: "<" | ">", count: number) => {
     const order = `ORDER BY ${[1, 2, 3, 4].map((column) => `${column}${sign === "<" ? " DESC" : ""}`).join(", ")} LIMIT ${count}`;
     const [at, arrived] = [literal(hit.time), literal(hit.arrived)];

@@ -2,7 +2,7 @@
 import { clock, day, millis } from "../format.ts";
 import { excerpt, setMarked } from "../ui/marked.tsx";
 import type { StreamInfo } from "./about.tsx";
-import { type Field, labelOf, membersOf, shortText, tokenAt, wholeText } from "./fields.ts";
+import { type Field, labelOf, membersOf, pathsOf, shortText, tokenAt, tokenOf, wholeText } from "./fields.ts";
 import type { ListEvent } from "./stored.ts";
 
 export interface Layout {
@@ -19,7 +19,7 @@ export const layoutOf = (info: StreamInfo, all: Field[], shown: Field[], hits: R
   shown: [...shown.filter((f) => !f.isMessage), ...shown.filter((f) => f.isMessage)],
   hits,
   levelPath: all.find((f) => f.isLevel)?.path,
-  hidden: new Set([...shown, ...all.filter((f) => f.isIdentity)].map((f) => f.path)),
+  hidden: new Set([...shown, ...all.filter((f) => f.isIdentity)].flatMap(pathsOf)),
   timePath: info.columns.find((c) => c.name === info.settings["event_time"])?.path,
 });
 
@@ -74,7 +74,7 @@ export function fillCells(cells: HTMLElement[], { shown, hidden, timePath, level
   const members = membersOf(e.value);
   let message = "";
   shown.forEach((field, i) => {
-    const token = members.get(field.path) ?? tokenAt(e.value, field.path) ?? "null";
+    const token = (field.furtherPaths ? undefined : members.get(field.path)) ?? tokenOf(e.value, field);
     const text = token === "null" ? (field.fallback ?? "") : field.isMessage || field.isLong ? excerpt(wholeText(token), hits, lineChars).replace(/\s*\n\s*/g, " ↵ ").replace(/\s/g, " ") : shortText(token);
     const cell = cells[i + 1]!;
     setMarked(cell, text, hits);

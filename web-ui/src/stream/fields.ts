@@ -19,6 +19,7 @@ export interface Field {
   chars: number; // that most of its values fit in
   high: number; // where its bar is full
   fallback?: string; // the column's DEFAULT
+  furtherPaths?: string[]; // where the column reads if an event has nothing at `path`
 }
 
 export const sampleSize = 200;
@@ -89,6 +90,13 @@ export function typeOf(tokens: string[]): string {
   return tokens.every(isTime) ? "TIMESTAMP" : "TEXT";
 }
 
+export const pathsOf = (field: Field) => [field.path, ...(field.furtherPaths ?? [])];
+
+// Returns the JSON of the field's value in an event, or "null".
+export function tokenOf(event: string, field: Field): string {
+  return pathsOf(field).map((path) => tokenAt(event, path)).find((token) => token !== undefined && token !== "null") ?? "null";
+}
+
 const nearTop = (values: number[], share: number) => values.sort((a, b) => a - b)[Math.floor((values.length - 1) * share + 0.5)] ?? 0;
 
 export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
@@ -101,6 +109,10 @@ export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
     }
   const { undeclared, dedup_key: key = [], event_time: time } = info.settings;
   const identity = new Set(info.columns.filter((c) => c.name === time || (key as string[]).includes(c.name)).map((c) => canonical(c.path)));
+  for (const c of info.columns) {
+    const tokens = c.further_paths?.flatMap((path) => seen.get(canonical(path)) ?? []) ?? [];
+    if (tokens.length > 0) seen.set(canonical(c.path), [...(seen.get(canonical(c.path)) ?? []), ...tokens]);
+  }
   const make = (name: string, path: string, sql: string, type: string, isDeclared: boolean): Field => {
     const tokens = seen.get(path) ?? [];
     const kind = type === "INTEGER" || type === "REAL" ? "number" : type === "TIMESTAMP" ? "time" : "text";
@@ -119,12 +131,12 @@ export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
       high: kind === "number" ? nearTop(numbers, 0.98) : 0,
     };
   };
-  const declared = info.columns.filter((c) => /^\$./.test(c.path) && !(undeclared && givenColumns.includes(c.name))).map((c) => ({ ...make(c.name, canonical(c.path), ident(c.name), c.type, true), fallback: c.default?.replace(/^'(.*)'$/, "$1") }));
+  const declared = info.columns.filter((c) => /^\$./.test(c.path) && !(undeclared && givenColumns.includes(c.name))).map((c) => ({ ...make(c.name, canonical(c.path), ident(c.name), c.type, true), fallback: c.default?.replace(/^'(.*)'$/, "$1"), furtherPaths: c.further_paths?.map(canonical) }));
   // A view cannot read _value, but it can read a column that holds the whole event.
   const whole = ident(info.columns.find((c) => c.path === "$" && c.type === "JSON")?.name ?? "_value");
   const order = [...seen.keys()];
   const members = order
-    .filter((path) => !declared.some((d) => path === d.path || path.startsWith(`${d.path}.`)))
+    .filter((path) => !declared.flatMap(pathsOf).some((own) => path === own || path.startsWith(`${own}.`)))
     .sort((a, b) => seen.get(b)!.length - seen.get(a)!.length)
     .slice(0, membersMost)
     .map((path) => make(declared.some((d) => d.name === labelOf(path)) ? path : labelOf(path), path, `${whole} ->> ${literal(path)}`, typeOf(seen.get(path)!), false));

@@ -1,0 +1,227 @@
+"""A field gets another name or a wider type while its senders and readers go on."""
+import json
+import struct
+
+from harness import Server
+from kafka_port import KafkaServer, Wire
+from targets import Folder, PostgresTarget, becomes, settings
+from test_alter import refusal
+from test_apply import applies, apply, matches_its_definitions
+from test_connectors import state_of
+from test_decimals import wait_for_column_files
+from test_evolving import columns_of, doctor, send, settled, statement_of, warnings_of
+from test_kafka_produce import batch, produce, varint
+from test_registry import register, registry
+from test_schemas import framed, string
+from three_nodes import Cluster
+
+TRIPS = """CREATE STREAM s (car TEXT, km INTEGER, email TEXT) PARTITIONS 1 MASK ('$.email' AS HASH);
+           CREATE STREAM whole AS SELECT * FROM s WHERE km > 0;
+           CREATE STREAM twice AS SELECT * FROM whole;
+           CREATE STREAM few AS SELECT car, km, email FROM s;
+           CREATE TABLE latest AS SELECT car, km FROM twice PRIMARY KEY (car);
+           CREATE MATERIALIZED VIEW by_km AS SELECT km, count(*) AS n FROM s GROUP BY km;
+           CREATE MATERIALIZED VIEW total AS SELECT sum(km) AS total FROM twice;"""
+
+
+def record(*fields):
+    return {"schema": json.dumps({"type": "record", "name": "R", "fields": list(fields)})}
+
+
+def field(name, kind, **more):
+    return {"name": name, "type": kind, **more}
+
+
+def publish(server, schema_id, body, key=b"k"):
+    assert produce(server.kafka, "t", batch([(key, framed(schema_id, body))]))[0] == 0
+
+
+def test_renaming_old_and_new_senders_reach_every_flow_and_so_does_delete():
+    with Server() as server:
+        applies(server, TRIPS)
+        send(server, "s", {"car": "a", "km": 1, "email": "ann@example.com"})
+        assert warnings_of(server, "ALTER STREAM s RENAME COLUMN km TO distance, RENAME COLUMN email TO mail") == ""
+        send(server, "s", {"car": "b", "km": 5, "email": "bo@example.com"},
+             {"car": "c", "distance": 7, "mail": "ann@example.com"})
+        server.kill()
+        server.start()
+        send(server, "s", {"car": "d", "km": None, "distance": 5}, {"car": "e", "distance": 1000, "km": 2})
+        rows = [["a", 1], ["b", 5], ["c", 7], ["d", 5], ["e", 2]]
+        assert server.sql("SELECT car, distance FROM s ORDER BY 1") == rows
+        for flow in ("whole", "twice", "few", "latest"):
+            assert server.sql(f"SELECT car, km FROM {flow} ORDER BY 1") == rows, flow
+        assert server.sql("SELECT total FROM total") == [[20]]
+        assert server.sql("SELECT car FROM twice WHERE email = mask_hash('ann@example.com')") == [["a"], ["c"]]
+        assert server.sql("SELECT count(*) FROM s WHERE _value LIKE '%@%'") == [[0]]
+        assert "not compared" not in doctor(server)
+
+        answer = server.sql("DELETE FROM s WHERE s.distance = 5 AND distance IN (SELECT distance FROM s) CASCADE")
+        assert {row[0]: row[2] for row in answer if row[2]} == {
+            "s": 2, "whole": 2, "twice": 2, "few": 2, "latest": 2, "by_km": 1}, answer
+        for flow in ("whole", "twice", "few", "latest", "by_km"):
+            assert server.sql(f"SELECT km FROM {flow} ORDER BY 1") == [[1], [2], [7]], flow
+        matches_its_definitions(server)
+
+
+def test_renaming_delete_does_not_mistake_a_column_that_has_the_old_name():
+    with Server() as server:
+        server.sql("CREATE STREAM s (a INTEGER, b INTEGER) PARTITIONS 1")
+        server.sql("CREATE STREAM copy AS SELECT a, b FROM s")
+        server.sql("CREATE STREAM only_a AS SELECT a FROM s")
+        send(server, "s", {"a": 1, "b": 2}, {"a": 2, "b": 1})
+        assert "column a reads $.b" in warnings_of(server, "ALTER STREAM s RENAME a TO x, RENAME b TO a") \
+            + warnings_of(server, "ALTER STREAM s RENAME x TO b")
+        notes = {row[0]: row[3] for row in server.sql("DELETE FROM s WHERE a = 1 CASCADE")}
+        assert server.sql("SELECT * FROM copy") == server.sql("SELECT * FROM s") == [[1, 2]]
+        assert "not reached" in notes["only_a"] and server.sql("SELECT * FROM only_a") == [[1], [2]]
+
+
+def test_renaming_a_file_needs_only_one_of_the_paths_and_is_warned_of_another():
+    before = "CREATE STREAM s (email TEXT, n INTEGER) MASK ('$.email' AS HASH)"
+    with Server() as server:
+        applies(server, before)
+        send(server, "s", {"email": "a", "n": 1}, {"email": "b", "n": 2}, {"m": 3})
+        renamed = before.replace("email TEXT", "mail TEXT FROM '$.email'")
+        assert applies(server, renamed) == ["ALTER STREAM s RENAME COLUMN email TO mail"]
+        for script in (renamed, before.replace("email TEXT", "mail TEXT"), before.replace("email", "mail")):
+            assert applies(server, script) == []
+            server.sql(script.replace("CREATE", "CREATE OR REPLACE"))
+            assert "MASK ('$.email' AS HASH, '$.mail' AS HASH)" in statement_of(server, "s")
+        code, (step,), _ = apply(server, renamed.replace("n INTEGER", "n INTEGER FROM '$.m'"), "--dry-run")
+        assert code == 7 and "hides 2 stored values of column n" in step["notes"][0], step
+        both = renamed.replace("n INTEGER", "n INTEGER FROM '$.n' OR '$.m'")
+        assert applies(server, both) == ["ALTER STREAM s ALTER COLUMN n ADD FROM '$.m'"] and applies(server, both) == []
+        assert server.sql("SELECT sum(n) FROM s") == [[6]]
+
+
+def test_renaming_says_why_it_does_not_add_the_name():
+    with Server() as server:
+        server.sql("CREATE STREAM s (a INTEGER, b TEXT, c JSON) MASK ('$.secret' AS NULL, '$.c.cards[*].n' AS LAST 2)")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT sum(a) AS a FROM s")
+        send(server, "s", {"a": 1}, {"x": 10})
+        assert "ALTER COLUMN x ADD FROM '$.x'" in warnings_of(server, "ALTER STREAM s RENAME a TO x")
+        assert "has a MASK that the column does not have" in warnings_of(server, "ALTER STREAM s RENAME b TO secret")
+        assert "contains the other" in refusal(server, "ALTER STREAM s ALTER x ADD FROM '$.a.b'")
+        assert server.sql("SELECT sum(x) FROM s") == [[1]]
+        assert "now reads 1 stored value" in warnings_of(server, "ALTER STREAM s ALTER x ADD FROM '$.x'")
+        server.sql("ALTER STREAM s RENAME c TO d")
+        send(server, "s", {"x": 100, "d": {"cards": [{"n": "1234"}]}})
+        assert server.sql("SELECT sum(x), (SELECT a FROM v) FROM s") == [[111, 101]]
+        assert "12" not in server.sql("SELECT d FROM s WHERE x = 100")[0][0]
+        doctor(server)
+
+
+def test_renaming_keeps_the_rows_of_a_table_and_of_its_sink():
+    with PostgresTarget() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, km INTEGER)")
+        server.sql("CREATE SINK k FROM t INTO pg('t')")
+        send(server, "t", {"id": 1, "km": 1}, {"id": 2, "km": 2})
+        becomes(lambda: state_of(server, "k", "written"), [2], "the sink")
+        assert warnings_of(server, "ALTER TABLE t RENAME km TO distance, RENAME id TO car") == ""
+        send(server, "t", {"car": 1, "distance": 7}, {"id": 3, "km": 3})
+        assert server.sql("SELECT * FROM t ORDER BY 1") == [[1, 7], [2, 2], [3, 3]]
+        becomes(lambda: postgres.rows("SELECT count(*) FROM t"), ["3"], "the sink")
+        becomes(lambda: postgres.rows("SELECT car, distance FROM t ORDER BY 1"), ["1|7", "2|2", "3|3"], "the sink")
+
+
+def test_renaming_reaches_followers_and_dedups_under_both_names():
+    with Cluster() as cluster:
+        cluster.start()
+        leader, follower, away = cluster.roles()
+        leader.sql("CREATE STREAM s (id TEXT, km INTEGER, DEDUP KEY (id) WITHIN 1h)")
+        leader.sql("CREATE STREAM whole AS SELECT * FROM s")
+        send(leader, "s", {"id": "a", "km": 1})
+        away.kill()
+        follower.sql("ALTER STREAM s RENAME km TO distance, RENAME id TO trip")
+        send(follower, "s", {"trip": "a", "distance": 1}, {"trip": "b", "distance": 2})
+        cluster.start()
+        for node in cluster.nodes:
+            becomes(lambda: node.sql("SELECT id, km FROM whole ORDER BY 1"), [["a", 1], ["b", 2]], "the copy")
+
+
+def test_renaming_a_topic_follows_a_wider_type_an_alias_and_a_default():
+    with KafkaServer() as server:
+        first = register(server, "t-value", record(field("amt", "long")))
+        assert Wire(server.kafka).create("t") == 0
+        server.sql("CREATE STREAM whole AS SELECT * FROM t")
+        server.sql("CREATE MATERIALIZED VIEW total AS SELECT sum(amt) AS total FROM whole")
+        server.sql("CREATE TABLE now FROM TOPIC t")
+        server.sql("CREATE MATERIALIZED VIEW stock AS SELECT sum(amt) AS total FROM now")
+        settled(server)
+        publish(server, first, varint(10), b"a")
+        second = register(server, "t-value", record(field("amt", "double")))
+        publish(server, second, struct.pack("<d", 9.5), b"b")
+        third = register(server, "t-value", record(
+            field("amount", "double", aliases=["amt"]), field("currency", ["string", "null"], default="EUR"),
+            field("day", {"type": "int", "logicalType": "date"}, default=1), field("tag", "bytes", default="\u00ffa")))
+        publish(server, third, struct.pack("<d", 0.25) + varint(1) + varint(2) + string(""), b"c")
+        publish(server, first, varint(100), b"d")
+        server.kill()
+        server.start()
+        old = ["EUR", "1970-01-02T00:00:00.000Z", "FF61"]
+        rows = [[10, 10, *old], [9.5, 9.5, *old], [0.25, 0.25, None, "1970-01-03T00:00:00.000Z", ""], [100, 100, *old]]
+        for relation in ("t", "now"):
+            becomes(lambda: server.sql(f"SELECT amt, amount, currency, day, hex(tag) FROM {relation} ORDER BY key"),
+                    rows, relation)
+        assert server.sql("SELECT total FROM total") == server.sql("SELECT total FROM stock") == [[119.75]]
+        assert "amt_v2" in columns_of(server, "t")
+        matches_its_definitions(server)
+        doctor(server)
+
+
+def test_renaming_a_protobuf_field_keeps_its_column():
+    def schema(name):
+        return {"schemaType": "PROTOBUF", "schema": f'syntax = "proto3"; message M {{ int32 {name} = 1; }}'}
+
+    with KafkaServer() as server:
+        first = register(server, "t-value", schema("km"))
+        server.sql("CREATE STREAM t (km INTEGER) PARTITIONS 1")
+        publish(server, first, b"\0\x08\x01")
+        publish(server, register(server, "t-value", schema("distance")), b"\0\x08\x02")
+        assert server.sql("SELECT km FROM t") == [[1], [2]]
+        assert applies(server, "CREATE STREAM t (km INTEGER) PARTITIONS 1") == []
+
+
+def test_renaming_a_column_stays_narrow_for_a_flow_or_a_sink_that_cannot_follow():
+    with Folder() as folder, KafkaServer(env=settings(None, lake=folder.url)) as server:
+        numbers = ("free", "grouped", "written")
+        first = register(server, "t-value", record(*(field(name, "long") for name in numbers), field("s", "string")))
+        assert Wire(server.kafka).create("t") == 0
+        server.sql("CREATE MATERIALIZED VIEW sums AS SELECT sum(free) AS total FROM t")
+        server.sql("CREATE MATERIALIZED VIEW groups AS SELECT grouped, count(*) AS n FROM t GROUP BY 1")
+        server.sql("CREATE STREAM lake_rows AS SELECT written FROM t")
+        server.sql("CREATE SINK k FROM lake_rows INTO lake('rows') EVERY 1s")
+        publish(server, first, varint(1) * 3 + string("a"))
+        becomes(lambda: state_of(server, "k", "written"), [1], "the sink")
+        registry(server, "PUT", "config/t-value", {"compatibility": "NONE"})
+        second = register(server, "t-value", record(*(field(name, "double") for name in numbers), field("s", "long")))
+        publish(server, second, struct.pack("<d", 0.5) * 3 + varint(7))
+        assert server.sql("SELECT free, grouped, written, written_v2, s FROM t WHERE free < 1") == [
+            [0.5, None, None, 0.5, "7"]]
+        assert server.sql("SELECT total FROM sums") == [[1.5]]
+        becomes(lambda: state_of(server, "k", "written, state"), [2, "running"], "the sink")
+
+
+def test_renaming_column_files_have_the_values_of_both_paths():
+    with Server() as server:
+        server.sql("CREATE STREAM s (km INTEGER, note TEXT) PARTITIONS 1")
+        send(server, "s", *({"km": 1} for _ in range(3000)))
+        server.sql("ALTER STREAM s RENAME km TO distance")
+        send(server, "s", *({"distance": 2} for _ in range(3000)))
+        wait_for_column_files(server, "SELECT sum(distance) FROM s")
+        assert server.sql("SELECT sum(distance), count(*) FILTER (WHERE distance = 2) FROM s") == [[9000, 3000]]
+
+
+def test_renaming_a_table_from_topic_reads_a_new_column_from_its_records():
+    with KafkaServer() as server:
+        server.sql("CREATE STREAM t (n INTEGER) PARTITIONS 1")
+        server.sql("CREATE TABLE now FROM TOPIC t")
+        assert produce(server.kafka, "t", batch([(b"a", b'{"n":1,"m":2}'), (b"b", b'{"n":3}')]))[0] == 0
+        server.sql("ALTER STREAM t ADD COLUMN m INTEGER DEFAULT 0, ADD COLUMN k TEXT FROM KEY")
+        assert produce(server.kafka, "t", batch([(b"c", b'{"n":5,"m":6}')]))[0] == 0
+        assert columns_of(server, "now") == ["key_bytes", "n", "value_bytes", "m", "k"]
+        assert server.sql("SELECT k, n, m, length(value_bytes) FROM now ORDER BY 1") == [
+            ["a", 1, 2, 13], ["b", 3, 0, 7], ["c", 5, 6, 13]]
+        server.sql("CREATE OR REPLACE TABLE now FROM TOPIC t")
+        matches_its_definitions(server)
+        doctor(server)
