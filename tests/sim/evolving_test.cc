@@ -83,6 +83,7 @@ class EvolvingHistory {
         sum["replaced views"] += ids_.size() - 2;
         sum["kept histories"] += kept_.size();
         sum["changed columns"] += versions_.size() - 2;
+        sum["added view columns"] += with_new_column_.size();
         sum["new dedup keys"] += key_versions_.size() - 1;
         sum["forgotten ids"] += stored_again_;
     }
@@ -109,8 +110,8 @@ class EvolvingHistory {
 
     void use(Node& node) {
         const apply::Definitions& present = *node.definitions;
-        if (present.format < Format::v5) {
-            if (prng_.chance(0.02)) node.control(log::RaiseFormat{Format::v5}, true);
+        if (present.format < Format::v6) {
+            if (prng_.chance(0.02)) node.control(log::RaiseFormat{Format::v6}, true);
             return;
         }
         if (node.stream() == nullptr) return;
@@ -140,6 +141,8 @@ class EvolvingHistory {
             ids_.insert(present.view(name)->id);
         for (const char* name : {"w", "x"})
             versions_.emplace(name, present.stream(name)->version);
+        if (present.source("windowed")->schema.column("kinds") >= 0)
+            with_new_column_.insert(present.view("windowed")->id);
         key_versions_.insert(present.stream("z")->version);
         for (const apply::Definitions::Loose& loose : present.loose)
             if (is_trimmed_ && loose.statement.find("KEEP HISTORY") != std::string::npos)
@@ -208,7 +211,7 @@ class EvolvingHistory {
         if (!is_trimmed_) return trim(node);
         const char* const history = prng_.chance(0.7) ? " KEEP HISTORY" : " FROM RETAINED";
         const std::string replace = "CREATE OR REPLACE MATERIALIZED VIEW ";
-        switch (prng_.below(9)) {
+        switch (prng_.below(11)) {
             case 0:
                 return create(node, concat(replace, "windowed AS ", windowed_selects[prng_.below(3)], history));
             case 1:
@@ -223,9 +226,18 @@ class EvolvingHistory {
                 return trim(node);
             case 6:
                 return change_ids(node);
+            case 7:
+            case 8:
+                return alter_windowed(node);
             default:
                 return alter(node, *node.definitions->stream(prng_.chance(0.5) ? "w" : "x"));
         }
+    }
+
+    void alter_windowed(Node& node) {
+        const bool has_it = node.definitions->source("windowed")->schema.column("kinds") >= 0;
+        create(node, concat("ALTER MATERIALIZED VIEW windowed ",
+                            has_it ? "DROP kinds" : "ADD kinds AS count(DISTINCT $w) FIRST"));
     }
 
     // A removal counts with the latest event of its segment, so KEEP HISTORY is refused for a while afterwards.
@@ -275,7 +287,7 @@ class EvolvingHistory {
     std::uint64_t sent_ = 0, next_id_ = 0, stored_again_ = 0;
     std::vector<std::uint64_t> acknowledged_;  // ids in z
     std::set<std::uint32_t> key_versions_;
-    std::set<ObjectId> ids_, asked_to_keep_, kept_;
+    std::set<ObjectId> ids_, asked_to_keep_, kept_, with_new_column_;
     std::set<std::pair<std::string, std::uint32_t>> versions_;
 };
 
@@ -297,8 +309,8 @@ TEST_CASE("three nodes: views are replaced and columns change at random, and all
         for (const auto& [name, count] : three.tally())
             sum[name] += count;
     }
-    for (const char* name : {"replaced views", "kept histories", "changed columns", "new dedup keys", "forgotten ids",
-                             "crashes", "tables compared"}) {
+    for (const char* name : {"replaced views", "kept histories", "changed columns", "added view columns",
+                             "new dedup keys", "forgotten ids", "crashes", "tables compared"}) {
         INFO(name);
         CHECK(sum[name] >= 3);
     }

@@ -3,7 +3,9 @@
 #include "apply/flow_plan.h"
 #include "apply/restate.h"
 #include "apply/tables.h"
+#include "apply/view_inputs.h"
 #include "sql/alter_columns.h"
+#include "sql/alter_view.h"
 #include "sql/settle_stream.h"
 
 #include <algorithm>
@@ -21,11 +23,18 @@ Result<log::CatalogPut> creation_of(const std::string& text, const apply::Defini
         return log::CatalogPut{log::ObjectKind::stream, stream->name, sql::canonical(*stream)};
     }
     if (const auto* rebuild = std::get_if<sql::RebuildView>(&parsed)) {
-        sql::CreateView again = TRY(sql::stored_view(present.view(rebuild->name)->statement));
+        sql::CreateView again = sql::without_history(TRY(sql::stored_view(present.view(rebuild->name)->statement)));
         again.or_replace = again.rebuilds = true;
         again.from_retained = rebuild->from_retained;
         again.keeps_history = rebuild->keeps_history;
         return log::CatalogPut{log::ObjectKind::view, again.name, sql::canonical(again)};
+    }
+    if (const auto* alter = std::get_if<sql::AlterView>(&parsed)) {
+        const apply::ViewPtr old = present.view(alter->name);
+        const sql::CreateView stored = TRY(sql::stored_view(old->statement));
+        sql::CreateView next = TRY(sql::altered(stored, *alter, apply::has_all_state(*old, stored)));
+        next.or_replace = next.allows_partial = true;
+        parsed = std::move(next);
     }
     auto& view = std::get<sql::CreateView>(parsed);
     view.is_row_view = view.is_row_view || present.source(view.stream)->is_table();

@@ -193,6 +193,7 @@ class FakeCatalog : public catalog::Catalog {
         if (s.name == "needed") return Error{Errc::conflict, "view v reads it"};
         return catalog::Changed{true, {}, LogIndex(22)};
     }
+    Result<catalog::Changed> alter(const sql::AlterView&) override { return catalog::Changed{true, {}, LogIndex(25)}; }
     Result<catalog::Changed> rebuild(const sql::RebuildView&) override {
         return catalog::Changed{true, {}, LogIndex(24)};
     }

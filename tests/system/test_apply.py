@@ -118,7 +118,7 @@ def test_apply_orders_the_changes_of_columns_and_of_their_readers():
             "ALTER STREAM orders RENAME COLUMN customer TO buyer",
             "ALTER STREAM orders ADD COLUMN coupon TEXT DEFAULT ('none')",
             "ALTER STREAM orders ALTER COLUMN note SET DEFAULT ('z') FROM NOW", "ALTER STREAM orders SET RETAIN 60d",
-            "alter sales", "rebuild hourly", "alter quiet"]
+            "alter sales", "ALTER MATERIALIZED VIEW hourly ADD COLUMN coupon AS max(coupon)", "alter quiet"]
         server.post("orders", '{"id":"c","customer":1,"cents":1,"coupon":"vip","ts":"2026-01-01T00:00:00Z"}')
         assert server.sql("SELECT n, (SELECT max(coupon) FROM hourly) FROM overall") == [[3, "vip"]]
         assert server.sql("SELECT years FROM customers ORDER BY id") == [[30.0], [40.0]]
@@ -212,7 +212,7 @@ def test_apply_keeps_the_history_of_a_view_if_the_file_says_so():
         script = edited(script, "RETAIN 1s", "RETAIN 1d")
         applies(server, script)
         server.post("hits", '{"ts":"2026-01-02T00:00:00Z","ms":4}')
-        script = edited(script, "AS n FROM", "AS n, sum(ms) AS ms FROM")
+        script = edited(script, "AS n FROM", "AS n, sum(ms) AS ms FROM", "GROUP BY", "WHERE ms > 0 GROUP BY")
         refuses(server, script, "hours", "KEEP HISTORY")
         assert applies(server, script + " KEEP HISTORY") == ["rebuild hours"]
         assert server.sql("SELECT n, ms FROM hours ORDER BY window_start") == [[1, None], [1, 4]]
@@ -230,7 +230,8 @@ def test_apply_rebuilds_from_compacted_events_only_if_the_file_says_so():
         server.sql("ALTER STREAM stock COMPACT")
         wait_for(lambda: server.sql("SELECT count(*) FROM stock") == [[1]], "the compaction")
         script = edited(script, "AS n FROM", "AS n, count(*) AS events FROM")
-        refuses(server, script, "total", "FROM RETAINED")
+        refuses(server, script, "total", "ALLOW PARTIAL")
+        refuses(server, script + " WHERE n > 0", "total", "FROM RETAINED")
         assert applies(server, script + " FROM RETAINED") == ["rebuild total"]
         assert server.sql("SELECT * FROM total") == [[1, 1]]
         assert applies(server, edited(script, " WITH ('cleanup.policy' = 'compact')", "")) == [

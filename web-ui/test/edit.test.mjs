@@ -57,9 +57,10 @@ test("a view's SQL is replaced after the plan was shown", async () => {
   await field("SQL").fill(sql.replace("GROUP BY", "GROUP"));
   await click("Show the plan");
   await page.getByRole("alert").filter({ hasText: "BY" }).waitFor();
-  await field("SQL").fill(sql.replace("count(*) AS n", "sum(pieces) AS pieces"));
+  await field("SQL").fill(sql.replace("count(*) AS n", "sum(pieces) AS pieces").replace("GROUP", "WHERE pieces > 0 GROUP"));
   await click("Show the plan");
   await plan.getByText("rebuild sold").waitFor();
+  await plan.getByText("The rows of sold are computed again and may differ, because its SELECT has changed.").waitFor();
   await plan.getByText(/it would no longer work/).waitFor();
   assert.deepEqual(await rows("SELECT * FROM sold"), [["a", 2]]);
   await looks(page, "edit-view");

@@ -131,6 +131,7 @@ struct LastRemoval {
 
 class FieldSampler;
 class ViewDatabase;
+struct Past;
 
 class Applier {
   public:
@@ -167,9 +168,9 @@ class Applier {
     static Result<std::unique_ptr<Applier>> open(ApplyOptions options, os::Disk& disk, Clock& clock,
                                                  stream::StateStore& state, Outputs outputs);
     ~Applier();
-    // For trying statements out: gives a new, empty shard the definitions of another, and none of its events. `logs`
-    // has the partitions of streams, without segments. Errors: corrupt, io, disk_full.
-    Status adopt(const Definitions& all, const std::map<ObjectId, std::vector<log::PartitionState>>& logs);
+    // For trying statements out: gives a new, empty shard the definitions of another, and none of its events. `pasts`
+    // says what has happened to those. Errors: corrupt, io, disk_full.
+    Status adopt(const Definitions& all, const std::map<ObjectId, Past>& pasts);
 
     // Applies one entry; entries at or below applied() are skipped. Errors: io, corrupt, disk_full: the process must
     // end.

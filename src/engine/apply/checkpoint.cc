@@ -230,14 +230,15 @@ std::string ViewRecord::encode() const {
     MessageWriter out(bytes);
     view_fields(out, *this);
     out(engines);
-    const bool has_stop = state.stopped_ms != 0;
-    const bool is_short = is_plain_view() && !history.has_kept_rows() && !has_stop;
+    const bool has_sixth_fields = state.stopped_ms != 0 || history.has_inherited_flush;
+    const bool is_short = is_plain_view() && !history.has_kept_rows() && !has_sixth_fields;
     if (is_replacement || !is_short) out(is_replacement);
     if (is_short) return bytes;
     flow_fields(out, kind, history);
     out(sources);
-    if (history.has_kept_rows() || has_stop) out(history.kept_before_ms);
-    if (has_stop) out(state.stopped_ms, state.has_no_rows);
+    if (history.has_kept_rows() || has_sixth_fields) out(history.kept_before_ms);
+    if (has_sixth_fields) out(state.stopped_ms, state.has_no_rows);
+    if (history.has_inherited_flush) out(history.has_inherited_flush);
     return bytes;
 }
 
@@ -255,6 +256,7 @@ Result<ViewRecord> ViewRecord::decode(std::string_view bytes) {
     }
     if (in.goes_on()) in(record.history.kept_before_ms);
     if (in.goes_on()) in(record.state.stopped_ms, record.state.has_no_rows);
+    if (in.goes_on()) in(record.history.has_inherited_flush);
     if (!in.is_whole() || record.kind > FlowKind::table)
         return Error{Errc::corrupt, "a view's record in the checkpoint is malformed"};
     return record;

@@ -116,6 +116,7 @@ struct FlowHistory {
     bool was_replaced = false;  // earlier events came from another SELECT
     // KEEP HISTORY, of any view with windows: those that start earlier have the rows of the view that it replaced.
     std::int64_t kept_before_ms = INT64_MIN;
+    bool has_inherited_flush = false;  // it took over what FLUSH did to the view that it replaced. Format 6
     bool has_kept_rows() const { return kept_before_ms != INT64_MIN; }
 };
 

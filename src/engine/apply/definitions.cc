@@ -403,7 +403,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     TRY(check_awaited(define.id, define.name));
     const auto it = streams_.find(define.stream);
     if (it == streams_.end()) return make_error(Errc::not_found, "the stream of view ", define.name, " is gone");
-    const sql::CreateView create = TRY(sql::stored_view(define.statement));
+    sql::CreateView create = TRY(sql::stored_view(define.statement));
     const record::StreamPtr root = current_root(present_, create, it->second->def);
     FlowPlan plan = TRY(plan_flow(*root, create, flows_->find_by_name()));
 
@@ -416,23 +416,28 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
         record_change(root->id, define.name, define.author);
         return drop_view(replaced->replacement->id);
     }
+    const bool alters = create.or_replace && create.revision > 0;  // ADD or DROP COLUMN
+    const bool reads_events = alters ? TRY(flows_->date_new_columns(replaced, create, append_ms)) : !create.from_now;
+    if (alters) plan = TRY(plan_flow(*root, create, flows_->find_by_name()));
     TRY(replaced != nullptr ? flows_->check_replaceable(*replaced, create, plan) : flows_->check_count());
 
     auto view = std::make_unique<View>();
     if (replaced != nullptr && create.keeps_history)
-        view->history.kept_before_ms = TRY(Flows::kept_before_ms(*replaced));
+        view->history.kept_before_ms = TRY(flows_->kept_before_ms(*replaced, create));
+    if (alters) view->history.kept_before_ms = replaced->history.kept_before_ms;
     view->id = define.id;
     view->stream = root->id;
     view->name = define.name;
     view->statement = sql::definition(create);
-    view->created_at_ms = append_ms;
-    if (create.from_now) view->first_ms = INT64_MAX;
+    view->created_at_ms = alters ? replaced->created_at_ms : append_ms;
+    if (!reads_events) view->first_ms = INT64_MAX;
     TRY(flows_->prepare(*view, std::move(plan)));
     // Over a stream without events there is nothing to build, and every replica sees that at this entry.
-    const bool building = !create.from_now && Flows::has_events_to_read(*view);
+    const bool building = reads_events && Flows::has_events_to_read(*view);
     // The old view goes on answering during the build, unless it has no rows to show yet. Without a build it stays only
     // within this entry, to hand over its readers or its rows.
-    const bool hands_over = replaced != nullptr && (!replaced->readers.empty() || view->history.has_kept_rows());
+    const bool hands_over =
+        replaced != nullptr && (!replaced->readers.empty() || view->history.has_kept_rows() || alters);
     const bool stands_by =
         (building || hands_over) && replaced != nullptr && !replaced->build && present_.format >= Format::v3;
     if (stands_by) {
@@ -465,11 +470,11 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
                                                                : ", NULL)"));
     }
     // By value: the view may be dropped again before the next row commit.
-    write_later([define, stream = root->id, statement = present.statement, append_ms, building,
-                 stands_by](store::Database& database) {
+    write_later([define, stream = root->id, statement = present.statement, created_at_ms = present.created_at_ms,
+                 building, stands_by](store::Database& database) {
         return database.run(put_object_row, define.id.packed(), stands_by ? "replacement" : "view",
                             stands_by ? replacement_name(define.name) : define.name, stream.packed(), 1, statement,
-                            append_ms, (building ? FlowState::building() : FlowState::live()).text(),
+                            created_at_ms, (building ? FlowState::building() : FlowState::live()).text(),
                             building ? 0.0 : 1.0);
     });
     record_change(root->id, define.name, define.author);
@@ -483,8 +488,11 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
 // here too.
 Status Applier::finish_replacement(View& view) {
     View& old = *view.replaces;
+    const Status carried =
+        view.plan.revision > 0 ? flows_->check_carried(old, TRY(flows_->plan_again(view))) : Status();
     const Result<std::vector<log::Restated>> readers =
         view.stopped() ? Error{Errc::conflict, view.state.text()}
+        : !carried     ? carried.error()
         : old.readers.empty()
             ? Result<std::vector<log::Restated>>(std::vector<log::Restated>())
             : check_replacement(present_, *present_.flow(old.name), TRY(sql::stored_view(view.statement)));
@@ -615,6 +623,8 @@ void Applier::tell_view(const View& view) {
     told.kind = named.kind;
     told.sources = named.source_ids();
     told.as_table = named.as_table;
+    told.created_at_ms = named.created_at_ms;
+    told.kept_before_ms = named.history.kept_before_ms;
     present_.views.put(named.name, std::make_shared<ViewDefinition>(std::move(told)));
     loose_.erase(view.id);
     definitions_changed_ = true;

@@ -40,6 +40,9 @@ struct ViewDefinition {
     FlowKind kind = FlowKind::view;
     std::vector<ObjectId> sources = {};  // the streams, tables and views that it reads or joins
     record::StreamPtr as_table = {};     // of a view: what other flows know of it
+    // Of a view: when its rows were first computed, and the start of the first window that KEEP HISTORY has not kept.
+    std::int64_t created_at_ms = 0;
+    std::int64_t kept_before_ms = INT64_MIN;
 };
 using ViewPtr = std::shared_ptr<const ViewDefinition>;
 

@@ -139,6 +139,10 @@ class Recompute {
             found_.why_not = "DELETE has removed some of its rows";
         } else if (input_.view.history.has_kept_rows()) {
             found_.why_not = "KEEP HISTORY has kept rows of events that are gone";
+        } else if (input_.view.history.has_inherited_flush) {
+            found_.why_not = "it keeps the windows that FLUSH closed in the view that it replaced";
+        } else if (plan_.revision > 0) {
+            found_.why_not = "ALTER has changed its columns in place";
         } else if (recorded_.flow.rows) {
             return {};
         } else if (!recorded_.flow.followed.empty()) {

@@ -7,6 +7,7 @@
 #include "sql/definition_text.h"
 #include "sql/row_plan.h"
 #include "sql/same_definition.h"
+#include "sql/tokens.h"
 
 #include <algorithm>
 #include <functional>
@@ -169,8 +170,7 @@ class ReaderCheck {
             return Error{Errc::conflict, "takes its key from it, and that key would change"};
         if (notes_of(before, sql::printed_column) != notes_of(after, sql::printed_column))
             return Error{Errc::conflict, "would have other columns"};
-        if (before.rows && after.rows && std::ranges::equal(before.rows->steps, after.rows->steps, same_step))
-            return {};
+        if (has_same_steps(before, after)) return {};
         return Error{Errc::conflict, "would join or order its rows in another way"};
     }
 
@@ -222,9 +222,8 @@ bool has_same_groups(const sql::CreateView& before, const sql::CreateView& next,
 
 bool has_same_windows(const sql::CreateView& before, const sql::CreateView& next) {
     const sql::ViewWindow &a = before.window, &b = next.window;
-    return !next.is_row_view && same_text(before.stream, next.stream) && a.kind == b.kind &&
-           a.in_months == b.in_months && a.size == b.size && a.slide == b.slide &&
-           a.offset_ms.value_or(0) == b.offset_ms.value_or(0) && a.zone == b.zone;
+    return !next.is_row_view && a.kind == b.kind && a.in_months == b.in_months && a.size == b.size &&
+           a.slide == b.slide && a.offset_ms.value_or(0) == b.offset_ms.value_or(0) && a.zone == b.zone;
 }
 
 // A rollup cannot count its expired rows again, so they must stay apart from the rows of the new view.
@@ -233,7 +232,8 @@ Status check_rollup(const ViewDefinition& reader, const ViewDefinition& old, con
     if (reader.as_table == nullptr || reader.as_table->view->has_windows || reader.as_table->view->keep_ms < 0)
         return {};
     const sql::CreateView before = TRY(sql::stored_view(old.statement));
-    if (has_same_windows(before, next) && has_same_groups(before, next, in_force)) return {};
+    const bool may_be_read = in_force >= Format::v6 || same_text(before.stream, next.stream);
+    if (may_be_read && has_same_windows(before, next) && has_same_groups(before, next, in_force)) return {};
     return make_error(Errc::conflict, "has its own KEEP, so the new view must also read FROM ",
                       sql::source_text(before), ", with the same GROUP BY");
 }
@@ -247,12 +247,18 @@ Status check_same_windows(const ViewDefinition& old, const sql::CreateView& next
     const sql::WindowKind kind = before.window.kind;
     if (before.is_row_view || (kind != sql::WindowKind::tumble && kind != sql::WindowKind::hop))
         return refusal("it needs a view that groups a stream by TUMBLE or HOP. Leave it out, or use FROM RETAINED");
-    if (!has_same_windows(before, next))
-        return refusal("the new view must also read FROM ", sql::source_text(before), ". Or use FROM RETAINED");
+    const bool is_sixth = in_force >= Format::v6;
+    if (!has_same_windows(before, next) || (!is_sixth && !same_text(before.stream, next.stream)))
+        return refusal(is_sixth ? "the new view must have the windows of " : "the new view must also read FROM ",
+                       sql::source_text(before), ". Or use FROM RETAINED");
     if (!has_same_groups(before, next, in_force))
         return refusal("the new view must have the same GROUP BY. Or use FROM RETAINED");
-    for (const record::Column& column : next_columns.schema.columns) {
-        const std::string* const was = type_in_view(*old.as_table, column.name);
+    const std::vector<int> kept = kept_view_columns(before, next, in_force);
+    for (std::size_t c = 0; c < kept.size(); ++c) {
+        if (kept[c] < 0) continue;
+        const record::Column& column = next_columns.schema.columns[c];
+        const std::string* const was =
+            type_in_view(*old.as_table, before.items[static_cast<std::size_t>(kept[c])].name);
         const std::string* const is = type_in_view(next_columns, column.name);
         if (was != nullptr && is != nullptr && *was != *is)
             return refusal("the column ", column.name, " would be ", shown_type(*is), " instead of ", shown_type(*was),
@@ -262,6 +268,26 @@ Status check_same_windows(const ViewDefinition& old, const sql::CreateView& next
 }
 
 }  // namespace
+
+std::vector<int> kept_view_columns(const sql::CreateView& old, const sql::CreateView& next, Format in_force) {
+    std::vector<int> kept;
+    kept.reserve(next.items.size());
+    for (const sql::ViewItem& item : next.items) {
+        const auto is_equal = [&](const sql::ViewItem& one) { return sql::has_same_expression(old, one, next, item); };
+        const sql::ViewItem* same = sql::find_named(old.items, item.name, &sql::ViewItem::name);
+        if (next.revision > 0) {  // a column may be dropped and added in one statement
+            if (same != nullptr && (item.revision != same->revision || !is_equal(*same))) same = nullptr;
+        } else if (in_force >= Format::v6 && (same == nullptr || !is_equal(*same))) {
+            if (const auto equal = std::ranges::find_if(old.items, is_equal); equal != old.items.end()) same = &*equal;
+        }
+        kept.push_back(same == nullptr ? -1 : static_cast<int>(same - old.items.data()));
+    }
+    return kept;
+}
+
+bool has_same_steps(const FlowPlan& before, const FlowPlan& after) {
+    return before.rows && after.rows && std::ranges::equal(before.rows->steps, after.rows->steps, same_step);
+}
 
 Error reads_in_circle(std::string_view flow, std::string_view source) {
     return make_error(Errc::conflict, flow, " cannot read ", source, ", because ", source, " reads ", flow,

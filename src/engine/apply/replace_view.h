@@ -3,6 +3,8 @@
 #pragma once
 
 #include "apply/definitions.h"
+#include "apply/flow_plan.h"
+#include "base/format.h"
 #include "base/result.h"
 #include "log/entry.h"
 #include "sql/statement.h"
@@ -20,6 +22,13 @@ constexpr std::size_t chain_flows_max = 8;
 // Errors: conflict (names all readers that are in the way), too_large, and those of plan_flow() for `next`.
 Result<std::vector<log::Restated>> check_replacement(const Definitions& present, const ViewDefinition& old,
                                                      const sql::CreateView& next);
+
+// Returns for each column of `next` the column of `old` whose values it keeps, or -1. Both group a stream. After ADD or
+// DROP COLUMN, that is the same column. With KEEP HISTORY it is one with an equal expression, or else with its name.
+std::vector<int> kept_view_columns(const sql::CreateView& old, const sql::CreateView& next, Format in_force);
+
+// Whether a row view can go on with its state under the second plan.
+bool has_same_steps(const FlowPlan& before, const FlowPlan& after);
 
 // Returns the conflict of a flow that is to read one of its own readers.
 Error reads_in_circle(std::string_view flow, std::string_view source);

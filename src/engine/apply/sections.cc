@@ -105,6 +105,8 @@ class Applier::Sections {
 
     Status operator()(const log::DefineView& define) { return answer(self_.define_view(define, append_ms_)); }
 
+    Status operator()(const log::RenameView& rename) { return answer(self_.flows_->rename(rename)); }
+
     Status operator()(const log::DropStream& drop) { return answer(self_.drop_stream(drop.id, drop.with_views)); }
 
     Status operator()(const log::DropView& drop) {

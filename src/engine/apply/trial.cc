@@ -6,6 +6,7 @@
 #include "apply/plain_view.h"
 #include "apply/registry.h"
 #include "apply/tables.h"
+#include "apply/view_inputs.h"
 
 #include <algorithm>
 #include <utility>
@@ -25,7 +26,7 @@ std::map<ObjectId, CatalogRecord> catalog_entries_of(const Definitions& all) {
 
 }  // namespace
 
-Status Applier::adopt(const Definitions& all, const std::map<ObjectId, std::vector<log::PartitionState>>& logs) {
+Status Applier::adopt(const Definitions& all, const std::map<ObjectId, Past>& pasts) {
     applied_ = all.index;
     present_.format = all.format;
     // Queries read these kinds from view.db.
@@ -36,7 +37,8 @@ Status Applier::adopt(const Definitions& all, const std::map<ObjectId, std::vect
     const auto define = [&](ObjectId id, const CatalogRecord& entry) -> Status {
         if (entry.kind == log::ObjectKind::view) {
             const record::StreamPtr root = present_.root_stream(TRY(sql::stored_view(entry.statement)).stream);
-            return define_view({id, root == nullptr ? ObjectId() : root->id, entry.name, entry.statement}, 0);
+            return define_view({id, root == nullptr ? ObjectId() : root->id, entry.name, entry.statement},
+                               all.flow(entry.name)->created_at_ms);
         }
         const record::StreamPtr def = all.stream(entry.name);
         TRY(define_stream({id, def->version, entry.name, entry.statement}, def->created_at_ms));
@@ -69,7 +71,7 @@ Status Applier::adopt(const Definitions& all, const std::map<ObjectId, std::vect
     for (const ViewPtr& view : all.flows_in_order()) {
         if (view->replacement.is_null()) continue;
         sql::CreateView next = TRY(sql::stored_view(view->replacement_statement));
-        next.or_replace = true;
+        next.or_replace = next.allows_partial = true;
         const CatalogRecord entry{log::ObjectKind::view, view->name, sql::canonical(next)};
         catalog_[view->replacement] = entry;
         ++catalog_counts_[1];
@@ -78,17 +80,25 @@ Status Applier::adopt(const Definitions& all, const std::map<ObjectId, std::vect
         TRY(flows_->end_entry(0));
     }
     for (auto& [id, stream] : streams_) {
-        const auto states = logs.find(id);
-        if (states == logs.end()) continue;
-        for (std::size_t p = 0; p < std::min(stream->partitions.size(), states->second.size()); ++p)
+        const auto past = pasts.find(id);
+        if (past == pasts.end()) continue;
+        for (std::size_t p = 0; p < std::min(stream->partitions.size(), past->second.start_offsets.size()); ++p) {
+            log::PartitionState state;
+            state.start_offset = state.end_offset = past->second.start_offsets[p];
+            state.rewrites.compacted_below = past->second.is_compacted ? 1 : 0;
             stream->partitions[p] =
-                log::PartitionLog::begin(disk_, partition_dir(options_.dir, id, static_cast<PartitionNo>(p)),
-                                         states->second[p], partition_options(*stream->def));
+                log::PartitionLog::begin(disk_, partition_dir(options_.dir, id, static_cast<PartitionNo>(p)), state,
+                                         partition_options(*stream->def));
+        }
+        stream->arrivals.first_ms = past->second.first_arrival_ms;
+        stream->arrivals.last_ms.at(0) = past->second.last_arrival_ms;
+        stream->has_only_past = true;
     }
     for (const auto& flow : all.views) {
         const auto copy = views_.find(flow.value->id);
-        if (copy == views_.end() || !flow.value->state.is_stopped()) continue;
-        copy->second->state = flow.value->state;
+        if (copy == views_.end()) continue;
+        if (flow.value->state.is_stopped()) copy->second->state = flow.value->state;
+        copy->second->history.kept_before_ms = flow.value->kept_before_ms;
         tell_view(*copy->second);
     }
     unsettled_ = true;

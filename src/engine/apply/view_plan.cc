@@ -2,6 +2,7 @@
 
 #include "base/reason.h"
 #include "record/calendar.h"
+#include "sql/alter_view.h"
 #include "sql/tokens.h"
 #include "store/expression.h"
 
@@ -148,6 +149,16 @@ class RowPlanner {
         return is_mean_time(slot) ? "bucket(" + value + ", '1ms')" : value;
     }
 
+    // Returns the condition that a row's window starts no earlier than this. Empty: no row needs one.
+    std::string whole_windows(std::optional<std::int64_t> since_ms) const {
+        using Kind = stream::GroupTerm::Kind;
+        for (std::size_t slot = 0; since_ms && slot < plan_.keys.size(); ++slot)
+            if (const Kind kind = plan_.keys[slot].kind; kind != Kind::input)
+                return concat(term(slot),
+                              " >= ", kind == Kind::window_start ? *since_ms : plan_.windows.end_ms(*since_ms));
+        return {};
+    }
+
     // `what` starts an error message.
     Result<std::string> plan(std::vector<sql::RowPiece> pieces, sql::Role role, const std::string& what) {
         sql::TableShape row = slots_;
@@ -194,6 +205,7 @@ void count_beside_exact_means(stream::AggregationPlan& plan, std::vector<SlotTyp
         if (!plan.aggregates[a].is_exact || plan.aggregates[a].kind != stream::Aggregate::avg) continue;
         plan.aggregates[a].kind = stream::Aggregate::sum;
         plan.aggregates.push_back({stream::Aggregate::count, plan.aggregates[a].input});
+        plan.aggregates.back().revision = plan.aggregates[a].revision;
         types[plan.keys.size() + a] = {"", "", types.size()};
         types.push_back({"INTEGER", ""});
     }
@@ -330,6 +342,7 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         }
         TRY(filter(item, has_by ? aggregate.by : aggregate.input));
         aggregate.quantile = item.quantile;
+        aggregate.revision = item.revision;
         aggregation.aggregates.push_back(std::move(aggregate));
         const bool is_duration = told == sql::some_duration && sql::keeps_duration(item.aggregate);
         slot_types.push_back(
@@ -358,18 +371,23 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
     TRY(check_expressions(stream.schema, expressions, aggregation.semantics));
     aggregation.emit = statement.emit == sql::EmitMode::final_only ? stream::Emit::final_rows : stream::Emit::changes;
     aggregation.emit_every_ms = statement.emit_every_ms;
+    plan.revision = statement.revision;
     plan.row_per_group = aggregation.emit == stream::Emit::changes && aggregation.emit_every_ms == 0 &&
-                         statement.having_sql.empty() && statement.keep_ms < 0 && aggregation.session_gap_ms == 0;
+                         plan.revision == 0 && statement.having_sql.empty() && statement.keep_ms < 0 &&
+                         aggregation.session_gap_ms == 0;
     const std::size_t slots = slot_types.size();
     RowPlanner row(stream.schema, statement, aggregation, std::move(slot_types), flow);
     for (std::size_t i = 0; i < statement.items.size(); ++i) {
         const sql::ViewItem& item = statement.items[i];
         ViewColumn& column = plan.columns[i];
-        if (item.computed.empty() && !row.is_computed(column.slot)) continue;
+        const std::string is_whole = row.whole_windows(sql::history_of(statement, item.name).since_ms);
+        if (item.computed.empty() && !row.is_computed(column.slot) && is_whole.empty()) continue;
         if (item.computed.empty() && row.is_mean_time(column.slot)) column.type = "TIMESTAMP";
-        aggregation.computed_sql.push_back(item.computed.empty()
-                                               ? row.term(column.slot)
-                                               : TRY(row.plan(item.computed, sql::Role::value, "column " + item.name)));
+        const std::string value = item.computed.empty()
+                                      ? row.term(column.slot)
+                                      : TRY(row.plan(item.computed, sql::Role::value, "column " + item.name));
+        aggregation.computed_sql.push_back(
+            is_whole.empty() ? value : concat("CASE WHEN ", is_whole, " THEN (", value, "\n) END"));
         column.slot = slots + aggregation.computed_sql.size() - 1;
     }
     if (!statement.having.empty())

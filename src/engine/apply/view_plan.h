@@ -27,6 +27,7 @@ struct ViewPlan {
     stream::AggregationPlan aggregation;
     std::vector<ViewColumn> columns;
     bool row_per_group = true;  // each group has its row at once and for ever: no HAVING, FINAL, EVERY, KEEP or SESSION
+    std::uint32_t revision = 0;  // of its definition
 };
 
 // `statement` is settled. Errors: invalid_argument (no such column, an expression that does not compile), forbidden

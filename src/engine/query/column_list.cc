@@ -5,10 +5,12 @@
 #include "query/explain.h"
 #include "query/stored_tables.h"
 #include "query/view_db.h"
+#include "sql/alter_view.h"
 #include "sql/exact_types.h"
 #include "sql/tokens.h"
 
 #include <map>
+#include <optional>
 #include <utility>
 
 namespace weir::query {
@@ -21,14 +23,15 @@ bool is_never_null(const record::Schema& schema, std::size_t c) {
 }
 
 void add_column_row(OwnedRows& rows, const std::string& table, const std::string& kind, const std::string& name,
-                    const std::string& type, bool is_not_null) {
+                    const std::string& type, bool is_not_null, std::optional<std::int64_t> since_ms = {}) {
     // Every shard must find the same number, also for what it does not have. PostgreSQL keeps the lower ones for
     // itself.
     constexpr std::uint32_t oid_min = 16'384;
     const std::uint32_t oid = oid_min + crc32c(0, lower_ascii(table)) % (INT32_MAX - oid_min);
     const std::int64_t position = !rows.empty() && rows.back()[0].text == table ? rows.back()[2].integer + 1 : 1;
     rows.push_back({text_or_null(table), text_or_null(name), number_or_null(position), text_or_null(exact_type(type)),
-                    number_or_null(is_not_null ? 1 : 0), text_or_null(kind), number_or_null(oid)});
+                    number_or_null(is_not_null ? 1 : 0), text_or_null(kind), number_or_null(oid),
+                    number_or_null(since_ms)});
 }
 
 // Finds the types that the columns of plain views have now. Version 0.3 stored only those that results show.
@@ -94,9 +97,12 @@ Result<OwnedRows> CatalogReader::column_rows() {
         if (!object) continue;
         const Table table = TRY(table_of(std::move(*object)));
         const std::string kind = table.object.is_view ? "view" : table.kind == Kind::view ? "table" : "stream";
+        const sql::CreateView view =
+            table.object.is_view ? TRY(sql::stored_view(table.object.statement)) : sql::CreateView();
         for (std::size_t i = 0; i < table.shape.columns.size() - table.shape.hidden; ++i)
             add_column_row(rows, name, kind, table.shape.columns[i].first, table.shape.columns[i].second,
-                           !table.object.is_view && is_never_null(table.stream->schema, i));
+                           !table.object.is_view && is_never_null(table.stream->schema, i),
+                           sql::history_of(view, table.shape.columns[i].first).since_ms);
     }
     const OwnedRows views = TRY(plain_views_in_scope(find_stored_table("sys.plain_views")->select));
     PlainShapes shapes(views, [this](std::string_view name) { return find(name); });

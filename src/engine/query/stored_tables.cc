@@ -172,7 +172,8 @@ std::vector<StoredTable> make_stored_tables() {
          "", schema_rows},
         {"sys.columns", RowsFrom::every_shard, Access::by_reader,
          typed_columns(
-             "table TEXT, column TEXT, position INTEGER, type TEXT, not_null BOOLEAN, kind TEXT, oid INTEGER"),
+             "table TEXT, column TEXT, position INTEGER, type TEXT, not_null BOOLEAN, kind TEXT, oid INTEGER, "
+             "since TIMESTAMP"),
          ""},  // CatalogReader::column_rows()
         {"sys.functions", RowsFrom::this_node, Access::by_reader,
          typed_columns("name TEXT, call TEXT, kind TEXT, returns TEXT, in_flows BOOLEAN, help TEXT"), "",

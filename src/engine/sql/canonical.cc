@@ -170,10 +170,11 @@ record::Stream stream_of(const CreateStream& statement, std::string text) {
 std::string canonical(const CreateView& statement) {
     std::string out = statement.or_replace ? "CREATE OR REPLACE MATERIALIZED VIEW " : "CREATE MATERIALIZED VIEW ";
     if (statement.if_not_exists) out += "IF NOT EXISTS ";
-    const char* const history = statement.from_retained   ? " FROM RETAINED"
-                                : statement.keeps_history ? " KEEP HISTORY"
-                                                          : "";
-    const char* const rebuild = statement.rebuilds ? " REBUILD" : "";
+    const std::string history = concat(statement.from_retained   ? " FROM RETAINED"
+                                       : statement.keeps_history ? " KEEP HISTORY"
+                                                                 : "",
+                                       statement.allows_partial ? " ALLOW PARTIAL" : "");
+    const std::string tail = view_history_text(statement) + (statement.rebuilds ? " REBUILD" : "");
     const std::string keep = statement.keep_ms < 0 ? ""
                              : statement.keep_ms == record::retain_forever_ms
                                  ? " KEEP FOREVER"
@@ -182,7 +183,7 @@ std::string canonical(const CreateView& statement) {
         return concat(
             out, quoted_if_needed(statement.name), " AS (", statement.query.sql, ")", keep, history,
             semantics_text(statement.semantics == 0 ? row_view_semantics : statement.semantics, statement.printed),
-            rebuild);
+            tail);
     }
     out += quoted_if_needed(statement.name) + " AS SELECT ";
     for (const ViewItem& item : statement.items) {
@@ -201,7 +202,7 @@ std::string canonical(const CreateView& statement) {
     if (statement.from_now) out += " FROM NOW";
     out += history;
     if (statement.semantics > 1) out += semantics_text(statement.semantics, statement.printed);
-    return out + rebuild;
+    return out + tail;
 }
 
 std::string definition(CreateStream statement) {
@@ -211,7 +212,7 @@ std::string definition(CreateStream statement) {
 
 std::string definition(CreateView statement) {
     statement.if_not_exists = statement.or_replace = statement.from_retained = false;
-    statement.keeps_history = statement.rebuilds = false;
+    statement.keeps_history = statement.rebuilds = statement.allows_partial = false;
     return canonical(statement);
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/text.h"
+#include "sql/alter_view.h"
 #include "sql/detail/parsers.h"
 #include "sql/tokens.h"
 
@@ -137,6 +138,7 @@ std::string written_text(CreateStream stream, bool lists_columns) {
 }
 
 std::string written_text(CreateView view) {
+    view = without_history(std::move(view));
     if (view.is_row_view) {
         // Its query keeps its own lines, and the clauses follow the parentheses that stand in its place.
         const std::string query = std::exchange(view.query.sql, {}), text = definition(std::move(view));

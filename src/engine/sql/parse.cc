@@ -104,22 +104,6 @@ Result<Statement> parse_drop(Cursor& cursor) {
     return Statement(std::move(drop));
 }
 
-Result<Statement> parse_alter_view(Cursor& cursor) {
-    const Token& first = cursor.peek();
-    cursor.accept({"MATERIALIZED"});
-    TRY(cursor.expect({"VIEW"}));
-    RebuildView rebuild;
-    rebuild.if_exists = TRY(cursor.if_exists());
-    rebuild.name = TRY(cursor.name("a view after ALTER MATERIALIZED VIEW"));
-    if (!cursor.accept({"REBUILD"}))
-        return cursor.unsupported(first,
-                                  "ALTER of a view: use CREATE OR REPLACE MATERIALIZED VIEW to change it, or ALTER "
-                                  "MATERIALIZED VIEW ... REBUILD to recompute its rows");
-    rebuild.from_retained = cursor.accept({"FROM", "RETAINED"});
-    rebuild.keeps_history = !rebuild.from_retained && cursor.accept({"KEEP", "HISTORY"});
-    return Statement(std::move(rebuild));
-}
-
 Result<Statement> parse_alter(Cursor& cursor) {
     if (cursor.sees_any({"STREAM", "TABLE"})) return Statement(TRY(parse_alter_stream(cursor)));
     if (cursor.sees_any({"MATERIALIZED", "VIEW"})) return parse_alter_view(cursor);
@@ -354,7 +338,7 @@ std::string without_literals(std::string_view text) {
 }
 
 bool is_read(const Statement& statement) {
-    static_assert(std::variant_size_v<Statement> == 14, "decide whether the new statement only reads");
+    static_assert(std::variant_size_v<Statement> == 15, "decide whether the new statement only reads");
     return std::holds_alternative<Select>(statement) || std::holds_alternative<Show>(statement);
 }
 

@@ -1,6 +1,7 @@
 #include "sql/same_definition.h"
 
 #include "base/ascii.h"
+#include "sql/alter_view.h"
 #include "sql/detail/parsers.h"
 #include "sql/same_sql.h"
 #include "sql/tokens.h"
@@ -46,7 +47,7 @@ std::string clauses_of_view(CreateView view, int semantics) {
     view.items.clear();
     view.keys.clear();
     view.printed.clear();
-    return definition(std::move(view));
+    return definition(without_history(std::move(view)));
 }
 
 // The same for a derived stream or table.

@@ -87,6 +87,7 @@ struct ViewItem {
     std::string computed_sql;        // as written; empty: a key or an aggregate
     std::vector<RowPiece> computed;  // the same in pieces
     bool has_alias = true;           // false: the parser has named it after its text
+    std::uint32_t revision = 0;      // of its column's ViewColumnHistory
 };
 
 // One GROUP BY term.
@@ -114,6 +115,17 @@ struct ViewWindow {
 };
 
 enum class EmitMode : std::uint8_t { changes, final_only };
+
+// What ALTER has done to a column of a view.
+struct ViewColumnHistory {
+    std::string name;
+    std::string first_name = {};  // by which sinks know it; empty: it was never renamed
+    // The revision of the view that added it. It shares aggregates only with the columns of that revision.
+    std::uint32_t revision = 0;
+    // Set if it lacks earlier events. It is NULL in the windows that start earlier. In a view without windows, it
+    // counts the events that were appended from then on.
+    std::optional<std::int64_t> since_ms = {};
+};
 
 struct CreateView {
     std::string name;
@@ -145,9 +157,41 @@ struct CreateView {
     // Only `query` defines it (row_plan.h). `stream` and `joins` then name all that it reads; `items` and `keys` of a
     // stored definition name its columns and the parts of its key.
     bool is_row_view = false;
-    bool keeps_history = false;  // KEEP HISTORY: OR REPLACE keeps the rows of windows that have lost events
-    bool rebuilds = false;       // only in the log: it comes from a RebuildView, and repeats the view's definition
-    bool says_grouping = false;  // `query` has the word GROUP, DISTINCT or PARTITION
+    bool keeps_history = false;   // KEEP HISTORY: OR REPLACE keeps the rows of windows that have lost events
+    bool rebuilds = false;        // only in the log: it comes from a RebuildView, and repeats the view's definition
+    bool says_grouping = false;   // `query` has the word GROUP, DISTINCT or PARTITION
+    bool allows_partial = false;  // ALLOW PARTIAL: for `weir apply`, as in AlterView
+    // How many statements have added or dropped columns since its rows were computed. Both need format 6.
+    std::uint32_t revision = 0;
+    std::vector<ViewColumnHistory> histories = {};
+};
+
+// ALTER MATERIALIZED VIEW. One statement renames the view, or renames columns, or drops and then adds columns.
+struct AlterView {
+    struct Renamed {
+        std::string from, to;
+    };
+    struct Dropped {
+        std::string name;
+        bool if_exists = false;
+    };
+    struct Added {
+        std::string name;
+        std::string expression;
+        std::string after = {};  // empty: it is the first or the last column
+        bool is_first = false;
+        bool if_not_exists = false;
+    };
+    std::string name;
+    bool if_exists = false;
+    std::string new_name = {};
+    std::vector<Renamed> renamed = {};
+    std::vector<Dropped> dropped = {};
+    std::vector<Added> added = {};
+    bool allows_partial = false;  // in a view without windows, a new column may count only later events
+    Sent sent = {};
+
+    bool changes_columns() const { return !dropped.empty() || !added.empty(); }
 };
 
 // ALTER MATERIALIZED VIEW ... REBUILD.
@@ -344,8 +388,9 @@ struct Select {
     std::string text;  // SELECT, WITH, VALUES; EXPLAIN and EXPLAIN QUERY PLAN before one; EXPLAIN VIEW; DESCRIBE
 };
 
-using Statement = std::variant<CreateStream, CreateView, AlterStream, Insert, DropObject, FlushView, Show, Select,
-                               CancelQuery, CreatePlainView, DeleteRows, ChangeConnector, ChangeAlert, RebuildView>;
+using Statement =
+    std::variant<CreateStream, CreateView, AlterStream, Insert, DropObject, FlushView, Show, Select, CancelQuery,
+                 CreatePlainView, DeleteRows, ChangeConnector, ChangeAlert, RebuildView, AlterView>;
 
 // One statement, a trailing ';' allowed. Errors: invalid_argument with position and what was expected; unsupported for
 // statements that are understood and not built, named.

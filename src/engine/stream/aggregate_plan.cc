@@ -171,7 +171,7 @@ Result<AggregateLayout> plan_aggregates(const record::Schema& schema, const Aggr
             const bool is_alike = is_percentile(wanted.kind)
                                       ? is_percentile(other.kind)
                                       : wanted.kind == Aggregate::approx_quantile && other.kind == wanted.kind;
-            return &other == &wanted || (is_alike && other.input == wanted.input);
+            return &other == &wanted || (is_alike && other.input == wanted.input && other.revision == wanted.revision);
         });
         if (&*same != &wanted) {
             PlannedAggregate shared = layout.aggregates[static_cast<std::size_t>(same - plan.aggregates.begin())];

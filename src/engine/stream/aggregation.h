@@ -61,16 +61,19 @@ struct Input {
 struct GroupTerm {
     enum class Kind : std::uint8_t { window_start, window_end, input } kind = Kind::input;
     Input input;
+    bool operator==(const GroupTerm&) const = default;
 };
 
 struct AggregateTerm {
     Aggregate kind = Aggregate::count_star;
     Input input;
-    Input by = {};              // y of arg_max(x, y) and arg_min(x, y)
-    double quantile = 0;        // of approx_quantile and the percentiles, from 0 to 1
-    bool is_exact = false;      // a sum of DECIMALs
-    bool takes_latest = false;  // of the rows with the same y; otherwise the earliest
-    bool takes_reals = false;   // the type of `input` is REAL
+    Input by = {};               // y of arg_max(x, y) and arg_min(x, y)
+    double quantile = 0;         // of approx_quantile and the percentiles, from 0 to 1
+    bool is_exact = false;       // a sum of DECIMALs
+    bool takes_latest = false;   // of the rows with the same y; otherwise the earliest
+    bool takes_reals = false;    // the type of `input` is REAL
+    std::uint32_t revision = 0;  // of the view, when ALTER added it. Different ones may cover different events
+    bool operator==(const AggregateTerm&) const = default;
 };
 
 // A row's texts share this, for whoever reads the row gets it whole (store/reader.cc has a MiB more). A key stands in

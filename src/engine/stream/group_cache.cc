@@ -22,6 +22,19 @@ Error malformed_group() {
 
 }  // namespace
 
+std::string WindowRecord::encode() const {
+    std::string record;
+    WireWriter writer(record);
+    writer.u64(groups);
+    writer.u64(bytes);
+    writer.u64(last_epoch);
+    return record;
+}
+
+std::uint64_t stored_group_bytes(std::string_view key, std::string_view encoded, std::uint32_t texts) {
+    return overhead_bytes + key.size() + encoded.size() - 1 - std::size_t{4} * texts;  // without version and lengths
+}
+
 GroupCache::GroupCache(Options options, StateReader& state, std::uint64_t& state_bytes)
     : options_(std::move(options)), state_(state), state_bytes_(state_bytes), table_(options_.words, options_.texts) {
     if (options_.shared_cache) ++options_.shared_cache->holders;
@@ -350,12 +363,8 @@ Status GroupCache::collect_windows(StateChanges& changes) {
         Window& window = found->second;
         window.is_listed = false;
         if (!std::exchange(window.is_changed, false)) continue;
-        std::string record;
-        WireWriter writer(record);
-        writer.u64(window.groups);
-        writer.u64(window.bytes);
-        writer.u64(window.last_epoch);
-        TRY(changes.add({key_of(options_.window_letter, start), std::move(record)}));
+        const WindowRecord record{window.groups, window.bytes, window.last_epoch};
+        TRY(changes.add({key_of(options_.window_letter, start), record.encode()}));
         windows_in_flight_.push_back(start);
         window.is_stored = true;
     }

@@ -139,28 +139,37 @@ std::size_t GroupTable::bytes_of(std::uint32_t index) const {
     return bytes;
 }
 
-void GroupTable::encode(std::uint32_t index, std::string& out) const {
-    std::size_t bytes = 1 + std::size_t{words_} * 8 + 1;  // and a draft's mark
-    for (std::uint32_t t = 0; t < texts_; ++t)
-        bytes += 4 + group(index).texts[t].size();
-    out.reserve(out.size() + bytes);  // a checkpoint holds many of them
+std::string encode_group(std::span<const std::uint64_t> words, std::span<const std::string> texts) {
+    std::size_t bytes = 1 + words.size_bytes() + 1;  // and a draft's mark
+    for (const std::string& text : texts)
+        bytes += 4 + text.size();
+    std::string out;
+    out.reserve(bytes);  // a checkpoint holds many of them
     WireWriter writer(out);
     writer.u8(state_version);
-    const std::uint64_t* words = this->words(index);
-    for (std::uint32_t w = 0; w < words_; ++w)
-        writer.u64(words[w]);
-    for (std::uint32_t t = 0; t < texts_; ++t)
-        writer.bytes(group(index).texts[t]);
+    for (const std::uint64_t word : words)
+        writer.u64(word);
+    for (const std::string& text : texts)
+        writer.bytes(text);
+    return out;
+}
+
+bool decode_group(std::string_view bytes, std::span<std::uint64_t> words, std::span<std::string> texts) {
+    WireReader reader(bytes);
+    if (reader.u8() != state_version) return false;
+    for (std::uint64_t& word : words)
+        word = reader.u64();
+    for (std::string& text : texts)
+        text.assign(reader.bytes());
+    return reader.ok() && reader.at_end();
+}
+
+void GroupTable::encode(std::uint32_t index, std::string& out) const {
+    out = encode_group({words(index), words_}, {group(index).texts.get(), texts_});
 }
 
 bool GroupTable::decode(std::string_view bytes, std::uint64_t* words, std::string* texts) const {
-    WireReader reader(bytes);
-    if (reader.u8() != state_version) return false;
-    for (std::uint32_t w = 0; w < words_; ++w)
-        words[w] = reader.u64();
-    for (std::uint32_t t = 0; t < texts_; ++t)
-        texts[t].assign(reader.bytes());
-    return reader.ok() && reader.at_end();
+    return decode_group(bytes, {words, words_}, {texts, texts_});
 }
 
 bool GroupTable::decode(std::string_view bytes, std::uint32_t index) {

@@ -30,27 +30,6 @@ Error unwidened_state() {
     return {Errc::corrupt, "the state of a view does not match the view's definition"};
 }
 
-// Calls on_key for each key with this prefix. The state cannot change during a scan, so each pass lists a share of the
-// keys that fits in memory.
-Status walk_state(StateDrafts& drafts, const std::string& prefix, const std::function<Status(std::string&&)>& on_key) {
-    std::uint64_t bytes = 0;
-    TRY(drafts.scan(prefix, [&bytes](std::string_view key, std::string_view) {
-        bytes += sizeof(std::string) + key.size();
-        return true;
-    }));
-    const std::uint64_t passes = bytes / listed_key_bytes_max + 1;
-    for (std::uint64_t pass = 0; pass < passes; ++pass) {
-        std::vector<std::string> keys;
-        TRY(drafts.scan(prefix, [&](std::string_view key, std::string_view) {
-            if (detail::hash_key(key) % passes == pass) keys.emplace_back(key);
-            return true;
-        }));
-        for (std::string& key : keys)
-            TRY(on_key(std::move(key)));
-    }
-    return {};
-}
-
 // Adds a sum of integers to one of REALs. An exact sum takes it in parts that a double holds, so nothing is rounded.
 void add_whole_sum(store::int128 whole, bool is_exact, std::uint64_t* reals, std::string* far) {
     if (!is_exact) return detail::add_real(reals[0], static_cast<double>(whole));
@@ -179,6 +158,26 @@ Result<detail::GroupLayout> layout_over(PlanOver over) {
 }
 
 }  // namespace
+
+// The state cannot change during a scan, so each pass lists a share of the keys that fits in memory.
+Status walk_state(StateDrafts& drafts, const std::string& prefix, const std::function<Status(std::string&&)>& on_key) {
+    std::uint64_t bytes = 0;
+    TRY(drafts.scan(prefix, [&bytes](std::string_view key, std::string_view) {
+        bytes += sizeof(std::string) + key.size();
+        return true;
+    }));
+    const std::uint64_t passes = bytes / listed_key_bytes_max + 1;
+    for (std::uint64_t pass = 0; pass < passes; ++pass) {
+        std::vector<std::string> keys;
+        TRY(drafts.scan(prefix, [&](std::string_view key, std::string_view) {
+            if (detail::hash_key(key) % passes == pass) keys.emplace_back(key);
+            return true;
+        }));
+        for (std::string& key : keys)
+            TRY(on_key(std::move(key)));
+    }
+    return {};
+}
 
 Status erase_state(StateDrafts& drafts, const std::string& prefix) {
     StateChanges changes(&drafts);

@@ -24,6 +24,8 @@ Status widen_state(PlanOver before, PlanOver after, StateDrafts& drafts, const s
 // Writes what an operator or a Timeline has in memory to the drafts, so that another can be opened in its place.
 // `collect` is its collect_checkpoint(). Errors, here and below: as above.
 Status put_in_drafts(StateDrafts& drafts, const std::function<Status(StateChanges&)>& collect);
+// Calls `on_key` for each key that begins with `prefix`. It may change that key.
+Status walk_state(StateDrafts& drafts, const std::string& prefix, const std::function<Status(std::string&&)>& on_key);
 // Deletes all keys that begin with `prefix`.
 Status erase_state(StateDrafts& drafts, const std::string& prefix);
 

@@ -257,6 +257,7 @@ void ResultWriter::end(const ResultEnd& end, std::string& out) {
     out += ']';
     if (format_ == ResultFormat::json_objects) append_member(out, "rows", rows_);
     if (!end.warnings.empty()) out += ",\"warnings\":" + json_strings(end.warnings);
+    if (!end.notice.empty()) append_member(out, "notice", end.notice);
     append_flag(out, "truncated", end.truncated);
     if (end.behind) append_flag(out, "behind", true);
     if (!end.health.empty()) append_member(out, "health", end.health);

@@ -117,6 +117,10 @@ class NameCheck {
         set(alter.name, alter.new_name.empty() || alter.is_swap ? Fate::changed : Fate::dropped);
         if (!alter.new_name.empty()) set(alter.new_name, Fate::changed);
     }
+    void note(const sql::AlterView& alter) {
+        set(alter.name, alter.new_name.empty() ? Fate::changed : Fate::dropped);
+        if (!alter.new_name.empty()) set(alter.new_name, Fate::changed);
+    }
     void note(const sql::ChangeConnector& change) {
         const bool creates = change.verb == sql::ChangeConnector::Verb::create;
         if (creates) set(concat(change.is_source ? "source " : "sink ", change.name), Fate::changed);
@@ -167,6 +171,7 @@ class NameCheck {
     Checked<> check_names(const sql::Select& select) { return compile("", select.text); }  // EXPLAIN or DESCRIBE
     Checked<> check_names(const sql::FlushView& flush) { return require(flush.name); }
     Checked<> check_names(const sql::RebuildView& view) { return view.if_exists ? Checked<>() : require(view.name); }
+    Checked<> check_names(const sql::AlterView& view) { return view.if_exists ? Checked<>() : require(view.name); }
     Checked<> check_names(const sql::DropObject& drop) { return drop.if_exists ? Checked<>() : require(drop.name); }
     Checked<> check_names(const sql::CreatePlainView& view) {
         if (view.if_not_exists) return {};

@@ -58,6 +58,8 @@ class Catalog {
     virtual Result<Changed> create(const sql::CreateView& statement) = 0;
     // One entry of the stream's shard, with the whole new definition. Errors: also building.
     virtual Result<Changed> alter(const sql::AlterStream& statement) = 0;
+    // ADD and DROP COLUMN replace the view, and a new name is one entry. Errors: also building.
+    virtual Result<Changed> alter(const sql::AlterView& statement) = 0;
     // Replaces a view by one with the same definition. Errors: also building.
     virtual Result<Changed> rebuild(const sql::RebuildView& statement) = 0;
     virtual Result<Changed> drop(const sql::DropObject& statement) = 0;

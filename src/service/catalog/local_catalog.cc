@@ -3,8 +3,11 @@
 #include "apply/archive_objects.h"
 #include "apply/flow_plan.h"
 #include "apply/registry.h"
+#include "apply/replace_view.h"
 #include "apply/restate.h"
+#include "apply/view_inputs.h"
 #include "base/ascii.h"
+#include "base/crc32c.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/reason.h"
@@ -18,6 +21,7 @@
 #include "record/json.h"
 #include "record/subtypes.h"
 #include "sql/alter_columns.h"
+#include "sql/alter_view.h"
 #include "sql/row_plan.h"
 #include "sql/settle_stream.h"
 #include "sql/tokens.h"
@@ -273,7 +277,7 @@ bool is_unchanged(const CatalogSnapshot& catalog, const std::string& definition,
     if (!present || has_grown_star(catalog, present.value())) return false;
     sql::settle(statement, present.value().semantics);
     statement.printed = present.value().printed;
-    return sql::definition(std::move(present).value()) == sql::definition(std::move(statement));
+    return sql::definition(sql::without_history(std::move(present).value())) == sql::definition(std::move(statement));
 }
 
 // The statement that a stream of the snapshot was made by, or altered to.
@@ -287,6 +291,17 @@ Result<sql::CreateStream> stream_of(const record::Stream& stream) {
 // It does not name the view's stream, which the sender's key may not be allowed to know.
 Error takes_no_events(const ViewDefinition& view) {
     return {Errc::conflict, view.name + " is a view; send events to the stream that it reads"};
+}
+
+// Returns the materialized view that an ALTER names. Null: there is none, and the statement says IF EXISTS.
+Result<ViewPtr> view_to_alter(const CatalogSnapshot& present, const std::string& name, bool if_exists) {
+    const ViewPtr view = present.flow(name);
+    if (view != nullptr && view->kind == apply::FlowKind::view) return view;
+    if (if_exists) return ViewPtr();
+    return make_error(Errc::not_found, "there is no materialized view named ", name,
+                      present.stream(name)
+                          ? "; streams and tables cannot be rebuilt, and ALTER STREAM or ALTER TABLE changes them"
+                          : "");
 }
 
 // `otherwise`: the text of a statement that no client sent.
@@ -373,7 +388,8 @@ bool LocalCatalog::propose(const log::Section& section, std::function<void(LogIn
     // Flows may be opened again for a wider type or a new column, and their state is whole only between entries.
     const bool is_alone =
         std::holds_alternative<log::CatalogPut>(section) || std::holds_alternative<log::RenameStream>(section) ||
-        (define != nullptr && define->version > 1) || (put != nullptr && put->kind == apply::subject_kind_name);
+        std::holds_alternative<log::RenameView>(section) || (define != nullptr && define->version > 1) ||
+        (put != nullptr && put->kind == apply::subject_kind_name);
     return shard_->propose({mark + log::encode_section(section), std::move(applied), is_alone});
 }
 
@@ -644,7 +660,8 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
 
 Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
     TRY(may_change());
-    const sql::CreateView as_written = TRY(with_members(*snapshot(), sent));
+    sql::CreateView as_written = TRY(with_members(*snapshot(), sql::without_history(sent)));
+    as_written.allows_partial = false;  // it only concerns plans
     TRY(sql::check_new_name(as_written.name, snapshot()->format));
     sql::CreateView statement = as_written;
     const Format format = snapshot()->format;
@@ -667,6 +684,7 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
         const auto present = snapshot();
         if (const auto* taken = present->streams.find(statement.name))
             return apply::name_taken(log::ObjectKind::stream, taken->name, statement.name);
+        std::optional<sql::CreateView> replaced;
         if (const auto* taken = present->views.find(statement.name)) {
             const ViewDefinition& view = *taken->value;
             // OR REPLACE by what is there already, or is being built, leaves it alone.
@@ -681,6 +699,10 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
                 const sql::CreateView running = TRY(sql::stored_view(view.statement));
                 sql::settle(statement, running.semantics);
                 statement.printed = running.printed;
+                statement.revision = running.revision;
+                statement.histories = running.histories;
+            } else if (statement.or_replace) {
+                replaced = TRY(sql::stored_view(view.statement));
             }
             if (!statement.or_replace) return apply::name_taken(log::ObjectKind::view, taken->name, statement.name);
         }
@@ -692,6 +714,7 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
             TRY(apply::check_decimal_sources(sent.semantics, TRY(sql::flow_reads(as_written, streams_of(*present))),
                                              streams_of(*present)));
         TRY(settle_view(*present, *stream, statement, sent.semantics != 0));
+        if (replaced) sql::keep_first_names(statement, *replaced);
         const std::uint64_t epoch = TRY(claim({{}, statement.name, apply::NameType::view},
                                               present->views.find(statement.name) != nullptr, statement.if_not_exists));
         auto changed = create_object({log::ObjectKind::view, statement.name, sql::canonical(statement), epoch},
@@ -706,25 +729,25 @@ Result<Changed> LocalCatalog::rebuild(const sql::RebuildView& statement) {
     TRY(may_change());
     TRY(require_format(snapshot()->format, Format::v5, "ALTER MATERIALIZED VIEW ... REBUILD"));
     TRY(wait_settled(statement.name));
-    const auto present = snapshot();
-    const ViewPtr view = present->flow(statement.name);
-    if (view == nullptr || view->kind != apply::FlowKind::view) {
-        if (statement.if_exists) return Changed{false, {}, shard_->visible()};
-        return make_error(Errc::not_found, "there is no materialized view named ", statement.name,
-                          present->stream(statement.name) ? "; streams and tables cannot be rebuilt" : "");
-    }
+    const ViewPtr view = TRY(view_to_alter(*snapshot(), statement.name, statement.if_exists));
+    if (view == nullptr) return Changed{false, {}, shard_->visible()};
     sql::CreateView again = TRY(sql::stored_view(view->statement));
     if (again.from_now)
         return make_error(Errc::conflict, view->name,
                           " was created FROM NOW, and a rebuild would also count earlier events. If that is "
                           "intended, use CREATE OR REPLACE MATERIALIZED VIEW without FROM NOW");
+    sql::keep_first_names(again, sql::CreateView(again));
     again.or_replace = again.rebuilds = true;
     again.from_retained = statement.from_retained;
     again.keeps_history = statement.keeps_history;
-    const std::uint64_t epoch = TRY(claim({{}, view->name, apply::NameType::view}, true, false));
-    const Changed changed = TRY(
-        create_object({log::ObjectKind::view, view->name, sql::canonical(again), epoch}, view->stream, statement.sent));
-    TRY(wait_built(changed.id, view->name));
+    return replace(*view, again, statement.sent);
+}
+
+Result<Changed> LocalCatalog::replace(const ViewDefinition& view, const sql::CreateView& next, const sql::Sent& sent) {
+    const std::uint64_t epoch = TRY(claim({{}, view.name, apply::NameType::view}, true, false));
+    const Changed changed =
+        TRY(create_object({log::ObjectKind::view, view.name, sql::canonical(next), epoch}, view.stream, sent));
+    TRY(wait_built(changed.id, view.name));
     return changed;
 }
 
@@ -735,6 +758,60 @@ HealthReport::Ptr LocalCatalog::health() const {
     report = HealthReport::of(present, find_faults_ ? find_faults_(*present) : std::vector<Fault>(), report.get());
     health_.set(report);
     return report;
+}
+
+Result<Changed> LocalCatalog::alter(const sql::AlterView& statement) {
+    TRY(may_change());
+    TRY(require_format(snapshot()->format, Format::v6, "ALTER of a view's columns or name"));
+    if (!statement.new_name.empty()) TRY(sql::check_new_name(statement.new_name, Format::v6));
+    TRY(wait_settled(statement.name));
+    const auto present = snapshot();
+    const ViewPtr view = TRY(view_to_alter(*present, statement.name, statement.if_exists));
+    if (view == nullptr) return Changed{false, {}, shard_->visible()};
+    if (!view->replacement.is_null())
+        return make_error(Errc::building, view->name, " is being built: send the statement again when that is done");
+    const record::StreamPtr root = present->root_stream(view->name);
+    if (root == nullptr) return make_error(Errc::conflict, view->name, " is being dropped");
+    const sql::CreateView stored = TRY(sql::stored_view(view->statement));
+    sql::CreateView next = TRY(sql::altered(stored, statement, apply::has_all_state(*view, stored)));
+    if (sql::definition(next) == sql::definition(stored)) return Changed{false, view->id, shard_->visible()};
+    if (statement.changes_columns()) next = TRY(with_members(*present, std::move(next)));
+    // Its positions are in the stored text, which the sender has not seen.
+    if (Status sound = settle_view(*present, *root, next, true); !sound)
+        return Error{sound.error().code, sound.error().detail};
+    if (!statement.changes_columns()) return rename(*present, *view, std::move(next), statement.sent);
+    if (!sql::keeps_state_in_alter(stored)) sql::keep_first_names(next, stored);
+    next.or_replace = true;
+    next.allows_partial = statement.allows_partial;
+    return replace(*view, next, statement.sent);
+}
+
+Result<Changed> LocalCatalog::rename(const CatalogSnapshot& present, const ViewDefinition& view, sql::CreateView next,
+                                     const sql::Sent& sent) {
+    const record::StreamPtr root = present.root_stream(view.name);
+    apply::FlowPlan plan = TRY(apply::plan_flow(*root, next, streams_of(present)));
+    if (next.is_row_view &&
+        !apply::has_same_steps(TRY(apply::plan_flow(*root, TRY(sql::stored_view(view.statement)), streams_of(present))),
+                               plan))
+        return make_error(Errc::conflict, "another clause of ", view.name,
+                          " would mean something else with the new name: use CREATE OR REPLACE MATERIALIZED VIEW");
+    const std::string name = next.name;
+    log::RenameView entry{view.id, crc32c(0, view.statement), sql::definition(std::move(next))};
+    entry.author = author_of(sent, "");
+    if (name == view.name) {
+        plan.as_table.id = view.id;
+        entry.readers = TRY(apply::restated_readers(present, *view.as_table,
+                                                    std::make_shared<record::Stream>(std::move(plan.as_table))));
+        return change(entry, view.id);
+    }
+    const bool is_present = present.streams.find(name) != nullptr || present.views.find(name) != nullptr;
+    for (;;) {  // again after each DROP that comes between
+        entry.claim_epoch = TRY(claim({{}, name, apply::NameType::view}, is_present, false));
+        Result<Changed> renamed = change(entry, view.id);
+        if (has_lapsed(renamed, entry.claim_epoch) && !is_present) continue;
+        if (renamed) release_dropped(present);
+        return renamed;
+    }
 }
 
 Status LocalCatalog::wait_built(ObjectId id, const std::string& name) {

@@ -47,6 +47,7 @@ class LocalCatalog final : public Catalog {
     Result<Changed> create(const sql::CreateStream& statement) override;
     Result<Changed> create(const sql::CreateView& statement) override;
     Result<Changed> alter(const sql::AlterStream& statement) override;
+    Result<Changed> alter(const sql::AlterView& statement) override;
     Result<Changed> rebuild(const sql::RebuildView& statement) override;
     Result<Changed> drop(const sql::DropObject& statement) override;
     Result<Changed> flush(const sql::FlushView& statement) override;
@@ -70,6 +71,9 @@ class LocalCatalog final : public Catalog {
     Result<Changed> redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent,
                              bool ids_from_now = false);
     Result<Changed> rename(const record::Stream& stream, const sql::AlterStream& statement);
+    Result<Changed> rename(const CatalogSnapshot& present, const ViewDefinition& view, sql::CreateView next,
+                           const sql::Sent& sent);
+    Result<Changed> replace(const ViewDefinition& view, const sql::CreateView& next, const sql::Sent& sent);
     Result<Changed> create_object(log::CatalogPut put, ObjectId stream, const sql::Sent& sent);
     Status wait_settled(std::string_view name) const;
     bool propose(const log::Section& section, std::function<void(LogIndex, Status)> applied,

@@ -4,11 +4,8 @@
 #include "base/limits.h"
 #include "catalog/local_catalog.h"
 #include "os/temp_folder.h"
-#include "store/reader.h"
 
 #include <deque>
-#include <map>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -44,13 +41,14 @@ class TrialShard final : public Trial, public shard::Handle {
         catalog_.attach(*this);
         state_ = TRY(stream::open_lmdb(folder_.path() + "/state", trial_map_bytes));
         applier_ = TRY(apply::Applier::open(std::move(options), disk, clock, *state_, std::move(outputs)));
-        TRY(applier_->adopt(definitions, TRY(read_logs(clock))));
+        pasts_ = TRY(read_pasts(running_, clock));
+        TRY(applier_->adopt(definitions, pasts_));
         TRY(applier_->settle(true));
         return {};
     }
 
     Catalog& catalog() override { return catalog_; }
-    bool has_had_events(ObjectId stream) const override { return used_.contains(stream); }
+    const Pasts& pasts() const override { return pasts_; }
     Status health() const override { return health_; }
 
     ShardId id() const override { return running_.id(); }
@@ -78,26 +76,6 @@ class TrialShard final : public Trial, public shard::Handle {
     std::string data_dir() const override { return folder_.path(); }
 
   private:
-    // Returns empty partitions that know what RETAIN and compaction have removed from the running ones.
-    Result<std::map<ObjectId, std::vector<log::PartitionState>>> read_logs(Clock& clock) {
-        std::map<ObjectId, std::vector<log::PartitionState>> logs;
-        const auto tables =
-            TRY(store::Reader::open(running_.data_dir() + "/view.db", [&clock] { return clock.monotonic_us(); }));
-        TRY(tables->begin_snapshot());
-        TRY(tables->query_internal(
-            "SELECT stream, start_offset, end_offset, coalesce(compacted_below, 0) FROM _ends LEFT JOIN _rewrites "
-            "USING (stream, partition) WHERE partition >= 0 ORDER BY stream, partition",
-            [&](const std::vector<store::Value>& row) {
-                const ObjectId stream = ObjectId::from_packed(static_cast<std::uint64_t>(row[0].integer));
-                log::PartitionState& state = logs[stream].emplace_back();
-                state.start_offset = state.end_offset = row[1].integer;
-                state.rewrites.compacted_below = row[3].integer;
-                if (row[2].integer > 0) used_.insert(stream);
-            }));
-        tables->end_snapshot();
-        return logs;
-    }
-
     Status apply_control(const shard::Control& control, bool& is_answered) {
         auto buffer = std::make_shared<log::EntryBuffer>();
         buffer->owned = {control.section.substr(log::leading_mark_bytes(control.section))};
@@ -125,7 +103,7 @@ class TrialShard final : public Trial, public shard::Handle {
     std::deque<shard::Control> proposed_;
     bool is_applying_ = false;
     Status health_;
-    std::set<ObjectId> used_;
+    Pasts pasts_;
 };
 
 }  // namespace

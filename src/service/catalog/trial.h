@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "catalog/catalog.h"
+#include "catalog/pasts.h"
 #include "os/disk.h"
 
 #include <memory>
@@ -23,8 +24,7 @@ class Trial {
 
     virtual ~Trial() = default;
     virtual Catalog& catalog() = 0;
-    // Says whether the stream has ever stored an event in the running shard.
-    virtual bool has_had_events(ObjectId stream) const = 0;
+    virtual const Pasts& pasts() const = 0;  // of the running shard
     // Errors: the trial's own shard has failed, so no later answer of catalog() counts.
     virtual Status health() const = 0;
 };

@@ -1,10 +1,14 @@
 #include "statement/execute.h"
 
+#include "catalog/pasts.h"
 #include "query/stored_tables.h"
 #include "query/tables.h"
 #include "statement/detail/placement.h"
+#include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
+#include "statement/freshness.h"
 #include "statement/other_shards.h"
+#include "statement/row_fate.h"
 
 #include <optional>
 #include <string_view>
@@ -87,6 +91,31 @@ std::optional<Outcome> check_shard(const Run& run, const sql::Statement& stateme
     return std::nullopt;
 }
 
+// A node that cannot find it out cannot run the statement either, which then says why.
+Result<RowFate> fate_of_rows(const Run& run, const sql::Statement& statement) {
+    if (sql::is_read(statement) || std::holds_alternative<sql::Insert>(statement)) return RowFate();
+    catalog::Catalog& catalog = run.context.catalog;
+    Result<catalog::Pasts> pasts = catalog::Pasts();
+    if (needs_pasts(statement)) {
+        if (!check_ready(run.context)) return RowFate();
+        (void)catch_up_with_leader(run.context);
+        (void)wait_visible(run.context, catalog.home(), run.request.committed, own_writes_wait_ms);
+        pasts = catalog::read_pasts(catalog.home(), run.context.clock);
+    }
+    if (!pasts) return RowFate();
+    return row_fate(*catalog::within(catalog.snapshot(), run.caller.streams), catalog::find_in(pasts.value()),
+                    statement);
+}
+
+void announce(const Run& run, const sql::Statement& statement, RowFate fate, Outcome& outcome) {
+    outcome.notice = std::move(fate.notice);
+    std::vector<std::string>& warnings = outcome.summary.value().warnings;
+    warnings.insert(warnings.end(), fate.warnings.begin(), fate.warnings.end());
+    if (const auto* alter = std::get_if<sql::AlterView>(&statement))
+        for (std::string& warning : partial_column_warnings(run, *alter))
+            warnings.push_back(std::move(warning));
+}
+
 }  // namespace
 
 Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink) {
@@ -96,6 +125,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
     TRY(check_names_current(run, parsed));
     const std::int64_t began_us = context.clock.monotonic_us();
+    RowFate fate = TRY(fate_of_rows(run, parsed));
     Outcome outcome = std::visit(
         [&](auto& one) {
             if constexpr (requires { one.sent; }) one.sent = {caller.name, request.text, request.owner};
@@ -106,6 +136,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     if (!outcome.summary && outcome.summary.error().code == Errc::not_leader &&
         std::holds_alternative<sql::CreateStream>(parsed))
         if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
+    if (outcome.has_changed && outcome.summary) announce(run, parsed, std::move(fate), outcome);
     account(run, parsed, outcome, began_us);
     return outcome;
 }

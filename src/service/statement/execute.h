@@ -89,7 +89,8 @@ struct Outcome {
     bool has_changed = false;  // something that is stored
     // Set with an error: nothing was done, because the statement belongs to this other shard.
     std::optional<ShardId> elsewhere = std::nullopt;
-    bool is_read = false;  // only with `elsewhere`
+    bool is_read = false;     // only with `elsewhere`
+    std::string notice = {};  // what has become of the rows that were there (row_fate.h)
 };
 
 // Only reads and DELETE use `sink`.

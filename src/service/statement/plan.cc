@@ -6,6 +6,7 @@
 #include "catalog/stars.h"
 #include "catalog/trial.h"
 #include "cluster/shard_calls.h"
+#include "sql/alter_view.h"
 #include "sql/difference.h"
 #include "sql/same_sql.h"
 #include "sql/script.h"
@@ -15,6 +16,7 @@
 #include "statement/detail/placement.h"
 #include "statement/detail/run.h"
 #include "statement/freshness.h"
+#include "statement/row_fate.h"
 #include "store/expression.h"
 
 #include <algorithm>
@@ -157,7 +159,8 @@ class Planner {
         const Result<std::vector<Proposal>> proposals = goal.is_dropped ? propose_drop(goal) : propose(goal);
         if (!proposals) goal.refusal = goal.step("refused", {}, {proposals.error().detail});
         for (const Proposal& proposal : proposals ? proposals.value() : std::vector<Proposal>()) {
-            Outcome outcome = attempt(goal, proposal);
+            RowFate fate;
+            Outcome outcome = attempt(goal, proposal, fate);
             TRY(trial_.health());
             if (!outcome.summary && !goal.refusal)
                 goal.refusal = goal.step("refused", proposal.statement, {outcome.summary.error().detail});
@@ -167,13 +170,16 @@ class Planner {
             // A trial has sampled no events. The statement gives these warnings when it is sent, if they are true.
             std::erase_if(notes, [](const std::string& note) { return note.find("no sampled event") != note.npos; });
             if (!proposal.loss.empty()) notes.insert(notes.begin(), proposal.loss);
-            steps_.push_back(goal.step(proposal.action, proposal.statement, std::move(notes)));
+            notes.insert(notes.end(), fate.warnings.begin(), fate.warnings.end());
+            PlanStep& step = steps_.emplace_back(goal.step(proposal.action, proposal.statement, std::move(notes)));
+            step.rows = fate.word();
+            step.notice = std::move(fate.notice);
             return true;
         }
         return false;
     }
 
-    Outcome attempt(const Goal& goal, const Proposal& proposal) const {
+    Outcome attempt(const Goal& goal, const Proposal& proposal, RowFate& fate) const {
         const std::string& name = goal.object->name;
         if (!proposal.loss.empty() && !may_lose(name))
             return make_error(Errc::conflict, proposal.loss, ". If that is intended, add --allow-drop ", name);
@@ -192,6 +198,7 @@ class Planner {
                 return make_error(Errc::conflict, "it belongs to shard ", shard.value,
                                   ", and this file describes shard ", own.value, ": move it to that shard's file");
         }
+        fate = TRY(row_fate(*context_.catalog.snapshot(), past_of_, parsed));
         Outcome outcome = std::visit([&run](const auto& one) { return perform(run, one); }, parsed);
         // The trial has no events to count.
         if (const auto* alter = std::get_if<sql::AlterStream>(&parsed); alter != nullptr && outcome.summary)
@@ -329,13 +336,40 @@ class Planner {
             goal.notes.emplace_back(
                 "its * does not have the columns that were added later: list the columns in the file, or send its "
                 "CREATE OR REPLACE");
+        if (auto in_place = is_same ? std::nullopt : TRY(propose_columns(present, view, wanted)))
+            return std::vector{std::move(*in_place)};
         // Apply would refuse this, but not in a trial, which has no events.
         const record::StreamPtr source = present.root_stream(wanted.stream);
-        if (!is_same && wanted.from_now && source != nullptr && trial_.has_had_events(source->id))
+        if (!is_same && wanted.from_now && source != nullptr && past_of_(source->id).last_arrival_ms != INT64_MIN)
             return make_error(Errc::conflict,
                               "a view with FROM NOW cannot be rebuilt, because the rows of the events in ",
                               source->name, " would be lost. Leave FROM NOW out, or give the new view another name");
         return replacing(*goal.object, is_same, "rebuild");
+    }
+
+    // Returns the next ALTER, if a few of them give the view the definition that the file has.
+    Result<std::optional<Proposal>> propose_columns(const catalog::CatalogSnapshot& present,
+                                                    const catalog::ViewDefinition& view,
+                                                    const sql::CreateView& wanted) const {
+        const std::optional<Proposal> none;
+        if (present.format < Format::v6 || wanted.from_retained || view.state.is_stopped()) return none;
+        const sql::CreateView stored = TRY(sql::stored_view(view.statement));
+        const std::vector<sql::AlterView> alterations =
+            sql::column_alterations(stored, as_stored(present, stored, wanted));
+        Result<sql::CreateView> next = stored;
+        for (const sql::AlterView& alter : alterations) {
+            if (!next || (alter.changes_columns() && !sql::keeps_state_in_alter(stored))) return none;
+            next = sql::altered(std::move(next).value(), alter);
+        }
+        if (alterations.empty() || !next || view_difference(present, next.value(), wanted) != sql::ViewDifference::none)
+            return none;
+        const sql::AlterView& first = alterations.front();
+        Proposal proposal{"alter", sql::alter_text(first)};
+        const std::vector<apply::InputChange> changes = apply::input_changes(present, view, past_of_);
+        if (!first.dropped.empty() && !changes.empty() && !wanted.keeps_history)
+            proposal.loss = concat("the column ", first.dropped[0].name,
+                                   " is dropped, and its values cannot be computed again, because ", changes[0].text());
+        return std::optional(std::move(proposal));
     }
 
     // Returns why the steps make a plain view or an alert fail that works now. Empty: they do not.
@@ -379,6 +413,7 @@ class Planner {
     catalog::Trial& trial_;
     const auth::Caller& caller_;
     const PlanRequest& request_;
+    const apply::FindPast past_of_ = catalog::find_in(trial_.pasts());
     std::vector<PipelineObject> stored_;  // before the first step
     std::map<std::string, const PipelineObject*> stored_by_key_;
     std::map<std::string, const PipelineObject*> mirrors_;  // from a table's key to the source that has created it

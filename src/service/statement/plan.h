@@ -29,6 +29,8 @@ struct PlanStep {
     std::string action;  // create, alter, rebuild, drop, unchanged, unlisted or refused
     std::string statement = {};
     std::vector<std::string> notes = {};  // why it is refused, or its warnings
+    std::string rows = {};                // RowFate::word()
+    std::string notice = {};              // RowFate::notice
 };
 
 // The steps that change something come first, in the order in which they must run. `caller` is an unlimited admin.

@@ -51,6 +51,7 @@ constexpr std::array section_types{stored_as<BatchSection>(batch_type),
                                    stored_as<ObjectPut>(18),
                                    stored_as<ObjectDrop>(19),
                                    stored_as<RenameStream>(30),
+                                   stored_as<RenameView>(37),
                                    stored_as<GroupGeneration>(50),
                                    stored_as<GroupCommit>(51),
                                    stored_as<GroupDrop>(52),
@@ -180,6 +181,10 @@ struct SectionFields {
     void operator()(Of<DefineView>& s) {
         wire(s.id, s.stream, s.name, s.statement);
         author(s.author);
+    }
+    void operator()(Of<RenameView>& s) {
+        wire(s.id, s.checksum, s.statement, s.claim_epoch, s.author.key, s.author.text);
+        rest(s.readers, [&](auto& reader) { wire(reader.flow, reader.name, reader.version, reader.text); });
     }
     void operator()(Of<DropStream>& s) {
         wire(s.id);

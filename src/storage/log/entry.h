@@ -146,6 +146,15 @@ struct DefineView {
     std::string statement;
     Author author = {};
 };
+// Gives a view, or some of its columns, other names. Needs format 6, and is alone in its entry.
+struct RenameView {
+    ObjectId id;
+    std::uint32_t checksum = 0;  // CRC-32C of the statement that the view must still have
+    std::string statement;
+    std::uint64_t claim_epoch = 0;  // as that of CatalogPut
+    Author author = {};
+    std::vector<Restated> readers = {};
+};
 struct DropStream {
     ObjectId id;
     bool with_views = false;  // CASCADE: what reads it as of this entry; else the entry does nothing while there is any
@@ -293,10 +302,11 @@ inline Leaps followed(std::vector<Leap> leaps, std::int64_t append_ms) {
     return std::make_shared<const std::vector<Leap>>(std::move(leaps));
 }
 
-using Section = std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream,
-                             DropView, RenameStream, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap,
-                             Relayed, Produced, NewProducer, Trim, Remove, Compact, RaiseFormat, GroupGeneration,
-                             GroupEpoch, GroupCommit, GroupDrop, Transaction, StagingStep, ActivityRows, Erase, Mark>;
+using Section =
+    std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream, DropView,
+                 RenameStream, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, Produced,
+                 NewProducer, Trim, Remove, Compact, RaiseFormat, GroupGeneration, GroupEpoch, GroupCommit, GroupDrop,
+                 Transaction, StagingStep, ActivityRows, Erase, Mark, RenameView>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;

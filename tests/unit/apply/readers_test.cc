@@ -171,6 +171,30 @@ TEST_CASE("readers: from format 6 on, the checkpoint has when a view stopped, an
     }
 }
 
+TEST_CASE("readers: those that stopped with a view run again when it is replaced, or say what to do") {
+    ReaderBench b([](ApplyOptions& options) { options.groups_max = 4; }, Format::v6);
+    b.view("sums", "SELECT k, sum(n) AS n FROM s GROUP BY k");
+    b.view("large", "SELECT k, n FROM sums WHERE n > 0");
+    b.view("total", "SELECT count(*) AS groups, sum(n) AS n FROM large");
+    b.create("CREATE STREAM asks (k INTEGER, n INTEGER) PARTITIONS 1");
+    b.view("asked", "SELECT count(*) AS asks, sum(v.n) AS n FROM asks a JOIN sums v ON v.k = a.k");
+    b.send("s", {{1, 1}, {2, 2}});
+    b.send("s", {{3, 30}, {4, 0}, {5, 0}, {6, 0}});
+    b.settle();
+    REQUIRE(b.definitions->flow("total")->state.is_stopped());
+    b.create("CREATE OR REPLACE MATERIALIZED VIEW sums AS SELECT k, sum(n) AS n FROM s WHERE n > 1 GROUP BY k");
+    b.settle();
+    REQUIRE(b.add({log::ViewLive{b.definitions->flow("sums")->replacement}}).has_value());
+    b.send("s", {{2, 5}});
+    CHECK(b.table("total") == "2|37");
+    CHECK(b.definitions->flow("total")->state.is_live());
+    CHECK(b.definitions->flow("asked")->state.reason.ends_with("use ALTER MATERIALIZED VIEW asked REBUILD"));
+    const std::string before = b.digest();
+    b.jobs.clear();
+    b.reopen_and_replay();
+    CHECK(b.digest() == before);
+}
+
 TEST_CASE("readers: the pairs of a join count towards the limit of its view, and those that go no longer do") {
     ReaderBench b([](ApplyOptions& options) { options.groups_max = 20; });
     REQUIRE(b.add({log::RaiseFormat{Format::v5}}));

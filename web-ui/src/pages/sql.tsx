@@ -235,6 +235,7 @@ function Answer({ now, located }: { now: Result; located: boolean }) {
         )}
       </div>
       {now.truncated && <p class="sql-note warn"><Icon name="warn" /> The result was cut at the row limit. Raise it below the editor{mayTakeAll(now) ? ", or take all of them: Copy as, curl or weir" : `; more than ${full(readerRows)} rows need an admin's key`}.</p>}
+      {now.notice && <p class="sql-note">{now.notice}</p>}
       {now.warnings?.map((warning) => <p class="sql-note warn" key={warning}><Icon name="warn" /> {warning}</p>)}
       {now.problem && !located && <Failed problem={now.problem} what="The statement" />}
       {isPlan ? (

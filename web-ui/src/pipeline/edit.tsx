@@ -19,6 +19,8 @@ interface Step {
   action: "create" | "alter" | "rebuild" | "drop" | "unchanged" | "unlisted" | "refused";
   statement: string;
   notes: string[];
+  rows: "" | "kept" | "same" | "may_differ" | "lost";
+  notice: string;
 }
 interface Stored {
   shard: number;
@@ -56,8 +58,9 @@ function Plan({ steps }: { steps: Step[] }) {
       <h3>Plan</h3>
       {shown.map((step, i) => (
         <div key={i}>
-          <Status tone={step.action === "refused" ? "err" : step.notes.length > 0 ? "warn" : "ok"}>{step.action === "unlisted" ? "affects" : step.action} {step.name}</Status>
-          {step.action === "rebuild" && <p class="dim">Its rows are computed again. The old view answers until then.</p>}
+          <Status tone={step.action === "refused" ? "err" : step.notes.length > 0 || step.rows === "lost" ? "warn" : "ok"}>{step.action === "unlisted" ? "affects" : step.action} {step.name}</Status>
+          {step.notice && <p>{step.notice[0]!.toUpperCase() + step.notice.slice(1)}.</p>}
+          {step.action === "rebuild" && <p class="dim">The old view answers until the new one is complete.</p>}
           {step.notes.map((note) => <p key={note}>{note}</p>)}
           {changes(step) && <pre>{step.statement}</pre>}
         </div>

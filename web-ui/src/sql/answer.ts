@@ -8,6 +8,7 @@ interface End {
   elapsed_ms: number;
   warnings?: string[];
   health?: string; // absent while it is current; the first warning says why
+  notice?: string;
 }
 
 // {"columns":[...],"rows":[[...],...],"truncated":...}, in pieces that end anywhere.

@@ -65,6 +65,7 @@ export const hasDelete = (text: string) => code(text).some((t, i, all) => isWord
 // What takes something away for good is asked about first; of a DROP the name is asked for. `stream`: whose events go.
 export function dangerOf(statement: string): { about: string; name?: string; stream?: string } | undefined {
   const found = code(statement);
+  if (isWord(found[0], "ALTER") && isWord(found[1], "MATERIALIZED", "VIEW")) return { about: "It changes a view for everybody. A dropped column loses its values, and REBUILD computes all rows again." };
   if (isWord(found[0], "ALTER")) return { about: "It changes a stream for everybody. A shorter RETAIN or a smaller MAX deletes events." };
   if (isWord(found[0], "DELETE")) return { about: "It deletes for good. Put EXPLAIN before it to count first." };
   if (isWord(found[0], "FLUSH")) return { about: "It closes every window of the view that its furthest watermark has passed: what comes later for them is late." };

@@ -15,6 +15,7 @@ export interface Result {
   rows: string[]; // each as JSON, `[1,"a",null]`
   truncated: boolean;
   warnings?: string[];
+  notice?: string; // what a change has done to the rows
   appliedIndex: string;
   serverMs: number | undefined;
   tookMs: number; // until now, as this page measures it
@@ -58,7 +59,7 @@ export async function run(statement: string, source: string, offset: number, lim
       if (done) break;
     }
     if (!answer.end) throw new Problem(-1, "cut_off", `the answer ended after ${withUnit(rows.length, "rows")}, before its end`);
-    show({ state: "done", truncated: answer.end.truncated, warnings: answer.end.warnings, appliedIndex: answer.end.applied_index, serverMs: answer.end.elapsed_ms });
+    show({ state: "done", truncated: answer.end.truncated, warnings: answer.end.warnings, notice: answer.end.notice, appliedIndex: answer.end.applied_index, serverMs: answer.end.elapsed_ms });
   } catch (e) {
     if (mine.signal.aborted) show({ state: "cancelled" });
     else show({ state: "failed", problem: e instanceof Problem ? e : new Problem(-1, "cut_off", `the answer was cut off after ${withUnit(rows.length, "rows")}: ${String((e as Error).message)}`) });

@@ -31,7 +31,7 @@ struct ApplyOptions {
 };
 
 struct PlannedStep {
-    std::string name, kind, action, statement;
+    std::string name, kind, action, statement, notice;
     std::vector<std::string> notes = {};
 
     bool is_refused() const { return action == "refused"; }
@@ -101,7 +101,8 @@ class ApplyCommand {
         steps_.clear();
         for (const Json& step : member(plan, "steps")) {
             steps_.push_back({string_of(member(step, "name")), string_of(member(step, "kind")),
-                              string_of(member(step, "action")), string_of(member(step, "statement"))});
+                              string_of(member(step, "action")), string_of(member(step, "statement")),
+                              string_of(member(step, "notice"))});
             for (const Json& note : member(step, "notes"))
                 steps_.back().notes.push_back(string_of(note));
         }
@@ -120,14 +121,18 @@ class ApplyCommand {
             print_text(ask_.console, format_table(rows, ask_.console.out_is_terminal ? plan_cell_width : 0));
         else
             print_rows(ask_.console, rows, ask_.format);
-        for (const PlannedStep& step : steps_)
+        for (const PlannedStep& step : steps_) {
+            if (!step.notice.empty()) say_once(printable(step.notice));
             for (const std::string& note : step.notes)
                 say_note(step, note);
+        }
     }
 
     void say_note(const PlannedStep& step, const std::string& note) {
-        const std::string line =
-            printable(concat(step.is_refused() ? "refused: " : "warning: ", step.name, ": ", note));
+        say_once(printable(concat(step.is_refused() ? "refused: " : "warning: ", step.name, ": ", note)));
+    }
+
+    void say_once(const std::string& line) {
         if (said_.insert(line).second) ask_.console.say(line);
     }
 
@@ -164,8 +169,7 @@ class ApplyCommand {
                     return ask_.console.fail(Exit::conflict, printable(concat(name, " has ", row[1].text)));
                 if (has_stopped || std::ranges::none_of(steps_, is_it)) continue;
                 is_building = has_waited_ = true;
-                if (const std::string line = "waiting for the build of " + printable(name); said_.insert(line).second)
-                    ask_.console.say(line);
+                say_once("waiting for the build of " + printable(name));
             }
             if (is_building) is_stopped(-1, build_poll_ms);
         }

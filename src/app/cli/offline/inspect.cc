@@ -106,6 +106,9 @@ struct SectionWords {
     std::string operator()(const log::DefineView& s) const {
         return concat("view ", s.id.file_text(), " ", printable(s.name), ": ", out.shown(s.statement));
     }
+    std::string operator()(const log::RenameView& s) const {
+        return concat("view ", s.id.file_text(), " has new names: ", out.shown(s.statement));
+    }
     std::string operator()(const log::DropStream& s) const { return "drop stream " + s.id.file_text(); }
     std::string operator()(const log::DropView& s) const { return "drop view " + s.id.file_text(); }
     std::string operator()(const log::Retain& s) const { return "retain " + s.stream.file_text(); }

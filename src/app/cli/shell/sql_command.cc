@@ -21,6 +21,12 @@ constexpr std::size_t script_bytes_max = 16 * limits::mib;
 constexpr std::int64_t default_deadline_ms = 10'000;  // the server's; the socket waits longer than the deadline
 constexpr std::int64_t deadline_slack_ms = 20'000;
 
+// Returns the member `notice` of a result without rows, or nothing.
+std::string notice_of(std::string_view document) {
+    const Json answer = parse_or_null(document);
+    return printable(string_of(member(answer, "notice")));
+}
+
 // The member `warnings` of a result, one a line. They may quote events, so control characters are replaced.
 std::string warnings_of(std::string_view document) {
     const std::size_t at = document.rfind(",\"warnings\":[");
@@ -65,6 +71,8 @@ Client::Outcome print_table(const Console& console, Client& client, const std::s
         console.flush();
         console.say((rows.value().names.empty() ? "ok" : people_count_of(count, "row")) + " in " +
                     people_duration_ms(rows.value().elapsed_ms));
+        if (const std::string notice = rows.value().names.empty() ? notice_of(last) : ""; !notice.empty())
+            console.say(notice);
         outcome.answer.truncated = rows.value().truncated;
     }
     if (!rows) {

@@ -70,6 +70,7 @@ struct Applier::Stream : StreamProgress {
     record::JsonDecoder decoder;               // for what comes without columns
     bool touched = false;                      // since the last row commit
     bool changed = true;                       // since the last checkpoint
+    bool has_only_past = false;                // it is in a trial, which does not know the times of events
     std::set<PartitionNo> touched_partitions;  // since the last row commit
 
     std::size_t recent_count() const {
@@ -138,6 +139,8 @@ struct Applier::Stream : StreamProgress {
     // Returns the highest event time that an event before the start of a partition can have had; INT64_MIN: none is
     // gone.
     std::int64_t highest_removed_ms() const;
+    // The same of the events that are left, and were appended up to this time.
+    std::int64_t highest_time_until_ms(std::int64_t append_ms) const;
     void note_removal(const log::PartitionLog& log, std::int64_t next_start);  // before its start moves there
     log::PartitionLog& partition(PartitionNo p) {
         return p == dead_letter_partition ? *dead : *partitions.at(static_cast<std::size_t>(p));

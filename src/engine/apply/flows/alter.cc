@@ -179,10 +179,11 @@ Status Applier::Flows::check_readers(const Alteration& change) const {
 }
 
 // Checks that the entry's readers are still as its proposer saw them, and that their new texts fit.
-Status Applier::Flows::check_restated(const Alteration& change) const {
+Status Applier::Flows::check_restated(const std::vector<log::Restated>& readers, std::size_t more,
+                                      std::size_t less) const {
     const CatalogKind& kind = *find_catalog_kind(plain_view_kind_name);
-    std::size_t more = change.def->statement.size(), less = change.stream.def->statement.size(), plain_bytes = 0;
-    for (const log::Restated& reader : change.restated) {
+    std::size_t plain_bytes = 0;
+    for (const log::Restated& reader : readers) {
         if (reader.flow.is_null()) {
             const std::optional<PlainView> view = find_plain_view(self_.objects_.all(), reader.name);
             if (!view || view->revision != reader.version) return was_changed_meanwhile(reader.name);
@@ -199,7 +200,7 @@ Status Applier::Flows::check_restated(const Alteration& change) const {
             return was_changed_meanwhile(reader.name);  // a view has no version, so the checksum of its text stands in
         }
     }
-    if (change.restated.empty()) return {};
+    if (readers.empty()) return {};
     TRY(self_.check_definition_bytes(std::max(more, less), less));
     if (plain_bytes == 0) return {};
     plain_bytes += self_.objects_.bytes_of_kind(kind.name);
@@ -258,7 +259,7 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
         TRY(check_readers(change));
         widened = TRY(plan_widening(stream, def, restated));
     }
-    TRY(check_restated(change));
+    TRY(check_restated(restated, def->statement.size(), stream.def->statement.size()));
     TRY(check_gained_paths(stream, def->schema));
     std::optional<FlowPlan> plan = own == nullptr ? std::nullopt : TRY(plan_other_select(change, create));
     if (change.rewrites_rows) {

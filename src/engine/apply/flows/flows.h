@@ -6,6 +6,8 @@
 //
 //   links.cc        creating and dropping flows, and what they depend on
 //   replace.cc      a view that takes the place of another
+//   view_columns.cc other columns or names of a view
+//   revive.cc       readers that had stopped with it
 //   alter.cc        another definition of what flows read
 //   widen.cc        a wider type in what they read
 //   gained_paths.cc a further path of a column that derived streams copy
@@ -22,6 +24,7 @@
 #include "apply/flow_plan.h"
 #include "apply/flows/stored_events.h"
 #include "apply/registry.h"
+#include "apply/view_inputs.h"
 #include "apply/widening.h"
 
 #include <cstdint>
@@ -98,9 +101,18 @@ class Applier::Flows {
     static Status check_rebuild(const View* old, const sql::CreateView& create);  // null: no view has the name
     Status check_replaceable(const View& old, const sql::CreateView& create, const FlowPlan& plan) const;
     // For KEEP HISTORY: returns the start of the first window that has all its events. INT64_MIN: all windows have.
-    static Result<std::int64_t> kept_before_ms(const View& old);
+    Result<std::int64_t> kept_before_ms(const View& old, const sql::CreateView& create) const;
     // Gives `next`, which has the name by now, the readers of `old` and the rows that KEEP HISTORY keeps.
     Status hand_over(View& old, View& next, const std::vector<log::Restated>& restated);
+
+    // ---- view_columns.cc. Errors are answers to the statement, except io and disk_full.
+
+    // For ADD and DROP COLUMN: notes in `create` from when on its new columns are whole. Returns whether they need a
+    // build. `old` is null if no view has the name.
+    Result<bool> date_new_columns(const View* old, sql::CreateView& create, std::int64_t append_ms);
+    Status check_carried(const View& old, const FlowPlan& next) const;
+    Result<FlowPlan> plan_again(const View& view) const;  // as a start would
+    Status rename(const log::RenameView& rename);
 
     // ---- step.cc. Errors end the process.
 
@@ -136,16 +148,35 @@ class Applier::Flows {
     struct Alteration;
     Result<std::string> obstacle_in(const View& reader, const Alteration& change) const;
     Status check_readers(const Alteration& change) const;
-    Status check_restated(const Alteration& change) const;
+    // `more` and `less`: the bytes of the new and the old definition of what they read.
+    Status check_restated(const std::vector<log::Restated>& readers, std::size_t more, std::size_t less) const;
     Result<std::optional<FlowPlan>> plan_other_select(const Alteration& change, const sql::CreateStream& create) const;
     Status rewrite_rows(View& table, const record::StreamPtr& def);
     Result<std::vector<Stream*>> copies_of(Stream& stream) const;
     Status mend_misfits(Stream& stream, ColumnMisfit::Kind kind, std::vector<ColumnMisfit>& misfits);
 
     Status check_input_kept(const View& old, const Stream& input, const sql::CreateView& create) const;
+    Status check_events_kept(const View& old, const sql::CreateView& create, const FlowPlan& plan) const;
+    Status keep_flushed_windows(const View& old, View& next);
+    // Writes the rows of a seed that are before a key, or all. `kept`: see kept_view_columns().
+    Status copy_rows(View& next, const std::string& old_rows, const std::string& before, const std::vector<int>& kept);
     Status keep_history(View& old, View& next, const std::string& old_rows);
     Status move_reader(View& reader, View& old, View& next, const std::string& old_rows, const std::string& next_rows);
     Status store_sources(View& reader, bool has_new_source);
+
+    static std::string stopped_source_reason(const View& source);
+    Status revive_readers(View& source);
+    Status seed_again(View& view);
+
+    Past past_of(ObjectId id) const;
+    FindPast find_past() const;
+    static Status check_idle(const View& view);
+    static std::int64_t first_whole_window_ms(const View& old, const std::vector<InputChange>& changes);
+    Status carry_columns(View& old, View& next, const std::string& old_rows);
+    Status carry_rows(const View& old, View& next, const std::string& old_rows, const std::vector<int>& kept);
+    Status check_renamed_readers(const View& view, const sql::Renaming& renaming,
+                                 const std::vector<log::Restated>& restated) const;
+    Status move_name(View& view, const std::string& name, const log::RenameView& rename);
 
     // widen.cc: the checks, the step before the source changes, and the step after it.
     Result<std::vector<WidenedFlow>> plan_widening(const Stream& stream, const record::StreamPtr& def,
@@ -154,6 +185,8 @@ class Applier::Flows {
     Status finish_widening();
     Status widen(WidenedFlow& widened);
     Status open_again(View& view, WidenedFlow& widened);
+    Status put_in_drafts(View& view);
+    Status open_in_place(View& view, FlowPlan plan);  // after put_in_drafts()
     void retype_rows(View& view, const record::Stream& before);
     Status erase_follower(View& view);  // readers.cc
 

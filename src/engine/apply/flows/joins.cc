@@ -56,6 +56,18 @@ void Joins::replace_view(ObjectId old, const record::Stream& next) {
     }
 }
 
+// replace_view() goes by the names.
+void Joins::rename_columns(const record::Stream& view) {
+    for (JoinPlan& join : plan_.joins) {
+        if (join.source.stream == nullptr || join.source.stream->id != view.id) continue;
+        auto planned = std::make_shared<record::Stream>(*join.source.stream);
+        for (record::Column& column : planned->schema.columns)
+            if (const int now = column.number == 0 ? -1 : view.schema.numbered(column.number); now >= 0)
+                column.name = view.schema.columns[static_cast<std::size_t>(now)].name;
+        join.source.stream = std::move(planned);
+    }
+}
+
 Status Joins::order_tables(stream::StateDrafts& drafts) {
     for (const Stage& stage : stages_)
         if (stage.plan->is_asof) TRY(stage.table->order_keys(drafts));

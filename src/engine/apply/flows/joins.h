@@ -25,6 +25,7 @@ class Joins {
     static Result<std::unique_ptr<Joins>> open(JoinsPlan plan);
     // For each table of the plan, before join(). Both outlive their use; `overlay` null: the table as it is now.
     void look_up_in(ObjectId id, Table& table, stream::Timeline* overlay);
+    void rename_columns(const record::Stream& view);
     // From now on it joins `next` in the place of that view. It has the same key, and the used columns by their names.
     void replace_view(ObjectId old, const record::Stream& next);
     // Once all tables are known, and before any of them changes. Errors: corrupt, io, disk_full.

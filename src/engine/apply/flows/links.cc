@@ -286,6 +286,7 @@ ViewRecord Applier::Flows::record_of(const View& view) {
                       view.has_one_delay, view.first_ms,
                       view.engines,       view.replaces != nullptr};
     record.history.kept_before_ms = view.history.kept_before_ms;
+    record.history.has_inherited_flush = view.history.has_inherited_flush;
     if (view.is_plain_view()) return record;
     record.kind = view.kind;
     record.history = view.history;

@@ -8,6 +8,7 @@
 #include "apply/tables.h"
 #include "record/overflows.h"
 #include "record/time.h"
+#include "sql/alter_view.h"
 #include "stream/row_key.h"
 
 #include <algorithm>
@@ -19,15 +20,21 @@ namespace {
 // Makes a row of the new view, by the slots of its operator, from one that the old view had.
 class KeptRow {
   public:
-    // `next` outlives it.
-    KeptRow(const ViewPlan& old, const ViewPlan& next) : next_(next) {
-        for (const ViewColumn& column : next.columns) {
-            values_.resize(std::max({values_.size(), column.slot + 1, next.aggregation.keys.size()}));
-            const auto same = std::ranges::find_if(
-                old.columns, [&column](const ViewColumn& one) { return compare_names(one.name, column.name) == 0; });
-            if (same != old.columns.end() && column.slot >= next.aggregation.keys.size())
-                copied_.emplace_back(static_cast<std::size_t>(same - old.columns.begin()), column.slot);
+    // `next` outlives it. `kept`: see kept_view_columns().
+    KeptRow(const ViewPlan& next, const std::vector<int>& kept) : next_(next) {
+        for (std::size_t c = 0; c < next.columns.size(); ++c) {
+            const std::size_t slot = next.columns[c].slot;
+            values_.resize(std::max({values_.size(), slot + 1, next.aggregation.keys.size()}));
+            if (slot < next.aggregation.keys.size()) continue;
+            if (kept[c] >= 0) copied_.emplace_back(static_cast<std::size_t>(kept[c]), slot);
+            if (kept[c] < 0) added_.push_back(c);
         }
+    }
+
+    // Gives the new columns of the next row their values. Null: the build has no such row.
+    void take_built(store::Statement* built) {
+        for (const std::size_t c : added_)
+            values_[next_.columns[c].slot] = built == nullptr ? store::Value() : built->column(static_cast<int>(c) + 1);
     }
 
     // The terms of GROUP BY come from the key, because the old view need not have selected them. Null: it is no key.
@@ -51,6 +58,7 @@ class KeptRow {
   private:
     const ViewPlan& next_;
     std::vector<std::pair<std::size_t, std::size_t>> copied_;  // a column of the old view, and its slot in the new one
+    std::vector<std::size_t> added_;                           // the columns that keep no values
     std::vector<store::Value> values_, group_;
     std::vector<std::string> scratch_;
 };
@@ -60,7 +68,7 @@ class KeptRow {
 // What was removed before format 5 is not recorded. It arrived before the oldest event that is left, and its time was
 // at most MAX FUTURE ahead of that.
 std::int64_t Applier::Stream::highest_removed_ms() const {
-    if (removed_time_ms != INT64_MIN) return removed_time_ms;
+    if (removed_time_ms != INT64_MIN || has_only_past) return removed_time_ms;
     std::int64_t arrived_ms = INT64_MIN, highest_ms = 0;
     for (std::size_t p = 0; p < partitions.size(); ++p) {
         if (partitions[p]->start_offset() == 0) continue;
@@ -75,6 +83,15 @@ std::int64_t Applier::Stream::highest_removed_ms() const {
     return __builtin_add_overflow(arrived_ms, ahead_ms, &highest_ms) ? INT64_MAX : highest_ms;
 }
 
+std::int64_t Applier::Stream::highest_time_until_ms(std::int64_t append_ms) const {
+    std::int64_t highest_ms = INT64_MIN, allowed_ms = 0;
+    for (const auto& log : partitions)
+        for (const log::SegmentState& segment : log->state().stated_segments())
+            if (segment.first_append_ms <= append_ms) highest_ms = std::max(highest_ms, segment.max_time_ms);
+    const std::int64_t ahead_ms = std::max(def->schema.max_future_ms, past_max_future_ms);
+    return __builtin_add_overflow(append_ms, ahead_ms, &allowed_ms) ? highest_ms : std::min(highest_ms, allowed_ms);
+}
+
 void Applier::Stream::note_removal(const log::PartitionLog& log, std::int64_t next_start) {
     removed_time_ms = highest_removed_ms();
     for (const log::SegmentState& segment : log.state().stated_segments())
@@ -82,7 +99,8 @@ void Applier::Stream::note_removal(const log::PartitionLog& log, std::int64_t ne
 }
 
 Status Applier::Flows::check_rebuild(const View* old, const sql::CreateView& create) {
-    if (old == nullptr || sql::definition(TRY(sql::stored_view(old->statement))) != sql::definition(create))
+    if (old == nullptr || sql::definition(sql::without_history(TRY(sql::stored_view(old->statement)))) !=
+                              sql::definition(sql::without_history(create)))
         return make_error(Errc::conflict, create.name, " was changed at the same time: send the statement again");
     if (old->replacement == nullptr) return {};
     return make_error(Errc::building, old->name, " is being replaced: send the statement again when that is done");
@@ -118,6 +136,25 @@ Status Applier::Flows::check_input_kept(const View& old, const Stream& input, co
     return {};
 }
 
+// The old rows may also come from events that the new view would read through another flow, or not at all.
+Status Applier::Flows::check_events_kept(const View& old, const sql::CreateView& create, const FlowPlan& plan) const {
+    for (const record::StreamPtr& input : plan.inputs)
+        TRY(check_input_kept(old, *self_.streams_.at(input->id), create));
+    if (self_.format() < Format::v6 || create.from_retained) return {};
+    const sql::WindowKind window = create.is_row_view ? sql::WindowKind::none : create.window.kind;
+    for (const InputChange& change :
+         missed_events(self_.present_, *self_.present_.flow(old.name), create, find_past())) {
+        const bool may_keep = (window == sql::WindowKind::tumble || window == sql::WindowKind::hop) &&
+                              change.kind != InputChange::Kind::compacted;
+        if (may_keep && create.keeps_history) continue;
+        return make_error(Errc::conflict, create.rebuilds ? "REBUILD" : "OR REPLACE", " recomputes the rows of view ",
+                          old.name, ", and ", change.text(),
+                          ": rows would be lost. Add FROM RETAINED if you no longer need them",
+                          may_keep ? ", or KEEP HISTORY to keep them as they are" : "");
+    }
+    return {};
+}
+
 Status Applier::Flows::check_replaceable(const View& old, const sql::CreateView& create, const FlowPlan& plan) const {
     if (!old.readers.empty() && self_.format() < Format::v5) {
         return make_error(Errc::conflict, old.name, " is read by ", old.readers[0]->name,
@@ -132,8 +169,7 @@ Status Applier::Flows::check_replaceable(const View& old, const sql::CreateView&
             " has removed, and a new view cannot read those: rows would be lost. Add FROM RETAINED if you "
             "no longer need them");
     }
-    for (const record::StreamPtr& input : plan.inputs)
-        TRY(check_input_kept(old, *self_.streams_.at(input->id), create));
+    TRY(create.revision > 0 ? check_carried(old, plan) : check_events_kept(old, create, plan));
     // How far a build is differs between replicas. No other one can begin, because check_followed() refuses that.
     for (const View* reader : old.readers) {
         if (reader->build)
@@ -143,15 +179,22 @@ Status Applier::Flows::check_replaceable(const View& old, const sql::CreateView&
     return {};
 }
 
-Result<std::int64_t> Applier::Flows::kept_before_ms(const View& old) {
+Result<std::int64_t> Applier::Flows::kept_before_ms(const View& old, const sql::CreateView& create) const {
     if (old.build)
         return make_error(Errc::building, old.name, " is being built: send the statement again when it is live");
-    const std::int64_t removed_ms = old.inputs.at(0)->highest_removed_ms();
-    if (removed_ms == INT64_MIN) return INT64_MIN;
+    std::int64_t removed_ms = old.inputs.at(0)->highest_removed_ms(), kept_ms = INT64_MIN;
+    if (self_.format() >= Format::v6) {
+        kept_ms = old.history.kept_before_ms;
+        for (const InputChange& change :
+             missed_events(self_.present_, *self_.present_.flow(old.name), create, find_past()))
+            if (const record::StreamPtr stream = self_.present_.stream(change.name))
+                removed_ms = std::max(removed_ms, self_.streams_.at(stream->id)->highest_removed_ms());
+    }
+    if (removed_ms == INT64_MIN) return kept_ms;
     const stream::Windows& windows = old.plan.aggregation.windows;
     const std::int64_t last_ms = windows.last_start_ms(removed_ms), next_ms = windows.next_start_ms(last_ms);
     if (next_ms <= old.history.kept_before_ms || windows.end_ms(last_ms) <= old.op->least_watermark_ms())
-        return next_ms;
+        return std::max(next_ms, kept_ms);
     return make_error(Errc::conflict, "KEEP HISTORY closes the windows of ", old.name,
                       " that may have lost events, and the one that starts at ", record::format_rfc3339(last_ms),
                       " is not final yet. Send the statement again when the watermark has passed ",
@@ -164,7 +207,10 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
         const std::string old_rows = seed_name(old) + "_last", next_rows = seed_name(next) + "_first";
         if (old.op) old.op->release_rows();
         TRY(make_seed(old_rows, old));
-        if (next.history.has_kept_rows()) TRY(keep_history(old, next, old_rows));
+        if (next.plan.revision > 0)
+            TRY(carry_columns(old, next, old_rows));
+        else if (next.history.has_kept_rows())
+            TRY(keep_history(old, next, old_rows));
         if (old.readers.empty()) return {};
         TRY(make_seed(next_rows, next));
         TRY(restate(restated, self_.last_append_ms_));
@@ -173,13 +219,35 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
         for (View* reader : next.readers)
             TRY(store_sources(*reader, true));
         forget_turns();
-        return {};
+        return self_.format() >= Format::v6 ? revive_readers(next) : Status();
     };
-    if (old.readers.empty() && !next.history.has_kept_rows()) return {};
     // Some readers may have the new rows by now, so a failure cannot be the statement's answer.
-    Status moved = move_all();
+    Status moved = keep_flushed_windows(old, next);
+    if (moved && (!old.readers.empty() || next.history.has_kept_rows() || next.plan.revision > 0)) moved = move_all();
     if (moved || moved.error().code == Errc::disk_full) return moved;
     return make_error(Errc::io, "replacing ", old.name, ": ", moved.error().detail);
+}
+
+// A build does not repeat the FLUSHes of the old view, so the windows that they made final would lose their rows. The
+// watermarks go no further than a FLUSH would bring them now, because DELETE may have removed an event with a wrong
+// time.
+Status Applier::Flows::keep_flushed_windows(const View& old, View& next) {
+    const stream::AggregationPlan& plan = next.plan.aggregation;
+    if (self_.format() < Format::v6 || !old.op || !next.op || old.inputs != next.inputs || next.plan.revision > 0 ||
+        plan.emit != stream::Emit::final_rows || old.plan.aggregation.emit != plan.emit)
+        return {};
+    const std::vector<stream::PartitionWatermark>& built = next.op->partitions();
+    const std::int64_t highest_ms =
+        std::ranges::max(built, {}, &stream::PartitionWatermark::max_event_time_ms).max_event_time_ms;
+    for (PartitionNo p = 0; highest_ms != INT64_MIN && p < std::ssize(built); ++p) {
+        const std::int64_t raised_ms =
+            std::min(old.op->partitions().at(static_cast<std::size_t>(p)).raised_ms, highest_ms - plan.delay_ms);
+        if (raised_ms <= next.op->watermark_ms(p)) continue;
+        next.op->raise_watermark(p, raised_ms);
+        next.history.has_inherited_flush = true;
+    }
+    next.changed = true;
+    return fit(next);
 }
 
 // The build has computed the old windows from the events that are left of them. Those rows give way to the old view's.
@@ -207,10 +275,21 @@ Status Applier::Flows::keep_history(View& old, View& next, const std::string& ol
     TRY(self_.database_->run(concat("DELETE FROM ", view_table(next.id), " WHERE _k < ?1"),
                              store::Value::of_blob(before)));
     TRY(self_.database_->exec(concat("DELETE FROM _removed_rows WHERE view = ", next.id.packed())));
-    KeptRow kept(old.plan, next.plan);
+    return copy_rows(
+        next, old_rows, before,
+        kept_view_columns(TRY(sql::stored_view(old.statement)), TRY(sql::stored_view(next.statement)), self_.format()));
+}
+
+Status Applier::Flows::copy_rows(View& next, const std::string& old_rows, const std::string& before,
+                                 const std::vector<int>& kept) {
+    KeptRow rows(next.plan, kept);
+    const auto built = TRY(self_.database_->prepare(concat("SELECT * FROM ", view_table(next.id), " WHERE _k = ?1")));
     return read_seed(old_rows, [&](std::string_view key, const std::vector<store::Value>& row) -> Status {
-        if (key >= before) return {};
-        const std::vector<store::Value>* const made = kept.make(key, row);
+        if (!before.empty() && key >= before) return {};
+        built->reset();
+        built->bind(1, store::Value::of_blob(key));
+        rows.take_built(TRY(built->step()) ? built.get() : nullptr);
+        const std::vector<store::Value>* const made = rows.make(key, row);
         if (made == nullptr) return Error{Errc::corrupt, "the key of a row cannot be read"};
         return self_.write_row(next, key, made);
     });

@@ -66,7 +66,7 @@ Status Applier::Flows::run(View& view, Entry& entry) {
     for (const View* source : view.followed) {
         if (!source->stopped() || view.build) continue;  // how far a build is differs between replicas
         view.history.stopped = entry.index;
-        self_.stop_view(view, source->name + ", which it reads, has stopped");
+        self_.stop_view(view, stopped_source_reason(*source));
         return {};
     }
     if (view.rows) return step_rows(view, entry);

@@ -89,31 +89,38 @@ Status Applier::Flows::widen(WidenedFlow& widened) {
     return widened.copies_reals ? seed(view) : Status();
 }
 
-Status Applier::Flows::open_again(View& view, WidenedFlow& widened) {
-    stream::StateDrafts& drafts = self_.drafts_;
-    TRY(stream::put_in_drafts(drafts, [&view](stream::StateChanges& changes) -> Status {
+Status Applier::Flows::put_in_drafts(View& view) {
+    return stream::put_in_drafts(self_.drafts_, [&view](stream::StateChanges& changes) -> Status {
         // A table's own rows stay open, so they go on to the next checkpoint as they are.
         for (stream::Timeline* timeline : view.joined_views ? view.joined_views->timelines()
                                           : view.rows       ? view.timelines
                                                             : std::vector<stream::Timeline*>())
             TRY(timeline->collect_checkpoint(changes));
         return view.op ? view.op->collect_checkpoint(changes) : Status();
-    }));
-    if (widened.copies_reals) TRY(erase_follower(view));
-    if (view.op) {
-        TRY(stream::widen_state({widened.before.joins.schema, widened.before.view.aggregation},
-                                {widened.after.joins.schema, widened.after.view.aggregation}, drafts,
-                                object_key('o', view.id)));
-    }
+    });
+}
+
+Status Applier::Flows::open_in_place(View& view, FlowPlan plan) {
     unlink(view);
     view.followed.clear();
     view.timelines = view.table ? view.table->timelines() : std::vector<stream::Timeline*>();
-    TRY(open(view, std::move(widened.after)));
-    TRY(link(view));
+    self_.checkpoint_wanted_ = true;  // or each start would repeat the change
+    TRY(open(view, std::move(plan)));
+    return link(view);
+}
+
+Status Applier::Flows::open_again(View& view, WidenedFlow& widened) {
+    TRY(put_in_drafts(view));
+    if (widened.copies_reals) TRY(erase_follower(view));
+    if (view.op) {
+        TRY(stream::widen_state({widened.before.joins.schema, widened.before.view.aggregation},
+                                {widened.after.joins.schema, widened.after.view.aggregation}, self_.drafts_,
+                                object_key('o', view.id)));
+    }
+    TRY(open_in_place(view, std::move(widened.after)));
     // `weir doctor` would compute other bytes from the events, and other sums of integers beyond 53 bits.
     view.history.was_replaced = view.history.was_replaced || (widened.reads_reals && !view.rows);
     view.has_one_delay = view.has_one_delay && !widened.reads_reals;
-    self_.checkpoint_wanted_ = true;  // or each start would repeat this
     return {};
 }
 

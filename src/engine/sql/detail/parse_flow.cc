@@ -28,7 +28,7 @@ Result<std::string> parse_alias(Cursor& cursor) {
     if (cursor.sees_any({"SEMI", "ANTI"}) && cursor.peek(1).is_one_of({"JOIN", "LEFT"}) &&
         !syntax::qualifies_a_name(cursor.tokens(), cursor.peek().text))
         return std::string();
-    const bool is_followed = ends_source(cursor.peek(1)) || cursor.peek(1).is_one_of({"SEMI", "ANTI"});
+    const bool is_followed = ends_source(cursor.peek(1)) || cursor.peek(1).is_one_of({"SEMI", "ANTI", "ALLOW"});
     if (!cursor.peek().is_name() || ends_source(cursor.peek()) || !is_followed) return std::string();
     return cursor.name("an alias");
 }

@@ -140,7 +140,7 @@ class HavingResolver {
     }
 
     Status add_aggregate(const AggregateCall& call, TokenSpan span) {
-        const std::string key = call.key(cursor_);
+        const std::string key = call.key(cursor_, names_.revision);
         auto found = std::ranges::find(names_.aggregates, key);
         if (found == names_.aggregates.end()) {
             if (view_.inner_aggregates.size() == limits::columns_max)
@@ -148,6 +148,7 @@ class HavingResolver {
                                      is_having_ ? "HAVING has at most 200 aggregates of its own"
                                                 : "the computed columns have at most 200 aggregates of their own");
             view_.inner_aggregates.push_back(aggregate_item(cursor_, call));
+            view_.inner_aggregates.back().revision = names_.revision;
             names_.aggregates.push_back(key);
             found = names_.aggregates.end() - 1;
         }

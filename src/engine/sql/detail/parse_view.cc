@@ -1,6 +1,7 @@
 // CREATE MATERIALIZED VIEW in its two forms: one that groups a stream, and a row view (sql/row_plan.h).
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "sql/alter_view.h"
 #include "sql/detail/parsers.h"
 #include "sql/detail/view_aggregates.h"
 #include "sql/row_plan.h"
@@ -22,6 +23,7 @@ bool begins_view_clause(const Cursor& cursor, std::size_t at) {
     if (word.is_word("EMIT")) return next.is_word("CHANGES") || next.is_word("FINAL");
     if (word.is_word("FROM")) return (next.is_word("NOW") && !cursor.token(at + 2).is("(")) || next.is_word("RETAINED");
     if (word.is_word("KEEP") && next.is_word("FOREVER")) return true;
+    if (word.is_word("ALLOW") && next.is_word("PARTIAL")) return !cursor.token(at - 1).is_one_of({"FROM", "JOIN"});
     return is_value && word.is_one_of({"LATENESS", "KEEP", "SEMANTICS"});
 }
 
@@ -155,12 +157,14 @@ Result<bool> parse_row_view_clauses(Cursor& cursor, TokenSpan query, CreateView&
     cursor.accept({"EMIT", "CHANGES"});
     view.from_retained = cursor.accept({"FROM", "RETAINED"});
     view.keeps_history = !view.from_retained && cursor.accept({"KEEP", "HISTORY"});
+    view.allows_partial = cursor.accept({"ALLOW", "PARTIAL"});
     if (!cursor.accept({"SEMANTICS"})) return true;
     const Result<std::int64_t> said = cursor.integer("SEMANTICS", 4, row_view_semantics);
     if (!said) return false;
     view.semantics = static_cast<int>(said.value());
     view.printed = TRY(parse_printed(cursor));
     read_printed_columns(view);
+    if (cursor.accept({"REVISION"})) TRY(parse_view_history(cursor, view));
     view.rebuilds = cursor.accept({"REBUILD"});
     return true;
 }
@@ -474,6 +478,10 @@ class ViewParser {
                 view_.keeps_history = true;
             } else if (TRY(cursor_.accept_once({"REBUILD"}))) {
                 view_.rebuilds = true;
+            } else if (TRY(cursor_.accept_once({"ALLOW", "PARTIAL"}))) {
+                view_.allows_partial = true;
+            } else if (TRY(cursor_.accept_once({"REVISION"}))) {
+                TRY(parse_view_history(cursor_, view_));
             } else if (TRY(cursor_.accept_once({"KEEP"}))) {
                 TRY(check_window(where, "KEEP"));
                 view_.keep_ms = TRY(cursor_.duration("KEEP"));
@@ -546,6 +554,7 @@ class ViewParser {
             out.position = static_cast<std::int64_t>(where.position);
             out.has_alias = !item.alias.empty();
             out.name = out.has_alias ? item.alias : plain_name(item.span);
+            out.revision = history_of(view_, out.name).revision;
             const std::string key = key_of_item(item.span);
             // The window's other bound: the one in GROUP BY determines it.
             if (std::ranges::count(key_texts_, key) == 0 && is_window_bound(where, item.span)) add_key(item.span);
@@ -568,8 +577,9 @@ class ViewParser {
     // Computed columns first: HAVING may name them.
     Status resolve_expressions() {
         HavingNames names{key_texts_, {}, {}};
-        for (const Item& item : items_) {
-            if (item.aggregate) names.aggregates.push_back(item.aggregate->key(cursor_));
+        for (std::size_t i = 0; i < items_.size(); ++i) {
+            if (const auto& call = items_[i].aggregate)
+                names.aggregates.push_back(call->key(cursor_, view_.items[i].revision));
         }
         if (has_window()) {
             names.add_bound = [this](TokenSpan span) {
@@ -579,8 +589,10 @@ class ViewParser {
         }
         for (std::size_t i = 0; i < items_.size(); ++i) {
             if (view_.items[i].computed_sql.empty()) continue;
+            names.revision = view_.items[i].revision;
             view_.items[i].computed = TRY(resolve_row(cursor_, *items_[i].value, RowClause::column, names, view_));
         }
+        names.revision = 0;
         if (having_ != nullptr) view_.having = TRY(resolve_row(cursor_, *having_, RowClause::having, names, view_));
         return {};
     }

@@ -77,6 +77,10 @@ Status check_topic_clauses(const CreateStream& stream);
 
 // parse_view.cc. The cursor stands behind VIEW.
 Result<CreateView> parse_create_view(Cursor& cursor, bool or_replace);
+// parse_alter_view.cc. The cursor stands behind ALTER, or behind REVISION.
+Result<Statement> parse_alter_view(Cursor& cursor);
+Status parse_view_history(Cursor& cursor, CreateView& view);
+std::string view_history_text(const CreateView& view);  // " REVISION ...", or nothing
 // parse_window.cc. Fills the view's stream and window from what follows FROM. Errors: invalid_argument, unsupported.
 Status parse_source(Cursor& cursor, CreateView& view);
 // The cursor stands at OFFSET, which may also be one of the clauses at the end.
@@ -89,6 +93,7 @@ struct HavingNames {
     std::vector<std::string> aggregates;
     // Adds a bound of the window to the view's keys; its index. Null: the view has no window.
     std::function<int(TokenSpan span)> add_bound;
+    std::uint32_t revision = 0;  // of the column that is being resolved; 0 for HAVING
 };
 
 enum class RowClause : std::uint8_t { column, having };

@@ -5,6 +5,7 @@
 #include "sql/detail/cursor.h"
 #include "sql/statement.h"
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,9 +19,10 @@ struct AggregateCall {
     double quantile = 0;  // what q says
     TokenSpan filter;     // the condition of FILTER (WHERE ...)
 
-    // Equal for calls that mean the same.
-    std::string key(const Cursor& cursor) const {
-        return concat(static_cast<int>(kind), cursor.key(argument), ",", cursor.key(second), ",", cursor.key(filter));
+    // Equal for calls that mean the same. Those of different revisions may cover different events.
+    std::string key(const Cursor& cursor, std::uint32_t revision = 0) const {
+        return concat(revision, ",", static_cast<int>(kind), cursor.key(argument), ",", cursor.key(second), ",",
+                      cursor.key(filter));
     }
 };
 

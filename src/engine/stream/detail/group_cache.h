@@ -27,6 +27,14 @@
 
 namespace weir::stream::detail {
 
+// What the state store has under a window letter.
+struct WindowRecord {
+    std::uint64_t groups = 0, bytes = 0, last_epoch = 0;
+    std::string encode() const;
+};
+// Returns what a group with so many texts adds to the bytes of its window.
+std::uint64_t stored_group_bytes(std::string_view key, std::string_view encoded, std::uint32_t texts);
+
 class GroupCache {
   public:
     struct Options {

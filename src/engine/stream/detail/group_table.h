@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <cstring>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -149,6 +150,10 @@ class GroupTable {
     std::int64_t text_growth_ = 0;
     std::int64_t dirty_text_growth_ = 0;
 };
+
+// As GroupTable::encode() and decode(), for a group that is in no table.
+std::string encode_group(std::span<const std::uint64_t> words, std::span<const std::string> texts);
+bool decode_group(std::string_view bytes, std::span<std::uint64_t> words, std::span<std::string> texts);
 
 // What GroupTable::compact() did, for a list of indices. Those without a group leave it.
 void renumber(std::vector<std::uint32_t>& indices, const std::vector<std::uint32_t>& moved);

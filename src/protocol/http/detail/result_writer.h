@@ -33,6 +33,7 @@ struct ResultEnd {
     bool behind = false;  // the result lacks events that were acknowledged before the query came
     std::vector<std::string> warnings = {};
     std::string_view health = {};  // of what the query has read, unless that is current. The first warning says why
+    std::string notice = {};       // of a statement that changes something; only JSON has it
 };
 
 // NDJSON and CSV hold rows and nothing else: what is to be said of the whole is said in fields, in front of the answer

@@ -72,7 +72,9 @@ Result<Answer> handle_plan(const RouteContext& context, const Call& call, const 
                              {"kind", step.kind},
                              {"action", step.action},
                              {"statement", step.statement},
-                             {"notes", RawJson{json_strings(step.notes)}}});
+                             {"notes", RawJson{json_strings(step.notes)}},
+                             {"rows", step.rows},
+                             {"notice", step.notice}});
     return json_answer({{"steps", RawJson{list + ']'}}});
 }
 

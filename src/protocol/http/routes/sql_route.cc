@@ -213,7 +213,8 @@ Result<Answer> handle_sql(const RouteContext& context, const Call& call, const P
     return sink.finish({.truncated = summary.truncated,
                         .applied_index = index_text(context.parts.catalog.home().id(), summary.applied_index),
                         .elapsed_ms = static_cast<double>(context.parts.clock.monotonic_us() - call.arrived_us) / 1000,
-                        .warnings = summary.warnings});
+                        .warnings = summary.warnings,
+                        .notice = outcome.notice});
 }
 
 }  // namespace weir::http

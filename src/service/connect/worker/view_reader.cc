@@ -2,6 +2,7 @@
 // that the view does not select become columns too, because the target needs the whole key.
 #include "apply/table_key.h"
 #include "apply/tables.h"
+#include "base/crc32c.h"
 #include "base/encodings.h"
 #include "base/reason.h"
 #include "connect/detail/statements.h"
@@ -11,6 +12,7 @@
 #include "query/view_rows.h"
 #include "record/exact_number.h"
 #include "record/subtypes.h"
+#include "sql/alter_view.h"
 #include "store/database.h"
 #include "stream/aggregation.h"
 #include "stream/row_key.h"
@@ -36,6 +38,18 @@ constexpr std::size_t sampled_rows = 1000;
 // Keys above this one are those of the windows from `start_ms` on.
 std::string key_before(std::int64_t start_ms) {
     return stream::row_key_from(start_ms - 1) + '\xff';
+}
+
+// The columns of a view have no numbers. Their first names identify them, also through a replacement.
+record::Stream numbered_columns(const sql::CreateView& view) {
+    record::Stream stream;
+    for (const sql::ViewItem& item : view.items) {
+        const std::string first_name = sql::history_of(view, item.name).first_name;
+        record::Column& column = stream.schema.columns.emplace_back();
+        column.name = item.name;
+        column.number = 1 + crc32c(0, first_name.empty() ? item.name : first_name) % INT32_MAX;
+    }
+    return stream;
 }
 
 class ShardViewReader final : public ViewReader {
@@ -189,15 +203,18 @@ class ShardViewReader final : public ViewReader {
             return is_keyed_ ? Status() : Error{Errc::unsupported, "a table cannot be written to files"};
         }
         table_ = nullptr;
+        std::string statement;
+        TRY(select("SELECT statement FROM main._objects WHERE id = ?1",
+                   [&statement](const Values& row) { statement = row[0].text; }));
+        const sql::CreateView view = TRY(sql::stored_view(statement));
+        if (!std::ranges::equal(view.items, shape_.columns, {}, &sql::ViewItem::name, &query::QueryColumn::name))
+            return Error{Errc::recovering, "the view was altered"};
+        if (job_.format >= Format::v6) use_sink_names(job_, numbered_columns(view), relation_.columns);
         DeclaredTypes declared;
         for (const query::QueryColumn& column : shape_.columns)
             declared.emplace_back(column.name, column.type);
         if (reads_columns_ && !replaces_files_)
             TRY(check_column_types(job_, traits_, declared, true, relation_.columns));
-        std::string statement;
-        TRY(select("SELECT statement FROM main._objects WHERE id = ?1",
-                   [&statement](const Values& row) { statement = row[0].text; }));
-        const sql::CreateView view = TRY(sql::stored_view(statement));
         const bool has_files = !is_keyed_ || replaces_files_;
         if (const Status fits = has_files ? check_view_for_files(view, replaces_files_) : Status(); !fits)
             return Error{Errc::unsupported, fits.error().detail};
@@ -235,8 +252,9 @@ class ShardViewReader final : public ViewReader {
             if (c < shape_.columns.size() ? shape_.columns[c].type.empty() : c != relation_.time_column)
                 untyped.push_back(c);
         std::map<std::string, bool>& are_numbers = job_.progress.are_numbers;
-        for (const std::string& name : shape_.numbers)
-            are_numbers.try_emplace(name, true);
+        for (std::size_t c = 0; c < shape_.columns.size(); c++)
+            if (std::ranges::count(shape_.numbers, shape_.columns[c].name) > 0)
+                are_numbers.try_emplace(relation_.columns[c].name, true);
         const auto is_known = [&](std::size_t c) { return are_numbers.contains(relation_.columns[c].name); };
         if (!std::ranges::all_of(untyped, is_known)) TRY(sample_numbers(untyped));
         for (const std::size_t c : untyped)

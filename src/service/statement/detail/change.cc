@@ -355,6 +355,26 @@ Outcome perform(const Run& run, const sql::RebuildView& as_written) {
     return outcome;
 }
 
+Outcome perform(const Run& run, const sql::AlterView& as_written) {
+    sql::AlterView alter = as_written;
+    if (auto absent = check_visible(run, "materialized view", alter.name, alter.if_exists)) return std::move(*absent);
+    if (auto refused = check_dependents(run, alter.name, "changing ")) return std::move(*refused);
+    Result<std::vector<std::string>> warnings = check_renamed_columns(run, alter);
+    if (!warnings)
+        return {warnings.error(), warnings.error().code == Errc::forbidden ? Cause::access : Cause::statement};
+    if (alter.changes_columns()) {
+        TRY(check_disk_space(run.context));
+        warnings = replaced_view_warnings(run, alter.name);
+    } else if (!alter.new_name.empty()) {
+        if (auto refused = check_new_name(run, alter.new_name, true)) return std::move(*refused);
+        TRY(check_unused(run, alter.name));
+        warnings = rename_warnings(run, alter.name, alter.new_name);
+    }
+    Outcome outcome = changed(run, run.context.catalog.alter(alter));
+    if (outcome.has_changed) outcome.summary.value().warnings = std::move(warnings).value();
+    return outcome;
+}
+
 // ALTER and DROP run on a full disk, because they are how space is freed, unless they rewrite rows or ids.
 Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     sql::AlterStream alter = as_written;

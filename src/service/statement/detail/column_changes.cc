@@ -40,6 +40,10 @@ class ColumnChangeCheck {
             TRY(check_disk_space(run_.context));
         warn_of_types();
         TRY(check_widened_flows());
+        return check_new_names();
+    }
+
+    Result<std::vector<std::string>> check_new_names() {
         renaming_ = apply::renaming_in_queries(stream_, next_);
         if (renaming_.columns.empty()) return std::move(warnings_);
         TRY(check_plain_views());
@@ -217,6 +221,18 @@ Result<std::vector<std::string>> check_column_changes(const Run& run, const sql:
     const Result<sql::CreateStream> next = create == nullptr ? sql::CreateStream() : sql::altered(*create, alter);
     if (!next) return std::vector<std::string>();  // the catalog says why
     return ColumnChangeCheck(run, alter, *present, *stream, next.value().schema).run();
+}
+
+Result<std::vector<std::string>> check_renamed_columns(const Run& run, const sql::AlterView& alter) {
+    const auto present = run.context.catalog.snapshot();
+    const record::StreamPtr view = present->source(alter.name);
+    if (view == nullptr || !view->view) return std::vector<std::string>();  // the catalog says why
+    record::Schema next = view->schema;
+    for (const sql::AlterView::Renamed& renamed : alter.renamed)
+        if (const int c = next.column(renamed.from); c >= 0)
+            next.columns[static_cast<std::size_t>(c)].name = renamed.to;
+    const sql::AlterStream none;
+    return ColumnChangeCheck(run, none, *present, *view, next).check_new_names();
 }
 
 }  // namespace weir::statement

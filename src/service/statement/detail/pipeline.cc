@@ -199,17 +199,23 @@ const std::string& latest_statement(const catalog::ViewDefinition& view) {
     return view.replacement.is_null() ? view.statement : view.replacement_statement;
 }
 
-sql::ViewDifference view_difference(const catalog::CatalogSnapshot& present, const sql::CreateView& stored,
-                                    sql::CreateView wanted) {
+sql::CreateView as_stored(const catalog::CatalogSnapshot& present, const sql::CreateView& stored,
+                          sql::CreateView wanted) {
     if (wanted.is_row_view && !stored.is_row_view) wanted = without_parentheses(std::move(wanted));
     const record::StreamPtr source = present.source(wanted.stream);
     wanted.is_row_view = wanted.is_row_view || (source != nullptr && source->is_table());
-    const sql::ViewDifference as_written = sql::view_difference(stored, wanted, reads_payload(present, stored));
-    if (as_written == sql::ViewDifference::none || source == nullptr || wanted.is_row_view || stored.is_row_view)
-        return as_written;
+    if (source == nullptr || wanted.is_row_view || stored.is_row_view ||
+        sql::view_difference(stored, wanted) == sql::ViewDifference::none)
+        return wanted;
     const auto row =
         sql::JoinedRow::make(source->name, source->schema, wanted.alias, wanted.joins, sources_in(present));
-    return row && sql::write_members(wanted, row.value()) ? sql::view_difference(stored, wanted) : as_written;
+    sql::CreateView written = wanted;
+    return row && sql::write_members(written, row.value()) ? written : wanted;
+}
+
+sql::ViewDifference view_difference(const catalog::CatalogSnapshot& present, const sql::CreateView& stored,
+                                    sql::CreateView wanted) {
+    return sql::view_difference(stored, as_stored(present, stored, std::move(wanted)), reads_payload(present, stored));
 }
 
 bool is_same_select(const catalog::CatalogSnapshot& present, const sql::CreateStream& stored,

@@ -42,6 +42,9 @@ Result<std::vector<PipelineObject>> stored_objects(const Context& context);
 // Returns the statement that defines the view now, or will when its replacement is live.
 const std::string& latest_statement(const catalog::ViewDefinition& view);
 
+// Returns the parsed `wanted` in the form in which it can be compared with `stored`: with its members written out.
+sql::CreateView as_stored(const catalog::CatalogSnapshot& present, const sql::CreateView& stored,
+                          sql::CreateView wanted);
 // `wanted` is as it was parsed. These ignore what the server adds to a definition (sql/same_definition.h).
 sql::ViewDifference view_difference(const catalog::CatalogSnapshot& present, const sql::CreateView& stored,
                                     sql::CreateView wanted);

@@ -1,10 +1,13 @@
 #include "statement/detail/replacing.h"
 
 #include "base/ascii.h"
+#include "record/time.h"
 #include "record/time_rule.h"
+#include "sql/alter_view.h"
 #include "sql/column_paths.h"
 #include "sql/difference.h"
 #include "sql/tokens.h"
+#include "statement/detail/pipeline.h"
 
 #include <algorithm>
 #include <optional>
@@ -188,18 +191,41 @@ Warnings rename_warnings(const Run& run, const sql::AlterStream& alter) {
         const record::StreamPtr other = present->stream(present->declared_name(alter.new_name));
         return other == nullptr ? Warnings() : swap_warnings(run, *stream, *other);
     }
+    return rename_warnings(run, stream->name, alter.new_name);
+}
+
+Warnings rename_warnings(const Run& run, const std::string& name, const std::string& new_name) {
     std::string reads = "0";
-    for (const std::string_view suffix : {std::string_view(), sql::dead_letters_suffix})
+    for (const std::string_view suffix : {std::string_view(), sql::dead_letters_suffix, sql::late_suffix})
         append_all(reads, " OR instr(' ' || lower(reads) || ' ', ",
-                   sql::quote_string(concat(" ", lower_ascii(stream->name), suffix, " ")), ") > 0");
+                   sql::quote_string(concat(" ", lower_ascii(name), suffix, " ")), ") > 0");
     const std::string text = "SELECT name FROM sys.plain_views WHERE " + reads + " ORDER BY 1 LIMIT 20";
     const std::optional<std::string> all = listed_by(run, without_scope(run.caller), text);
     if (all == "") return {};
     const std::string seen = (run.caller.streams.is_limited() ? listed_by(run, run.caller, text) : all).value_or("");
-    return {concat("plain views go by names, so those over ", stream->name, seen.empty() ? "" : " (" + seen + ")",
-                   " now fail, and later read whichever stream gets that name. Use CREATE OR REPLACE VIEW to make them "
+    return {concat("plain views go by names, so those over ", name, seen.empty() ? "" : " (" + seen + ")",
+                   " now fail, and later read whatever gets that name. Use CREATE OR REPLACE VIEW to make them "
                    "read ",
-                   alter.new_name)};
+                   new_name)};
+}
+
+Warnings partial_column_warnings(const Run& run, const sql::AlterView& alter) {
+    const auto present = run.context.catalog.snapshot();
+    const apply::ViewPtr view = present->view(present->declared_name(alter.name));
+    const Result<sql::CreateView> stored =
+        view != nullptr ? sql::stored_view(latest_statement(*view)) : sql::CreateView();
+    Warnings warnings;
+    for (const sql::AlterView::Added& added : alter.added) {
+        const std::optional<std::int64_t> since_ms =
+            stored ? sql::history_of(stored.value(), added.name).since_ms : std::nullopt;
+        if (!since_ms) continue;
+        warnings.push_back(concat("the column ", added.name,
+                                  stored.value().window.kind == sql::WindowKind::none
+                                      ? " counts only the events that have arrived since "
+                                      : " is NULL in the windows that start before ",
+                                  record::format_rfc3339(*since_ms)));
+    }
+    return warnings;
 }
 
 }  // namespace weir::statement

@@ -16,7 +16,11 @@ std::vector<std::string> copy_warnings(const Run& run, const record::Stream& tar
                                        const std::vector<query::QueryColumn>& shown);
 
 std::vector<std::string> rename_warnings(const Run& run, const sql::AlterStream& alter);
+std::vector<std::string> rename_warnings(const Run& run, const std::string& name, const std::string& new_name);
 
 std::vector<std::string> replaced_view_warnings(const Run& run, const std::string& name);
+
+// This one is asked afterwards, because apply decides from when on a new column counts.
+std::vector<std::string> partial_column_warnings(const Run& run, const sql::AlterView& alter);
 
 }  // namespace weir::statement
