@@ -115,6 +115,8 @@ Status Applier::write_rows() {
     TRY(fields_->write(database_->connection()));
     TRY(staging_.write_rows(database_->connection(), options_.shard));
     for (auto& [id, view] : views_) {
+        if (view->touched || !view->written_limit_share)
+            TRY(view->write_limit_use(database_->connection(), options_.groups_max));
         if (view->touched) TRY(write_view_rows(*view));
     }
     return write_waiting_rows();

@@ -79,16 +79,18 @@ std::vector<StoredTable> make_stored_tables() {
          typed_columns(
              "name TEXT, stream TEXT, state TEXT, progress REAL, rows INTEGER, seen INTEGER, filtered INTEGER, "
              "windowed INTEGER, late INTEGER, kind TEXT, windows TEXT, replacement_progress REAL, unmatched INTEGER, "
-             "overflows INTEGER, clock TIMESTAMP, expensive_changes INTEGER, expensive_rows INTEGER"),
+             "overflows INTEGER, clock TIMESTAMP, expensive_changes INTEGER, expensive_rows INTEGER, "
+             "limit_used REAL, nearest_limit TEXT"),
          "SELECT o.name AS name, s.name AS stream, o.state AS state, o.progress AS progress, coalesce(v.row_count, 0) "
          "AS rows, coalesce(v.seen, 0) AS seen, coalesce(v.filtered, 0) AS filtered, "
          "coalesce(v.windowed, 0) AS windowed, coalesce(v.late, 0) AS late, coalesce(f.kind, o.kind) AS kind, "
          "iif(w.view IS NULL AND o.kind = 'view', 'tumble', w.kind) AS windows, r.progress AS replacement_progress, "
          "coalesce(f.unmatched, 0) AS unmatched, coalesce(x.results, 0) AS overflows, t.clock AS clock, "
-         "coalesce(e.changes, 0) AS expensive_changes, coalesce(e.rows, 0) AS expensive_rows "
+         "coalesce(e.changes, 0) AS expensive_changes, coalesce(e.rows, 0) AS expensive_rows, "
+         "u.share AS limit_used, u.name AS nearest_limit "
          "FROM main._objects o LEFT JOIN main._overflows x ON x.view = o.id "
          "LEFT JOIN main._row_views t ON t.view = o.id LEFT JOIN main._costs e ON e.view = o.id "
-         "LEFT JOIN main._flows f ON f.id = o.id "
+         "LEFT JOIN main._flows f ON f.id = o.id LEFT JOIN main._limits u ON u.view = o.id "
          "LEFT JOIN main._objects s ON s.id = coalesce(o.stream, f.stream) "
          "LEFT JOIN main._objects r ON r.name = lower(o.name) || ' (replacement)' "
          "LEFT JOIN main._view_windows w ON w.view = o.id "

@@ -106,6 +106,14 @@ class Aggregation final : public Operator {
         return had;
     }
 
+    LimitUse limit_use() const override {
+        const bool stops = plan_.windows.is_all_time();
+        return nearest_limit({{open_groups(), plan_.groups_max, stops ? "groups" : "open groups", stops},
+                              {distinct_values(), plan_.distinct_max, "distinct values", stops},
+                              {state_bytes_, plan_.state_bytes_max, nullptr, stops},
+                              {stops ? 0 : groups_.windows().size(), plan_.windows_max, "open windows", stops}});
+    }
+
     void remove_before(std::int64_t start_ms) override {
         std::uint64_t groups = 0;
         for (const auto& [window_start_ms, window] : groups_.windows()) {

@@ -136,6 +136,10 @@ class TimelineJoin final : public EventOperator {
     std::uint64_t dirty_bytes() const override { return timelines_.dirty_bytes(); }
 
     JoinCounts counts() const override { return counts_; }
+    LimitUse limit_use() const override {
+        return nearest_limit(
+            {{waiting(), plan_.waiting_max, "waiting events"}, {state_bytes(), plan_.state_bytes_max}});
+    }
     std::uint64_t waiting() const override {
         return sides_[left_side].order->items() + sides_[right_side].order->items();
     }
@@ -299,13 +303,17 @@ class TimelineJoin final : public EventOperator {
         return {};
     }
 
-    // What the join has too much of; empty: nothing.
-    std::string excess() const {
-        if (waiting() > plan_.waiting_max) return concat(plan_.waiting_max, " waiting events");
+    std::uint64_t state_bytes() const {
         std::uint64_t bytes = 0;
         for (const JoinSide& side : sides_)
             bytes += side.events->bytes() + side.order->bytes();
-        return bytes > plan_.state_bytes_max ? concat(plan_.state_bytes_max, " bytes of state") : "";
+        return bytes;
+    }
+
+    // What the join has too much of; empty: nothing.
+    std::string excess() const {
+        if (waiting() > plan_.waiting_max) return concat(plan_.waiting_max, " waiting events");
+        return state_bytes() > plan_.state_bytes_max ? concat(plan_.state_bytes_max, " bytes of state") : "";
     }
 
     std::string encode_meta() const {

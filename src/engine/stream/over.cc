@@ -320,6 +320,12 @@ class Over final : public EventOperator, private detail::WaitingInput {
     std::uint64_t dirty_bytes() const override { return timelines_.dirty_bytes(); }
     JoinCounts counts() const override { return counts_; }
     std::uint64_t waiting() const override { return waiting_->items(); }
+    LimitUse limit_use() const override {
+        return nearest_limit({{frames_->items(), items_max_, "keys and values of OVER", true},
+                              {frames_->bytes(), limits::view_state_bytes_max, nullptr, true},
+                              {waiting_->items(), items_max_, "waiting events"},
+                              {waiting_->bytes(), limits::view_state_bytes_max}});
+    }
 
   private:
     std::int64_t next_close_ms() const override { return detail::saturating_add(first_ms_, plan_.lateness_ms + 1); }

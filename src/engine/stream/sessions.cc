@@ -151,6 +151,11 @@ class Sessions final : public Operator {
     std::int64_t next_close_ms() const override {
         return saturating_add(saturating_add(store_.first_open_end_ms(), plan_.lateness_ms), 1);
     }
+    LimitUse limit_use() const override {
+        return nearest_limit({{open_groups(), plan_.groups_max, "open sessions"},
+                              {distinct_values(), plan_.distinct_max, "distinct values"},
+                              {state_bytes(), plan_.state_bytes_max}});
+    }
     std::uint64_t open_groups() const override { return store_.count(); }
     std::uint64_t distinct_values() const override { return store_.distinct_values(); }
     std::uint64_t state_bytes() const override { return store_.bytes(); }

@@ -5,6 +5,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "store/value.h"
+#include "stream/limit_use.h"
 #include "stream/state_drafts.h"
 
 #include <cstddef>
@@ -70,6 +71,7 @@ class Stateful {
     // them from the drafts. `drafts`: what it was opened with. Errors: as of StateDrafts::add(); nothing is lost.
     virtual Status spill(StateDrafts& drafts) = 0;
     virtual std::uint64_t dirty_bytes() const = 0;  // state to write at the next checkpoint
+    virtual LimitUse limit_use() const = 0;         // of the limit that it is nearest to
 
     // The keys that it has state of. Cost of both: all state. Errors: corrupt, io, disk_full.
     virtual Status list_keys(const OnKey&) { return {}; }

@@ -195,6 +195,29 @@ TEST_CASE("readers: those that stopped with a view run again when it is replaced
     CHECK(b.digest() == before);
 }
 
+TEST_CASE("readers: each flow knows its nearest limit, and whether time bounds it") {
+    ReaderBench b([](ApplyOptions& options) { options.groups_max = 10; });
+    b.view("sums", "SELECT k, sum(n) AS n FROM s GROUP BY k");
+    b.view("parities", "SELECT n % 2 AS parity, count(*) AS n FROM t GROUP BY 1");
+    b.view("kept", "SELECT window_start, k, count(*) AS n FROM TUMBLE(s, 1d) GROUP BY 1, 2 KEEP 30d");
+    b.view("over_kept", "SELECT k, sum(n) AS n FROM kept GROUP BY k");
+    b.send("s", {{1, 1}, {2, 2}, {3, 3}, {4, 4}});
+    b.send("t", {{1, 1}, {2, 2}, {3, 3}});
+    b.settle();
+    const auto limit_of = [&b](const std::string& name) {
+        return b.rows(
+            "SELECT l.name || ' ' || share || ' ' || stops || is_bounded FROM _limits l JOIN _objects o ON "
+            "o.id = view WHERE o.name = '" +
+            name + "'");
+    };
+    CHECK(limit_of("sums") == "10 groups 0.4 10");
+    CHECK(limit_of("t") == "10 keys 0.3 10");
+    CHECK(limit_of("parities").starts_with("40 rows and values 0."));
+    CHECK(limit_of("kept") == "10 open groups 0.4 01");
+    CHECK(limit_of("over_kept").ends_with(" 11"));
+    CHECK(limit_of("parities").ends_with(" 10"));
+}
+
 TEST_CASE("readers: the pairs of a join count towards the limit of its view, and those that go no longer do") {
     ReaderBench b([](ApplyOptions& options) { options.groups_max = 20; });
     REQUIRE(b.add({log::RaiseFormat{Format::v5}}));

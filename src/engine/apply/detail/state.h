@@ -17,6 +17,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -185,6 +186,7 @@ struct Applier::View {
     WaitingRows waiting_rows;
     std::shared_ptr<Build> build;                     // until the entry "view live", stopped on the way or not
     std::vector<stream::LateRow> late;                // of the batch that it is being fed
+    std::optional<double> written_limit_share;        // in _limits, since the start
     bool is_at_limit = false;                         // fit_view() has said so
     std::int64_t rows_removed_before_ms = INT64_MIN;  // from the table, since the start
     // While CREATE OR REPLACE builds a view, the old one keeps the name. Each points to the other.
@@ -204,6 +206,9 @@ struct Applier::View {
     bool depends_on(const View& other) const;  // it reads that flow, perhaps through others
     bool is_out_of_order() const;              // its events come from a join of two streams
     std::string dependencies_sql() const;      // writes its rows of _flows and _sources
+
+    bool is_bounded_by_time() const;  // KEEP or the clock removes its rows, or those of a view that it reads
+    Status write_limit_use(store::Database& database, std::uint64_t keys_max);
 
     // Its operator; null: it has none, so no watermarks and no late events.
     stream::Stateful* stateful() const { return op ? static_cast<stream::Stateful*>(op.get()) : waiting.get(); }

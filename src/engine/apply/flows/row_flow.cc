@@ -174,6 +174,12 @@ Result<std::uint64_t> RowFlow::items() {
     return state_->items() + TRY(count_pairs(*state_));
 }
 
+Result<stream::LimitUse> RowFlow::limit_use() {
+    const std::uint64_t kept = TRY(items());
+    return stream::nearest_limit(
+        {{kept, items_max_, "rows and values", true}, {state_->bytes(), limits::view_state_bytes_max, nullptr, true}});
+}
+
 Status RowFlow::show(std::string_view key, std::string_view row) {
     values_.clear();
     TRY(read_row(row, values_));

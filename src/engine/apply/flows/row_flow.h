@@ -127,6 +127,7 @@ class RowFlow final : public Follower {
 
     stream::Timeline& state() { return *state_; }
     Result<std::uint64_t> items();  // those of the state, and the pairs of its joins
+    Result<stream::LimitUse> limit_use();
 
   private:
     struct Step {

@@ -422,12 +422,17 @@ Status Table::end_entry(std::int64_t append_ms, std::uint64_t keys_max) {
             TRY(deleted_->erase(deleted_item + key.bytes, key.moment));
     }
     const std::string advice = ": DROP it, and CREATE it with fewer keys";
-    if (rows_->items() + deleted_->items() / 2 > keys_max)
+    if (kept_keys() > keys_max)
         return with_reason(Reason::has_advice,
                            make_error(Errc::too_large, "it has more than ", keys_max, " keys", advice));
-    if (rows_->bytes() + deleted_->bytes() > limits::view_state_bytes_max)
+    if (kept_bytes() > limits::view_state_bytes_max)
         return with_reason(Reason::has_advice, make_error(Errc::too_large, "its rows have more than 4 GiB", advice));
     return {};
+}
+
+stream::LimitUse Table::limit_use(std::uint64_t keys_max) const {
+    return stream::nearest_limit(
+        {{kept_keys(), keys_max, "keys", true}, {kept_bytes(), limits::view_state_bytes_max, nullptr, true}});
 }
 
 Status Table::erase(std::string_view row_key) {

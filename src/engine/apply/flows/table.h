@@ -87,6 +87,7 @@ class Table {
 
     const record::Stream& definition() const { return *changes_; }
     std::uint64_t rows() const { return rows_->items(); }
+    stream::LimitUse limit_use(std::uint64_t keys_max) const;
     std::vector<stream::Timeline*> timelines() const { return {rows_.get(), deleted_.get(), order_.get()}; }
 
   private:
@@ -96,6 +97,9 @@ class Table {
     std::size_t width() const { return changes_->schema.columns.size() - 1; }  // without _deleted
     // Whether the change with the latest event time wins. Otherwise the last one does.
     bool goes_by_time() const { return changes_->is_derived && !changes_->is_from_topic; }
+    // What the limits count. A deleted key has two items: its own, and one in the queue.
+    std::uint64_t kept_keys() const { return rows_->items() + deleted_->items() / 2; }
+    std::uint64_t kept_bytes() const { return rows_->bytes() + deleted_->bytes(); }
     bool read_change(const stream::PartitionRows& changes, std::size_t i);
     Result<std::string_view> item_of_change();
     bool wins_over(std::string_view old) const;

@@ -1,0 +1,47 @@
+// Each flow's row in _limits, from which sys.views and the alert sys.view_limit know how near it is to a limit.
+#include "stream/limit_use.h"
+
+#include "apply/detail/state.h"
+#include "base/text.h"
+
+#include <algorithm>
+#include <cmath>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace weir::apply {
+namespace {
+
+constexpr double limit_share_steps = 100'000;  // a smaller change is not written, so most row commits skip _limits
+
+}  // namespace
+
+// Recurses along a chain of flows, whose length is limited.
+bool Applier::View::is_bounded_by_time() const {
+    const auto is_finite = [](std::int64_t keep_ms) { return keep_ms >= 0 && keep_ms != record::retain_forever_ms; };
+    if (!rows) return op && is_finite(plan.aggregation.keep_ms);
+    if (rows->rollup() != nullptr) return is_finite(rows->rollup()->keep_ms);
+    return rows->reads_clock() || std::ranges::any_of(followed, &View::is_bounded_by_time);
+}
+
+Status Applier::View::write_limit_use(store::Database& database, std::uint64_t keys_max) {
+    std::optional<stream::LimitUse> nearest;
+    const auto add = [&nearest](const stream::LimitUse& use) {
+        nearest = stream::nearest_limit({nearest.value_or(use), use});
+    };
+    if (stateful() != nullptr) add(stateful()->limit_use());
+    if (table) add(table->limit_use(keys_max));
+    if (rows) add(TRY(rows->limit_use()));
+    if (!nearest) return {};
+    const double share = std::round(nearest->share() * limit_share_steps) / limit_share_steps;
+    if (share == written_limit_share) return {};
+    written_limit_share = share;
+    const std::string limit = nearest->unit == nullptr
+                                  ? people_bytes(static_cast<double>(nearest->limit)) + " of state"
+                                  : concat(people_count(static_cast<std::int64_t>(nearest->limit)), ' ', nearest->unit);
+    return database.run("INSERT OR REPLACE INTO _limits VALUES (?1, ?2, ?3, ?4, ?5)", id.packed(), share, limit,
+                        nearest->stops ? 1 : 0, !nearest->stops || is_bounded_by_time() ? 1 : 0);
+}
+
+}  // namespace weir::apply
