@@ -267,6 +267,7 @@ CREATE MATERIALIZED VIEW reordered AS SELECT r.b, t.price FROM tags t, rates r W
 CREATE VIEW named (x, y) AS SELECT tag, price FROM best;
 CREATE VIEW over_named AS SELECT x FROM named;
 CREATE ALERT dead AS SELECT * FROM topic_dead_letters EVERY 1h FOR 2h;
+CREATE ALERT dear AS SELECT tag AS "the tag", price FROM best WHERE price > 9 EACH ("the tag", price) EVERY 1h;
 """
 
 
@@ -279,6 +280,7 @@ def test_definitions_of_every_kind_change_nothing_and_make_an_equal_server():
         assert applies(server, other_member) == ["rebuild weeks"]
         longer = edited(other_member, "GROUP BY 1 KEEP 90d", "GROUP BY 1 KEEP FOREVER")
         assert applies(server, longer) == ["rebuild days"]
+        assert applies(server, edited(longer, 'EACH ("the tag", price)', 'EACH ("the tag")')) == ["alter dear"]
         server.sql("ALTER STREAM united SET DELAY 3m")
         server.sql('ALTER STREAM "odd-name" ADD COLUMN more TEXT')
         server.sql("ALTER TABLE rates RENAME COLUMN rate TO factor")

@@ -358,6 +358,7 @@ struct ChangeAlert {
     std::string name;
     std::string query;
     std::int64_t query_position = 0;  // in the statement that was parsed
+    std::vector<std::string> each;    // the columns of EACH
     std::int64_t every_ms = 10'000;
     std::int64_t for_ms = 0;
     std::string connection;  // empty: not said

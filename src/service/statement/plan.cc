@@ -264,8 +264,9 @@ class Planner {
         if (const auto* alert = object.as<sql::ChangeAlert>()) {
             const sql::ChangeAlert& old = *stored->second->as<sql::ChangeAlert>();
             return replacing(object,
-                             sql::is_same_query(old.query, alert->query) && old.every_ms == alert->every_ms &&
-                                 old.for_ms == alert->for_ms && old.connection == alert->connection,
+                             sql::is_same_query(old.query, alert->query) && old.each == alert->each &&
+                                 old.every_ms == alert->every_ms && old.for_ms == alert->for_ms &&
+                                 old.connection == alert->connection,
                              "alter");
         }
         const auto* connector = object.as<sql::ChangeConnector>();

@@ -1,9 +1,12 @@
 #include "alert/detail/transitions.h"
 
+#include "base/limits.h"
+
 #include <catch2/catch_test_macros.hpp>
 
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::alert {
@@ -67,6 +70,126 @@ TEST_CASE("objects and undelivered messages are limited") {
     CHECK(says(state.outbox.back(), "\"object\":\"119\""));
     CHECK(trim_outbox(state, 1999 + message_age_ms_max) == 0);
     CHECK(trim_outbox(state, 2000 + message_age_ms_max) == 15);
+}
+
+// Groups with the names h<first> up to h<end - 1>.
+std::vector<Finding> hosts(int first, int end) {
+    std::vector<Finding> found;
+    for (int i = first; i < end; ++i)
+        found.push_back({concat("h", i), concat("host=h", i)});
+    return found;
+}
+
+// One check of an alert with EACH and without FOR. Returns its messages.
+std::vector<Message> check_each(State& state, std::int64_t now_ms, const std::vector<Finding>& findings,
+                                const Silences& silences = {}) {
+    state.connection = "ops";
+    state.has_groups = true;
+    advance(state, findings, 0, {now_ms, "n1", ""});
+    announce(state, silences, {now_ms, "n1", ""});
+    state = decode_state(encode_state(state, true));
+    return std::exchange(state.outbox, {});
+}
+
+TEST_CASE("a query that fails resolves no group") {
+    State state;
+    CHECK(check_each(state, 1000, hosts(0, 2)).size() == 2);
+    auto sent = check_each(state, 2000, {{"", "failed", "", "[]", true}});
+    CHECK((sent.size() == 1 && says(sent[0], R"("object":null,"state":"firing")")));
+    sent = check_each(state, 3000, hosts(1, 2));
+    REQUIRE(sent.size() == 2);
+    CHECK(says(sent[0], R"("object":"h0","state":"resolved")"));
+    CHECK(says(sent[1], R"("object":null,"state":"resolved")"));
+}
+
+TEST_CASE("a storm is one summary, which tells each change and resolves with its last group") {
+    State state;
+    check_each(state, 1000, hosts(0, 1));
+    auto sent = check_each(state, 2000, hosts(0, 302), {{"h301", 99'000}});
+    REQUIRE(sent.size() == 1);
+    CHECK(says(sent[0], R"("object":"many groups","state":"firing")"));
+    CHECK((says(sent[0], "300 groups are firing. New: h1; h10;") && says(sent[0], R"("h300")") &&
+           !says(sent[0], "h301")));
+    for (int i = 1; i <= 4; ++i) {
+        sent = check_each(state, 3000, hosts(0, 301 - i));
+        CHECK((sent.size() == 1 && says(sent[0], concat("Resolved: h", 301 - i, "."))));
+    }
+    CHECK(check_each(state, 4000, hosts(0, 296)).empty());
+    CHECK(check_each(state, 61'999, hosts(0, 295)).empty());
+    sent = check_each(state, 62'000, hosts(0, 295));
+    CHECK((sent.size() == 1 && says(sent[0], "Resolved: h296; h295.")));
+    sent = check_each(state, 63'000, {}, {{"", 99'000}});
+    REQUIRE(sent.size() == 2);
+    CHECK(says(sent[0], R"("object":"h0","state":"resolved")"));
+    CHECK((says(sent[1], R"("object":"many groups","state":"resolved")") && says(sent[1], R"("count":294)")));
+    CHECK(check_each(state, 64'000, {}).empty());
+}
+
+TEST_CASE("groups that fail one after the other, or flap, become a storm too") {
+    State rising, flapping;
+    std::size_t of_rising = 0, of_flapping = 0;
+    for (int i = 1; i <= 200; ++i) {
+        of_rising += check_each(rising, i, hosts(0, i)).size();
+        of_flapping += check_each(flapping, i, hosts(0, i % 2)).size();
+    }
+    CHECK(of_rising == 20 + 5);
+    CHECK(of_flapping == 2 * (20 + 5));
+    const auto sent = check_each(flapping, 70'000, {});
+    CHECK((sent.size() == 2 && says(sent[0], "New: h0; h0;") && says(sent[1], R"("state":"resolved","since")")));
+}
+
+TEST_CASE("an alert says when it has too many groups, and its state fits into the log") {
+    State state;
+    std::vector<Finding> many = hosts(0, 1005);
+    for (Finding& group : many) {
+        group.object += std::string(123, '"');
+        group.text = std::string(1000, '\xff');
+        group.rows = '"' + std::string(2046, 'x') + '"';
+    }
+    state.has_groups = true;
+    advance(state, many, 0, {1000, "n1", ""});
+    CHECK(encode_state(state, true).size() < limits::mib - 3 * outbox_bytes_max);
+    auto sent = check_each(state, 1000, many);
+    CHECK((sent.size() == 2 && says(sent[0], "has no room for 5 more, such as h1000")));
+    many.erase(many.begin(), many.begin() + 5);
+    sent = check_each(state, 2000, many);
+    CHECK((says(sent.at(0), R"("object":null,"state":"resolved")") && says(sent.at(1), R"("object":"h1000)")));
+    CHECK(state.instances.size() == groups_max);
+}
+
+// The finding of an alert without EACH.
+std::vector<Finding> incident(int first, int end) {
+    return {{"", concat("from h", first), "", "[]", false, hosts(first, end)}};
+}
+
+TEST_CASE("without EACH a new group is announced after FOR, and at most once a minute after the first few") {
+    State state;
+    state.connection = "ops";
+    const auto check = [&state](std::int64_t now_ms, const std::vector<Finding>& findings) {
+        const Advanced advanced = advance(state, findings, 1000, {now_ms, "n1", ""});
+        announce(state, {}, {now_ms, "n1", ""});
+        return advanced.check_again_ms.value_or(0);
+    };
+    check(1000, incident(0, 1));
+    check(2000, incident(0, 1));
+    state = decode_state(encode_state(state, true));
+    CHECK(check(3000, incident(0, 2)) == 4000);
+    CHECK(state.outbox.size() == 1);
+    check(4000, incident(0, 2));
+    CHECK((state.outbox.size() == 2 && says(state.outbox[1], R"("message":"host=h1\nhost=h0")")));
+    for (int i = 5; i < 40; ++i)
+        check(i * 1000, incident(0, i));
+    CHECK(state.outbox.size() == 6);
+    check(64'000, incident(0, 39));
+    CHECK((state.outbox.size() == 7 && says(state.outbox[6], "host=h8")));
+
+    CHECK(check(65'000, incident(1, 39)) == 124'000);
+    CHECK(state.instances[""].finding.text != "from h1");
+    check(124'000, incident(1, 39));
+    CHECK(state.instances[""].finding.text == "from h1");
+    check(125'000, incident(0, 39));
+    check(126'000, incident(0, 39));
+    CHECK((state.outbox.size() == 8 && says(state.outbox[7], R"("message":"host=h0\n)")));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include <string>
 #include <variant>
+#include <vector>
 
 namespace weir::sql {
 namespace {
@@ -28,6 +29,16 @@ TEST_CASE("an alert's query ends where its clauses begin") {
     CHECK(alert_of("TEST ALERT TO ops").verb == ChangeAlert::Verb::test);
 }
 
+TEST_CASE("EACH ends an alert's query, unless it is a name in it") {
+    const ChangeAlert each = alert_of("CREATE ALERT a AS SELECT * FROM (SELECT 1) each (host, \"a b\") FOR 1m");
+    CHECK(each.query == "SELECT * FROM (SELECT 1)");
+    CHECK(each.each == std::vector<std::string>{"host", "a b"});
+    for (const std::string query :
+         {"WITH each (x) AS (SELECT 1) SELECT x AS each FROM each", "SELECT x FROM (SELECT 1) AS each (x)",
+          "SELECT x FROM (SELECT 1) each (x) WHERE x"})
+        CHECK(alert_of("CREATE ALERT a AS " + query + " TO ops").query == query);
+}
+
 TEST_CASE("mistakes in statements about alerts are named") {
     const auto f = [](const std::string& text, const std::string& want) {
         const auto parsed = parse(text);
@@ -39,6 +50,10 @@ TEST_CASE("mistakes in statements about alerts are named") {
     f("CREATE ALERT a AS SELECT 1 EVERY 99ms", "at least 100ms");
     f("CREATE ALERT a AS SELECT 1 EVERY 10", "expected a duration");
     f("CREATE ALERT a AS SELECT 1 TO ops FOR 1m", "EVERY, FOR, TO");
+    f("CREATE ALERT a AS SELECT 1 AS x EVERY 1m EACH (x)", "EACH, EVERY, FOR, TO");
+    f("CREATE ALERT a AS SELECT 1 AS x EACH ()", "a column of the query's result");
+    f("CREATE ALERT a AS SELECT 1 AS x EACH (lower(x))", "only names");
+    f("CREATE ALERT a AS SELECT 1 EACH (a, b, c, d, e, f, g, h, i)", "8 columns");
     f("CREATE ALERT a AS SELECT ?", "no parameters");
     f("CREATE ALERT a AS SELECT '" + std::string(16 << 10, 'x') + "'", "16 KiB");
     f("CREATE ALERT \"sys.a\" AS SELECT 1", "reserved");

@@ -16,7 +16,7 @@ constexpr std::size_t named_max = 8;
 constexpr auto keywords = std::to_array<std::string_view>(
     {"ADD",     "ALL",     "ALTER",        "AND",        "AS",       "ASC",        "BETWEEN",  "BY",     "CASCADE",
      "CASE",    "CAST",    "CHANGES",      "CHECK",      "COLUMN",   "COUNT",      "CREATE",   "CROSS",  "DEAD",
-     "DEDUP",   "DEFAULT", "DELAY",        "DESC",       "DISTINCT", "DROP",       "ELSE",     "EMIT",   "END",
+     "DEDUP",   "DEFAULT", "DELAY",        "DESC",       "DISTINCT", "DROP",       "EACH", "ELSE",     "EMIT",   "END",
      "ERROR",   "EVENT",   "EVERY",        "EXCEPT",     "EXISTS",   "EXPLAIN",    "FILTER",   "FINAL",  "FLUSH",
      "FROM",    "FUTURE",  "GROUP",        "HAVING",     "HEALTH",   "HOP",        "IDLE",     "IF",     "IN",
      "INNER",   "INTEGER", "INTERSECT",    "IS",         "JOIN",     "KEY",        "LATENESS", "LEFT",   "LETTER",

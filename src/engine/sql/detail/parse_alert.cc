@@ -8,16 +8,38 @@
 namespace weir::sql {
 namespace {
 
-constexpr std::size_t alert_query_bytes_max = 16 << 10, alert_object_bytes_max = 1024;
+constexpr std::size_t alert_query_bytes_max = 16 << 10, alert_object_bytes_max = 1024, alert_each_columns_max = 8;
 constexpr std::int64_t alert_every_ms_min = 100;
 
 // EVERY and FOR can also be names in a query, but then no duration follows. TO is reserved.
-bool ends_alert_query(const Cursor& cursor) {
-    const Token& next = cursor.peek(1);
-    if (cursor.at_end() || cursor.sees({"TO"})) return true;
+bool ends_alert_query(const Cursor& cursor, std::size_t ahead) {
+    const Token& token = cursor.peek(ahead);
+    const Token& next = cursor.peek(ahead + 1);
+    if (token.kind == TokenKind::end || token.is(";") || token.is_word("TO")) return true;
     const bool is_amount =
         next.kind == TokenKind::duration || next.kind == TokenKind::string || next.kind == TokenKind::number;
-    return is_amount && cursor.sees_any({"EVERY", "FOR"});
+    return is_amount && token.is_one_of({"EVERY", "FOR"});
+}
+
+// `each (a, b)` can also name a table and its columns. Then AS stands before it, or the query goes on after it.
+bool begins_each(const Cursor& cursor) {
+    if (!cursor.sees({"EACH"}) || !cursor.peek(1).is("(") || cursor.previous().is_word("AS")) return false;
+    std::size_t ahead = 1;
+    for (std::size_t depth = 1; depth > 0 && cursor.peek(++ahead).kind != TokenKind::end;) {
+        if (cursor.peek(ahead).is("(")) ++depth;
+        if (cursor.peek(ahead).is(")")) --depth;
+    }
+    return ends_alert_query(cursor, ahead + 1);
+}
+
+Status parse_each(Cursor& cursor, ChangeAlert& alert) {
+    for (const NameAt& column :
+         TRY(cursor.names("EACH", "a column of the query's result", "the columns of EACH, which takes only names"))) {
+        if (alert.each.size() == alert_each_columns_max)
+            return error_at(column.position, concat("EACH can have ", alert_each_columns_max, " columns"));
+        alert.each.push_back(column.name);
+    }
+    return {};
 }
 
 Status parse_alert_definition(Cursor& cursor, ChangeAlert& alert) {
@@ -25,19 +47,21 @@ Status parse_alert_definition(Cursor& cursor, ChangeAlert& alert) {
     TRY(cursor.expect({"AS"}));
     const Token& first = cursor.peek();
     if (!cursor.sees_any({"SELECT", "WITH"})) return cursor.unexpected({"SELECT", "WITH"});
-    for (; !ends_alert_query(cursor); cursor.next())
+    for (; !ends_alert_query(cursor, 0) && !begins_each(cursor); cursor.next())
         if (cursor.peek().kind == TokenKind::parameter)
             return cursor.error_near("the query of an alert has no parameters");
     alert.query = cursor.written_since(first);
     alert.query_position = static_cast<std::int64_t>(first.position);
     if (alert.query.size() > alert_query_bytes_max || !record::is_utf8(alert.query))
         return cursor.error(first, "the query of an alert must be UTF-8, and is limited to 16 KiB");
+    if (cursor.accept({"EACH"})) TRY(parse_each(cursor, alert));
     const Token& every = cursor.peek();
     if (cursor.accept({"EVERY"})) alert.every_ms = TRY(cursor.duration("EVERY"));
     if (alert.every_ms < alert_every_ms_min) return cursor.error(every, "EVERY of an alert must be at least 100ms");
     if (cursor.accept({"FOR"})) alert.for_ms = TRY(cursor.duration("FOR"));
     if (cursor.accept({"TO"})) alert.connection = TRY(cursor.name("the name of a connection after TO"));
-    if (cursor.sees_any({"EVERY", "FOR"})) return cursor.error_near("the order of the clauses is EVERY, FOR, TO");
+    if (cursor.sees_any({"EACH", "EVERY", "FOR"}))
+        return cursor.error_near("the order of the clauses is EACH, EVERY, FOR, TO");
     return {};
 }
 

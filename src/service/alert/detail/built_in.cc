@@ -237,6 +237,10 @@ Findings check_stopped_views(const Health& health, const State&) {
     return found;
 }
 
+Findings check_view_limits(const Health& health, const State& state) {
+    return health.limits.findings(state);
+}
+
 Findings check_view_lag(const Health& health, const State&) {
     Found found;
     for (const auto& [id, view] : health.counts.back().views) {
@@ -357,6 +361,7 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.field_type", "A field changed its type", Subject::relation, check_types},
     BuiltIn{"sys.hot_partition", "One partition gets most events", Subject::relation, check_partitions},
     BuiltIn{"sys.view_stopped", "A view has stopped", Subject::relation, check_stopped_views},
+    BuiltIn{"sys.view_limit", "A view or table is near a limit", Subject::relation, check_view_limits},
     BuiltIn{"sys.view_lag", "A view waits for a partition", Subject::relation, check_view_lag},
     BuiltIn{"sys.group_lag", "A consumer group lags", Subject::relation, check_lag<Consumer::Kind::group>},
     BuiltIn{"sys.group_retention", "A consumer group is about to miss events", Subject::relation,

@@ -7,6 +7,7 @@
 #include "store/reader.h"
 
 #include <algorithm>
+#include <set>
 #include <variant>
 
 namespace weir::alert {
@@ -106,13 +107,16 @@ Status add_groups(const Parts& parts, store::Reader& reader, std::int64_t now_ms
     return {};
 }
 
+// NULL if the table has no such column.
+query::OwnedValue cell_of(const query::ServerTable& table, const std::vector<query::OwnedValue>& row,
+                          const char* name) {
+    const auto at = std::ranges::find(table.columns, name, &query::TableColumns::value_type::first);
+    return at == table.columns.end() ? query::OwnedValue() : row[static_cast<std::size_t>(at - table.columns.begin())];
+}
+
 void add_connectors(const query::ServerTable& table, Consumer::Kind kind, std::vector<Consumer>& consumers) {
     for (const std::vector<query::OwnedValue>& row : table.rows()) {
-        const auto cell = [&](const char* name) {
-            const auto at = std::ranges::find(table.columns, name, &query::TableColumns::value_type::first);
-            return at == table.columns.end() ? query::OwnedValue()
-                                             : row[static_cast<std::size_t>(at - table.columns.begin())];
-        };
+        const auto cell = [&](const char* name) { return cell_of(table, row, name); };
         Consumer connector{kind, cell("name").text, cell("relation").text, cell("lag_ms").integer,
                            cell("retain_used").real};
         // A sink of files waits for its EVERY on purpose.
@@ -132,10 +136,7 @@ void add_connectors(const query::ServerTable& table, Consumer::Kind kind, std::v
 // A source fails if one of its tables is stopped, or has values that its mirror could not keep.
 void add_source_tables(const query::ServerTable& table, std::vector<Consumer>& consumers) {
     for (const std::vector<query::OwnedValue>& row : table.rows()) {
-        const auto cell = [&](const char* name) -> const query::OwnedValue& {
-            const auto at = std::ranges::find(table.columns, name, &query::TableColumns::value_type::first);
-            return row.at(static_cast<std::size_t>(at - table.columns.begin()));
-        };
+        const auto cell = [&](const char* name) { return cell_of(table, row, name); };
         const auto source = std::ranges::find_if(consumers, [&](const Consumer& one) {
             return one.kind == Consumer::Kind::source && one.name == cell("source").text;
         });
@@ -146,6 +147,17 @@ void add_source_tables(const query::ServerTable& table, std::vector<Consumer>& c
             source->error = concat("changing or leaving out values of ", cell("target").text,
                                    " that do not fit. See sys.source_errors");
     }
+}
+
+std::set<std::string> copying_mirrors(const Parts& parts) {
+    std::set<std::string> names;
+    for (const query::ServerTable& table : parts.connector_tables) {
+        if (table.name != "sys.source_tables") continue;
+        for (const std::vector<query::OwnedValue>& row : table.rows())
+            if (parse_enum<apply::MirrorState>(cell_of(table, row, "state").text) == apply::MirrorState::copying)
+                names.insert(cell_of(table, row, "relation").text);
+    }
+    return names;
 }
 
 // Nobody else would report the nodes of a shard that is down altogether.
@@ -208,6 +220,8 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
         TRY(store::Reader::open(parts.own_shard.data_dir() + "/view.db", [] { return std::int64_t{0}; }));
     TRY(reader->begin_snapshot());
     health.add(TRY(read_counts(*reader, health.now_ms)));
+    health.limits.add(health.now_ms,
+                      TRY(read_flow_limits(*reader, *parts.statements.catalog.snapshot(), copying_mirrors(parts))));
     health.consumers.clear();
     health.old_transactions.clear();
     if (!leads) return {};

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "alert/alerts.h"
+#include "alert/detail/limit_trends.h"
 #include "apply/flow_state.h"
 #include "base/ids.h"
 #include "base/result.h"
@@ -74,6 +75,7 @@ struct Health {
     };
     std::map<std::int64_t, Activity> activity;
     std::deque<Counts> counts;  // oldest first
+    LimitTrends limits;
 
     // Only on the leader.
     std::vector<TypeChange> type_changes;

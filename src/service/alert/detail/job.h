@@ -2,8 +2,8 @@
 #pragma once
 
 #include "alert/alerts.h"
+#include "alert/detail/messages.h"
 #include "alert/detail/model.h"
-#include "alert/detail/transitions.h"
 #include "base/result.h"
 #include "connection/webhook.h"
 #include "os/bell.h"
@@ -16,6 +16,7 @@
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 namespace weir::alert {
 
@@ -38,10 +39,14 @@ class Job {
     std::jthread thread_;
 };
 
-// Both run the query with the scope of the key that made the alert. One finding if it returns rows or fails.
+// These run the query with the scope of the key that made the alert. One finding if it returns rows or fails; with
+// EACH, one for each group.
 Findings check_query(const Parts& parts, const Definition& definition, const std::atomic<bool>& is_stopping);
 // Errors: those of the query, with positions in its CREATE statement.
 Status compile_query(const Parts& parts, const Definition& definition);
+// Returns a warning if the query has groups and the alert has no EACH. Errors: invalid_argument (a column of EACH is
+// not in the result).
+Result<std::vector<std::string>> validate_groups(const Parts& parts, const Definition& definition);
 
 // One attempt to send a message. The destructor cancels it.
 class Delivery {

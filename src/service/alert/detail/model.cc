@@ -1,6 +1,8 @@
 #include "alert/detail/model.h"
 
 #include "base/json.h"
+#include "base/text.h"
+#include "base/utf8.h"
 #include "record/time.h"
 #include "sql/tokens.h"
 
@@ -8,6 +10,8 @@
 
 namespace weir::alert {
 namespace {
+
+constexpr std::size_t details_bytes_max = 48 << 10, brief_text_bytes_max = 100;
 
 // Members that are absent or of another type are empty: a later version may have written the text.
 const OrderedJson& member_of(const OrderedJson& object, const char* name) {
@@ -36,7 +40,51 @@ std::vector<std::string> texts_in(const OrderedJson& object, const char* name) {
     return texts;
 }
 
+OrderedJson changes_json(const Summary::Changes& changes) {
+    return {{"count", changes.count}, {"objects", changes.objects}};
+}
+
+Summary::Changes changes_in(const OrderedJson& summary, const char* name) {
+    return {integer_in(member_of(summary, name), "count"), texts_in(member_of(summary, name), "objects")};
+}
+
+// Leaves out what is empty or false. `details_bytes` counts the texts and rows of all instances so far.
+OrderedJson instance_json(const Instance& instance, std::size_t& details_bytes) {
+    const Finding& finding = instance.finding;
+    const bool needs_rows = instance.is_firing && (instance.told == Told::nothing || instance.told == Told::outdated);
+    details_bytes += finding.text.size() + (needs_rows ? finding.rows.size() : 0);
+    const bool is_brief = details_bytes > details_bytes_max;
+    OrderedJson json{{"object", finding.object},
+                     {"text", is_brief ? shortened(finding.text, brief_text_bytes_max) : finding.text},
+                     {"rows", needs_rows && !is_brief ? finding.rows : "[]"},
+                     {"since_ms", instance.since_ms}};
+    if (!finding.relation.empty()) json["relation"] = finding.relation;
+    if (finding.is_failure) json["failure"] = true;
+    if (instance.is_firing) json["firing"] = true;
+    if (instance.told != Told::nothing) json[instance.told == Told::in_summary ? "in_summary" : "announced"] = true;
+    if (instance.told == Told::outdated) json["outdated"] = true;
+    if (!instance.named.empty()) json["named"] = instance.named;
+    return json;
+}
+
+Instance instance_of(const OrderedJson& json) {
+    const auto is = [&json](const char* name) { return member_of(json, name) == true; };
+    Instance instance{{text_in(json, "object"), text_in(json, "text"), text_in(json, "relation"), text_in(json, "rows"),
+                       is("failure")},
+                      integer_in(json, "since_ms"),
+                      is("firing")};
+    if (is("announced")) instance.told = is("outdated") ? Told::outdated : Told::alone;
+    if (is("in_summary")) instance.told = Told::in_summary;
+    for (const OrderedJson& checksum : member_of(json, "named"))
+        if (checksum.is_number_unsigned()) instance.named.insert(checksum.get<std::uint32_t>());
+    return instance;
+}
+
 }  // namespace
+
+std::string shortened(std::string_view text, std::size_t bytes_max) {
+    return concat(cut_utf8(text, bytes_max), text.size() > bytes_max ? "..." : "");
+}
 
 std::vector<std::string> stored_names(const apply::ObjectMap& objects, const char* kind) {
     std::vector<std::string> names;
@@ -46,8 +94,12 @@ std::vector<std::string> stored_names(const apply::ObjectMap& objects, const cha
 }
 
 std::string Definition::statement() const {
-    std::string text = concat("CREATE ALERT ", sql::quoted_if_needed(said.name), " AS ", said.query, " EVERY ",
-                              record::format_duration(said.every_ms));
+    std::string text = concat("CREATE ALERT ", sql::quoted_if_needed(said.name), " AS ", said.query);
+    std::vector<std::string> each = said.each;
+    for (std::string& column : each)
+        column = sql::quoted_if_needed(column);
+    if (!each.empty()) text += " EACH (" + join_with(each, ", ") + ")";
+    text += " EVERY " + record::format_duration(said.every_ms);
     if (said.for_ms > 0) text += " FOR " + record::format_duration(said.for_ms);
     return said.connection.empty() ? text : text + " TO " + sql::quoted_if_needed(said.connection);
 }
@@ -62,6 +114,7 @@ std::string encode_definition(const Definition& definition) {
     const auto patterns = definition.scope.patterns();
     return json_text({{"name", said.name},
                       {"query", said.query},
+                      {"each", said.each},
                       {"every_ms", said.every_ms},
                       {"for_ms", said.for_ms},
                       {"connection", said.connection},
@@ -76,6 +129,7 @@ Definition decode_definition(const Revised& stored) {
     Definition definition;
     definition.said.name = text_in(json, "name");
     definition.said.query = text_in(json, "query");
+    definition.said.each = texts_in(json, "each");
     definition.said.every_ms = integer_in(json, "every_ms");
     definition.said.for_ms = integer_in(json, "for_ms");
     definition.said.connection = text_in(json, "connection");
@@ -115,24 +169,16 @@ Silences decode_silences(std::string_view text) {
 
 std::int64_t silenced_until_ms(const Silences& silences, const std::string& object) {
     std::int64_t until_ms = 0;
-    for (const auto& [silenced, end_ms] : silences)
-        if (silenced.empty() || silenced == object) until_ms = std::max(until_ms, end_ms);
+    for (const auto at : {silences.find(""), silences.find(object)})
+        if (at != silences.end()) until_ms = std::max(until_ms, at->second);
     return until_ms;
 }
 
 std::string encode_state(const State& state, bool with_pending) {
     OrderedJson instances = OrderedJson::array(), outbox = OrderedJson::array();
-    for (const auto& [object, one] : state.instances) {
-        if (!one.is_firing && !with_pending) continue;
-        instances.push_back({{"object", object},
-                             {"text", one.finding.text},
-                             {"relation", one.finding.relation},
-                             {"rows", one.finding.rows},
-                             {"failure", one.finding.is_failure},
-                             {"since_ms", one.since_ms},
-                             {"firing", one.is_firing},
-                             {"announced", one.is_announced}});
-    }
+    std::size_t details_bytes = 0;
+    for (const auto& [object, one] : state.instances)
+        if (one.is_firing || with_pending) instances.push_back(instance_json(one, details_bytes));
     if (instances.empty() && state.resolved_ms == 0) return {};  // it never fired
     for (const Message& message : state.outbox)
         outbox.push_back({{"id", message.id}, {"body", message.body}, {"at_ms", message.at_ms}});
@@ -141,7 +187,15 @@ std::string encode_state(const State& state, bool with_pending) {
                       {"instances", instances},
                       {"outbox", outbox},
                       {"delivery_error", state.delivery_error},
-                      {"resolved_ms", state.resolved_ms}});
+                      {"resolved_ms", state.resolved_ms},
+                      {"refreshed_ms", instances.empty() ? 0 : state.refreshed_ms},
+                      {"groups_full_at_ms", state.groups_full_at_ms},
+                      {"repeats_full_at_ms", state.repeats_full_at_ms},
+                      {"summary",
+                       {{"since_ms", state.summary.since_ms},
+                        {"announced", state.summary.is_announced},
+                        {"fired", changes_json(state.summary.fired)},
+                        {"resolved", changes_json(state.summary.resolved)}}}});
 }
 
 State decode_state(std::string_view text) {
@@ -151,12 +205,14 @@ State decode_state(std::string_view text) {
     state.connection = text_in(json, "connection");
     state.delivery_error = text_in(json, "delivery_error");
     state.resolved_ms = integer_in(json, "resolved_ms");
-    for (const OrderedJson& one : member_of(json, "instances")) {
-        const auto is = [&one](const char* name) { return member_of(one, name) == true; };
-        const Finding finding{text_in(one, "object"), text_in(one, "text"), text_in(one, "relation"),
-                              text_in(one, "rows"), is("failure")};
-        state.instances[finding.object] = {finding, integer_in(one, "since_ms"), is("firing"), is("announced")};
-    }
+    state.refreshed_ms = integer_in(json, "refreshed_ms");
+    state.groups_full_at_ms = integer_in(json, "groups_full_at_ms");
+    state.repeats_full_at_ms = integer_in(json, "repeats_full_at_ms");
+    const OrderedJson& summary = member_of(json, "summary");
+    state.summary = {integer_in(summary, "since_ms"), member_of(summary, "announced") == true,
+                     changes_in(summary, "fired"), changes_in(summary, "resolved")};
+    for (const OrderedJson& one : member_of(json, "instances"))
+        state.instances[text_in(one, "object")] = instance_of(one);
     for (const OrderedJson& one : member_of(json, "outbox"))
         state.outbox.push_back({text_in(one, "id"), text_in(one, "body"), integer_in(one, "at_ms")});
     return state;

@@ -13,9 +13,11 @@
 #include "sql/statement.h"
 #include "sql/stream_scope.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +27,11 @@ namespace weir::alert {
 inline constexpr const char* definition_kind = "alert";
 inline constexpr const char* silence_kind = "alert_silence";
 inline constexpr const char* state_kind = "alert_state";
+
+inline constexpr std::size_t groups_max = 1000;  // that one alert follows
+inline constexpr const char* summary_object = "many groups";
+
+std::string shortened(std::string_view text, std::size_t bytes_max);  // with "..." if it was cut
 
 using catalog::find_object, catalog::Revised;
 std::vector<std::string> stored_names(const apply::ObjectMap& objects, const char* kind);
@@ -52,21 +59,45 @@ std::int64_t silenced_until_ms(const Silences& silences, const std::string& obje
 
 // Something that a check found wrong.
 struct Finding {
-    std::string object;         // what it is about; "" for a user's alert
-    std::string text;           // for people
-    std::string relation = {};  // limited keys that see this stream or view see the finding
-    std::string rows = "[]";    // JSON
-    bool is_failure = false;    // of the query
+    std::string object;                // what it is about; "": a user's alert as a whole
+    std::string text;                  // for people
+    std::string relation = {};         // limited keys that see this stream or view see the finding
+    std::string rows = "[]";           // JSON
+    bool is_failure = false;           // of the query
+    std::vector<Finding> groups = {};  // of the result, if the alert has no EACH
 };
 
 // Nothing: the check could not tell, and the state stays as it is.
 using Findings = std::optional<std::vector<Finding>>;
 
+// What the queued messages say about an instance.
+enum class Told : std::uint8_t {
+    nothing,
+    alone,       // that it fires, so a message that it has resolved is due
+    outdated,    // the same, but it has new groups
+    in_summary,  // the summary lists it, or its next message will
+};
+
 struct Instance {
     Finding finding;
     std::int64_t since_ms = 0;  // when it was first found
     bool is_firing = false;     // otherwise it is pending
-    bool is_announced = false;  // a message that it fires was queued, so one that it has resolved is due
+    Told told = Told::nothing;
+    // Without EACH, by the checksums of their names: the groups that it has named, and since when it has the others.
+    // The log does not keep `waiting`, so their FOR begins again after a failover.
+    std::set<std::uint32_t> named = {};
+    std::map<std::uint32_t, std::int64_t> waiting = {};
+};
+
+// Stands for the groups of a storm.
+struct Summary {
+    struct Changes {
+        std::int64_t count = 0;
+        std::vector<std::string> objects = {};  // the first ones
+    };
+    std::int64_t since_ms = 0;  // 0: there is no storm
+    bool is_announced = false;
+    Changes fired = {}, resolved = {};  // since its last message
 };
 
 struct Message {
@@ -79,8 +110,13 @@ struct State {
     std::map<std::string, Instance> instances;  // by object
     std::vector<Message> outbox;                // oldest first
     std::string delivery_error;
-    std::int64_t resolved_ms = 0;  // when an instance last resolved
+    std::int64_t resolved_ms = 0;   // when an instance last resolved
+    std::int64_t refreshed_ms = 0;  // when the texts of its instances were last brought up to date
+    bool has_groups = false;        // its definition has EACH. The log does not keep this
+    Summary summary;
+    std::int64_t groups_full_at_ms = 0, repeats_full_at_ms = 0;  // of the rates of messages (transitions.cc)
 };
+// With many instances, only the first ones keep their rows and their whole text, so that the result stays below 1 MiB.
 std::string encode_state(const State& state, bool with_pending);
 State decode_state(std::string_view text);
 

@@ -1,91 +1,22 @@
 // The query of a user's alert.
 #include "alert/detail/job.h"
-#include "base/encodings.h"
-#include "base/json.h"
+#include "alert/detail/result_rows.h"
 #include "base/text.h"
-#include "base/utf8.h"
-#include "record/exact_number.h"
-#include "record/time.h"
+#include "sql/result_key.h"
+#include "sql/tokens.h"
 #include "statement/execute.h"
 
 #include <cstddef>
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <utility>
+#include <vector>
 
 namespace weir::alert {
 namespace {
 
-constexpr std::int64_t message_rows_max = 10;
-constexpr std::size_t message_rows_bytes_max = 2048, value_bytes_max = 200, text_bytes_max = 1000;
-
-std::string shortened(std::string_view text, std::size_t bytes_max) {
-    return concat(cut_utf8(text, bytes_max), text.size() > bytes_max ? "..." : "");
-}
-
-OrderedJson json_value(const store::Value& value, const std::string& column_type) {
-    switch (value.type) {
-        case store::ValueType::integer:
-            if (column_type == "TIMESTAMP") return record::format_rfc3339(value.integer);
-            return column_type == "BOOLEAN" ? OrderedJson(value.integer != 0) : OrderedJson(value.integer);
-        case store::ValueType::real:
-            return value.real;
-        case store::ValueType::text:
-            if (const auto number =
-                    record::DecimalType::named(column_type) ? record::ExactNumber::parse(value.text) : std::nullopt;
-                number && number->survives_as_real())
-                return number->real();
-            return shortened(value.text, value_bytes_max);
-        case store::ValueType::blob:
-            return shortened(to_base64(value.text.substr(0, value_bytes_max)), value_bytes_max);
-        case store::ValueType::null:
-            break;
-    }
-    return {};
-}
-
-// Keeps as much of a result as a message has room for.
-class FirstRows final : public query::ResultSink {
-  public:
-    explicit FirstRows(const std::atomic<bool>& is_stopping) : is_stopping_(is_stopping) {}
-
-    bool columns(const std::vector<query::QueryColumn>& all) override {
-        columns_ = all;
-        return true;
-    }
-    bool row(const std::vector<store::Value>& values) override {
-        OrderedJson object = OrderedJson::object();
-        text_ += text_.empty() ? "" : "\n";
-        for (std::size_t i = 0; i < values.size(); ++i) {
-            const OrderedJson& value = object[columns_[i].name] = json_value(values[i], columns_[i].type);
-            text_ += printable((i == 0 ? "" : ", ") + columns_[i].name + '=' +
-                               (value.is_string() ? value.get<std::string>() : json_text(value)));
-        }
-        bytes_ += json_text(object).size();
-        if (bytes_ <= message_rows_bytes_max) rows_.push_back(std::move(object));
-        return true;
-    }
-    bool part(const query::RowPart& piece) override {
-        if (piece.column == 0 && piece.begins) text_ += text_.empty() ? "(a large row)" : "\n(a large row)";
-        return true;
-    }
-    bool wanted() override { return !is_stopping_; }
-
-    Finding finding(bool has_more) const {
-        return {"", shortened(text_, text_bytes_max) + (has_more ? "\n(and more rows)" : ""), "", json_text(rows_)};
-    }
-
-  private:
-    const std::atomic<bool>& is_stopping_;
-    std::vector<query::QueryColumn> columns_;
-    std::string text_;
-    OrderedJson rows_ = OrderedJson::array();
-    std::size_t bytes_ = 0;
-};
-
 Result<query::QuerySummary> run_as_author(const Parts& parts, const Definition& definition, std::string text,
-                                          query::Pool& pool, FirstRows& sink) {
+                                          query::Pool& pool, ResultRows& sink) {
     auth::Caller author;
     author.peer = "alert " + definition.said.name;
     author.name = definition.key;
@@ -93,28 +24,39 @@ Result<query::QuerySummary> run_as_author(const Parts& parts, const Definition& 
     author.streams = definition.scope;
     author.only_reads = true;
     statement::Request request{std::move(text)};
-    request.rows_max = message_rows_max;
+    request.rows_max = sink.rows_max();
     request.arrived_us = parts.statements.clock.monotonic_us();
     request.pool = &pool;
     request.worst_health = catalog::Health::incomplete;  // on rows that no longer change it would stay quiet for good
     return statement::execute(parts.statements, author, request, sink).summary;
 }
 
+sql::ResultKey key_of_result(const Parts& parts, const Definition& definition) {
+    const auto present = parts.statements.catalog.snapshot();
+    return sql::result_key(definition.said.query,
+                           [&present](const std::string& name) { return present->source(name); });
+}
+
+Grouping grouping_of(const Parts& parts, const Definition& definition) {
+    if (!definition.said.each.empty()) return {definition.said.each, true};
+    return {key_of_result(parts, definition).columns};
+}
+
 }  // namespace
 
 Findings check_query(const Parts& parts, const Definition& definition, const std::atomic<bool>& is_stopping) {
-    FirstRows sink(is_stopping);
+    ResultRows sink(grouping_of(parts, definition), is_stopping);
     const auto summary = run_as_author(parts, definition, definition.said.query, parts.slot, sink);
-    if (summary && summary.value().rows == 0) return std::vector<Finding>();
-    if (summary) return std::vector{sink.finding(summary.value().truncated)};
-    const Error& error = summary.error();
+    Result<std::vector<Finding>> found = summary ? sink.findings(summary.value().truncated) : summary.error();
+    if (found) return std::move(found).value();
+    const Error& error = found.error();
     if (is_stopping || error.code == Errc::building || error.code == Errc::shutting_down) return std::nullopt;
     return std::vector{Finding{"", "The query failed: " + shortened(error.detail, text_bytes_max), "", "[]", true}};
 }
 
 Status compile_query(const Parts& parts, const Definition& definition) {
     const std::string explain = "EXPLAIN QUERY PLAN ";
-    FirstRows sink(parts.statements.stopping);
+    ResultRows sink({}, parts.statements.stopping);
     const auto summary =
         run_as_author(parts, definition, explain + definition.said.query, parts.statements.own_queries, sink);
     if (summary || summary.error().code == Errc::building) return {};
@@ -122,6 +64,29 @@ Status compile_query(const Parts& parts, const Definition& definition) {
     if (error.position >= 0)
         error.position += definition.said.query_position - static_cast<std::int64_t>(explain.size());
     return error;
+}
+
+Result<std::vector<std::string>> validate_groups(const Parts& parts, const Definition& definition) {
+    const Grouping grouping = grouping_of(parts, definition);
+    const std::vector<std::string> unselected = key_of_result(parts, definition).unselected;
+    std::vector<std::string> names, warnings;
+    ResultRows sink({}, parts.statements.stopping);
+    // A view that is being built has no columns to show yet. Each check validates EACH too.
+    if (!grouping.columns.empty() &&
+        run_as_author(parts, definition, "SELECT * FROM (" + definition.said.query + ") LIMIT 0",
+                      parts.statements.own_queries, sink)) {
+        for (const std::size_t position : TRY(grouping.positions_in(sink.result_columns())))
+            names.push_back(sql::quoted_if_needed(sink.result_columns()[position].name));
+    }
+    if (grouping.is_each || (names.empty() && unselected.empty())) return warnings;
+    const std::string advice =
+        unselected.empty() ? concat("write EACH (", join_with(names, ", "), ") after the query")
+                           : concat("select ", join_with(unselected, ", "), " and name the columns in EACH (...)");
+    warnings.push_back(concat("alert ", definition.said.name,
+                              " is one incident for all its groups, and resolves only when none is left. To hear when "
+                              "each group fires and resolves, ",
+                              advice));
+    return warnings;
 }
 
 }  // namespace weir::alert

@@ -2,11 +2,12 @@
 #include "alert/alerts.h"
 #include "alert/detail/built_in.h"
 #include "alert/detail/job.h"
+#include "alert/detail/messages.h"
 #include "alert/detail/model.h"
-#include "alert/detail/transitions.h"
 #include "alert/detail/watcher.h"
 #include "apply/tables.h"
 #include "base/ascii.h"
+#include "base/format.h"
 #include "sql/rewrite.h"
 
 #include <array>
@@ -64,15 +65,20 @@ Changed create_alert(const Parts& parts, const sql::ChangeAlert& said, const aut
     if (visible && said.is_optional) return catalog::Changed{};
     if (present.revision > 0 && !(visible && said.or_replace))
         return make_error(Errc::already_exists, "alert ", said.name, " already exists");
+    if (!said.each.empty())
+        TRY(require_format(parts.statements.catalog.snapshot()->format, Format::v6, "an alert with EACH"));
     if (!said.connection.empty()) TRY(find_webhook(*parts.reloadable().connections, said.connection));
     Definition definition{said, catalog::random_id(), caller.name, caller.streams, {}};
     TRY(compile_query(parts, definition));
+    std::vector<std::string> warnings = TRY(validate_groups(parts, definition));
     definition.reads = relations_read(*parts.statements.catalog.snapshot(), said.query);
     // The state has values of events, so it only passes to a replacement that the same keys see.
     if (visible && visible->scope == definition.scope && visible->reads == definition.reads)
         definition.id = visible->id;
-    return catalog::put_revised(parts.statements.catalog, definition_kind, said.name,
-                                {present.revision + 1, "", encode_definition(definition)});
+    catalog::Changed changed = TRY(catalog::put_revised(parts.statements.catalog, definition_kind, said.name,
+                                                        {present.revision + 1, "", encode_definition(definition)}));
+    changed.warnings = std::move(warnings);
+    return changed;
 }
 
 Changed silence_alert(const Parts& parts, const sql::ChangeAlert& said, const std::string& id) {
@@ -126,8 +132,11 @@ Changed change_alert(const Parts& parts, const sql::ChangeAlert& statement, cons
     if (!visible) return make_error(Errc::not_found, "there is no alert named ", statement.name);
     if (statement.verb == Verb::drop)
         return names.drop_object(*apply::find_catalog_kind(definition_kind), statement.name);
-    if (!statement.object.empty())
-        return Error{Errc::invalid_argument, "only built-in alerts have objects: leave ON out"};
+    // An alert that has lost its EACH may still have silences to end.
+    if (!statement.object.empty() && statement.for_ms > 0 && visible->said.each.empty())
+        return make_error(
+            Errc::invalid_argument, "alert ", statement.name,
+            " has no objects, because it has no EACH: leave ON out, or replace it with one that has EACH");
     return silence_alert(parts, statement, visible->id);
 }
 

@@ -1,92 +1,240 @@
 #include "alert/detail/transitions.h"
 
-#include "base/json.h"
+#include "alert/detail/result_rows.h"
+#include "base/crc32c.h"
 #include "base/text.h"
-#include "connection/webhook.h"
-#include "record/time.h"
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string_view>
 #include <utility>
 
 namespace weir::alert {
 namespace {
 
-// Events come from outside. In a chat, `<!channel>` or `@all` in one would notify everybody.
-std::string for_chat(std::string_view text) {
-    std::string escaped;
-    for (const char c : text) {
-        escaped += c == '&' ? "&amp;" : c == '<' ? "&lt;" : c == '>' ? "&gt;" : std::string(1, c);
-        if (c == '@') escaped += "\u200b";
+constexpr std::size_t summary_names_bytes_max = 8 << 10;  // of each of its two lists
+
+// A token bucket. Its only state is the time at which it is full again.
+struct MessageRate {
+    std::int64_t burst = 0, every_ms = 0;
+
+    std::int64_t next_ms(std::int64_t full_at_ms, std::int64_t count = 1) const {
+        return full_at_ms - (burst - count) * every_ms;
     }
-    return escaped;
+    bool take(std::int64_t& full_at_ms, std::int64_t now_ms, std::int64_t count = 1) const {
+        full_at_ms = std::min(full_at_ms, now_ms + burst * every_ms);  // the clock may have gone back
+        if (now_ms < next_ms(full_at_ms, count)) return false;
+        full_at_ms = std::max(full_at_ms, now_ms) + count * every_ms;
+        return true;
+    }
+};
+constexpr MessageRate group_rate{20, 6'000}, repeat_rate{5, 60'000};
+
+std::uint32_t checksum_of(const Finding& group) {
+    return crc32c(0, group.object);
 }
 
-// `state` as the body has it, and `heading` as the text has it.
-Message make_message(const std::string& alert, const char* state, const char* heading, const Instance& instance,
-                     const Moment& moment) {
-    const Finding& finding = instance.finding;
-    const std::string id = "alert_" + catalog::random_id();
-    const std::string text = concat(heading, ' ', moment.label.empty() ? "" : moment.label + ": ", alert,
-                                    finding.object.empty() ? "" : " (" + finding.object + ")", ": ", finding.text);
-    return {id,
-            json_text({{"text", for_chat(text)},
-                       {"id", id},
-                       {"alert", alert},
-                       {"object", finding.object.empty() ? OrderedJson() : OrderedJson(finding.object)},
-                       {"state", state},
-                       {"since", record::format_rfc3339(instance.since_ms)},
-                       {"at", record::format_rfc3339(moment.now_ms)},
-                       {"node", moment.node},
-                       {"message", finding.text},
-                       {"rows", json_or_null(finding.rows)}}),
-            moment.now_ms};
+void note_change(Summary::Changes& changes, const std::string& object) {
+    ++changes.count;
+    std::size_t bytes = object.size();
+    for (const std::string& listed : changes.objects)
+        bytes += listed.size() + 3;  // with its quotes and comma
+    if (bytes <= summary_names_bytes_max) changes.objects.push_back(object);
 }
 
-Message resolved_message(const std::string& alert, const Instance& instance, const Moment& moment) {
-    const auto lasted_ms = static_cast<double>(std::max<std::int64_t>(moment.now_ms - instance.since_ms, 0));
-    const Finding finding{instance.finding.object, "Resolved after " + people_duration_ms(lasted_ms) + "."};
-    return make_message(alert, "resolved", "[RESOLVED]", {finding, instance.since_ms}, moment);
+// Applies one check to a state.
+class Advancer {
+  public:
+    Advancer(State& state, std::int64_t for_ms, const Moment& moment)
+        : state_(state), for_ms_(for_ms), moment_(moment), now_ms_(moment.now_ms) {}
+
+    Advanced run(const std::vector<Finding>& findings) {
+        if (state_.instances.empty() || state_.refreshed_ms > now_ms_) state_.refreshed_ms = now_ms_;
+        may_refresh_ = now_ms_ >= state_.refreshed_ms + refresh_every_ms;
+        std::set<std::string_view> found;
+        for (const Finding& finding : findings)
+            found.insert(finding.object);
+        const bool is_incomplete = state_.has_groups && found.contains("");
+        if (!is_incomplete) resolve_all_but(found);
+        std::vector<const Finding*> left_out;
+        for (const Finding& finding : findings) {
+            if (has_room_for(finding.object))
+                take(finding);
+            else
+                left_out.push_back(&finding);
+        }
+        if (state_.has_groups && !is_incomplete) report_left_out(left_out);
+        return std::move(advanced_);
+    }
+
+  private:
+    // With groups, the alert's own instance does not count.
+    bool has_room_for(const std::string& object) const {
+        if (object.empty() || state_.instances.contains(object)) return true;
+        const std::size_t count = state_.instances.size();
+        return state_.has_groups ? count - state_.instances.count("") < groups_max : count < instances_max;
+    }
+
+    void resolve_all_but(const std::set<std::string_view>& found) {
+        std::erase_if(state_.instances, [&](const auto& item) {
+            if (found.contains(item.first) || (state_.has_groups && item.first.empty())) return false;
+            resolve(item.second);
+            return true;
+        });
+    }
+
+    void resolve(const Instance& gone) {
+        if (gone.told == Told::in_summary)
+            note_change(state_.summary.resolved, gone.finding.object);
+        else if (gone.told != Told::nothing)
+            state_.outbox.push_back(resolved_message(state_.alert, gone, moment_));
+        if (!gone.is_firing) return;
+        advanced_.transitions.push_back({false, gone.finding.object});
+        state_.resolved_ms = now_ms_;
+    }
+
+    void report_left_out(const std::vector<const Finding*>& groups) {
+        if (!groups.empty()) {
+            return take(
+                {"", concat("The alert follows at most ", people_count(groups_max), " groups, and has no room for ",
+                            people_count(std::ssize(groups)), " more, such as ", groups.front()->object,
+                            ". They are reported when others resolve. Make the query return fewer groups.")});
+        }
+        if (const auto own = state_.instances.extract("")) resolve(own.mapped());
+    }
+
+    void take(const Finding& finding) {
+        const auto [at, is_new] = state_.instances.try_emplace(finding.object);
+        Instance& instance = at->second;
+        if (is_new) instance.since_ms = now_ms_;
+        const bool fires = !instance.is_firing && has_waited(instance.since_ms);
+        if (is_new || fires || finding.is_failure != instance.finding.is_failure ||
+            (finding.text != instance.finding.text && take_refresh())) {
+            instance.finding = {finding.object, finding.text, finding.relation, finding.rows, finding.is_failure};
+        }
+        if (fires) {
+            instance.is_firing = true;
+            advanced_.transitions.push_back({true, finding.object});
+            for (const Finding& group : finding.groups)
+                instance.named.insert(checksum_of(group));
+        } else if (instance.is_firing && !finding.is_failure) {
+            follow_groups(instance, finding.groups);
+        }
+    }
+
+    // An alert without EACH says "firing" again for a group that it has not named. A group that has gone is forgotten
+    // at the next refresh, so that its next failure is news too.
+    void follow_groups(Instance& instance, const std::vector<Finding>& groups) {
+        std::set<std::uint32_t> named;
+        std::map<std::uint32_t, std::int64_t> waiting;
+        std::vector<const Finding*> fresh, others;
+        for (const Finding& group : groups) {
+            const std::uint32_t checksum = checksum_of(group);
+            if (instance.named.contains(checksum)) {
+                named.insert(checksum);
+                others.push_back(&group);
+                continue;
+            }
+            waiting[checksum] = instance.waiting.try_emplace(checksum, now_ms_).first->second;
+            if (has_waited(waiting[checksum])) fresh.push_back(&group);
+        }
+        instance.waiting = std::move(waiting);
+        if (named.size() < instance.named.size() && take_refresh()) instance.named = std::move(named);
+        if (fresh.empty()) return;
+        if (!repeat_rate.take(state_.repeats_full_at_ms, now_ms_))
+            return check_again_at(repeat_rate.next_ms(state_.repeats_full_at_ms));
+        for (const Finding* group : fresh)
+            instance.named.insert(checksum_of(*group));
+        fresh.insert(fresh.end(), others.begin(), others.end());
+        instance.finding = finding_of_groups(fresh);
+        if (instance.told == Told::alone) instance.told = Told::outdated;
+    }
+
+    bool has_waited(std::int64_t since_ms) {
+        if (for_ms_ == 0 || now_ms_ - since_ms >= for_ms_) return true;
+        check_again_at(since_ms + for_ms_);
+        return false;
+    }
+
+    // Without this limit, each check could be a write to the log.
+    bool take_refresh() {
+        if (may_refresh_)
+            state_.refreshed_ms = now_ms_;
+        else
+            check_again_at(state_.refreshed_ms + refresh_every_ms);
+        return may_refresh_;
+    }
+
+    void check_again_at(std::int64_t at_ms) {
+        advanced_.check_again_ms = std::min(advanced_.check_again_ms.value_or(at_ms), at_ms);
+    }
+
+    State& state_;
+    const std::int64_t for_ms_;
+    const Moment& moment_;
+    const std::int64_t now_ms_;
+    bool may_refresh_ = false;
+    Advanced advanced_;
+};
+
+std::size_t count_told(const State& state, Told how) {
+    const auto is_told = [how](const auto& item) { return item.second.told == how; };
+    return static_cast<std::size_t>(std::ranges::count_if(state.instances, is_told));
+}
+
+// Whether so many groups that begin to fire get a message each. If so, their messages count against the rate.
+bool admit_alone(State& state, std::size_t count, std::int64_t now_ms) {
+    return count <= groups_at_once_max && count_told(state, Told::alone) + count <= groups_alone_max &&
+           group_rate.take(state.groups_full_at_ms, now_ms, static_cast<std::int64_t>(count));
+}
+
+// The message that resolves a summary waits neither for the rate nor for a silence.
+void announce_summary(State& state, bool is_silenced, const Moment& moment) {
+    Summary& summary = state.summary;
+    if (summary.since_ms == 0) return;
+    const std::size_t firing = count_told(state, Told::in_summary);
+    const bool has_news = summary.fired.count + summary.resolved.count > 0;
+    if (has_news && (firing > 0 || !summary.is_announced) && !is_silenced) {
+        if (!repeat_rate.take(state.repeats_full_at_ms, moment.now_ms)) return;
+        state.outbox.push_back(summary_message(state.alert, summary, firing, moment));
+        summary = {summary.since_ms, true};
+    }
+    if (firing > 0) return;
+    if (summary.is_announced) state.outbox.push_back(summary_message(state.alert, summary, 0, moment));
+    summary = {};
 }
 
 }  // namespace
 
-std::vector<Transition> advance(State& state, const std::vector<Finding>& findings, std::int64_t for_ms,
-                                const Moment& moment) {
-    std::vector<Transition> transitions;
-    std::erase_if(state.instances, [&](const auto& item) {
-        if (std::ranges::count(findings, item.first, &Finding::object) > 0) return false;
-        const Instance& gone = item.second;
-        if (gone.is_announced) state.outbox.push_back(resolved_message(state.alert, gone, moment));
-        if (gone.is_firing) {
-            transitions.push_back({false, gone.finding});
-            state.resolved_ms = moment.now_ms;
-        }
-        return true;
-    });
-    for (const Finding& finding : findings) {
-        if (state.instances.size() >= instances_max && !state.instances.contains(finding.object)) continue;
-        Instance& instance =
-            state.instances.try_emplace(finding.object, Instance{finding, moment.now_ms}).first->second;
-        const bool fires = !instance.is_firing && (for_ms == 0 || moment.now_ms - instance.since_ms >= for_ms);
-        // Otherwise the text stays, or each check would be a write to the log.
-        if (fires || finding.is_failure != instance.finding.is_failure) instance.finding = finding;
-        if (fires) transitions.push_back({true, finding});
-        instance.is_firing = instance.is_firing || fires;
-    }
-    return transitions;
+Advanced advance(State& state, const std::vector<Finding>& findings, std::int64_t for_ms, const Moment& moment) {
+    return Advancer(state, for_ms, moment).run(findings);
 }
 
 bool announce(State& state, const Silences& silences, const Moment& moment) {
     const std::size_t before = state.outbox.size();
+    const auto is_silenced = [&](const std::string& object) {
+        return state.connection.empty() || silenced_until_ms(silences, object) > moment.now_ms;
+    };
+    std::vector<Instance*> due;
+    std::size_t groups = 0;
     for (auto& [object, instance] : state.instances) {
-        if (!instance.is_firing || instance.is_announced || state.connection.empty()) continue;
-        if (silenced_until_ms(silences, object) > moment.now_ms) continue;
-        instance.is_announced = true;
-        state.outbox.push_back(make_message(state.alert, "firing", "[FIRING]", instance, moment));
+        const bool is_told = instance.told == Told::alone || instance.told == Told::in_summary;
+        if (!instance.is_firing || is_told || is_silenced(object)) continue;
+        due.push_back(&instance);
+        if (state.has_groups && !object.empty()) ++groups;
     }
-    return state.outbox.size() > before;
+    const bool is_storm = groups > 0 && !admit_alone(state, groups, moment.now_ms);
+    if (is_storm && state.summary.since_ms == 0) state.summary.since_ms = moment.now_ms;
+    for (Instance* instance : due) {
+        instance->told = is_storm && !instance->finding.object.empty() ? Told::in_summary : Told::alone;
+        if (instance->told == Told::alone)
+            state.outbox.push_back(firing_message(state.alert, *instance, moment));
+        else
+            note_change(state.summary.fired, instance->finding.object);
+    }
+    announce_summary(state, is_silenced(summary_object), moment);
+    return !due.empty() || state.outbox.size() > before;
 }
 
 std::size_t trim_outbox(State& state, std::int64_t now_ms) {
@@ -102,22 +250,6 @@ std::size_t trim_outbox(State& state, std::int64_t now_ms) {
     }
     state.outbox.erase(state.outbox.begin(), state.outbox.begin() + static_cast<std::ptrdiff_t>(dropped));
     return dropped;
-}
-
-Message test_message(const Moment& moment) {
-    return make_message("sys.test", "test", "[TEST]", {{"", "Alerts of Weirhouse arrive here."}, moment.now_ms},
-                        moment);
-}
-
-std::string body_for(const connection::Connection& webhook, const Message& message) {
-    if (webhook.alert_body.empty()) return message.body;
-    const OrderedJson members = json_or_null(message.body);
-    std::map<std::string, std::string> values;
-    for (const auto& member : members.items())
-        values[member.key()] = json_text(member.value());
-    values["action"] = values["state"] == R"("resolved")" ? R"("resolve")" : R"("trigger")";
-    const Result<std::string> body = connection::fill_alert_body(webhook, std::move(values));
-    return body ? body.value() : message.body;  // the settings were checked
 }
 
 }  // namespace weir::alert

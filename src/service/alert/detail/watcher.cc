@@ -17,6 +17,26 @@ constexpr std::int64_t send_retry_us_min = 250'000, send_retry_us_max = 60'000'0
 // A view that changes all the time is checked no more often than this, and with at most a fifth of the slot's time.
 constexpr std::int64_t check_gap_us_min = 250'000, check_gap_factor = 5;
 
+// Each write has the whole state. So one with many groups waits before the next, and adds some 128 KiB/s to the log.
+constexpr std::int64_t unpaced_state_bytes_max = 16 << 10, write_us_a_byte = 8;
+
+// Without texts and the names of groups, which can have values of events.
+void log_transitions(const State& state, const std::vector<Transition>& transitions) {
+    for (const bool fires : {false, true}) {
+        const obs::Level level = fires ? obs::Level::warning : obs::Level::info;
+        const char* const event = fires ? "alert_firing" : "alert_resolved";
+        std::int64_t groups = 0;
+        for (const Transition& change : transitions) {
+            if (change.fires != fires) continue;
+            if (change.object.empty() || find_built_in(state.alert) != nullptr)
+                obs::log(level, event, {{"alert", state.alert}, {"object", change.object}});
+            else
+                ++groups;
+        }
+        if (groups > 0) obs::log(level, event, {{"alert", state.alert}, {"groups", std::to_string(groups)}});
+    }
+}
+
 obs::Counter checks_counter(obs::Metrics& metrics, const char* result) {
     return metrics.counter("weir_alert_checks_total", "Queries of alerts that this node has run.",
                            {{"result", result}});
@@ -85,6 +105,7 @@ void Watcher::step() {
         }
         alert.state.alert = alert.definition ? alert.definition->said.name : alert.built_in->name;
         alert.state.connection = alert.definition ? alert.definition->said.connection : reloadable_.settings.to;
+        alert.state.has_groups = alert.definition && !alert.definition->said.each.empty();
     }
     if (is_built_in_due) check_built_in();
     finish_check();
@@ -178,14 +199,12 @@ void Watcher::watch_views() {
 }
 
 void Watcher::take(Tracked& alert, const std::vector<Finding>& findings, std::int64_t for_ms) {
-    for (const Transition& change : advance(alert.state, findings, for_ms, moment_)) {
-        alert.has_fired = true;
-        // Without the text, which can have values of events.
-        obs::log(change.fires ? obs::Level::warning : obs::Level::info,
-                 change.fires ? "alert_firing" : "alert_resolved",
-                 {{"alert", alert.state.alert}, {"object", change.finding.object}});
-    }
+    const Advanced advanced = advance(alert.state, findings, for_ms, moment_);
+    log_transitions(alert.state, advanced.transitions);
+    alert.has_fired = alert.has_fired || !advanced.transitions.empty();
     alert.is_dirty = true;
+    if (advanced.check_again_ms)
+        alert.check_at_us = std::min(alert.check_at_us, now_us_ + (*advanced.check_again_ms - moment_.now_ms) * 1000);
 }
 
 void Watcher::check_built_in() {
@@ -222,12 +241,7 @@ void Watcher::finish_check() {
         return;
     }
     (!findings->empty() && findings->front().is_failure ? checks_failed_ : checks_ok_).add();
-    const std::int64_t for_ms = check.definition.said.for_ms;
-    take(alert, *findings, for_ms);
-    for (const auto& [object, instance] : alert.state.instances) {
-        const std::int64_t left_ms = instance.since_ms + for_ms - moment_.now_ms;
-        if (!instance.is_firing) alert.check_at_us = std::min(alert.check_at_us, now_us_ + left_ms * 1000);
-    }
+    take(alert, *findings, check.definition.said.for_ms);
 }
 
 // The alert that has been due for longest goes first.
@@ -345,6 +359,7 @@ void Watcher::store(const std::string& name, Tracked& alert) {
     if (alert.is_gone() && alert.state.outbox.empty()) {
         if (logged.revision > 0) propose(alert, log::ObjectDrop{state_kind, name});
     } else if (text != logged.text) {
+        alert.write_at_us = now_us_ + (std::ssize(text) - unpaced_state_bytes_max) * write_us_a_byte;
         propose(alert, log::ObjectPut{state_kind, name, Revised{alert.revision + 1, "", std::move(text)}.body()});
     }
 }

@@ -451,6 +451,8 @@ Outcome perform(const Run& run, const sql::ChangeAlert& change) {
     // Nobody reads the warnings of its checks, so its author gets those that the text alone gives.
     if (const auto query = sql::rewrite_query(change.query, [](std::string_view) { return nullptr; }))
         outcome.summary.value().warnings = query.value().warnings;
+    for (const std::string& warning : result.value().warnings)
+        outcome.summary.value().warnings.push_back(warning);
     return outcome;
 }
 

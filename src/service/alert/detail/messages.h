@@ -1,0 +1,29 @@
+// The bodies of the messages that a webhook gets. No I/O.
+#pragma once
+
+#include "alert/detail/model.h"
+#include "connection/connection.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+namespace weir::alert {
+
+// When and where a change is noticed.
+struct Moment {
+    std::int64_t now_ms = 0;
+    std::string node, label;
+};
+
+Message firing_message(const std::string& alert, const Instance& instance, const Moment& moment);
+Message resolved_message(const std::string& alert, const Instance& instance, const Moment& moment);
+// Lists what has changed since the last one. It resolves the summary if `firing`, the number of its groups, is 0 and
+// the webhook knows the summary.
+Message summary_message(const std::string& alert, const Summary& summary, std::size_t firing, const Moment& moment);
+Message test_message(const Moment& moment);
+
+// What `webhook` gets. Its template is applied only now, because the log must not have its token.
+std::string body_for(const connection::Connection& webhook, const Message& message);
+
+}  // namespace weir::alert
