@@ -18,9 +18,12 @@ export interface ViewInfo {
   overflows?: f.Num; // DECIMAL results that became NULL
   expensive_changes?: f.Num; // that visited more than 1,000 rows each
   expensive_rows?: f.Num;
+  limit_used?: number | null; // 0 to 1; null: it keeps no state
+  nearest_limit?: string | null; // such as "10,000,000 keys"
   windows?: string | null; // tumble, hop or session; null: it has no window
   replacement_progress?: f.Num; // 0 to 1 while CREATE OR REPLACE builds the new definition
 }
+export const limitShare = (v: ViewInfo) => (Number(v.limit_used) < 0.001 ? "< 0.1 %" : f.percent(Number(v.limit_used), 1));
 export const kindOf = (v: Pick<ViewInfo, "kind">) => (v.kind === "stream" ? "derived stream" : (v.kind ?? "view"));
 // Windows that all groups share. A session belongs to one group.
 export const hasFixedWindows = (v: ViewInfo) => v.windows !== null && v.windows !== "session";

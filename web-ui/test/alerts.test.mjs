@@ -69,3 +69,54 @@ test("an alert is made from a sentence and its history; it fires, is silenced an
   noFaults(page);
   await page.context().close();
 });
+
+test("both forms write an alert for each group, and a group is silenced by itself", async () => {
+  const node = await Node.start();
+  await node.sql("CREATE STREAM cpu (ts TIMESTAMP, host TEXT, busy INTEGER, EVENT TIME ts MAX FUTURE 1h) RETAIN 30d");
+  await node.sql("CREATE MATERIALIZED VIEW cpu_1m AS SELECT window_start, host, max(busy) AS busy FROM TUMBLE(cpu, 1m) GROUP BY 1, 2");
+  // Today a is busy, b is not, and c has been silent for two hours. Last week all were calm.
+  const now = Date.now();
+  const events = [];
+  for (let back = -20; back < 200; back++) {
+    for (const host of ["a", "b", "c"]) {
+      if (host !== "c" || back > 120) events.push({ ts: now - back * minuteMs, host, busy: host === "a" ? 9 : 1 });
+      events.push({ ts: now - (back + 7 * 1440) * minuteMs, host, busy: 1 });
+    }
+  }
+  await node.ask("/v1/streams/cpu/events", { body: JSON.stringify(events) });
+  const fires = (name, hosts) => until(async () => (await node.sql(`SELECT object FROM sys.alerts WHERE name = '${name}' AND state = 'firing' ORDER BY 1`)).rows.join() === hosts, `${name} fires for ${hosts}`);
+
+  const page = await tab(`${node.url}/alerts`);
+  for (const [name, condition, limit, empty, hosts] of [["high", "above", "5", "fires", "a,c"], ["odd", "unusual", "300", "quiet", "a"]]) {
+    await page.getByRole("button", { name: "New alert" }).click();
+    await page.getByLabel("Groups").selectOption("host");
+    await page.getByLabel("Condition").selectOption(condition);
+    await page.getByLabel("Limit", { exact: true }).fill(limit);
+    await page.getByLabel("No rows").selectOption(empty);
+    await page.getByText("It would have fired once for a in the last 24 hours").waitFor();
+    await page.getByLabel("Group to preview").selectOption("b");
+    await page.getByText("It would not have fired for b").waitFor();
+    if (name === "odd") await looks(page, "alerts-each");
+    await page.getByLabel("Duration").selectOption("any time");
+    await page.getByLabel("Name").fill(name);
+    await page.getByRole("button", { name: "Save" }).click();
+    await fires(name, hosts);
+  }
+  await page.getByLabel("Silence high c").selectOption("1h");
+  await page.getByRole("row", { name: "high for c" }).getByText("silenced until").waitFor();
+  await page.getByLabel("Silence high a").waitFor();
+
+  for (const [name, is, hosts] of [["many", "above", "a,b"], ["few", "below", "c"]]) {
+    await page.getByRole("button", { name: "Alert on a stream" }).click();
+    const dialog = page.getByRole("dialog");
+    await dialog.getByLabel("One alert for each").selectOption({ label: "host" });
+    await dialog.getByRole("combobox", { name: "Is", exact: true }).selectOption({ label: is });
+    await dialog.getByLabel("Limit", { exact: true }).fill("400");
+    await dialog.getByLabel("Name").fill(name);
+    await dialog.getByText(is === "above" ? /this was so in 1 of the 1/ : /It watches each group/).waitFor();
+    await dialog.getByRole("button", { name: "Create the alert" }).click();
+    await fires(name, hosts);
+  }
+  noFaults(page);
+  await page.context().close();
+});

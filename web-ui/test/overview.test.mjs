@@ -5,12 +5,13 @@ import { everyLook, narrow, Node, noFaults, shot, startCluster, tab, until } fro
 const node = await Node.start();
 await node.sql("CREATE STREAM access (id TEXT, status INTEGER NOT NULL CHECK (status BETWEEN 100 AND 599), DEDUP KEY (id) WITHIN 1h)");
 await node.send("access", [...Array.from({ length: 900 }, (_, i) => ({ id: String(i % 600), status: 200 })), ...Array.from({ length: 20 }, (_, i) => ({ id: `b${i}`, status: 9999 }))]);
+await node.sql("CREATE ALERT rejected AS SELECT count(*) AS n FROM access_dead_letters");
 
 test("the overview, in every theme and size", async () => {
   await everyLook(`${node.url}/`, "overview", async (page) => {
     await page.locator(".headline.ok, .headline.warn").waitFor();
     await page.locator(".meter b", { hasText: "MiB" }).first().waitFor();
-    await page.locator(".attention li", { hasText: /access got 20 dead letters in the last hour\. Example: .*9999/ }).getByRole("link", { name: "Show dead letters" }).waitFor();
+    await page.locator(".attention li", { hasText: "rejected is firing: n=20" }).getByRole("link", { name: "Show alerts" }).waitFor();
     assert.deepEqual(await page.locator(".path .tile-name").allTextContents(), ["Ingest rate", "Ingest latency", "Visible to SQL after", "Complete in views after"]);
   });
 });
@@ -129,7 +130,7 @@ test("a source that fails and an alert that fires need attention, until they are
   await own.sql("CREATE ALERT any_order AS SELECT count(*) AS n FROM orders EVERY 100ms");
   const page = await tab(`${own.url}/`);
   const attention = page.getByRole("region", { name: "Needs attention" });
-  await page.getByText("The source drops is retrying.").waitFor();
+  await page.getByText("2 things need attention.").waitFor();
   await attention.getByText("is retrying: cannot open the folder").waitFor();
   await attention.getByText("any_order is firing: n=1").waitFor();
   await own.sql("PAUSE SOURCE drops");
@@ -139,8 +140,35 @@ test("a source that fails and an alert that fires need attention, until they are
   await page.context().close();
 });
 
+test("what needs attention follows the built-in alerts and their silences", async () => {
+  const own = await Node.start({ env: { WEIR_ALERTS_EVERY: "200ms" } });
+  await own.sql("CREATE STREAM logs (n INTEGER)");
+  // The chart's disk loses a GiB a minute, and the page draws no conclusion from that.
+  const first = (page) =>
+    page.route(/metrics\/history/, async (route) => {
+      const answer = await (await route.fetch()).json();
+      const series = answer.series.map((s) => ({ ...s, values: Array.from({ length: 10 }, (_, i) => (s.name === "disk_free_bytes" ? (54 - i) * 2 ** 30 : 0)) }));
+      await route.fulfill({ json: { ...answer, from_ms: Date.now() - 600_000, step_ms: 60_000, series } });
+    });
+  await own.sql("SILENCE ALERT sys.disk_space FOR 1h");
+  const page = await tab(`${own.url}/`, { first });
+  await page.getByText("45 GiB free").waitFor();
+  await page.getByText("Everything is working.").waitFor();
+  const item = page.locator(".attention li", { hasText: /Dead letters rise\. Stream logs rejected/ });
+  await until(async () => (await own.send("logs", [{ n: 1 }, ...Array(20).fill({ n: "x" })]), (await item.count()) > 0), "the built-in alert");
+  assert.equal(await item.getByRole("link", { name: "Show dead letters" }).getAttribute("href"), "/dead-letters?stream=logs");
+  await own.sql("CREATE ALERT hosts AS SELECT value AS host FROM json_each('[1,2,3]') EACH (host)");
+  await page.locator(".attention li", { hasText: "hosts is firing for 3 groups, such as host=1" }).waitFor();
+  await shot(page, "attention");
+  await own.sql("SILENCE ALERT sys.dead_letters ON 'logs' FOR 1h");
+  await item.waitFor({ state: "detached" });
+  noFaults(page);
+  await page.context().close();
+});
+
 test("a view that waits for a partition needs attention only if it withholds rows, and the headline agrees", async () => {
-  const node = await Node.start();
+  const node = await Node.start({ env: { WEIR_ALERTS_EVERY: "200ms" } });
+  await node.sql("SILENCE ALERT sys.disk_space FOR 1h");
   await node.sql("CREATE STREAM sales (shop TEXT, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 2 BY shop");
   const view = (name, emit) => node.sql(`CREATE MATERIALIZED VIEW ${name} AS SELECT window_start, count(*) AS n FROM TUMBLE(sales, 1h) GROUP BY 1 ${emit}`);
   await view("current", "");
@@ -150,8 +178,8 @@ test("a view that waits for a partition needs attention only if it withholds row
   await page.getByText("Everything is working.").waitFor();
   assert.equal(await page.locator(".attention").count(), 0);
   await view("complete", "EMIT FINAL");
-  await page.locator(".attention li", { hasText: /^complete waits for partition/ }).waitFor();
-  await page.getByText("The server works, but one thing needs attention.").waitFor();
+  await page.locator(".attention li", { hasText: /View complete withholds its rows/ }).waitFor();
+  await page.getByText("A view waits for a partition: complete.").waitFor();
   noFaults(page);
   await page.context().close();
 });

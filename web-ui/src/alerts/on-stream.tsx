@@ -30,12 +30,17 @@ function conditionOf(field: Fields, columns: Column[]): string | undefined {
   return `${column.isDeclared && column.kind === "number" || column.type === "BOOLEAN" ? column.sql : `CAST(${column.sql} AS REAL)`} ${field("comparison")} ${value}`;
 }
 
-// The parts of the query. Events count from their arrival, so that a sender's delay cannot hide them.
-function queryOf(field: Fields, condition: string) {
-  const matching = condition ? `count(*) FILTER (WHERE ${condition})` : "count(*)";
+// The parts of the query. Events count from their arrival, so that a sender's delay cannot hide them. A group without
+// events has no row, so a query that looks for too few of them takes its groups from the last day.
+function queryOf(field: Fields, condition: string, each: Column | undefined) {
   const isShare = field("measure") === "percent" && condition !== "";
+  const findsSilence = each !== undefined && !isShare && field("test") === "<";
+  const filter = findsSilence ? `_append_time >= ago('${field("window")}')${condition && ` AND (${condition})`}` : condition;
+  const matching = filter ? `count(*) FILTER (WHERE ${filter})` : "count(*)";
+  const group = each && ident(["events", "percent"].includes(each.name.toLowerCase()) ? `${each.name}_group` : each.name);
   return {
-    isShare,
+    findsSilence,
+    each: each && { sql: each.sql, name: group },
     items: isShare ? `round(100.0 * ${matching} / count(*), 2) AS percent, count(*) AS events` : `${matching} AS events`,
     having: `${isShare ? `${matching} * 100.0 / count(*)` : matching} ${field("test")} ${field("limit")}${isShare && Number(field("least")) > 1 ? ` AND count(*) >= ${field("least")}` : ""}`,
     from: (span: string) => `FROM ${ident(field("stream"))}\nWHERE _append_time >= ago('${span}')${field("among") && ` AND (${field("among")})`}`,
@@ -56,9 +61,15 @@ export function StreamAlertDialog({ stream, filter, done, close }: { stream?: st
 
   const query = useComputed(() => {
     const condition = conditionOf(field, loaded.data.value ?? []);
-    return condition === undefined || loaded.loading.value || !field("stream") || !isNumber(field("limit")) || !/^\d*$/.test(field("least")) ? undefined : queryOf(field, condition);
+    const each = loaded.data.value?.find((c) => c.path === field("each"));
+    return condition === undefined || loaded.loading.value || !field("stream") || !isNumber(field("limit")) || !/^\d*$/.test(field("least")) ? undefined : queryOf(field, condition, each);
   });
-  const pastSql = useComputed(() => query.value && `SELECT count(*), coalesce(sum(holds), 0) FROM (SELECT ${query.value.having} AS holds ${query.value.from("24h")} GROUP BY bucket(_append_time, '${field("window")}'))`);
+  const pastSql = useComputed(() => {
+    if (!query.value || query.value.findsSilence) return undefined;
+    const { having, from, each } = query.value;
+    const periodsOfGroups = `SELECT bucket(_append_time, '${field("window")}') AS period, ${having} AS holds ${from("24h")} GROUP BY 1${each ? `, ${each.sql}` : ""}`;
+    return `SELECT count(*), coalesce(sum(holds), 0) FROM (SELECT max(holds) AS holds FROM (${periodsOfGroups}) GROUP BY period)`;
+  });
   const past = useResource(async (signal) => {
     const statement = pastSql.value;
     await new Promise((later) => setTimeout(later, 400)); // until the typing pauses
@@ -70,14 +81,16 @@ export function StreamAlertDialog({ stream, filter, done, close }: { stream?: st
     need(conditionOf(field, columns) !== undefined, "Say which events match.");
     need(query.value, "Enter the limit as a number.");
     need(field("name"), "Enter a name.");
-    const { items, from, having } = query.value;
-    return [`CREATE ALERT ${ident(field("name"))} AS\nSELECT ${items}\n${from(field("window"))}\nHAVING ${having}\nEVERY 10s${field("for") && ` FOR ${field("for")}`}${field("to") && ` TO ${ident(field("to"))}`}`];
+    const { items, from, having, each, findsSilence } = query.value;
+    const select = each ? `SELECT ${each.sql === each.name ? each.sql : `${each.sql} AS ${each.name}`}, ${items}\n${from(findsSilence ? "24h" : field("window"))}\nGROUP BY 1` : `SELECT ${items}\n${from(field("window"))}`;
+    return [`CREATE ALERT ${ident(field("name"))} AS\n${select}\nHAVING ${having}\n${each ? `EACH (${each.name}) ` : ""}EVERY ${findsSilence ? "1m" : "10s"}${field("for") && ` FOR ${field("for")}`}${field("to") && ` TO ${ident(field("to"))}`}`];
   };
   return (
     <SqlDialog title="Alert on a stream" verb="Create the alert" fields={field} write={write} done={done} close={close}>
       <div class="fields">
         <Select label="Stream" name="stream" value={stream} of={streams} />
         <Field label="Only events where" name="among" placeholder="all, or path = '/cart'" />
+        <Select label="One alert for each" name="each" of={[["", "stream, as a whole"], ...columns.map((c) => [c.path, c.name] as const)]} />
       </div>
       <div class="fields">
         <Select label="An event matches if" name="column" value={filter ? "sql" : usual?.path} of={[["", "it arrives"], ...columns.map((c) => [c.path, c.name] as const), ["sql", "a SQL condition holds"]]} />
@@ -99,6 +112,7 @@ export function StreamAlertDialog({ stream, filter, done, close }: { stream?: st
       </div>
       <p role="status" class="dim">
         {past.error.value ? `The last 24 hours could not be checked: ${past.error.value.detail}`
+          : query.value?.findsSilence ? "It watches each group that had an event in the last 24 hours. A group that is silent for longer resolves."
           : windows === undefined ? "" : `In the last 24 hours, this was so in ${f.full(fired)} of the ${f.full(windows, "periods")} of ${f.period(f.durationMs(field("window")) ?? 0)} that had events.`}
       </p>
     </SqlDialog>

@@ -1,108 +1,85 @@
-// What needs attention: a sentence and a button for each thing.
+// What needs attention: a sentence and a button for each alert that fires. The page has no thresholds of its own.
 import { useSignal } from "@preact/signals";
-import { ident, quote, rows, useResource } from "../api.ts";
+import { rows } from "../api.ts";
 import * as f from "../format.ts";
-import { type History, now, spans } from "../history.ts";
-import { type Lagging, slowness } from "../lag.ts";
-import { Link, viewPath } from "../router.tsx";
-import type { StreamRow } from "../streams.ts";
+import { Link, streamPath, viewPath } from "../router.tsx";
 import { Icon, type IconName } from "../ui/icons.tsx";
-import { spanNow } from "../ui/span.tsx";
 
-interface Item {
-  icon: IconName;
-  subject: string;
-  text: string;
-  button: string;
-  to: string;
-}
-
-// A connector that is retrying or has stopped, or an alert that fires.
+// A user's alert has one for all its groups. A built-in alert has one for each object.
 export interface Fault {
-  kind: "sink" | "source" | "alert";
   name: string;
-  state: string;
+  about: string | null; // of a built-in alert
+  object: string | null;
+  objects: number;
   message: string | null;
 }
 
-// The built-in alerts that are left out repeat what the overview finds by itself.
-export const loadFaults = (signal: AbortSignal) => rows<Fault>(`SELECT 'sink' AS kind, name, state, error AS message FROM sys.sinks WHERE state IN ('retrying', 'stopped')
-UNION ALL SELECT 'source', name, state, error FROM sys.sources WHERE state IN ('retrying', 'stopped')
-UNION ALL SELECT 'alert', name || coalesce(' for ' || object, ''), state, message FROM sys.alerts WHERE state = 'firing' AND silenced_until IS NULL
-  AND name NOT IN ('sys.connector_failing', 'sys.dead_letters', 'sys.late_events', 'sys.view_lag', 'sys.view_stopped')`, { signal });
+// A failing connector and a stopped view are shown at once, although their alerts fire only after some checks.
+export const loadFaults = (signal: AbortSignal) => rows<Fault>(`WITH a AS MATERIALIZED (SELECT name, about, object, state, message, silenced_until FROM sys.alerts),
+failing AS (SELECT 'sys.connector_failing' AS alert, name, 'Sink ' || name || ' is ' || state || coalesce(': ' || error, '') AS message FROM sys.sinks WHERE state IN ('retrying', 'stopped')
+  UNION ALL SELECT 'sys.connector_failing', name, 'Source ' || name || ' is ' || state || coalesce(': ' || error, '') FROM sys.sources WHERE state IN ('retrying', 'stopped')
+  UNION ALL SELECT 'sys.view_stopped', name, name || ' has ' || state FROM sys.views WHERE state LIKE 'stopped%')
+SELECT name, about, min(object) AS object, count(*) AS objects, message FROM a WHERE state = 'firing' AND silenced_until IS NULL GROUP BY name, iif(about IS NULL, '', a.object)
+UNION ALL SELECT alert, (SELECT max(about) FROM a WHERE a.name = alert), name, 1, message FROM failing
+  WHERE NOT EXISTS (SELECT 1 FROM a WHERE a.name = alert AND (a.object = failing.name OR a.object IS NULL AND a.silenced_until IS NOT NULL))`, { signal })
+  .then((all) => all.sort((a, b) => Number(a.about === null) - Number(b.about === null) || a.name.localeCompare(b.name) || String(a.object).localeCompare(String(b.object))));
 
-export const stateInWords = ({ state }: Fault) => (state === "stopped" ? "has stopped" : `is ${state}`);
+const firesFor = ({ object, objects }: Fault) => `is firing${objects > 1 ? ` for ${f.full(objects, "groups")}` : object === null ? "" : ` for ${object}`}`;
+
+export const faultInWords = (fault: Fault) => (fault.about === null ? `The alert ${fault.name} ${firesFor(fault)}.` : `${fault.about}: ${fault.object}.`);
 
 // Cuts a long message, at the end of a word if one is near.
-const shortened = (message: string) => (message.length <= 200 ? message : `${message.slice(0, 200).replace(/\s\S{0,30}$/, "")}…`);
+const shortened = (message: string) => (message.length <= 240 ? message : `${message.slice(0, 240).replace(/\s\S{0,30}$/, "")}…`);
 
-function itemOf(fault: Fault): Item {
-  const text = `${stateInWords(fault)}${fault.message ? `: ${shortened(fault.message)}` : "."}`;
-  if (fault.kind === "alert") return { icon: "bell", subject: fault.name, text, button: "Show alerts", to: "/alerts" };
-  return { icon: "warn", subject: fault.name, text, button: `Show the ${fault.kind}`, to: "/connectors" };
+function nextStep({ name, object }: Fault): [icon: IconName, button: string, to: string] {
+  const subject = object ?? "";
+  switch (name) {
+    case "sys.disk_space":
+      return ["warn", "Show the largest streams", "/streams?sort=-bytes"];
+    case "sys.dead_letters":
+      return ["dead", "Show dead letters", `/dead-letters?stream=${encodeURIComponent(subject)}`];
+    case "sys.late_events":
+      return ["clock", "Show late rows", viewPath(subject, "late")];
+    case "sys.view_lag":
+      return ["clock", "Show the view", viewPath(subject, "windows")];
+    case "sys.view_stopped": case "sys.view_limit":
+      return ["warn", "Show the view", viewPath(subject)];
+    case "sys.stream_silent": case "sys.hot_partition":
+      return ["warn", "Show the stream", streamPath(subject)];
+    case "sys.connector_failing": case "sys.sink_lag": case "sys.sink_retention": case "sys.sink_dead_letters": case "sys.source_slot":
+      return ["warn", "Show connectors", "/connectors"];
+    case "sys.node_down": case "sys.no_majority": case "sys.damaged_data":
+      return ["warn", "Show the cluster", "/cluster"];
+    default:
+      return ["bell", "Show alerts", "/alerts"];
+  }
 }
 
 const shownMax = 5;
-const streamsAsked = 5; // for their dead letters: a query each
 
-async function deadLetters(stream: string, signal: AbortSignal): Promise<Item[]> {
-  const span = spanNow();
-  const sql = `SELECT count(*) AS n, max(message) AS example FROM ${ident(`${stream}_dead_letters`)} WHERE received_at >= ago(${quote(span)}) AND id NOT IN (SELECT id FROM sys.resent WHERE stream = ${quote(stream)}) GROUP BY reason ORDER BY 1 DESC`;
-  const item = (text: string): Item[] => [{ icon: "dead", subject: stream, text, button: "Show dead letters", to: `/dead-letters?stream=${encodeURIComponent(stream)}` }];
-  const reasons = await rows<{ n: number; example: string }>(sql, { signal, timeoutMs: 2000 }).catch(() => undefined);
-  if (!reasons) return item("has dead letters.");
-  const n = reasons.reduce((sum, r) => sum + r.n, 0);
-  return n === 0 ? [] : item(`got ${f.full(n, "dead letters")} in the last ${f.period(spans[span].ms).replace(/^1 /, "")}. Example: ${shortened(reasons[0]!.example)}`);
-}
-
-// Seconds until the disk is full at the pace of `history`; nothing if it does not fill, or it is too early to say.
-export function diskFullInS(history: History | undefined): number | undefined {
-  const free = history?.series.get("disk_free_bytes")?.values.filter((v): v is number => v !== null) ?? [];
-  const passedS = ((free.length - 1) * (history?.stepMs ?? 0)) / 1000;
-  return passedS >= 240 && free[0]! > free.at(-1)! ? (free.at(-1)! * passedS) / (free[0]! - free.at(-1)!) : undefined;
-}
-
-export const isDiskLow = (history: History | undefined) => (now("disk_free_bytes", history) ?? Infinity) < 1024 ** 3 || (diskFullInS(history) ?? Infinity) < 6 * 3600;
-
-// `isWhole`: the dead letters have been looked at.
-export function useAttention(streams: StreamRow[], views: Lagging[], faults: Fault[], history: History | undefined): { items: Item[]; isWhole: boolean } {
-  const withDead = streams.filter((s) => s.dead_lettered > 0).sort((a, b) => b.dead_lettered - a.dead_lettered);
-  const asked = useSignal("");
-  asked.value = withDead.slice(0, streamsAsked).map((s) => s.name).sort().join(" ");
-  const dead = useResource(async (signal) => (await Promise.all(asked.value.split(" ").filter(Boolean).map((name) => deadLetters(name, signal)))).flat(), 30_000);
-  const items: Item[] = [];
-  if (isDiskLow(history)) items.push({ icon: "warn", subject: "The disk", text: "will soon be full, and ingest stops then. Free some space or lower RETAIN.", button: "Show the largest streams", to: "/streams?sort=-bytes" });
-  items.push(...faults.map(itemOf));
-  for (const v of views) {
-    const why = slowness(v);
-    if (why) items.push({ icon: "warn", subject: v.name, text: `${why}.`, button: "Show the view", to: viewPath(v.name, v.state === "live" ? "windows" : "") });
-  }
-  items.push(...withDead.slice(0, streamsAsked).flatMap((s) => dead.data.value?.filter((item) => item.subject === s.name) ?? []));
-  if (withDead.length > streamsAsked) items.push({ icon: "dead", subject: f.full(withDead.length, "streams"), text: "have dead letters.", button: "Show these streams", to: "/streams?only=dead" });
-  for (const v of views.filter((v) => Number(v.late) > Number(v.seen) / 1000))
-    items.push({ icon: "clock", subject: v.name, text: `missed ${f.percent(Number(v.late), Number(v.seen))} of its events, which arrived after their window closed.`, button: "Show late rows", to: viewPath(v.name, "late") });
-  return { items, isWhole: dead.data.value !== undefined };
-}
-
-export function Attention({ items }: { items: Item[] }) {
+export function Attention({ faults }: { faults: Fault[] }) {
   const showsAll = useSignal(false);
-  if (items.length === 0) return null;
+  if (faults.length === 0) return null;
   return (
     <section class="panel attention" aria-label="Needs attention">
       <div class="panel-head">
         <h2>Needs attention</h2>
-        <span class="dim num">{items.length}</span>
+        <span class="dim num">{faults.length}</span>
         <span class="spring" />
-        {items.length > shownMax && <button type="button" class="button quiet small" onClick={() => (showsAll.value = !showsAll.value)}>{showsAll.value ? "Show fewer" : "Show all"}</button>}
+        {faults.length > shownMax && <button type="button" class="button quiet small" onClick={() => (showsAll.value = !showsAll.value)}>{showsAll.value ? "Show fewer" : "Show all"}</button>}
       </div>
       <ul>
-        {items.slice(0, showsAll.value ? undefined : shownMax).map((item) => (
-          <li key={`${item.to} ${item.subject}`}>
-            <Icon name={item.icon} />
-            <span><b>{item.subject}</b> {item.text}</span>
-            <Link to={item.to} class="button small">{item.button}</Link>
-          </li>
-        ))}
+        {faults.slice(0, showsAll.value ? undefined : shownMax).map((fault) => {
+          const [icon, button, to] = nextStep(fault);
+          const message = shortened(fault.message ?? "");
+          return (
+            <li key={`${fault.name} ${fault.object}`}>
+              <Icon name={icon} />
+              {fault.about === null ? <span><b>{fault.name}</b> {firesFor(fault)}{fault.objects > 1 ? ", such as" : ":"} {message}</span> : <span><b>{fault.about}.</b> {message}</span>}
+              <Link to={to} class="button small">{button}</Link>
+            </li>
+          );
+        })}
       </ul>
     </section>
   );

@@ -29,6 +29,7 @@ interface Alert {
 
 const tones: Record<Alert["state"], Tone> = { ok: "ok", pending: "warn", firing: "err" };
 const silences = ["1h", "1d", "7d", "365d"];
+const groupsShown = 20; // of each alert, until all are asked for
 const titleOf = (a: Alert) => (a.object === null ? a.name : `${a.name} ${a.object}`);
 const isQuietBuiltIn = (a: Alert) => a.statement === null && a.state === "ok" && a.silenced_until === null && a.undelivered === 0;
 
@@ -80,9 +81,14 @@ function List({ name, alerts, reload }: { name: string; alerts: Alert[]; reload:
     say(`${statement}: done`);
     reload();
   };
-  const silence = (a: Alert, span: string) => {
+  const showsAll = useSignal(false);
+  const counts = new Map<string, number>();
+  const first = alerts.filter((a) => counts.set(a.name, (counts.get(a.name) ?? 0) + 1).get(a.name)! <= groupsShown || a.object === null);
+  // `choice` is a duration, with "all " before it for the whole alert.
+  const silence = (a: Alert, choice: string) => {
+    const span = choice.replace("all ", "");
     refusal.value = "";
-    run(`SILENCE ALERT ${ident(a.name)}${a.object === null ? "" : ` ON ${quote(a.object)}`} FOR ${span}`)
+    run(`SILENCE ALERT ${ident(a.name)}${a.object === null || span !== choice ? "" : ` ON ${quote(a.object)}`} FOR ${span}`)
       .catch((e: unknown) => (refusal.value = `Nothing was changed: ${e instanceof Problem ? e.detail : String(e)}`));
   };
   const dropped = dropping.value;
@@ -93,11 +99,11 @@ function List({ name, alerts, reload }: { name: string; alerts: Alert[]; reload:
         <table class="table cards alerts">
           <thead><tr><th>State</th><th>Alert</th><th>Since ({f.zoneName()})</th><th>Notifies</th><th>Actions</th></tr></thead>
           <tbody>
-            {alerts.map((a) => (
+            {(showsAll.value ? alerts : first).map((a) => (
               <tr key={titleOf(a)}>
                 <td><Status tone={tones[a.state]}>{a.state}</Status></td>
                 <td class="alerts-text whole">
-                  {a.about === null ? <b>{a.name}</b> : <>{a.about}{a.object !== null && <>: <b>{a.object}</b></>} <span class="dim">{a.name}</span></>}
+                  {a.about === null ? <><b>{a.name}</b>{a.object !== null && <> for <b>{a.object}</b></>}</> : <>{a.about}{a.object !== null && <>: <b>{a.object}</b></>} <span class="dim">{a.name}</span></>}
                   {a.message && <div class="alerts-message">{a.message}</div>}
                   {a.undelivered > 0 && a.delivery_error && <div><Status tone="warn">{f.full(a.undelivered, "messages")} not delivered: {a.delivery_error}</Status></div>}
                 </td>
@@ -111,6 +117,7 @@ function List({ name, alerts, reload }: { name: string; alerts: Alert[]; reload:
                     <select aria-label={`Silence ${titleOf(a)}`} value="" onChange={(e) => silence(a, e.currentTarget.value)}>
                       <option value="" disabled>Silence</option>
                       {silences.map((span) => <option key={span} value={span}>for {f.period(f.durationMs(span)!)}</option>)}
+                      {a.object !== null && <optgroup label="The whole alert">{silences.map((span) => <option key={span} value={`all ${span}`}>for {f.period(f.durationMs(span)!)}</option>)}</optgroup>}
                     </select>
                   )}
                   {a.statement !== null && may("admin") && (
@@ -125,6 +132,7 @@ function List({ name, alerts, reload }: { name: string; alerts: Alert[]; reload:
           </tbody>
         </table>
       </Wide>
+      {first.length < alerts.length && <p class="pad"><button type="button" class="button small" onClick={() => (showsAll.value = !showsAll.value)}>{showsAll.value ? "Show fewer" : `Show ${f.full(alerts.length - first.length)} more`}</button></p>}
       {dropped && (
         <Danger title={`Drop ${dropped}`} text={`DROP ALERT ${ident(dropped)}`} name={dropped} verb="Drop" close={() => (dropping.value = undefined)} run={() => run(`DROP ALERT ${ident(dropped)}`)}>
           <p>If it is firing, its webhook is told that it has resolved.</p>

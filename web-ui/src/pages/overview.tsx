@@ -6,7 +6,7 @@ import * as f from "../format.ts";
 import { type History, historyPath, loadHistory, now, spans, usePresent } from "../history.ts";
 import { type Lagging, loadLags } from "../lag.ts";
 import { socketBlocked } from "../live.ts";
-import { Attention, diskFullInS, type Fault, isDiskLow, loadFaults, stateInWords, useAttention } from "../overview/attention.tsx";
+import { Attention, type Fault, faultInWords, loadFaults } from "../overview/attention.tsx";
 import { type Edge, inOrder, loadEdges, Tree, useGraph } from "../pipeline/tree.tsx";
 import { Link, streamPath } from "../router.tsx";
 import { busiestFirst, everyMs, isSilent, lastEvent, loadStreams, rateOf, type StreamRow } from "../streams.ts";
@@ -44,19 +44,18 @@ function Body({ list }: { list: StreamRow[] }) {
   const past = useResource((s) => loadHistory(spanNow(), shownSeries, s), () => spans[spanNow()].everyMs);
   const views = useResource(loadLags, 4_000).data.value;
   const edges = useResource(loadEdges, list.length > 1000 ? 30_000 : 4_000).data.value;
-  const faults = useResource(loadFaults, 5_000).data.value ?? [];
+  const faults = useResource(loadFaults, 5_000).data.value;
   const history = past.data.value;
   // A key for some streams cannot read the server's metrics. It sees what the counters of its streams tell.
   const isLimited = past.error.value?.status === 403;
-  const { items, isWhole } = useAttention(list, views ?? [], faults, history);
   return (
     <>
-      <Health list={list} faults={faults} troubles={isWhole ? items.length : undefined} history={history} isLimited={isLimited} />
+      <Health list={list} faults={faults} history={history} isLimited={isLimited} />
       <Path list={list} history={history} views={views} isLimited={isLimited} />
-      <Attention items={items} />
+      <Attention faults={faults ?? []} />
       {edges && views && <TopPipelines edges={edges} list={list} views={views} />}
       <TopStreams list={list} since={isLimited ? 0 : history && (history.times[0] ?? Date.now())} />
-      {history && <Machine list={list} history={history} />}
+      {history && <Machine list={list} history={history} faults={faults ?? []} />}
     </>
   );
 }
@@ -65,8 +64,8 @@ const valuesOf = (history: History | undefined, name: string) => history?.series
 const sum = (values: (number | null)[]) => values.reduce<number>((a, b) => a + (b ?? 0), 0);
 const measuredRate = (list: StreamRow[]) => (list.some((s) => rateOf(s.name) !== null) ? sum(list.map((s) => rateOf(s.name))) : null);
 
-// One sentence: is all well, and if not, what is not. `troubles`: how many things need attention, once that is known.
-function Health({ list, faults, troubles, history, isLimited }: { list: StreamRow[]; faults: Fault[]; troubles: number | undefined; history: History | undefined; isLimited: boolean }) {
+// One sentence: is all well, and if not, what is not. `faults` is undefined until they are loaded.
+function Health({ list, faults, history, isLimited }: { list: StreamRow[]; faults: Fault[] | undefined; history: History | undefined; isLimited: boolean }) {
   const ready = useResource(async (s) => {
     const answer = await ask("/readyz", { signal: s });
     return { ok: answer.ok, text: answer.ok ? "" : await answer.text() };
@@ -93,9 +92,9 @@ function Health({ list, faults, troubles, history, isLimited }: { list: StreamRo
   } else if (lag > 1000) {
     tone = "warn";
     head = `SQL and views lag ${f.count(lag)} entries behind ingest.`;
-  } else if (faults[0]) {
+  } else if (faults?.[0]) {
     tone = "warn";
-    head = `The ${faults[0].kind} ${faults[0].name} ${stateInWords(faults[0])}.`;
+    head = faults.length === 1 ? faultInWords(faults[0]) : `${f.full(faults.length)} things need attention.`;
   } else if (isAlarming(dead, received)) {
     tone = "warn";
     // A count made of rates is not exact, and a share of few events alarms for nothing.
@@ -103,12 +102,9 @@ function Health({ list, faults, troubles, history, isLimited }: { list: StreamRo
   } else if (socketBlocked.value) {
     tone = "warn";
     head = "The server works, but this page gets no live updates.";
-  } else if (!ready.data.value || !cluster.value || troubles === undefined) {
+  } else if (!ready.data.value || !cluster.value || !faults) {
     tone = "off";
     head = "";
-  } else if (troubles > 0) {
-    tone = "warn";
-    head = `The server works, but ${troubles === 1 ? "one thing needs" : `${troubles} things need`} attention.`;
   }
   const streams = list.length === 1 ? "one stream" : `${f.count(list.length)} streams`;
   const flow = isLimited ? `This key can see ${streams}.`
@@ -255,15 +251,15 @@ function Outcome({ list }: { list: StreamRow[] }) {
   );
 }
 
-function Machine({ list, history }: { list: StreamRow[]; history: History }) {
+function Machine({ list, history, faults }: { list: StreamRow[]; history: History; faults: Fault[] }) {
   const limit = useResource((signal) => rows<{ value: string }>("SELECT value FROM sys.config WHERE key = 'limits.memory'", { signal })).data.value?.[0]?.value;
   const free = now("disk_free_bytes", history), memory = now("memory_bytes", history), cores = now("cpu_cores", history);
   const used = sum(list.map((s) => Number(s.stored_bytes))) + (now("wal_bytes_in_use", history) ?? 0);
-  const fullInS = diskFullInS(history) ?? Infinity;
+  const isDiskLow = faults.some((fault) => fault.name === "sys.disk_space" && fault.object === cluster.value?.node);
   const peak = Math.max(cores ?? 0, ...valuesOf(history, "cpu_cores").map((v) => v ?? 0));
   return (
     <section class="machine" aria-label="Resources of this node">
-      <Meter name="Disk" value={`${f.bytes(free)} free`} of={used / (used + (free ?? Infinity))} bad={isDiskLow(history)} note={`events and the WAL take ${f.bytes(used)}${fullInS < 30 * 86_400 ? `; full in ${f.seconds(fullInS)} at this pace` : ""}`} />
+      <Meter name="Disk" value={`${f.bytes(free)} free`} of={used / (used + (free ?? Infinity))} bad={isDiskLow} note={`events and the WAL take ${f.bytes(used)}`} />
       <Meter name="Memory" value={f.bytes(memory)} of={(memory ?? 0) / (f.sizeBytes(limit ?? "") ?? Infinity)} note={`limit for caches and queues: ${f.bytes(f.sizeBytes(limit ?? ""))}`} />
       <Meter name="CPU" value={f.withUnit(cores, "cores")} of={(cores ?? 0) / Math.max(1, Math.ceil(peak))} note={`peak: ${f.withUnit(peak, "cores")}`} />
     </section>

@@ -13,7 +13,7 @@ import { Empty, Nowhere, Shown } from "../ui/states.tsx";
 import { Says, Tile, Time } from "../ui/values.tsx";
 import { Rows } from "../view/rows.tsx";
 import { Windows } from "../view/windows.tsx";
-import { about, type Definition, hasFixedWindows, kindOf, loadStanding, openCount, readDefinition, reason, serverNow, type Standing, standing } from "../views.ts";
+import { about, type Definition, hasFixedWindows, kindOf, limitShare, loadStanding, openCount, readDefinition, reason, serverNow, type Standing, standing } from "../views.ts";
 
 const tabs = { "": "Rows", windows: "Windows", late: "Late rows", definition: "Definition" } as const;
 
@@ -101,6 +101,7 @@ function Numbers({ s }: { s: Standing }) {
       <Tile name="State" value={is.word} note={`${f.full(v.seen, "events")} seen`} tone={is.tone === "ok" ? "" : is.tone} />
       <Tile name={v.kind === "stream" ? "Events written" : "Rows"} value={f.count(v.rows)} note={`from ${f.full(v.windowed, "events")}`} />
       <Tile name="Filtered out" value={f.count(v.filtered)} note="of the events seen, by WHERE" />
+      {v.nearest_limit && <Tile name="Limit used" value={limitShare(v)} note={`of ${v.nearest_limit}`} />}
       {Number(v.unmatched) > 0 && <Tile name="Unmatched" value={f.count(v.unmatched ?? 0)} note="found no row in a joined table" />}
       {Number(v.overflows) > 0 && <Tile name="Overflows" value={f.count(v.overflows ?? 0)} note="results above 1,000 digits became NULL" tone="warn" />}
       {Number(v.expensive_changes) > 0 && <Tile name="Expensive changes" value={f.count(v.expensive_changes ?? 0)} note={`visited ${f.full(v.expensive_rows ?? 0, "rows")}`} tone="warn" />}

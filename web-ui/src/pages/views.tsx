@@ -8,7 +8,7 @@ import { cliOf, Copy, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { useSteady } from "../ui/steady.ts";
 import { Count, Name, Says, Status, Time } from "../ui/values.tsx";
-import { about, countOpen, hasFixedWindows, kindOf, loadViews, openCount, serverNow, standing, type ViewInfo } from "../views.ts";
+import { about, countOpen, hasFixedWindows, kindOf, limitShare, loadViews, openCount, serverNow, standing, type ViewInfo } from "../views.ts";
 
 const marksSql = "SELECT view, min(watermark) AS watermark, count(*) - count(watermark) AS without FROM sys.watermarks GROUP BY view";
 const windowsSql = `SELECT v.name AS view, (${countOpen("v.name")}) AS open FROM sys.views v`;
@@ -68,7 +68,7 @@ function List({ list }: { list: Looked[] }) {
       <section class="panel" ref={box}>
         <table class="table cards views">
           <thead>
-            <tr><th>View</th><th>State</th><th class="right">Rows</th><th class="right">Events counted</th><th class="right">Late</th><th>Watermark</th><th class="right">Open windows</th></tr>
+            <tr><th>View</th><th>State</th><th class="right">Rows</th><th class="right">Events counted</th><th class="right">Late</th><th>Watermark</th><th class="right">Open windows</th><th class="right">Limit used</th></tr>
           </thead>
           <tbody>
             {steady.map((v) => <Row key={v.name} v={v} />)}
@@ -117,6 +117,7 @@ function Row({ v }: { v: Looked }) {
         )}
       </td>
       <td class="right num" data-name="open windows">{hasFixedWindows(v) ? openCount(v.open) : "–"}</td>
+      <td class="right num" data-name="limit used" title={v.nearest_limit ? `of ${v.nearest_limit}` : undefined}>{v.nearest_limit ? limitShare(v) : "–"}</td>
     </tr>
   );
 }
