@@ -253,6 +253,53 @@ def check_tokenizers():
         fail("tests/tidy/tidy.py", f"TOKENIZERS lists {name}, which calls no tokenizer: remove it")
 
 
+# The files that may search the text of an error, and whose text it is. SQLite's messages go into the table of
+# store/sqlite_reasons.cc.
+ERROR_TEXT_READERS = {
+    "engine/query/explain.cc": "the column `detail` of SQLite's query plans",
+    "engine/query/view_joins.cc": "the column `detail` of SQLite's query plans",
+    "service/target/sinks/mongo.cc": "MongoDB's messages",
+    "service/connect/detail/copies.cc": "any stored error, for the values that a DELETE erases",
+    "service/connect/worker/job.cc": "stored refusals, whose format marks a warning only by its first word",
+}
+
+
+def error_text_searches(code):
+    """The matches in `code`, which has no comments and only empty strings, that search or compare an error's text."""
+    names = r"\b(?:detail|error|failure|fault|why|refusal|problem(?:\.|->)message)"
+    text = rf"(?:{names}\b(?!::)|\b\w*error\w*(?:\(\))?(?:\.|->)message\b)"
+    search = r"(?:r?find|starts_with|ends_with|contains|compare)"
+    aliases = re.findall(r"\b(?:string|string_view|auto)&? (\w+) ?[=({] ?[\w.()>-]*(?:\.|->)detail\)?;", code)
+    patterns = [
+        rf"{text}\)?(?:\.substr\([^;]*?\))?\.{search}\((?!\s*'\\n')",  # the first line of an error may be cut off
+        r'\b(?:detail|failure|problem(?:\.|->)message)\s*[=!]=\s*(?:""|concat\()|""\s*[=!]=\s*[\w.()>-]*\bdetail\b',
+        r'\bmessage\.find\(""\)\s*[=!]=\s*[\w:.]*npos',
+        r"\b(?:same_\w+|starts_with\w*|ends_with\w*|contains\w*|has_word|search|regex_\w+|strstr|\w+Match)"
+        r"\([^;(){}]*(?:\(\)[^;(){}]*)*(?:\.|->)detail\b",
+    ] + [rf"\b{alias}\.{search}\(" for alias in aliases]
+    return re.finditer("|".join(patterns), code)
+
+
+def check_error_text():
+    """Code tells errors apart by their reason, because their text may quote the user and may be reworded."""
+    for example in ('e.error().detail.find("")', 'error.detail == ""', 'same_word(r.error().detail, x)',
+                    'std::string_view(e.detail).ends_with(x)', 'problem.message.starts_with("")',
+                    'const std::string& s = e.detail; s.find("")'):
+        if not any(error_text_searches(example)):
+            fail("tests/tidy/tidy.py", f"does not see the search in {example}")
+    searching = set()
+    for path in sorted(glob.glob(os.path.join(SRC, "**", "*.[ch]*"), recursive=True)):
+        name = os.path.relpath(path, SRC)
+        code = strip_comments_and_strings(read(path)) if name.endswith((".h", ".cc")) else ""
+        for match in error_text_searches(code):
+            searching.add(name)
+            if name not in ERROR_TEXT_READERS:
+                fail(f"src/{name}:{code.count(chr(10), 0, match.start()) + 1}",
+                     "searches the text of an error: give the error a Reason (base/reason.h), and compare that")
+    for name in sorted(ERROR_TEXT_READERS.keys() - searching):
+        fail(f"src/{name}", "searches no error's text any more: remove it from ERROR_TEXT_READERS")
+
+
 def check_map(cmake):
     for group in GROUPS:
         page = f"src/{group}/README.md"
@@ -374,7 +421,7 @@ def main():
     failed = int(bool(failures))
     for check in (lambda: check_sources(cmake), lambda: check_files(cmake), lambda: check_map(cmake),
                   check_tokenizers,
-                  lambda: check_tests_mirror(cmake), check_rules, check_top_level, check_format):
+                  lambda: check_tests_mirror(cmake), check_rules, check_error_text, check_top_level, check_format):
         before = len(failures)
         skipped += check() or 0
         checks += 1
