@@ -72,10 +72,12 @@ def wait_for_each(conditions: dict[str, Callable[[], object]], seconds: float, d
 
 
 def outlives_silence(server: Server, relays: list[SilentRelay], write: Callable[[int], object],
-                     counts: dict[str, Callable[[], int]], silence: Callable[[], object] = lambda: None) -> None:
+                     counts: dict[str, Callable[[], int]], silence: Callable[[], object] = lambda: None,
+                     also: dict[str, Callable[[], object]] | None = None) -> None:
     """write(n) gives each connector one more row, and `counts` says by its name how many it has passed on.
 
     `relays` go silent for open and new connections. `silence` is called at the same time, for other relays.
+    The conditions in `also` must become true while the connectors lag.
     """
     def connectors() -> dict[str, list[Any]]:
         return {name: rest for name, *rest in server.sql(CONNECTORS)}
@@ -95,7 +97,7 @@ def outlives_silence(server: Server, relays: list[SilentRelay], write: Callable[
         relay.silence(also_new=True)
     silence()
     write(2)
-    wait_for_each({name: functools.partial(lags, name) for name in counts}, LAG_WITHIN, connectors)
+    wait_for_each({name: functools.partial(lags, name) for name in counts} | (also or {}), LAG_WITHIN, connectors)
     for relay in relays:
         relay.silences_new = False
     wait_for_rows(2)

@@ -37,7 +37,7 @@ def test_silence_shows_as_lag_and_each_kind_of_connector_recovers() -> None:
         kafka = enter(KafkaServer(env={"WEIR_KAFKA_ADVERTISE": to_leader.address}))
         to_kafka.upstream = to_leader.upstream = int(kafka.kafka.split(":")[1])
         s3 = f"s3://weir@lake/%s?region=us-east-1&endpoint={to_store.url}"
-        server = enter(Server(env={"WEIR_ARCHIVE_TO": "vault", **settings(
+        server = enter(Server(env={"WEIR_ARCHIVE_TO": "vault", "WEIR_ALERTS_LAG": "5s", **settings(
             folder, pg=postgres_url(to_postgres), pg_open=postgres_url(to_open), pg_wal=postgres_url(to_wal),
             redis=f"redis://{to_redis.address}", hook=(to_hook.url, hook.url[1]), kafka=f"kafka://{to_kafka.address}",
             lake=(s3 % "lake", store.secrets["weir"]), vault=(s3 % "vault", store.secrets["weir"]))}))
@@ -78,9 +78,14 @@ def test_silence_shows_as_lag_and_each_kind_of_connector_recovers() -> None:
             to_open.silence()
             to_wal.silence(containing=b"replication")
 
+        def is_behind() -> bool:
+            return server.sql("SELECT DISTINCT health FROM sys.health WHERE name IN ('of_pg', 'of_s3')") == [["behind"]]
+
         # Kafka's bootstrap address goes on answering. Only the partition's leader is silent.
-        outlives_silence(server, [to_postgres, to_redis, to_hook, to_store, to_leader], write, counts, silence_some)
+        outlives_silence(server, [to_postgres, to_redis, to_hook, to_store, to_leader], write, counts, silence_some,
+                         also={"health": is_behind})
         wait_for_state(server, "running")
+        assert server.sql("SELECT name FROM sys.health WHERE health <> 'current'") == []
         becomes(lambda: server.sql("SELECT lag_ms FROM sys.archive"), [[0]], "the archive's lag")
 
 

@@ -144,7 +144,9 @@ struct SourceFaults::Connector {
     void add_faults(const catalog::CatalogSnapshot& present, std::int64_t lag_ms_max,
                     std::vector<Fault>& faults) const {
         const Definition& source = *definition.value;
-        const std::int64_t lag_ms = progress.value->slot.lag_ms;
+        const std::int64_t stalled_since_ms = progress.value->stalled_since_ms;
+        const std::int64_t lag_ms = progress.value->slot.lag_ms +
+                                    (stalled_since_ms == 0 ? 0 : progress.object->updated_at_ms - stalled_since_ms);
         const SourceView view{source, definition.object->updated_at_ms, *progress.value,
                               lag_ms > lag_ms_max ? progress.object->updated_at_ms - lag_ms : 0,
                               apply::is_held(*present.objects)};

@@ -235,7 +235,7 @@ Error Runner::serve(News& news) {
     std::int64_t stalls_at_us = INT64_MAX;
     const Channel channel(child.socket(), [&] {
         if (parts_.clock.monotonic_us() >= stalls_at_us) {
-            stalls_at_us = INT64_MAX;
+            stalls_at_us = parts_.clock.monotonic_us() + stalled_after_us;
             if (!note_stall()) return true;
         }
         if (table_revision() != revision) return true;  // the next run has its new columns
@@ -264,11 +264,13 @@ Error Runner::serve(News& news) {
     }
 }
 
+// It is repeated while the stall lasts, because health follows from the log alone, and not from the clock.
 Status Runner::note_stall() {
+    stalled_.clear();
     for (const Definition& connector : definitions_) {
         Progress progress = progress_of(connector);
-        if (connector.is_paused || progress.stalled_since_ms != 0) continue;
-        progress.stalled_since_ms = worked_at_ms_;
+        if (connector.is_paused || progress.state != ConnectorState::running) continue;
+        if (progress.stalled_since_ms == 0) progress.stalled_since_ms = worked_at_ms_;
         TRY(commit(next_section(connector.id, progress_part, encode_progress(progress))));
         stalled_.push_back(&connector);
     }
