@@ -157,7 +157,7 @@ def test_postgres_changes_a_sqlstate_does_not_depend_on_the_text_that_an_error_q
                                 ("SELECT n FROM s AS x 'too deeply'", "42601"),
                                 ("SELECT n FROM s FOR UPDATE", "0A000"),
                                 ("INSERT INTO s VALUES (1, 'a: NOT NULL, but b')", "23514"),
-                                ("SELECT * FROM generate_series(now(), now(), interval '1 day', 'x')", "22023"),
+                                ("INSERT INTO s SELECT 1, 'a' FROM generate_series(now(), now(), '1d', 'x')", "22023"),
                                 ("DELETE FROM s WHERE absent(n)", "42883"),
                                 ("CREATE STREAM u (n INTEGER CHECK (_offset > 0))",
                                  "42703 CHECK of column n: _offset cannot be read here")):
