@@ -413,6 +413,16 @@ def test_apply_describes_one_shard_through_any_node():
         assert applies(second, view) == ["create large"]
 
 
+def test_keep_history_accepts_a_group_by_that_was_only_reformatted():
+    view = "MATERIALIZED VIEW v AS SELECT window_start, {} AS k, count(*) AS n FROM TUMBLE(s, 1h) GROUP BY 1, 2"
+    with Server() as server:
+        server.sql("CREATE STREAM s (a INTEGER, b INTEGER)")
+        server.sql("CREATE " + view.format("a - b - 1"))
+        status, _, answer = server.sql_answer(f"CREATE OR REPLACE {view.format('a - (b - 1)')} KEEP HISTORY")
+        assert status == 409 and b"the same GROUP BY" in answer, answer
+        server.sql(f"CREATE OR REPLACE {view.format('(a - b) - 1')} KEEP HISTORY")
+
+
 def test_apply_finds_nothing_to_do_after_an_sql_formatter():
     script = SHOP + EVERY_KIND + """
         CREATE MATERIALIZED VIEW live AS SELECT note, sum(CAST(cents AS REAL)), count(*) AS n FROM orders
@@ -431,6 +441,7 @@ def test_apply_finds_nothing_to_do_after_an_sql_formatter():
                            "5m) GROUP BY 1, 2", "5m) GROUP BY 1, 2)")
         for same in (in_lower_case(script), formatted):
             assert apply(server, same, "--dry-run")[:2] == (0, [])
-        changed = edited(formatted, "::float8", "::integer", "NULLS LAST", "NULLS FIRST", "(n == 0)", "(n <> 0)")
-        assert {step["name"]: step["action"] for step in apply(server, changed, "--dry-run")[1]} == {
-            "live": "refused", "ranked": "rebuild", "tags": "alter"}
+        changed = edited(formatted, ") AND (note", ") OR (note", "NULLS LAST", "NULLS FIRST", "n > 0", "n >= 0")
+        changes = apply(server, changed, "--dry-run")[1]
+        assert {step["name"]: step["action"] for step in changes} == {
+            "live": "refused", "ranked": "rebuild", "copy": "alter"}, changes

@@ -199,6 +199,22 @@ TEST_CASE("same definition: a row view is compared by its query") {
     CHECK(difference_of_views("(SELECT count(*) AS n FROM s)", "SELECT count(*) n FROM s FROM NOW") == rows);
 }
 
+TEST_CASE("same definition: the tree chooses the engine of a view, whatever the spelling") {
+    const auto is_row_view = [](const std::string& query) {
+        const auto view = create_statement<CreateView>("CREATE MATERIALIZED VIEW v AS " + query);
+        CHECK(stored_view(definition(view)).value().is_row_view == view.is_row_view);
+        return view.is_row_view;
+    };
+    CHECK_FALSE(is_row_view("select count(*) as now from s where now > ago"));
+    CHECK_FALSE(is_row_view("SELECT count(*) FROM s WHERE a = '(SELECT now())'"));
+    CHECK(is_row_view("select count(*) from s where ts > NOW() - 1h"));
+    CHECK(is_row_view("SELECT count(*) FROM s WHERE ts > CURRENT_TIMESTAMP"));
+    CHECK(is_row_view("SELECT count(*) FROM s WHERE a IN (select a from t)"));
+    CHECK(is_row_view("SELECT count(*) AS n FROM TUMBLE(s, 1h) GROUP BY window_start ORDER BY n LIMIT 3"));
+    CHECK(is_row_view("(SELECT a FROM t) UNION ALL (SELECT a FROM u)"));
+    CHECK(is_row_view("SELECT a FROM t"));
+}
+
 TEST_CASE("same definition: derived streams and tables") {
     check_spellings({{"SELECT a, n::real AS n FROM s", "select (a) a, cast(n as real) n from S retain 1d from now"},
                      {"SELECT a AS A, n::real AS n FROM s"},

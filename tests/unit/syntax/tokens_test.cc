@@ -107,3 +107,16 @@ TEST_CASE("sizes") {
     CHECK(format_size(50'000'000'000) == "50GB");
     CHECK(format_size(65'536) == "64KiB");
 }
+
+TEST_CASE("the first word, the names and the parameters of a text that does not parse") {
+    const std::string_view text = "/* a */ Select \"b\" 'c ?1' ?2 -- d\n $e ((";
+    CHECK(first_word(text) == "Select");
+    CHECK(first_word(" -- a").empty());
+    REQUIRE(names_in(text).size() == 2);
+    CHECK(token_value(names_in(text)[1]) == "b");
+    REQUIRE(parameters_in(text).size() == 2);
+    CHECK(parameters_in(text)[0].text == "?2");
+    CHECK(only_token(" 'a b' -- c").value_or(Token()).text == "'a b'");
+    CHECK_FALSE(only_token(text).has_value());
+    CHECK_FALSE(only_token("").has_value());
+}
