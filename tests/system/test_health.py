@@ -92,7 +92,8 @@ def test_health_a_stopped_mirror_is_named_wherever_its_rows_are_read():
         for query in page, "SELECT * FROM plain", "SELECT count(*) FROM other, (SELECT * FROM DOUBLED)":
             got = answer(server, query)
             assert (got["health"], got["warnings"]) == ("stopped", [message]) and "behind" not in got, query
-        for query in "SELECT * FROM other LIMIT 1", "WITH doubled AS (SELECT 1) SELECT * FROM doubled", "DESCRIBE plain":
+        for query in ("SELECT * FROM other LIMIT 1", "WITH doubled AS (SELECT 1) SELECT * FROM doubled",
+                      "DESCRIBE doubled"):
             assert warnings(server, query) == [], query
         streamed = "SELECT value FROM doubled, generate_series(1, 300000)"
         for form, query in ("csv", page), ("ndjson", page), ("parquet", page), ("csv&max_rows=300000", streamed):
@@ -148,11 +149,12 @@ def test_health_a_paused_source_is_behind_and_a_dropped_column_concerns_only_its
 
         t.there("ALTER TABLE orders DROP COLUMN discount; INSERT INTO orders VALUES (3, 30)")
         becomes(lambda: unhealthy(server), {"orders": "incomplete", "rebates": "incomplete"}, "the dropped column")
-        for query in ("SELECT n FROM rebates", "SELECT * FROM orders LIMIT 1", 'SELECT discount FROM "orders (changes)"',
-                      "SELECT o.id FROM orders o ORDER BY o.Discount"):
+        for query in ("SELECT n FROM rebates", "SELECT * FROM orders LIMIT 1",
+                      'SELECT discount FROM "orders (changes)"', "SELECT o.id FROM orders o ORDER BY o.Discount"):
             warning, = warnings(server, query)
             assert "has been incomplete since 2" in warning and "dropped the column discount" in warning, query
-        for query in "SELECT * FROM doubled", "SELECT total AS discount FROM orders LIMIT 1", "SELECT count(*) FROM orders":
+        for query in ("SELECT * FROM doubled", "SELECT total AS discount FROM orders LIMIT 1",
+                      "SELECT count(*) FROM orders", "SELECT id, total FROM orders LIMIT 1"):
             assert server.sql_answer(query, require_current=True)[0] == 200, query
         before = server.sql(EVERYTHING)
         server.kill()
@@ -180,7 +182,8 @@ def test_health_of_stopped_views_outlasts_a_restart_and_hides_its_cause_from_lim
             assert ops.sql(EVERYTHING) == before
             warning, = json.loads(ops.attempt("SELECT * FROM shop_reads LIMIT 1")[1])["warnings"]
             assert "since 2" in warning and "the view shop_t_pairs has stopped: too many pairs" in warning
-            for status, body in ops.attempt("SELECT * FROM shop_never LIMIT 1"), ops.ask("GET", "/v1/views/shop_never/tail"):
+            for status, body in (ops.attempt("SELECT * FROM shop_never LIMIT 1"),
+                                 ops.ask("GET", "/v1/views/shop_never/tail")):
                 assert status == 409 and "too many pairs" in body, body
             if restart:
                 restart()

@@ -261,7 +261,8 @@ void Applier::set_stopped(View& view, const std::string& why) {
     if (present_.format >= Format::v6) {
         // How far the log is when a build stops differs between replicas.
         view.state.stopped_ms = view.build ? view.created_at_ms : last_append_ms_;
-        view.state.has_no_rows = view.build && view.kind == FlowKind::view;
+        // A view of tables or views has no Build: it reads all their rows in the entry that creates it.
+        view.state.has_no_rows = view.kind == FlowKind::view && (view.build || view.history.created == applied_);
     }
     view.state_changed = view.changed = view.touched = true;
     tell_view(view);

@@ -53,7 +53,8 @@ std::optional<Fault> fault_of_source(const SourceView& source, const record::Str
     // A relation has been stale since the first of several troubles that follow each other.
     const auto earliest = [&](std::int64_t fallback_ms) {
         std::int64_t since_ms = fallback_ms;
-        for (const std::int64_t ms : {progress.fault_ms, table != nullptr ? table->fault_ms : 0})
+        for (const std::int64_t ms :
+             {progress.stalled_since_ms, progress.fault_ms, table != nullptr ? table->fault_ms : 0})
             if (ms != 0 && (since_ms == 0 || ms < since_ms)) since_ms = ms;
         return since_ms;
     };
