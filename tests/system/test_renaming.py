@@ -200,6 +200,17 @@ def test_renaming_a_column_stays_narrow_for_a_flow_or_a_sink_that_cannot_follow(
             [0.5, None, None, 0.5, "7"]]
         assert server.sql("SELECT total FROM sums") == [[1.5]]
         becomes(lambda: state_of(server, "k", "written, state"), [2, "running"], "the sink")
+        assert warnings_of(server, "SELECT total, (SELECT sum(free + written_v2) FROM t) FROM sums") == ""
+        assert "groups cannot follow the wider type" in warnings_of(server, "SELECT * FROM groups")
+        assert "the target of sink k cannot take" in warnings_of(server, "SELECT * FROM lake_rows")
+
+        server.sql("DROP SINK k")
+        server.sql("ALTER STREAM t ALTER COLUMN written TYPE REAL")
+        assert warnings_of(server, "SELECT written FROM t") == ""
+        assert "lake_rows may have missed some" in warnings_of(server, "SELECT * FROM lake_rows")
+        server.sql("DROP STREAM lake_rows")
+        server.sql("CREATE STREAM lake_rows AS SELECT written FROM t")
+        assert warnings_of(server, "SELECT * FROM lake_rows") == ""
 
 
 def test_renaming_column_files_have_the_values_of_both_paths():

@@ -501,6 +501,7 @@ Status Applier::finish_replacement(View& view) {
         old.replacement = view.replaces = nullptr;
         tell_view(view);
         TRY(flows_->hand_over(old, view, readers.value()));
+        if (view.plan.revision > 0 || view.history.has_kept_rows()) TRY(flows_->inherit_misfits(old, view));
     } else {
         old.replacement_failure =
             concat("the new definition of ", old.name, view.stopped() ? " " : " was refused: ", readers.error().detail,

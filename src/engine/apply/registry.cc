@@ -19,6 +19,8 @@
 namespace weir::apply {
 namespace {
 
+constexpr std::size_t misfits_member = 3;  // of a stream's binding
+
 using ListRow = std::vector<std::string>;
 
 std::vector<ListRow> read_list(const std::string& json, std::size_t columns_min) {
@@ -182,6 +184,10 @@ ObjectName StreamBinding::name_of(ObjectId stream) {
     return {stream_schemas_kind_name, std::to_string(stream.packed())};
 }
 
+bool has_misfits(const CatalogObject& binding) {
+    return binding.body.size() > misfits_member && !binding.body[misfits_member].empty();
+}
+
 StreamBinding StreamBinding::of(const CatalogObject* object) {
     if (object == nullptr) return {};
     StreamBinding binding{object->body[0], leading_number<std::int32_t>(object->body[1]), {}};
@@ -193,8 +199,8 @@ StreamBinding StreamBinding::of(const CatalogObject* object) {
         for (std::size_t i = 2; i < row.size(); ++i)
             version.from.push_back(leading_number<std::int64_t>(row[i]));
     }
-    constexpr std::size_t misfits_member = 3, misfit_cells = 8;
-    if (object->body.size() <= misfits_member) return binding;
+    constexpr std::size_t misfit_cells = 8;
+    if (!has_misfits(*object)) return binding;
     for (const ListRow& row : read_list(object->body[misfits_member], misfit_cells)) {
         ColumnMisfit& misfit = binding.misfits.emplace_back(
             ColumnMisfit{leading_number<std::uint32_t>(row[0]), leading_number<std::int32_t>(row[1]),

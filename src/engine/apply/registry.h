@@ -121,6 +121,7 @@ struct StreamBinding {
     static StreamBinding of(const CatalogObject* object);
     ObjectBody body() const;
 };
+bool has_misfits(const CatalogObject& binding);  // without decoding it
 
 // The ids that no subject, stream or other such schema needs. They are dropped when the registry is full. The highest
 // id is never among them, so that none is given out twice.

@@ -1,14 +1,15 @@
 #include "catalog/health.h"
 
 #include "apply/tables.h"
+#include "apply/widening.h"
 #include "base/ascii.h"
+#include "catalog/schema_faults.h"
 #include "record/time.h"
 #include "sql/reads.h"
 #include "sql/statement.h"
 
 #include <algorithm>
 #include <utility>
-#include <variant>
 
 namespace weir::catalog {
 namespace {
@@ -26,20 +27,10 @@ void own_faults(const apply::Definitions& present, std::vector<Fault>& faults) {
     }
 }
 
-Result<std::vector<sql::ColumnRead>> columns_read_by(const apply::Definitions& present,
-                                                     const apply::ViewDefinition& flow) {
-    const sql::FindStream find = [&present](std::string_view name) { return present.source(name); };
-    if (flow.kind == apply::FlowKind::view) return sql::flow_reads(TRY(sql::stored_view(flow.statement)), find);
-    const sql::Statement parsed = TRY(sql::parse(flow.statement));
-    const auto* const create = std::get_if<sql::CreateStream>(&parsed);
-    if (create == nullptr || !create->query) return std::vector<sql::ColumnRead>();
-    return sql::flow_reads(*create->query, find);
-}
-
 // A flow whose statement cannot be bound may read any column.
 bool is_affected(const apply::Definitions& present, const apply::ViewDefinition& flow, const Fault& fault) {
     if (fault.column.empty()) return true;
-    const auto reads = columns_read_by(present, flow);
+    const auto reads = apply::reads_of(flow, [&present](std::string_view name) { return present.source(name); });
     return !reads || std::ranges::any_of(reads.value(), [&fault](const sql::ColumnRead& read) {
         return same_text(relation_of_table(read.table), fault.relation) && same_text(read.column, fault.column);
     });
@@ -100,6 +91,7 @@ std::string_view relation_of_table(std::string_view table) {
 HealthReport::Ptr HealthReport::of(std::shared_ptr<const apply::Definitions> present, std::vector<Fault> faults,
                                    const HealthReport* last) {
     own_faults(*present, faults);
+    add_schema_faults(*present, faults);
     auto report = std::make_shared<HealthReport>();
     if (!faults.empty()) {
         const bool is_same = last != nullptr && last->origins_ == faults &&

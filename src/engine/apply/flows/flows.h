@@ -95,6 +95,7 @@ class Applier::Flows {
     Status follow_schema(Stream& stream, std::int64_t append_ms);  // after its versions or its columns have changed
     Status extend_topic_tables(const Stream& stream);              // after it has gained columns
     Status follow_after_build(std::int64_t append_ms);
+    Status inherit_misfits(const View& old, const View& next);  // `next` has taken over results of `old`
 
     // ---- replace.cc. Errors of hand_over() end the process, and the others are answers to the statement.
 

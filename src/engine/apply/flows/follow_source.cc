@@ -130,6 +130,19 @@ Status Applier::Flows::follow_schema(Stream& stream, std::int64_t append_ms) {
     return self_.change_objects(self_.objects_.put({name.first, name.second, binding.body()}, append_ms));
 }
 
+Status Applier::Flows::inherit_misfits(const View& old, const View& next) {
+    for (const Stream* input : old.inputs) {
+        const ObjectName name = StreamBinding::name_of(input->def->id);
+        StreamBinding binding = StreamBinding::of(TRY(find_in(self_.objects_.snapshot())(name)).get());
+        const std::vector<ColumnMisfit> before = binding.misfits;
+        for (ColumnMisfit& misfit : binding.misfits)
+            std::ranges::replace(misfit.flows, old.id, next.id);
+        if (binding.misfits == before) continue;
+        TRY(self_.change_objects(self_.objects_.put({name.first, name.second, binding.body()}, self_.last_append_ms_)));
+    }
+    return {};
+}
+
 Status Applier::Flows::extend_topic_tables(const Stream& stream) {
     if (self_.format() < Format::v6) return {};
     for (const View* table : std::vector(stream.views)) {
