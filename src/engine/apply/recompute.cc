@@ -150,9 +150,10 @@ class Recompute {
         } else if (recorded_.from_now) {
             found_.why_not = "it was created FROM NOW, in the middle of the log";
         } else if (input_.stream.version > 1 && !input_.view.has_one_delay && recorded_.own == nullptr) {
-            found_.why_not = "its stream was altered: the DELAY that applied to each event, or a type, is unknown";
+            found_.why_not =
+                "its stream was altered: the DELAY that applied to each event, a type or a path is unknown";
         } else if (input_.view.history.was_replaced && recorded_.own == nullptr) {
-            found_.why_not = "a column that it reads has got a wider type";
+            found_.why_not = "a column that it reads has got a wider type or another path";
         }
         arrivals_.last_ms.assign(input_.stream.partitions.size(), INT64_MIN);
         arrivals_.leaps = input_.leaps;

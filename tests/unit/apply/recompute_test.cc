@@ -142,7 +142,7 @@ TEST_CASE("a view of an altered stream is compared, but where DELAY changed unde
     alter(", m TEXT, o TEXT", " DELAY 2h");
     b.checkpoint();
     CHECK(recomputed(b, view, stream).why_not ==
-          "its stream was altered: the DELAY that applied to each event, or a type, is unknown");
+          "its stream was altered: the DELAY that applied to each event, a type or a path is unknown");
     found = recomputed(b, later, stream);
     CHECK(found.why_not.empty());
     CHECK(found.rows > 0);

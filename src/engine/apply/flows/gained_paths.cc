@@ -85,8 +85,10 @@ Status Applier::Flows::pass_on_paths(Stream& stream, const record::Schema& befor
     if (!has_gained_path(before, after, false) || stream.events_ever() == 0) return {};
     streams.push_back(&stream);
     for (const Stream* source : streams) {
-        for (View* reader : source->views)
+        for (View* reader : source->views) {
             reader->history.was_replaced = reader->changed = true;
+            reader->has_one_delay = false;  // the checkpoint has no history of a view over one stream
+        }
     }
     if (stream.flow != nullptr) stream.flow->history.was_replaced = true;
     return {};
