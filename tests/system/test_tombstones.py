@@ -91,7 +91,7 @@ def test_tombstones_a_table_from_a_topic_has_the_last_record_of_each_key():
         server.sql("CREATE TABLE IF NOT EXISTS built FROM TOPIC t")
         columns = """SELECT group_concat("column") FROM sys.columns WHERE kind = 'table' GROUP BY "table" """
         assert server.sql(columns) == [["key_bytes,key,at,payload,n,value_bytes"],
-                                       ["key_bytes,key,at,payload,value_bytes"]]
+                                       ["key_bytes,key,at,payload,value_bytes,n"]]
         becomes(lambda: rows("built"), wanted, "the build")
         status, _, refusal = server.sql_answer("ALTER STREAM t DROP COLUMN n")
         assert status == 409 and b"built reads the column n" in refusal, refusal

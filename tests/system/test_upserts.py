@@ -102,7 +102,8 @@ def test_error_names_a_tables_missing_not_null_column():
                 ("'null', '1', now(), 1", "23514", "$.name: CHECK (length(name) > 4) does not hold")):
             check_refused(server, session, f"INSERT INTO t VALUES (1, {values})", sqlstate, reason)
         server.sql("ALTER TABLE t RENAME COLUMN name TO title")
-        assert server.post("t", '{"id": 1}')[1]["errors"][0]["message"] == "$.name: NOT NULL, but it has no value"
+        message = server.post("t", '{"id": 1}')[1]["errors"][0]["message"]
+        assert message == "$.name or $.title: NOT NULL, but it has no value"
         assert server.post("t", '{"id": 1, "_deleted": true}')[1]["accepted"] == 1
 
 
