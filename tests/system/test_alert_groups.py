@@ -3,7 +3,7 @@ import json
 from typing import Any
 
 from harness import Server, problem, wait_for
-from test_alerts import Chat, wait_for_checks
+from test_alerts import QUICK, Chat, wait_for_checks
 from three_nodes import PATIENCE, Cluster
 
 DOWN = "SELECT host, sum(n) AS n FROM h GROUP BY host HAVING sum(n) > 0"
@@ -126,3 +126,16 @@ def test_alert_limits_show_in_sys_views() -> None:
         server.start()
         assert server.sql(shares) == [table, view]
         assert server.sql("SELECT state FROM sys.alerts WHERE name = 'sys.view_limit'") == [["ok"]]
+
+
+def test_alert_limits_fire_at_four_fifths() -> None:
+    with Chat() as chat, Server(env={**chat.env(), **QUICK}) as server:
+        server.sql("CREATE STREAM e (ts TIMESTAMP, EVENT TIME ts DELAY 30d) PARTITIONS 1")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS n FROM HOP(e, 1000s, 1s) "
+                   "GROUP BY 1 EMIT FINAL")
+        for first in range(0, 810, 90):  # each event opens 1,000 windows
+            events = "".join(f'{{"ts":{1_700_000_000_000 + i * 1_000_000}}}\n' for i in range(first, first + 90))
+            assert server.post("e", events)[0] == 200
+        chat.fires("sys.view_limit", "v", "% of its limit of 1,000,000 open windows")
+        server.sql("DROP VIEW v")
+        chat.resolves("sys.view_limit", "v")

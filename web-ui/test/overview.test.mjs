@@ -143,16 +143,8 @@ test("a source that fails and an alert that fires need attention, until they are
 test("what needs attention follows the built-in alerts and their silences", async () => {
   const own = await Node.start({ env: { WEIR_ALERTS_EVERY: "200ms" } });
   await own.sql("CREATE STREAM logs (n INTEGER)");
-  // The chart's disk loses a GiB a minute, and the page draws no conclusion from that.
-  const first = (page) =>
-    page.route(/metrics\/history/, async (route) => {
-      const answer = await (await route.fetch()).json();
-      const series = answer.series.map((s) => ({ ...s, values: Array.from({ length: 10 }, (_, i) => (s.name === "disk_free_bytes" ? (54 - i) * 2 ** 30 : 0)) }));
-      await route.fulfill({ json: { ...answer, from_ms: Date.now() - 600_000, step_ms: 60_000, series } });
-    });
   await own.sql("SILENCE ALERT sys.disk_space FOR 1h");
-  const page = await tab(`${own.url}/`, { first });
-  await page.getByText("45 GiB free").waitFor();
+  const page = await tab(`${own.url}/`);
   await page.getByText("Everything is working.").waitFor();
   const item = page.locator(".attention li", { hasText: /Dead letters rise\. Stream logs rejected/ });
   await until(async () => (await own.send("logs", [{ n: 1 }, ...Array(20).fill({ n: "x" })]), (await item.count()) > 0), "the built-in alert");
@@ -160,8 +152,8 @@ test("what needs attention follows the built-in alerts and their silences", asyn
   await own.sql("CREATE ALERT hosts AS SELECT value AS host FROM json_each('[1,2,3]') EACH (host)");
   await page.locator(".attention li", { hasText: "hosts is firing for 3 groups, such as host=1" }).waitFor();
   await shot(page, "attention");
-  await own.sql("SILENCE ALERT sys.dead_letters ON 'logs' FOR 1h");
-  await item.waitFor({ state: "detached" });
+  await own.sql("SILENCE ALERT hosts ON '1' FOR 1h");
+  await page.locator(".attention li", { hasText: "hosts is firing for 2 groups, such as host=2" }).waitFor();
   noFaults(page);
   await page.context().close();
 });

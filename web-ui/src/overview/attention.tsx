@@ -19,7 +19,7 @@ export const loadFaults = (signal: AbortSignal) => rows<Fault>(`WITH a AS MATERI
 failing AS (SELECT 'sys.connector_failing' AS alert, name, 'Sink ' || name || ' is ' || state || coalesce(': ' || error, '') AS message FROM sys.sinks WHERE state IN ('retrying', 'stopped')
   UNION ALL SELECT 'sys.connector_failing', name, 'Source ' || name || ' is ' || state || coalesce(': ' || error, '') FROM sys.sources WHERE state IN ('retrying', 'stopped')
   UNION ALL SELECT 'sys.view_stopped', name, name || ' has ' || state FROM sys.views WHERE state LIKE 'stopped%')
-SELECT name, about, min(object) AS object, count(*) AS objects, message FROM a WHERE state = 'firing' AND silenced_until IS NULL GROUP BY name, iif(about IS NULL, '', a.object)
+SELECT name, about, min(object) AS object, count(object) AS objects, message FROM a WHERE state = 'firing' AND silenced_until IS NULL GROUP BY name, iif(about IS NULL, '', a.object)
 UNION ALL SELECT alert, (SELECT max(about) FROM a WHERE a.name = alert), name, 1, message FROM failing
   WHERE NOT EXISTS (SELECT 1 FROM a WHERE a.name = alert AND (a.object = failing.name OR a.object IS NULL AND a.silenced_until IS NOT NULL))`, { signal })
   .then((all) => all.sort((a, b) => Number(a.about === null) - Number(b.about === null) || a.name.localeCompare(b.name) || String(a.object).localeCompare(String(b.object))));
