@@ -192,5 +192,15 @@ TEST_CASE("without EACH a new group is announced after FOR, and at most once a m
     CHECK((state.outbox.size() == 8 && says(state.outbox[7], R"("message":"host=h0\n)")));
 }
 
+TEST_CASE("an incident with groups says once that its query has begun to fail") {
+    State state;
+    for (const std::int64_t now_ms : {1000, 2000})
+        check_at(state, now_ms, incident(0, 1));
+    for (const std::int64_t now_ms : {3000, 4000})
+        check_at(state, now_ms, {{"", "h has stopped", "", "[]", true}});
+    check_at(state, 5000, incident(0, 1));
+    CHECK((state.outbox.size() == 2 && says(state.outbox[1], "h has stopped")));
+}
+
 }  // namespace
 }  // namespace weir::alert

@@ -74,7 +74,7 @@ using Findings = std::optional<std::vector<Finding>>;
 enum class Told : std::uint8_t {
     nothing,
     alone,       // that it fires, so a message that it has resolved is due
-    outdated,    // the same, but it has new groups
+    outdated,    // the same, but it has new groups, or its query has begun to fail
     in_summary,  // the summary lists it, or its next message will
 };
 

@@ -109,6 +109,12 @@ class Advancer {
         Instance& instance = at->second;
         if (is_new) instance.since_ms = now_ms_;
         const bool fires = !instance.is_firing && has_waited(instance.since_ms);
+        // Otherwise an old incident would hide that the query no longer looks for new groups.
+        if (instance.told == Told::alone && !instance.named.empty() && finding.is_failure &&
+            !instance.finding.is_failure) {
+            if (!take_repeat()) return;
+            instance.told = Told::outdated;
+        }
         if (is_new || fires || finding.is_failure != instance.finding.is_failure ||
             (finding.text != instance.finding.text && take_refresh())) {
             instance.finding = {finding.object, finding.text, finding.relation, finding.rows, finding.is_failure};
@@ -141,9 +147,7 @@ class Advancer {
         }
         instance.waiting = std::move(waiting);
         if (named.size() < instance.named.size() && take_refresh()) instance.named = std::move(named);
-        if (fresh.empty()) return;
-        if (!repeat_rate.take(state_.repeats_full_at_ms, now_ms_))
-            return check_again_at(repeat_rate.next_ms(state_.repeats_full_at_ms));
+        if (fresh.empty() || !take_repeat()) return;
         for (const Finding* group : fresh)
             instance.named.insert(checksum_of(*group));
         fresh.insert(fresh.end(), others.begin(), others.end());
@@ -154,6 +158,12 @@ class Advancer {
     bool has_waited(std::int64_t since_ms) {
         if (for_ms_ == 0 || now_ms_ - since_ms >= for_ms_) return true;
         check_again_at(since_ms + for_ms_);
+        return false;
+    }
+
+    bool take_repeat() {
+        if (repeat_rate.take(state_.repeats_full_at_ms, now_ms_)) return true;
+        check_again_at(repeat_rate.next_ms(state_.repeats_full_at_ms));
         return false;
     }
 
