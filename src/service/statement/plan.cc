@@ -14,6 +14,7 @@
 #include "statement/detail/path_changes.h"
 #include "statement/detail/pipeline.h"
 #include "statement/detail/placement.h"
+#include "statement/detail/retyping.h"
 #include "statement/detail/run.h"
 #include "statement/freshness.h"
 #include "statement/row_fate.h"
@@ -34,6 +35,7 @@ struct Proposal {
     const char* action;
     std::string statement;
     std::string loss = {};
+    bool precedes_create = false;  // it drops an object that the file lists
 };
 
 // What the plan does about one object.
@@ -43,6 +45,7 @@ struct Goal {
     std::map<std::string, int> taken = {};  // by statement
     std::optional<PlanStep> refusal = {};   // at the last attempt
     std::vector<std::string> notes = {};
+    bool was_recreated = false;  // for a new type of a column
 
     PlanStep step(const char* action, std::string statement = {}, std::vector<std::string> why = {}) const {
         return {object->name, object->kind(), action, std::move(statement), std::move(why)};
@@ -105,6 +108,10 @@ class Planner {
                 for (auto earlier = goals_.begin(); earlier != goal; ++earlier)
                     if (earlier->refusal) TRY(pursue(*earlier));
             }
+            // This is the last resort, because another step may take a reader out of the way.
+            if (before != steps_.size()) continue;
+            for (Goal& goal : goals_)
+                TRY(drop_readers_of_new_types(goal));
         }
         return all_steps();
     }
@@ -158,25 +165,75 @@ class Planner {
         goal.refusal.reset();
         const Result<std::vector<Proposal>> proposals = goal.is_dropped ? propose_drop(goal) : propose(goal);
         if (!proposals) goal.refusal = goal.step("refused", {}, {proposals.error().detail});
-        for (const Proposal& proposal : proposals ? proposals.value() : std::vector<Proposal>()) {
-            RowFate fate;
-            Outcome outcome = attempt(goal, proposal, fate);
-            TRY(trial_.health());
-            if (!outcome.summary && !goal.refusal)
-                goal.refusal = goal.step("refused", proposal.statement, {outcome.summary.error().detail});
-            if (!outcome.summary || !outcome.has_changed) continue;
-            ++goal.taken[proposal.statement];
-            std::vector<std::string>& notes = outcome.summary.value().warnings;
-            // A trial has sampled no events. The statement gives these warnings when it is sent, if they are true.
-            std::erase_if(notes, [](const std::string& note) { return note.find("no sampled event") != note.npos; });
-            if (!proposal.loss.empty()) notes.insert(notes.begin(), proposal.loss);
-            notes.insert(notes.end(), fate.warnings.begin(), fate.warnings.end());
-            PlanStep& step = steps_.emplace_back(goal.step(proposal.action, proposal.statement, std::move(notes)));
-            step.rows = fate.word();
-            step.notice = std::move(fate.notice);
-            return true;
-        }
+        for (const Proposal& proposal : proposals ? proposals.value() : std::vector<Proposal>())
+            if (TRY(take(goal, proposal))) return true;
         return false;
+    }
+
+    // Returns whether the proposal has become a step.
+    Result<bool> take(Goal& goal, const Proposal& proposal) {
+        RowFate fate;
+        Outcome outcome = attempt(goal, proposal, fate);
+        TRY(trial_.health());
+        if (!outcome.summary && !goal.refusal)
+            goal.refusal = goal.step("refused", proposal.statement, {outcome.summary.error().detail});
+        if (!outcome.summary || !outcome.has_changed) return false;
+        ++goal.taken[proposal.statement];
+        if (proposal.precedes_create) {
+            stored_by_key_.erase(goal.object->key());
+            goal.taken.clear();
+        }
+        std::vector<std::string>& notes = outcome.summary.value().warnings;
+        // A trial has sampled no events. The statement gives these warnings when it is sent, if they are true.
+        std::erase_if(notes, [](const std::string& note) { return note.find("no sampled event") != note.npos; });
+        if (!proposal.loss.empty()) notes.insert(notes.begin(), proposal.loss);
+        notes.insert(notes.end(), fate.warnings.begin(), fate.warnings.end());
+        PlanStep& step = steps_.emplace_back(goal.step(proposal.action, proposal.statement, std::move(notes)));
+        step.rows = fate.word();
+        step.notice = std::move(fate.notice);
+        return true;
+    }
+
+    Goal* goal_of(const std::string& relation) {
+        const auto found =
+            std::ranges::find(goals_, relation_key(relation), [](const Goal& goal) { return goal.object->key(); });
+        return found == goals_.end() || found->is_dropped ? nullptr : &*found;
+    }
+
+    // Drops the views that keep a stream's columns from getting their new types. The next round creates them again.
+    Status drop_readers_of_new_types(Goal& goal) {
+        if (!goal.refusal || !goal.object->takes_events()) return {};
+        const Result<std::vector<Proposal>> proposals = propose(goal);
+        for (const Proposal& proposal : proposals ? proposals.value() : std::vector<Proposal>()) {
+            const auto readers = TRY(readers_of_new_types(*context_.catalog.snapshot(), proposal.statement));
+            for (const catalog::ViewPtr& flow : readers) {
+                const Goal* const reader = goal_of(flow->name);
+                if (reader != nullptr && reader->was_recreated) return {};  // so the views were not the obstacle
+                const std::string obstacle = TRY(
+                    obstacle_to_recreating(context_, past_of_, *flow, reader != nullptr ? reader->object : nullptr));
+                if (obstacle.empty()) continue;
+                goal.refusal->notes.push_back("the plan does not build its readers again, because " + obstacle);
+                return {};
+            }
+            for (const catalog::ViewPtr& flow : readers)
+                TRY(drop_for_new_type(*goal_of(flow->name), goal.object->name));
+        }
+        return {};
+    }
+
+    Status drop_for_new_type(Goal& view, const std::string& stream) {
+        const std::string& name = view.object->name;
+        view.was_recreated = true;
+        if (!TRY(take(view, {"drop", "DROP MATERIALIZED VIEW " + sql::quoted_if_needed(name), {}, true}))) return {};
+        PlanStep& step = steps_.back();
+        step.rows = RowFate{RowFate::Kind::may_differ}.word();
+        step.notice = concat("the rows of ", name, " are computed again and may differ, because a column of ", stream,
+                             " gets another type");
+        step.notes.emplace_back(
+            "it is dropped and created again, so its tails end, and queries of it fail until it is built");
+        if (view.object->as<sql::CreateView>()->emit == sql::EmitMode::final_only)
+            step.notes.emplace_back("windows that FLUSH has closed come back only with the next FLUSH or later events");
+        return {};
     }
 
     Outcome attempt(const Goal& goal, const Proposal& proposal, RowFate& fate) const {
@@ -258,6 +315,9 @@ class Planner {
             const bool is_same = sql::is_same_query(view->sql, plain->query) && view->columns == plain->columns;
             return replacing(object, is_same || !plain->fields_of.empty(), "alter");
         }
+        // A plain view has no rows to lose, and its readers go by its name.
+        if (object.as<sql::CreateView>() != nullptr && apply::find_plain_view(*present->objects, name))
+            return std::vector<Proposal>{{"drop", "DROP VIEW " + sql::quoted_if_needed(name), {}, true}};
         if (!goal.taken.empty()) return std::vector<Proposal>();
         const auto stored = stored_by_key_.find(object.key());
         if (stored == stored_by_key_.end()) return creating(object);

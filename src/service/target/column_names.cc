@@ -66,6 +66,7 @@ FollowedNames follow_names(const Sink& sink, const std::vector<NameChoice>& choi
                 name += concat('_', sink.relation.columns[c].number);
             names[c] = std::move(name);
         }
+        if (!note.empty() && noted[c].empty() && sink.relation.columns[c].number != 0) followed.added.push_back(c);
         is_needed = is_needed || names[c] != choices[c].first;
         if (sink.relation.columns[c].number != 0) followed.note += note_key(sink, c) + to_hex(names[c]);
     }

@@ -20,6 +20,7 @@ struct FollowedNames {
     std::vector<std::string> names;                            // one for each column of the relation
     std::vector<std::pair<std::string, std::string>> renames;  // from and to; they take place all at once
     std::string note;                                          // for the next call. Empty: all have their first names
+    std::vector<std::size_t> added = {};  // the columns that the relation has gained since the given note was made
 };
 
 // `present`: the columns that the table has. A column keeps its name if the wanted one is taken, or unless

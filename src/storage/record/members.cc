@@ -58,6 +58,17 @@ std::optional<std::vector<PathStep>> nearest_path(const MemberList& top, std::ve
     return path;
 }
 
+// Whether the event has a value under this name, and no column reads that member or a part of it.
+bool has_unread_member(const Schema& schema, const MemberList& top, const std::string& name) {
+    const auto member = std::ranges::find(top, name, &MemberList::value_type::first);
+    if (member == top.end() || member->second == "null") return false;
+    const auto enters_it = [&name](const ColumnPath& path) {
+        return !path.steps.empty() && path.steps[0].name == name;
+    };
+    return std::ranges::none_of(schema.columns,
+                                [&](const Column& column) { return std::ranges::any_of(column.paths(), enters_it); });
+}
+
 void add_near_members(const Schema& schema, std::string_view event, const std::vector<std::size_t>& columns,
                       std::vector<NearMember>& found) {
     const MemberList top = list_members(event.substr(0, looked_at_bytes_max));
@@ -66,6 +77,8 @@ void add_near_members(const Schema& schema, std::string_view event, const std::v
         std::optional<std::vector<PathStep>> path;
         for (const ColumnPath& own : schema.columns[c].paths())
             if (auto near = nearest_path(top, own.steps); near && (!path || *near == own.steps)) path = std::move(near);
+        if (const std::string& name = schema.columns[c].name; !path && has_unread_member(schema, top, name))
+            found.push_back({c, "$" + path_step_text(name), true});
         const auto reads_it = [&path](const Column& column) { return column.has_path(*path); };
         if (!path || std::ranges::any_of(schema.columns, reads_it)) continue;
         std::string text = "$";

@@ -15,10 +15,11 @@ namespace weir::record {
 std::string path_step_text(std::string_view name);
 
 // A column that finds nothing in an event, although a member differs from its path only in letter case, spaces,
-// underscores and hyphens. No other column reads that member.
+// underscores and hyphens, or has the column's name. No other column reads that member.
 struct NearMember {
     std::size_t column = 0;
-    std::string path;  // "$.userId"
+    std::string path;             // "$.userId"
+    bool is_column_name = false;  // as in the output of SELECT *, so other events may well have the column's path
 };
 std::vector<NearMember> near_members(const Schema& schema, std::string_view event);
 // Looks at a few of the events that lack a column, so its cost does not grow with the request. `body` is what they

@@ -1,5 +1,6 @@
 // What operators see of connectors: `sys` tables and metrics. Every node computes them from its copy of the catalog.
 #include "apply/archive_objects.h"
+#include "base/json_text.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "connect/connectors.h"
@@ -9,6 +10,7 @@
 #include "store/reader.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -187,13 +189,34 @@ void add_health(const catalog::Fault& fault, const sql::StreamScope& scope, std:
                            text_or_null(has_message ? fault.message() : "")});
 }
 
+// Returns the types that a sink has written as a JSON object. A column that still exists has its present name there.
+std::string column_types_json(const catalog::CatalogSnapshot& present, const ConnectorStatus& sink) {
+    const record::StreamPtr stream = present.stream(sink.definition.said.relation);
+    if (stream == nullptr || sink.progress.types.empty()) return {};
+    std::map<std::string, std::string> dropped = sink.progress.types, types;
+    for (const auto& [number, name] : sink.progress.column_names) {
+        const int c = stream->schema.numbered(number);
+        if (c < 0 || !dropped.contains(name)) continue;
+        types[stream->schema.columns[static_cast<std::size_t>(c)].name] = dropped.extract(name).mapped();
+    }
+    types.merge(dropped);
+    std::string json;
+    for (const auto& [name, type] : types) {
+        json += json.empty() ? '{' : ',';
+        append_json_string(json, name);
+        json += ':';
+        append_json_string(json, type);
+    }
+    return json + '}';
+}
+
 query::ServerTable status_table(const Parts& parts, bool of_sources) {
     const std::string columns = concat(
         "name TEXT, relation TEXT, connection TEXT, target TEXT, state TEXT, node TEXT, written INTEGER, refused "
         "INTEGER, lag INTEGER, lag_ms INTEGER, ",
         of_sources ? "error TEXT, statement TEXT, warning TEXT, slot TEXT, slot_bytes INTEGER, slot_limit INTEGER"
                    : "retain_used REAL, error TEXT, statement TEXT, dead_letters INTEGER, warning TEXT, health TEXT, "
-                     "health_since TIMESTAMP, health_message TEXT");
+                     "health_since TIMESTAMP, health_message TEXT, column_types JSON");
     const auto rows_within = [parts, of_sources](const sql::StreamScope& scope) {
         const auto visible = catalog::within(parts.catalog.snapshot(), scope);
         const catalog::HealthReport::Ptr health = parts.catalog.health();
@@ -214,6 +237,7 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
             row.insert(row.end(), {text_or_null(progress.error), text_or_null(one.definition.statement())});
             if (!of_sources) row.insert(row.end(), {number_or_null(one.dead_letters), text_or_null(progress.warning)});
             if (!of_sources) add_health(health->worst_of(said.relation), scope, row);
+            if (!of_sources) row.push_back(text_or_null(column_types_json(*visible, one)));
             if (of_sources)
                 row.insert(row.end(), {text_or_null(progress.warning), text_or_null(one.definition.slot),
                                        number_or_null(one.of_slot(progress.slot.bytes)),

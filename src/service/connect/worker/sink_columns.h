@@ -45,6 +45,13 @@ inline std::map<std::uint32_t, std::string> known_column_names(const Job& job, c
     return known;
 }
 
+// Whether the column was added after the sink was created. It may have the name of one that was dropped.
+inline bool is_added_column(const Definition& sink, const target::Column& column) {
+    const auto first = static_cast<std::size_t>(std::ranges::find(sink.columns, column.name) - sink.columns.begin());
+    if (first == sink.columns.size()) return true;
+    return first < sink.numbers.size() && sink.numbers[first] != 0 && sink.numbers[first] != column.number;
+}
+
 // Gives the relation's columns, which are the first ones of `stream`, the sink's names.
 inline void use_sink_names(Job& job, const record::Stream& stream, std::span<target::Column> columns) {
     std::map<std::uint32_t, std::string> known, names;
@@ -60,7 +67,7 @@ inline void use_sink_names(Job& job, const record::Stream& stream, std::span<tar
         target::Column& column = columns[c];
         column.name = names.try_emplace(own.number, std::move(name)).first->second;
         column.number = own.number;
-        column.is_new = std::ranges::count(job.definition.columns, column.name) == 0;
+        column.is_new = is_added_column(job.definition, column);
         if (column.name != own.name) column.new_name = own.name;
     }
     job.progress.column_names = std::move(names);

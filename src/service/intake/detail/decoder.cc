@@ -93,7 +93,7 @@ void add_unreadable(Work& work, record::DecodedEvents& events) {
         work.rejected.push_back(rejection.index);
 }
 
-void warn_of_near_members(Work& work, const record::DecodedEvents& events) {
+void warn_of_near_members(Work& work, const record::DecodedEvents& events, const catalog::Catalog& catalog) {
     constexpr std::size_t named_max = 5;
     const record::Stream& stream = *work.stream;
     if (stream.schema.lenient) return;  // nobody chose its columns
@@ -105,9 +105,10 @@ void warn_of_near_members(Work& work, const record::DecodedEvents& events) {
         append_all(message, i == 0 ? "" : "; ", "column ", column.name, " reads ", column.path_text,
                    ", but an event has ", near[i].path);
     }
+    const bool adds_path = near[0].is_column_name && catalog.snapshot()->format >= Format::v6;
     append_all(message, ". Correct the sender, or run ALTER STREAM ", sql::quoted_if_needed(stream.name),
-               " ALTER COLUMN ", sql::quoted_if_needed(stream.schema.columns[near[0].column].name), " SET FROM ",
-               sql::quote_string(near[0].path));
+               " ALTER COLUMN ", sql::quoted_if_needed(stream.schema.columns[near[0].column].name),
+               adds_path ? " ADD FROM " : " SET FROM ", sql::quote_string(near[0].path));
     work.warnings.push_back({"near_member", std::move(message)});
     work.has_near_members = true;
 }
@@ -357,7 +358,7 @@ Step Decoder::decode(Work& work) {
     }
     add_advice(work, *events);
     warn_of_extra_digits(work, *events);
-    warn_of_near_members(work, *events);
+    warn_of_near_members(work, *events, parts_.catalog);
     for (record::Rejection& rejection : events->rejected) {
         if (work.is_masked && work.json().substr(rejection.raw.offset, rejection.raw.size) == Masker::unmaskable)
             Masker::forget_bytes(rejection);

@@ -359,7 +359,7 @@ Outcome perform(const Run& run, const sql::AlterView& as_written) {
     sql::AlterView alter = as_written;
     if (auto absent = check_visible(run, "materialized view", alter.name, alter.if_exists)) return std::move(*absent);
     if (auto refused = check_dependents(run, alter.name, "changing ")) return std::move(*refused);
-    Result<std::vector<std::string>> warnings = check_renamed_columns(run, alter);
+    Result<std::vector<std::string>> warnings = check_column_changes(run, alter);
     if (!warnings)
         return {warnings.error(), warnings.error().code == Errc::forbidden ? Cause::access : Cause::statement};
     if (alter.changes_columns()) {

@@ -8,7 +8,9 @@
 #include "cluster/shard_calls.h"
 #include "sql/alter_columns.h"
 #include "sql/reads.h"
+#include "sql/row_plan.h"
 #include "sql/tokens.h"
+#include "statement/detail/placement.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -32,6 +34,11 @@ class ColumnChangeCheck {
 
     Result<std::vector<std::string>> run() {
         warn_of_defaults();
+        warn_of_reused_names();
+        std::vector<std::string> dropped;
+        for (const sql::AlterStream::ColumnChange& change : alter_.changes)
+            if (change.kind == ColumnChangeKind::drop) dropped.push_back(change.name);
+        TRY(check_hidden_readers(dropped));
         if (present_.format < Format::v5) return std::move(warnings_);
         const auto moves_rows = [](const sql::AlterStream::ColumnChange& change) {
             return change.kind == ColumnChangeKind::type || change.kind == ColumnChangeKind::drop;
@@ -50,6 +57,30 @@ class ColumnChangeCheck {
         TRY(check_sinks_of_views());
         warn_of_queries();
         return std::move(warnings_);
+    }
+
+    // A limited key must not break a plain view that it does not see, also not through another plain view.
+    Status check_hidden_readers(const std::vector<std::string>& dropped) const {
+        if (dropped.empty() || !run_.caller.streams.is_limited()) return {};
+        // The views that read a column are those that its rename would rewrite.
+        sql::Renaming columns = apply::renaming_in_queries(stream_, stream_.schema);
+        for (const std::string& name : dropped)
+            if (const int c = stream_.schema.column(name); c >= 0)
+                columns.columns.push_back({stream_.schema.columns[static_cast<std::size_t>(c)].name, name});
+        const std::string all = "SELECT name, sql FROM sys.plain_views";
+        const NamedTexts views = TRY(ask(unlimited_, all)), seen = TRY(ask(run_.caller, all));
+        std::vector<std::string> readers;
+        for (const auto& [name, text] : views)
+            if (apply::reads_renamed_column(present_, text, columns)) readers.push_back(name);
+        for (std::size_t r = 0; r < readers.size(); ++r) {
+            if (!seen.contains(readers[r]))
+                return run_.context.auth.check_unlimited(
+                    run_.caller, "dropping a column of " + stream_.name + " with views that the key does not see");
+            for (const auto& [name, text] : views)
+                if (std::ranges::count(readers, name) == 0 && sql::find_named(table_names(text), readers[r]))
+                    readers.push_back(name);
+        }
+        return {};
     }
 
   private:
@@ -86,6 +117,32 @@ class ColumnChangeCheck {
             if (ask_for_warning("SELECT 'a', 'b' FROM " + sql::quoted_name(stream_.name) + " LIMIT 1").empty()) return;
             warnings_.push_back(concat("this also changes the stored events that have no value for ", change.name,
                                        ". With FROM NOW, a DEFAULT applies only to new events"));
+        }
+    }
+
+    // A dropped column stays in a sink's target, with its type.
+    void warn_of_reused_names() {
+        if (stream_.schema.revision == 0 && alter_.changes.empty()) return;  // no column was ever dropped
+        for (const sql::AlterStream::NewColumn& added : alter_.columns) {
+            const int c = next_.column(added.column.name), old = stream_.schema.column(added.column.name);
+            const bool is_name_kept =
+                old >= 0 && next_.numbered(stream_.schema.columns[static_cast<std::size_t>(old)].number) >= 0;
+            if (c < 0 || is_name_kept) continue;
+            const record::Column& column = next_.columns[static_cast<std::size_t>(c)];
+            const NamedTexts sinks = ask_for_warning(
+                concat("SELECT s.name, t.value FROM sys.sinks s, json_each(s.column_types) t WHERE s.relation = ",
+                       sql::quote_string(stream_.name), " AND t.key = ", sql::quote_string(column.name),
+                       " AND t.value <> ", sql::quote_string(column.declared_type())));
+            for (const auto& [sink, type] : sinks) {
+                if (sql::is_wider(sql::column_of_type(column.name, type), column))
+                    warn_of_wider_sinks(stream_.name, names_of(sinks));
+                else
+                    warnings_.push_back(concat("sink ", sink, " stops, because it has written a dropped column ",
+                                               column.name, " as ", type, ", and the new one is ",
+                                               column.declared_type(),
+                                               ". Drop or change that column in its target, then use RESUME SINK ",
+                                               sql::quoted_if_needed(sink)));
+            }
         }
     }
 
@@ -215,7 +272,8 @@ class ColumnChangeCheck {
 Result<std::vector<std::string>> check_column_changes(const Run& run, const sql::AlterStream& alter) {
     const auto present = run.context.catalog.snapshot();
     const record::StreamPtr stream = present->stream(alter.name);
-    if (stream == nullptr || (alter.changes.empty() && !alter.is_table)) return std::vector<std::string>();
+    if (stream == nullptr || (alter.changes.empty() && alter.columns.empty() && !alter.is_table))
+        return std::vector<std::string>();
     const sql::Statement stored = TRY(sql::parse(stream->statement));
     const auto* create = std::get_if<sql::CreateStream>(&stored);
     const Result<sql::CreateStream> next = create == nullptr ? sql::CreateStream() : sql::altered(*create, alter);
@@ -223,7 +281,7 @@ Result<std::vector<std::string>> check_column_changes(const Run& run, const sql:
     return ColumnChangeCheck(run, alter, *present, *stream, next.value().schema).run();
 }
 
-Result<std::vector<std::string>> check_renamed_columns(const Run& run, const sql::AlterView& alter) {
+Result<std::vector<std::string>> check_column_changes(const Run& run, const sql::AlterView& alter) {
     const auto present = run.context.catalog.snapshot();
     const record::StreamPtr view = present->source(alter.name);
     if (view == nullptr || !view->view) return std::vector<std::string>();  // the catalog says why
@@ -232,7 +290,13 @@ Result<std::vector<std::string>> check_renamed_columns(const Run& run, const sql
         if (const int c = next.column(renamed.from); c >= 0)
             next.columns[static_cast<std::size_t>(c)].name = renamed.to;
     const sql::AlterStream none;
-    return ColumnChangeCheck(run, none, *present, *view, next).check_new_names();
+    ColumnChangeCheck check(run, none, *present, *view, next);
+    std::vector<std::string> dropped;
+    dropped.reserve(alter.dropped.size());
+    for (const sql::AlterView::Dropped& column : alter.dropped)
+        dropped.push_back(column.name);
+    TRY(check.check_hidden_readers(dropped));
+    return check.check_new_names();
 }
 
 }  // namespace weir::statement

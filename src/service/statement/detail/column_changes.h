@@ -14,7 +14,7 @@ namespace weir::statement {
 // (it would change a plain view that the key does not see), disk_full.
 Result<std::vector<std::string>> check_column_changes(const Run& run, const sql::AlterStream& alter);
 
-// The same for the columns that ALTER renames in a view.
-Result<std::vector<std::string>> check_renamed_columns(const Run& run, const sql::AlterView& alter);
+// The same for the columns that ALTER renames or drops in a view.
+Result<std::vector<std::string>> check_column_changes(const Run& run, const sql::AlterView& alter);
 
 }  // namespace weir::statement

@@ -410,6 +410,9 @@ class PostgresTarget final : public Target {
         }
         for (std::size_t c = 0; c < followed.names.size(); c++)
             columns_[c].name = followed.names[c];
+        // A view's new column has the number of a dropped one with its name, so only the note tells them apart.
+        for (const std::size_t c : followed.added)
+            columns_[c].is_new = columns_[c].is_new || (is_own && is_keyed_);
         names_warning_ = old_names_warning(name_choices(sink_.relation), followed.names);
         if (followed.note == note && !(is_new_table && is_own)) return {};
         return database_.execute(
