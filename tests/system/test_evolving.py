@@ -398,7 +398,8 @@ def test_evolving_a_tables_sink_and_a_mirror_follow_alter_table():
         t.begin()
         t.here("CREATE SINK out FROM @ INTO pg('out')")
         becomes(lambda: t.there("SELECT id, n FROM out ORDER BY 1"), ["1|5", "2|6"], "the first rows")
-        t.here("ALTER TABLE @ DROP gone, RENAME n TO pieces, RENAME id TO part")
+        assert "is a mirror" in warnings_of(server, t.own("ALTER TABLE @ DROP gone, RENAME n TO pieces, "
+                                                          "RENAME id TO part"))
         t.there("ALTER TABLE @ ADD note text DEFAULT 'new'")
         t.there("UPDATE @ SET n = 7 WHERE id = 1; DELETE FROM @ WHERE id = 2")
         becomes(lambda: t.here("SELECT * FROM @"), [[1, 7, "new"]], "the mirror")

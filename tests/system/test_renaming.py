@@ -213,6 +213,43 @@ def test_renaming_a_column_stays_narrow_for_a_flow_or_a_sink_that_cannot_follow(
         assert warnings_of(server, "SELECT * FROM lake_rows") == ""
 
 
+def test_renaming_a_view_that_missed_values_is_incomplete_until_it_is_rebuilt():
+    with KafkaServer() as server:
+        first = register(server, "t-value", record(field("n", "long")))
+        assert Wire(server.kafka).create("t") == 0
+        server.sql("CREATE MATERIALIZED VIEW sums AS SELECT sum(n) AS total FROM t")
+        server.sql("CREATE MATERIALIZED VIEW halves AS SELECT sum(n / 2) AS total FROM t")
+        publish(server, first, varint(2))
+        publish(server, register(server, "t-value", record(field("n", "double"))), struct.pack("<d", 0.5))
+        assert "halves cannot follow" in warnings_of(server, "SELECT * FROM sums")
+        server.sql("DROP MATERIALIZED VIEW halves")
+        server.sql("ALTER STREAM t ALTER COLUMN n TYPE REAL")
+        server.sql("ALTER MATERIALIZED VIEW sums ADD COLUMN events AS count(*)")
+        settled(server)
+        server.kill()
+        server.start()
+        assert server.sql("SELECT total FROM sums") == [[2]]
+        assert "sums REBUILD" in warnings_of(server, "SELECT * FROM sums")
+        server.sql("ALTER MATERIALIZED VIEW sums REBUILD")
+        settled(server)
+        assert server.sql("SELECT total FROM sums") == [[2.5]] and warnings_of(server, "SELECT * FROM sums") == ""
+
+
+def test_renaming_a_decimal_gets_more_digits_and_its_file_stays_unchanged():
+    def schema(digits):
+        return record(field("d", {"type": "bytes", "logicalType": "decimal", "precision": digits, "scale": 2}))
+
+    script = """CREATE STREAM t (d DECIMAL(4, 2)) PARTITIONS 1 ON ERROR KEEP;
+                CREATE MATERIALIZED VIEW most AS SELECT max(d) AS d FROM t"""
+    with KafkaServer() as server:
+        applies(server, script)
+        registry(server, "PUT", "config/t-value", {"compatibility": "NONE"})
+        register(server, "t-value", schema(4))
+        publish(server, register(server, "t-value", schema(9)), varint(4) + (123456789).to_bytes(4, "big"))
+        assert server.sql("SELECT d::text FROM most") == [["1234567.89"]]
+        assert applies(server, script) == []
+
+
 def test_renaming_column_files_have_the_values_of_both_paths():
     with Server() as server:
         server.sql("CREATE STREAM s (km INTEGER, note TEXT) PARTITIONS 1")

@@ -179,6 +179,12 @@ test("the retention changes, and a column is added, changed and dropped", async 
   await closed();
   assert.deepEqual(await rows('SELECT means FROM "pay.v1" ORDER BY amount'), [["visa"], ["none"]]);
   await click("Edit means");
+  await page.getByLabel("Further paths").fill("$.means, wallet.kind");
+  await shows(`ALTER STREAM "pay.v1" ALTER COLUMN means ADD FROM '$.wallet.kind'`);
+  await click("Save");
+  await closed();
+  await page.getByRole("cell", { name: "or $.means or $.wallet.kind" }).waitFor();
+  await click("Edit means");
   await page.getByLabel("Drop this column").check();
   await shows('ALTER STREAM "pay.v1" DROP COLUMN means');
   await click("Drop the column");

@@ -94,7 +94,7 @@ TEST_CASE("a column waits for a build before it widens, and notes the flows that
         REQUIRE(misfits().size() == (comes_between ? 1 : 0));
         if (comes_between) CHECK(misfits()[0].flows == std::vector{view});
         CHECK(topic_columns(b) == "key TEXT, payload JSON, n REAL, n_v2 REAL");
-        CHECK(b.rows("SELECT c1 FROM \"" + view_table(view) + "\"") == "1.5");
+        CHECK(b.rows("SELECT CAST(c1 AS TEXT) FROM \"" + view_table(view) + "\"") == "1.5");
     }
 }
 
