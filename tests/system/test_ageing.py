@@ -102,6 +102,15 @@ def dropped_column(p):
     p.sql("ALTER TABLE products DROP COLUMN IF EXISTS colour")
 
 
+def replaced_column(p):
+    """The prices get another type by way of a new column, and the view of their worth follows by itself."""
+    p.change_shop("ALTER TABLE products ADD COLUMN cents_new bigint; UPDATE products SET cents_new = cents + 500")
+    becomes(lambda: "cents_new" in [row[0] for row in p.sql("DESCRIBE products")["rows"]], True, "the new column")
+    p.change_shop("ALTER TABLE products DROP cents; ALTER TABLE products RENAME cents_new TO cents")
+    p.check()
+    new_prices(p)
+
+
 def filter_in_front(p):
     """The filter has only the sales that are left, so the totals would lose the others."""
     code, said = p.apply(more=["CREATE STREAM large AS SELECT * FROM sales WHERE {qty} > 0"],
@@ -151,7 +160,7 @@ def restore(p):
 
 
 STEPS = [killed_leader, absent_follower, outage, pause, replaced_table, migration, growth, deletion, dropped_column,
-         filter_in_front, changed_columns, renamed_field, new_schema, restore]
+         replaced_column, filter_in_front, changed_columns, renamed_field, new_schema, restore]
 
 
 def ages(steps, seed):

@@ -209,6 +209,8 @@ Result<PostgresReader::Server> PostgresReader::connect_replication() {
     replication_ = TRY(std::move(client));
     const auto found = TRY(replication_->run_script("IDENTIFY_SYSTEM"));
     if (found.size() < 3) return Error{Errc::io, "PostgreSQL has not identified itself"};
+    const Texts ids = TRY(sql_->run("SELECT oid FROM pg_database WHERE datname = current_database()"));
+    database_ = concat(found[0], ' ', ids[0]);
     return Server{found[0], leading_number<std::uint32_t>(found[1]), lsn_of_text(found[2])};
 }
 

@@ -59,6 +59,9 @@ struct PostgresTable {
     std::string partition_files;  // changes when a partition is added, removed, truncated or rewritten
     // These two have the newest first. Each text begins with an OID, and changes when rows change without a message.
     std::vector<std::string> partitions, enum_labels;
+    // The system's identifier and the database's OID, after connect_replication(). The table's OID and the numbers of
+    // its columns have a meaning only there.
+    std::string database;
 };
 
 struct PostgresSlot {
@@ -172,7 +175,8 @@ class PostgresReader {
 
     const connection::Connection connection_;
     const std::string slot_, publication_, application_;
-    int version_ = 0;  // of the server
+    int version_ = 0;       // of the server
+    std::string database_;  // as in PostgresTable
     std::unique_ptr<PostgresClient> sql_, replication_;
     std::map<std::uint32_t, std::string> type_names_;
     std::string scratch_;

@@ -200,6 +200,7 @@ Result<std::vector<ListedTable>> PostgresReader::list(const std::vector<TablePat
 Result<PostgresTable> PostgresReader::describe(const ListedTable& listed) {
     PostgresTable table;
     table.id = listed.id;
+    table.database = database_;
     table.name = in_sql_quotes(listed.schema, '"') + '.' + in_sql_quotes(listed.name, '"');
     TRY(sql_->execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
     if (const Status described = describe_in_snapshot(table); !described) return statement_error(described.error());

@@ -31,6 +31,7 @@
 //                 batch: relation, its id, NDJSON, hashes of keys
 //   open_mirror   id of a source, relation, columns, target           why not, "passing" or "", the mirror's id
 //   alter_mirror  ALTER TABLE                                         why not, "passing" or ""
+//   move_readers  mirror, column, the column that replaces it         why not, "passing" or ""
 //   copying       "yes" while it copies into a stream, or ""          -
 //
 // The process of the archive gets `archive` (url, secret, options, history), and then answers the server. The kinds
@@ -75,6 +76,7 @@ struct Message {
         store_tables,
         open_mirror,
         alter_mirror,
+        move_readers,
         copying,
         archive,
         find_end,

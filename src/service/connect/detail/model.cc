@@ -31,7 +31,7 @@ void members_of_definition(auto& d, const auto& visit) {
 void members_of_first_table(auto& t, const auto& visit) {
     visit("target", t.target), visit("relation", t.relation), visit("relation_id", t.relation_id);
     visit("is_created", t.is_created), visit("error", t.error), visit("id", t.id);
-    visit("first_numbers", t.first_numbers);
+    visit("first_numbers", t.first_numbers), visit("database", t.database);
 }
 
 void members_of_found_table(auto& t, const auto& visit) {
@@ -248,6 +248,7 @@ std::optional<SourceTable> table_at(const apply::ObjectMap& objects, const Defin
         table.is_created = first.is_created;
         table.error = first.error;
         table.id = first.id;
+        table.database = first.database;
         table.first_numbers = first.first_numbers;
         if (!table.error.empty()) table.state = MirrorState::skipped;
         return table;

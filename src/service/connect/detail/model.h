@@ -52,6 +52,7 @@ struct FoundTable {
     std::string error = {};                        // why it is skipped
     std::uint32_t id = 0;                          // in PostgreSQL
     std::vector<std::int32_t> first_numbers = {};  // as in SourceTable
+    std::string database = {};                     // as in SourceTable
     // The definition does not keep these.
     bool is_named = false;
     std::string columns = {};  // with the key, as CREATE TABLE takes them
@@ -110,7 +111,7 @@ struct SlotPosition {
 
 // A column of PostgreSQL as a mirror has last seen it.
 struct MirroredColumn {
-    std::int32_t number = 0;  // attnum
+    std::int32_t number = 0;  // attnum; 0: PostgreSQL's table has no such column
     std::string name;
     std::uint32_t type_id = 0;
     std::string type;              // as target::mirrored_type() gives it
@@ -137,6 +138,7 @@ struct SourceTable {
     std::int64_t copies = 0, copied_rows = 0, estimated_rows = 0;
     std::int64_t refused = 0;  // since the last whole copy began
     // PostgreSQL's table at the last inspection.
+    std::string database = {};  // as in target::PostgresTable; empty: it is not known
     std::uint32_t id = 0;
     std::string published = {};  // changes when changes of it may have gone unpublished
     std::vector<MirroredColumn> columns = {};

@@ -1,5 +1,6 @@
 // What a runner does for the process of PostgreSQL sources, which has several tables.
 #include "base/wire.h"
+#include "connect/detail/column_readers.h"
 #include "connect/detail/mirrors.h"
 #include "connect/detail/runner.h"
 #include "intake/lines.h"
@@ -39,8 +40,11 @@ Result<Message> Runner::answer_about_tables(Message& question) {
         is_copying_stream_ = !question.text(0).empty();
         return reply;
     }
-    if (question.kind == Message::Kind::alter_mirror) {
-        if (const Status altered = alter_mirror(parts_, question.text(0)); !altered) return refusal_of(altered.error());
+    if (question.kind == Message::Kind::alter_mirror || question.kind == Message::Kind::move_readers) {
+        const Status changed = question.kind == Message::Kind::alter_mirror
+                                   ? alter_mirror(parts_, question.text(0))
+                                   : move_readers(parts_.catalog, question.text(0), question.text(1), question.text(2));
+        if (!changed) return refusal_of(changed.error());
         TRY(settle());
         return reply;
     }

@@ -1,6 +1,7 @@
 #include "connect/worker/mirror.h"
 
 #include "base/crc32c.h"
+#include "base/text.h"
 #include "connect/worker/mirror_columns.h"
 
 #include <algorithm>
@@ -60,7 +61,10 @@ Status Mirror::inspect(target::PostgresTable now, bool is_published) {
     });
     is_bound_ = has_cells_ = false;
     table_.must_save = true;
-    if (TRY(follow_columns(table_, now)) || is_first) need_copy();
+    // While a migration waits, as for a view that is being built, the mirror gets no changes and is not `running`.
+    Result<bool> lacks_values = follow_columns(table_, now);
+    if (!lacks_values && lacks_values.error().code == Errc::overloaded) need_copy();
+    if (TRY(std::move(lacks_values)) || is_first) need_copy();
     table_.source = std::move(now);
     TRY(notice_silent_changes(table_.source, has_new_columns));
     // Version 0.3 keeps no state of the table, and may have run since this one was stored.
@@ -314,6 +318,8 @@ Result<bool> Mirror::step(bool has_turn) {
         set_state(MirrorState::running);
     } else {
         verification_ = copy_->verification();
+        for (const std::string& name : misnamed_columns(table_))
+            verification_.differences.push_back(printable(concat("column ", table_.state.target, ' ', name)));
         is_verifying_ = false;
     }
     copy_.reset();

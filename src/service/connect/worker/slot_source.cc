@@ -236,10 +236,13 @@ Status SlotSource::follow_table(Table& table, const ListedTable& listed, const L
     if (!now.fault.empty()) return make_error(Errc::unsupported, now.fault, ". Then ", resume_text());
     state.id = now.id;
     state.target = listed.target();
-    if (is_replaced) {
-        state.columns.clear();
-        state.first_numbers.clear();
-    }
+    // Version 0.4 stores no database. A table that is still running in its epoch has the same slot, and so the same
+    // database.
+    const bool is_same_database = state.database.empty()
+                                      ? state.epoch == job_.definition.epoch && state.state == MirrorState::running
+                                      : state.database == now.database;
+    if (is_replaced || !is_same_database) match_columns_by_name(state, now);
+    state.database = now.database;
     if (is_replaced && !table.events && state.epoch == job_.definition.epoch &&
         state.revision == job_.definition.revision)
         return make_error(Errc::unsupported, state.target, " was replaced. To copy the new table: ", resume_text());
@@ -276,6 +279,7 @@ Result<bool> SlotSource::open_mirror(Table& table, const ListedTable& listed, co
             state.first_numbers = found.first_numbers;
         }
         state.id = now.id;
+        state.database = now.database;
         TRY(parts_.store.flush(true));
         const Message answer = TRY(
             job_.ask({Message::Kind::open_mirror, {job_.definition.id, state.relation, found.columns, state.target}}));
@@ -460,9 +464,10 @@ Status SlotSource::answer_verification() {
         sum.differences.insert(sum.differences.end(), own.differences.begin(), own.differences.end());
     }
     sum.differences.resize(std::min(sum.differences.size(), differences_listed_max));
-    sum.state = !sum.error.empty()                          ? VerificationState::failed
-                : sum.missing + sum.extra + sum.changed > 0 ? VerificationState::different
-                                                            : VerificationState::equal;
+    const bool differs = sum.missing + sum.extra + sum.changed > 0 || !sum.differences.empty();
+    sum.state = !sum.error.empty() ? VerificationState::failed
+                : differs          ? VerificationState::different
+                                   : VerificationState::equal;
     sum.time_ms = job_.clock.wall_ms();
     answered_ = asked;
     verification_.reset();

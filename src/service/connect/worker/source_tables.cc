@@ -49,6 +49,7 @@ FoundTable found_table(const sql::ChangeConnector& source, const target::ListedT
                        const target::PostgresTable& table, bool needs_key) {
     FoundTable found{listed.target(), source.tables.empty() ? source.relation : source.prefix + listed.name};
     found.id = table.id;
+    found.database = table.database;
     std::vector<std::string> columns, key;
     for (const target::PostgresColumn& column : table.columns) {
         columns.push_back(sql::quoted_name(column.name) + ' ' + target::mirrored_type(column));
