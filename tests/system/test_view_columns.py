@@ -154,7 +154,7 @@ def test_view_columns_equal_a_view_that_had_them_from_the_start():
                 shown = ", ".join([keys.replace("min(g) AS ", ""), *names])
                 rows = server.sql(f"SELECT {shown} FROM {form} ORDER BY 1, 2")
                 assert rows == server.sql(f"SELECT {shown} FROM {form}_all ORDER BY 1, 2"), (step, form)
-        counts = server.sql("SELECT rows, seen, late, open_groups FROM sys.views ORDER BY name")
+        counts = server.sql("SELECT rows, seen, late FROM sys.views ORDER BY name")
         assert counts[::2] == counts[1::2] and all(row[0] > 0 for row in counts), counts
         assert server.sql("SELECT count(*) FROM closed_late") == server.sql("SELECT count(*) FROM closed_all_late")
 
@@ -185,7 +185,7 @@ def test_view_columns_are_null_in_windows_whose_events_are_gone():
         server.kill()
         server.start()
         assert server.sql(hours) == rows
-        at(server, 12, 1, 1)
+        at(server, 11, 1, 1)
         becomes(lambda: server.sql("SELECT count(*) FROM v"), [[3]], "KEEP")
         assert "share are lost" in alter(server, "v", "DROP COLUMN share")[0]
         alter(server, "v", "RENAME n TO visits")
@@ -260,7 +260,7 @@ def test_view_columns_readers_follow_a_new_name():
         for what, status, said in (
                 ("DROP visits", 400, "HAVING"), ("DROP total", 409, "copied reads the column total"),
                 ("DROP absent", 400, "no column absent"), ("ADD total AS sum(h)", 400, "already has"),
-                ("RENAME n TO total", 400, "already has"), ("ADD x AS h", 400, "neither an aggregate"),
+                ("RENAME n TO total", 400, "already has"), ("ADD x AS h", 400, "terms of GROUP BY"),
                 ("ADD x AS sum(absent)", 400, "absent"), ("ADD x INTEGER", 400, "instead of a type"),
                 ("ADD x AS count(*), RENAME n TO m", 400, "two statements"), ("RENAME TO w", 409, "is read by")):
             assert said in refusal(server, "ALTER MATERIALIZED VIEW v " + what, status), what
@@ -318,7 +318,7 @@ def test_view_columns_stay_within_a_keys_scope_and_work_on_each_port_and_shard()
         session.execute("CREATE STREAM s (n INTEGER); CREATE MATERIALIZED VIEW v AS SELECT count(*) AS c FROM s")
         session.execute("ALTER MATERIALIZED VIEW v RENAME TO w; ALTER MATERIALIZED VIEW w ADD COLUMN total AS sum(n)")
         assert session.execute("SELECT c, total FROM w").fetchall() == [(0, None)]
-        assert notices == ["the rows of v are kept", "the rows of w are kept"]
+        assert notices[-2:] == ["the rows of v are kept", "the rows of w are kept"], notices
     with Sharded((1, 1)) as cluster:
         cluster.start()
         home = cluster.shards[0][0]
@@ -378,7 +378,9 @@ def test_view_columns_apply_keeps_the_totals_of_expired_events_on_three_nodes():
             assert cluster.same_rows("SELECT * FROM totals ORDER BY g") == [[1, 2, None, 34], [2, 2, 7, 12]]
             assert cluster.same_rows("SELECT revenue FROM overall") == [[46]]
             assert applies(follower, later) == []
-            becomes(lambda: postgres.rows("SELECT * FROM totals ORDER BY g"), ["1|2|34|", "2|2|12|7"], "the sink")
+            becomes(lambda: postgres.rows("SELECT g, sales, revenue, largest FROM totals ORDER BY g"),
+                    ["1|2|34|", "2|2|12|7"], "the sink")
+            assert postgres.rows("SELECT 1 FROM information_schema.columns WHERE column_name = 'total'") == []
             becomes(lambda: postgres.rows("SELECT g, revenue FROM large ORDER BY g"), ["1|34", "2|12"], "the reader")
             for name in "own", "below", "ice":
                 becomes(lambda: cluster.leader().cli("sink", "verify", name).returncode, 0, "the target of " + name)

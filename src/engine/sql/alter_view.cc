@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "sql/detail/edits.h"
 #include "sql/detail/parsers.h"
+#include "sql/detail/view_aggregates.h"
 #include "sql/row_plan.h"
 #include "sql/same_definition.h"
 #include "sql/tokens.h"
@@ -52,8 +53,12 @@ void separate_first_names(CreateView& view) {
 Result<CreateView> parsed_again(const CreateView& view) {
     Result<CreateView> parsed = stored_view(definition(view));
     if (parsed && parsed.value().is_row_view == view.is_row_view) return parsed;
+    // The parser takes a text that is no valid grouping for a row view.
     if (parsed)
-        return make_error(Errc::unsupported, view.name, " only groups a stream, so a column needs an aggregate");
+        return make_error(Errc::invalid_argument, "with these columns, ", view.name,
+                          " would be invalid: its HAVING must not name a dropped column, and a new column can only "
+                          "use terms of GROUP BY and the aggregates ",
+                          aggregate_names);
     return make_error(parsed.error().code, "with these columns, ", view.name,
                       " would be invalid: ", parsed.error().detail);
 }

@@ -436,10 +436,15 @@ void Tails::check_catalog() {
     if (now == seen_catalog_) return;
     seen_catalog_ = std::move(now);
     const auto is_altered = [this](const Tail& tail) {
-        const record::StreamPtr table = seen_catalog_->stream(tail.name);
+        const record::StreamPtr table = seen_catalog_->source(tail.name);
         const auto shard = shards_.find(tail.shard.value);
         if (table == nullptr || shard == shards_.end() || !shard->second.views.contains(tail.object)) return false;
-        return shard->second.views.at(tail.object).feed.shape().version < table->version;
+        const query::ViewShape& shape = shard->second.views.at(tail.object).feed.shape();
+        if (!table->view) return shape.version < table->version;
+        // The catalog has no version of a view, so the names tell of a RENAME COLUMN.
+        return std::ranges::mismatch(shape.columns, table->schema.columns, {}, &query::QueryColumn::name,
+                                     &record::Column::name)
+                   .in1 != shape.columns.end();
     };
     std::vector<TailId> gone, replaced;
     for (const auto& [id, tail] : tails_) {
