@@ -69,6 +69,8 @@ SHARED_STATEMENTS = [
 NEW_STATEMENTS = [
     "ALTER MATERIALIZED VIEW {}sums ADD COLUMN largest AS max(n)",
     "ALTER MATERIALIZED VIEW {}hops RENAME COLUMN part TO quarter",
+    "ALTER STREAM {}prices ALTER COLUMN price ADD FROM '$.cost'",
+    "CREATE ALERT {}quiet AS SELECT ok FROM {}sums GROUP BY ok HAVING count(*) > 9 EACH (ok)",
 ]
 
 JSON_EVENTS = """\

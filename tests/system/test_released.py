@@ -109,12 +109,14 @@ def knows_its_events(server, keyed_at="0:81"):
 
 def takes_new_events(server):
     """Views decide what is late as they did when they were created."""
+    # In the releases with more events, the window of the first day is final, so that event is late too.
+    is_final = server.sql("SELECT count(*) > 0 FROM access_final WHERE window_start = '2015-05-17T10:00:00Z'") == [[1]]
     for day in "2015-05-17", "2015-05-09":
         event = {"event_id": f"of {day}", "timestamp": f"{day}T10:30:00Z", "properties": {"method": "GET", "status": 200, "bytes": 1}}
         status, answer = server.post("access", json.dumps(event))
         assert (status, answer["accepted"]) == (200, 1), answer
     assert server.sql("SELECT n FROM access_1h ORDER BY window_start LIMIT 1") == [[75]]
-    assert server.sql("SELECT name, late FROM sys.views WHERE stream = 'access' ORDER BY name") == [["access_1h", 1], ["access_final", 1], ["access_status", 1]], server.sql("SELECT name, late FROM sys.views")
+    assert server.sql("SELECT name, late FROM sys.views WHERE stream = 'access' ORDER BY name") == [["access_1h", 1], ["access_final", 1 + is_final], ["access_status", 1]], server.sql("SELECT name, late FROM sys.views")
     for stream in "typed", "plain":
         status, answer = server.post(stream, '{"id":"new","event_id":"new"}')
         assert (status, answer["accepted"]) == (200, 1), answer
