@@ -445,3 +445,69 @@ def test_apply_finds_nothing_to_do_after_an_sql_formatter():
         changes = apply(server, changed, "--dry-run")[1]
         assert {step["name"]: step["action"] for step in changes} == {
             "live": "refused", "ranked": "rebuild", "copy": "alter"}, changes
+
+
+def test_apply_finds_nothing_to_do_after_a_formatter_has_rewritten_conditions():
+    script = SHOP + """
+        CREATE STREAM paid (id TEXT, ts TIMESTAMP, EVENT TIME ts);
+        CREATE STREAM j AS SELECT o.id FROM orders o JOIN paid p
+          ON p.id = o.id AND p.ts >= o.ts AND p.ts <= o.ts + interval '1' hour LATENESS 1m;
+        CREATE MATERIALIZED VIEW joined AS SELECT c.country, count(*) AS n
+          FROM orders o JOIN customers c ON c.id = o.customer GROUP BY c.country;
+        CREATE MATERIALIZED VIEW live AS SELECT sum(ifnull(cents, 0)) AS n FROM orders
+          WHERE note NOT IN ('x') AND id IS NOT NULL AND id NOT LIKE 't%' AND cents != 7 FROM NOW;"""
+    with Server() as server:
+        applies(server, script)
+        server.sql("INSERT INTO orders VALUES ('a', 1, 50, 'y', now())")
+        formatted = edited(script, "c.id = o.customer", "o.customer = c.id", "p.ts >= o.ts", "o.ts <= p.ts",
+                           "ifnull", "COALESCE", "note NOT IN", "NOT note IN", "id IS NOT NULL", "NOT id IS NULL",
+                           "id NOT LIKE", "NOT id LIKE", "!=", "<>")
+        for hour in ("interval '1 hour'", "1h"):
+            assert apply(server, edited(formatted, "interval '1' hour", hour), "--dry-run")[:2] == (0, [])
+        refuses(server, edited(formatted, "interval '1' hour", "2h"), "j", "drop j")
+        refuses(server, edited(formatted, "NOT note IN", "note IN"), "live", "FROM NOW")
+
+
+def test_apply_counts_the_sides_of_a_comparison_if_a_plain_view_has_a_collation():
+    script = """CREATE TABLE t (a TEXT PRIMARY KEY, b TEXT);
+        CREATE VIEW loose AS SELECT a COLLATE NOCASE AS a, b FROM t;
+        CREATE VIEW pairs AS SELECT count(*) AS n FROM loose WHERE a = b"""
+    with Server() as server:
+        applies(server, script)
+        server.sql("INSERT INTO t VALUES ('x', 'X')")
+        assert server.sql("SELECT n FROM pairs") == [[1]]
+        assert applies(server, edited(script, "a = b", "b = a")) == ["alter pairs"]
+        assert server.sql("SELECT n FROM pairs") == [[0]]
+
+
+def test_apply_says_when_a_formatter_has_changed_the_case_of_a_column():
+    script = """CREATE STREAM s (k TEXT, n INTEGER); CREATE STREAM ds AS SELECT n AS size FROM s;
+        CREATE TABLE dt AS SELECT k, n AS depth FROM s PRIMARY KEY (k)"""
+    with Server() as server:
+        applies(server, script)
+        refuses(server, edited(script, "size", "SIZE"), "ds", "size is now written SIZE, and the case of")
+        refuses(server, edited(script, "depth", "DEPTH"), "dt", 'Write AS "depth" with the quotes')
+        assert applies(server, edited(script, "size", '"size"', "depth", '"depth"')) == []
+
+
+def test_apply_ignores_the_qualifier_that_a_formatter_adds_for_the_only_source():
+    script = """CREATE STREAM s (a TEXT, n INTEGER, doc JSON); CREATE STREAM loose (payload JSON FROM '$');
+        CREATE MATERIALIZED VIEW m AS SELECT s.a, count(*) n, sum(s.doc ->> 'x') AS x FROM s
+          GROUP BY s.a HAVING max(s.n) > 0;
+        CREATE MATERIALIZED VIEW members AS SELECT loose.geo.k AS k, count(*) n FROM loose GROUP BY 1;
+        CREATE MATERIALIZED VIEW above AS SELECT m.a, sum(m.n) AS n FROM m WHERE m.n > 0 GROUP BY m.a;
+        CREATE STREAM d AS SELECT s.a FROM s WHERE s.n > 1"""
+    bare = re.sub(r"\b(s|m|loose)\.", "", script)
+    for first, second in ((script, bare), (bare, script)):
+        with Server() as server:
+            applies(server, first)
+            server.post("s", '{"a":"x","n":2,"doc":{"x":5}}')
+            server.post("loose", '{"geo":{"k":"y"}}')
+            server.stop()
+            server.start()
+            wait_for(lambda: server.sql("SELECT a, n, x FROM m") == [["x", 1, 5]], "the view")
+            wait_for(lambda: server.sql("SELECT k, n FROM members") == [["y", 1]], "the view of members")
+            assert applies(server, second) == []
+            matches_its_definitions(server)
+            assert applies(server, edited(script, " AS x FROM", " AS x, min(s.n) AS least FROM"))[0].startswith(
+                "ALTER MATERIALIZED VIEW m ADD COLUMN least")

@@ -535,6 +535,14 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
         return refuse("it must go on reading " + from.query->stream);
     // Apply checks that a table AS SELECT has only gained items.
     const std::size_t kept = old.columns.size() - (from.is_table ? 1 : 0);
+    for (std::size_t c = 0; from.query && !changes_columns && c < std::min(kept, now.columns.size()); ++c) {
+        const std::string &name = old.columns[c].name, &written = now.columns[c].name;
+        if (name != written && same_word(name, written))
+            return make_error(Errc::conflict, from.is_table ? "table " : "stream ", from.name,
+                              " cannot be changed this way: column ", name, " is now written ", written,
+                              ", and the case of a column's name counts. Write AS ", quoted_name(name),
+                              " with the quotes, so that an SQL formatter keeps the case");
+    }
     const auto query_of = [](const CreateStream& stream) { return stream.query ? query_text(*stream.query) : ""; };
     const bool gains_items = from.query && now.columns.size() > old.columns.size();
     if (from.is_table && !changes_columns &&

@@ -6,6 +6,7 @@
 #include "sql/detail/view_aggregates.h"
 #include "sql/row_plan.h"
 #include "sql/same_definition.h"
+#include "sql/same_sql.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
 
@@ -319,12 +320,14 @@ std::vector<AlterView> column_alterations(const CreateView& stored, const Create
     }
     std::vector<const ViewItem*> gone;
     for (const ViewItem& item : stored.items)
-        if (std::ranges::none_of(wanted.items, [&item](const ViewItem& one) { return has_same_name(item, one); }))
+        if (std::ranges::none_of(wanted.items, [&](const ViewItem& one) { return has_same_name(stored, item, one); }))
             gone.push_back(&item);
+    // A view that was stored without qualifiers cannot gain a column that has one.
+    const std::string qualifier = stored.alias.empty() && stored.joins.empty() ? stored.stream : "";
     std::string previous;
     for (const ViewItem& item : wanted.items) {
         const auto kept =
-            std::ranges::find_if(stored.items, [&item](const auto& one) { return has_same_name(one, item); });
+            std::ranges::find_if(stored.items, [&](const auto& one) { return has_same_name(stored, one, item); });
         const auto renamed = std::ranges::find_if(
             gone, [&](const ViewItem* one) { return has_same_expression(stored, *one, wanted, item); });
         if (kept == stored.items.end() && renamed != gone.end()) {
@@ -332,7 +335,7 @@ std::vector<AlterView> column_alterations(const CreateView& stored, const Create
             gone.erase(renamed);
         } else if (kept == stored.items.end()) {
             adds.added.push_back({.name = item.name,
-                                  .expression = item_text(wanted, item),
+                                  .expression = without_qualifier(item_text(wanted, item), qualifier),
                                   .after = &item == &wanted.items.back() ? "" : previous,
                                   .is_first = previous.empty()});
         }

@@ -17,8 +17,16 @@
 namespace weir::sql {
 namespace {
 
-SqlReading reading_of_flow(int semantics) {
-    return {.semantics = semantics, .has_bare_members = false};
+// `select` is a CreateView or a FlowQuery, and must outlive the result.
+template <class Select>
+SqlReading reading_of_flow(const Select& select, int semantics) {
+    SqlReading reading{.semantics = semantics, .has_bare_members = false};
+    if (select.joins.empty()) reading.qualifier = select.alias.empty() ? select.stream : select.alias;
+    return reading;
+}
+
+SqlReading reading_of_flow(const CreateView& view) {
+    return reading_of_flow(view, view.semantics);
 }
 
 bool has_same_join_conditions(const std::vector<Join>& a, const std::vector<Join>& b, SqlReading reading) {
@@ -80,15 +88,37 @@ bool having_reads_same_columns(const CreateView& stored, const CreateView& wante
     });
 }
 
+// Returns HAVING with the expressions of the GROUP BY terms and aggregates that it names.
+std::string expanded_having(const CreateView& view) {
+    std::vector<std::string> slots;
+    slots.reserve(view.keys.size());
+    for (const ViewKey& key : view.keys)
+        slots.push_back(key.sql);
+    for (const auto* items : {&view.items, &view.inner_aggregates})
+        for (const ViewItem& item : *items)
+            if (item.is_aggregate) slots.push_back(item_text(view, item));
+    std::string text;
+    for (const RowPiece& piece : view.having)
+        text += piece.key < 0 && piece.aggregate < 0 ? piece.text : " (" + slots[piece.slot(view.keys.size())] + ") ";
+    return text;
+}
+
+// In HAVING, `a` can name a column of the view while `s.a` names a GROUP BY term.
+bool has_same_having(const CreateView& stored, const CreateView& wanted) {
+    const SqlReading reading = reading_of_flow(stored);
+    if (!is_same_expression(stored.having_sql, wanted.having_sql, reading)) return false;
+    if (stored.alias.empty() && wanted.alias.empty()) return true;
+    return !stored.joins.empty() || is_same_expression(expanded_having(stored), expanded_having(wanted), reading);
+}
+
 ViewDifference grouping_difference(const CreateView& stored, const CreateView& wanted) {
-    const SqlReading reading = reading_of_flow(stored.semantics);
+    const SqlReading reading = reading_of_flow(stored);
     if (clauses_of_view(stored, stored.semantics) != clauses_of_view(wanted, stored.semantics) ||
         !has_same_join_conditions(stored.joins, wanted.joins, reading) || !has_same_group_terms(stored, wanted) ||
-        !is_same_expression(stored.where_sql, wanted.where_sql, reading) ||
-        !is_same_expression(stored.having_sql, wanted.having_sql, reading))
+        !is_same_expression(stored.where_sql, wanted.where_sql, reading) || !has_same_having(stored, wanted))
         return ViewDifference::rows;
     const auto is_same_item = [&](const ViewItem& a, const ViewItem& b) {
-        return has_same_name(a, b) && has_same_expression(stored, a, wanted, b);
+        return has_same_name(stored, a, b) && has_same_expression(stored, a, wanted, b);
     };
     if (std::ranges::equal(stored.items, wanted.items, is_same_item)) return ViewDifference::none;
     return having_reads_same_columns(stored, wanted) ? ViewDifference::columns : ViewDifference::rows;
@@ -113,12 +143,13 @@ ViewDifference view_difference(const CreateView& stored, const CreateView& wante
 
 bool has_same_expression(const CreateView& stored, const ViewItem& stored_item, const CreateView& wanted,
                          const ViewItem& wanted_item) {
-    return is_same_expression(item_text(stored, stored_item), item_text(wanted, wanted_item),
-                              reading_of_flow(stored.semantics));
+    return is_same_expression(item_text(stored, stored_item), item_text(wanted, wanted_item), reading_of_flow(stored));
 }
 
-bool has_same_name(const ViewItem& stored, const ViewItem& wanted) {
-    return stored.name == wanted.name || (!wanted.has_alias && is_same_expression(stored.name, wanted.name));
+bool has_same_name(const CreateView& stored, const ViewItem& stored_item, const ViewItem& wanted_item) {
+    const SqlReading reading{.qualifier = reading_of_flow(stored).qualifier};
+    return stored_item.name == wanted_item.name ||
+           (!wanted_item.has_alias && is_same_expression(stored_item.name, wanted_item.name, reading));
 }
 
 bool has_same_group_terms(const CreateView& stored, const CreateView& wanted) {
@@ -129,15 +160,16 @@ bool has_same_group_terms(const CreateView& stored, const CreateView& wanted) {
         return terms;
     };
     return std::ranges::equal(terms_of(stored), terms_of(wanted), [&stored](std::string_view a, std::string_view b) {
-        return is_same_expression(a, b, reading_of_flow(stored.semantics));
+        return is_same_expression(a, b, reading_of_flow(stored));
     });
 }
 
 bool is_same_flow(const FlowQuery& stored, const FlowQuery& wanted) {
     if (clauses_of_flow(stored) != clauses_of_flow(wanted)) return false;
     if (stored.is_from_topic) return true;
-    const SqlReading reading = reading_of_flow(std::max(stored.semantics, 3));
+    const int semantics = std::max(stored.semantics, 3);
     const auto is_same_select = [&](const FlowQuery* a, const FlowQuery* b) {
+        const SqlReading reading = reading_of_flow(*a, semantics);
         const auto is_same_item = [&](const FlowItem& x, const FlowItem& y) {
             if (x.is_star || y.is_star) return x.is_star == y.is_star && same_word(x.name, y.name);
             // Only the first SELECT of a UNION ALL names the columns.
@@ -148,7 +180,8 @@ bool is_same_flow(const FlowQuery& stored, const FlowQuery& wanted) {
                is_same_expression(a->where.sql, b->where.sql, reading);
     };
     return std::ranges::equal(stored.selects(), wanted.selects(), is_same_select) &&
-           is_same_expression(stored.delete_when.sql, wanted.delete_when.sql, reading);
+           is_same_expression(stored.delete_when.sql, wanted.delete_when.sql,
+                              {.semantics = semantics, .has_bare_members = false});
 }
 
 }  // namespace weir::sql

@@ -25,7 +25,7 @@ ViewDifference view_difference(const CreateView& stored, const CreateView& wante
 bool has_same_expression(const CreateView& stored, const ViewItem& stored_item, const CreateView& wanted,
                          const ViewItem& wanted_item);
 // A column without an alias is named after its text, so it keeps its stored name if only the spelling differs.
-bool has_same_name(const ViewItem& stored, const ViewItem& wanted);
+bool has_same_name(const CreateView& stored, const ViewItem& stored_item, const ViewItem& wanted_item);
 
 // Compares the terms of GROUP BY in their order, except the bounds of the window.
 bool has_same_group_terms(const CreateView& stored, const CreateView& wanted);

@@ -1,13 +1,18 @@
 #include "sql/same_sql.h"
 
+#include "record/time_math.h"
+#include "sql/detail/edits.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
 #include "types/type.h"
 
 #include <algorithm>
 #include <optional>
+#include <set>
+#include <span>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 namespace weir::sql {
@@ -68,23 +73,137 @@ std::optional<std::string> result_name(const syntax::Item& item) {
     return same_word(name, "true") || same_word(name, "false") ? std::nullopt : std::optional(name);
 }
 
+// Whether NOT before it means the same as a NOT within it, or as <> for =. That also holds if it is NULL.
+bool has_negated_form(const syntax::Expr& test) {
+    using enum syntax::Op;
+    if (test.kind != syntax::Kind::binary)
+        return test.kind == syntax::Kind::between || test.kind == syntax::Kind::in_list ||
+               test.kind == syntax::Kind::in_query || test.kind == syntax::Kind::is_null;
+    return test.op == equal || test.op == not_equal || test.op == is || test.op == like || test.op == ilike ||
+           test.op == glob || test.op == regexp || test.op == iregexp;
+}
+
+// A node with its operator and its negation, which count instead of the node's own.
+struct Operation {
+    const syntax::Expr* node = nullptr;
+    syntax::Op op = syntax::Op::none;
+    bool is_negated = false;
+};
+
+Operation written_operation(const syntax::Expr& expr) {
+    return {&expr, expr.op, expr.is_negated};
+}
+
+// Returns `a NOT IN (b)` for `NOT a IN (b)`, and a negated = for <>.
+Operation usual_operation(const syntax::Expr& expr) {
+    const syntax::Expr* test = &expr;
+    bool is_negated = false;
+    for (; test->is(syntax::Op::logical_not); test = &test->args[0]->bare())
+        is_negated = !is_negated;
+    if (!has_negated_form(*test)) return written_operation(expr);
+    if (test->op == syntax::Op::not_equal) return {test, syntax::Op::equal, !is_negated};
+    return {test, test->op, test->is_negated != is_negated};
+}
+
+// Returns the operator that compares the same with its sides swapped. Nothing: it is no comparison.
+std::optional<syntax::Op> mirrored_operator(syntax::Op op) {
+    using enum syntax::Op;
+    if (op == less || op == greater) return op == less ? greater : less;
+    if (op == less_equal || op == greater_equal) return op == less_equal ? greater_equal : less_equal;
+    return op == equal ? std::optional(op) : std::nullopt;
+}
+
+// Returns the length of 1h, INTERVAL '1 hour' or INTERVAL '1' HOUR, as the binder reads it. Nothing: it is none of
+// these.
+std::optional<record::Interval> literal_interval(const syntax::Expr& expr) {
+    if (expr.kind == syntax::Kind::duration) return record::parse_interval(expr.text);
+    if (expr.kind != syntax::Kind::interval) return std::nullopt;
+    const syntax::Expr& count = *expr.args[0];
+    if (count.kind != syntax::Kind::string && count.kind != syntax::Kind::number) return std::nullopt;
+    return record::parse_interval(expr.text.empty() ? count.text : count.text + " " + expr.text);
+}
+
+std::string_view usual_text(const syntax::Expr& expr) {
+    return expr.is_call("ifnull") && expr.args.size() == 2 ? "coalesce" : std::string_view(expr.text);
+}
+
+bool has_collate_node(const syntax::Tree& tree) {
+    return std::ranges::count(tree.exprs, syntax::Kind::collate, &syntax::Expr::kind) > 0;
+}
+
+// Whether it is `qualifier.a`, where `a` alone has no meaning of its own.
+bool has_optional_qualifier(const syntax::Expr& expr, std::string_view qualifier) {
+    if (expr.path.size() < 2 || qualifier.empty() || !same_word(expr.path[0].text, qualifier)) return false;
+    const auto is = [&expr](std::string_view word) { return same_word(expr.path[1].text, word); };
+    return !is("true") && !is("false") && !is("window_start") && !is("window_end");
+}
+
+// Whether the item has this name for anything but the column of that name.
+bool hides_column(const syntax::Item& item, std::string_view name, std::string_view qualifier) {
+    if (!item.alias || !same_word(*item.alias, name)) return false;
+    const syntax::Expr& value = item.value->bare();
+    return value.path.size() != (has_optional_qualifier(value, qualifier) ? 2U : 1U) ||
+           !same_word(value.path.back().text, name);
+}
+
+using ColumnNodes = std::set<const syntax::Expr*>;
+
+// These return the columns that mean the same without their qualifier.
+ColumnNodes optionally_qualified(const syntax::Parsed<syntax::Expr>& parsed, SqlReading reading) {
+    ColumnNodes columns;
+    if (!parsed.tree.selects.empty()) return columns;
+    for (const syntax::Expr& expr : parsed.tree.exprs)
+        if (has_optional_qualifier(expr, reading.qualifier)) columns.insert(&expr);
+    return columns;
+}
+
+ColumnNodes optionally_qualified(const syntax::Parsed<syntax::Query>& parsed, SqlReading reading) {
+    ColumnNodes columns;
+    const syntax::Query& query = bare_query(*parsed.root);
+    const syntax::Select& select = bare_select(*query.selects[0]);
+    const auto is_subquery = [](const syntax::Expr& expr) { return expr.query != nullptr; };
+    if (query.selects.size() > 1 || !query.with.empty() || select.from.size() != 1 ||
+        select.from[0].form != syntax::Table::Form::name || std::ranges::any_of(parsed.tree.exprs, is_subquery))
+        return columns;
+    const std::string qualifier = select.from[0].qualifier();
+    for (const syntax::Expr& expr : parsed.tree.exprs) {
+        if (!has_optional_qualifier(expr, qualifier)) continue;
+        // An alias hides a member of an event in all clauses, and can hide a column in those behind GROUP BY.
+        const bool sees_aliases = reading.has_bare_members || expr.token >= select.group_end;
+        const auto hides_it = [&](const syntax::Item& item) {
+            const bool is_own_item = expr.token >= item.span.first && expr.token < item.span.last;
+            return !is_own_item && hides_column(item, expr.path[1].text, qualifier);
+        };
+        if (!sees_aliases || std::ranges::none_of(select.items, hides_it)) columns.insert(&expr);
+    }
+    return columns;
+}
+
 // A new member of a node in syntax/tree.h needs a place here, or `weir apply` misses a change of it.
 class TreeComparison {
   public:
-    explicit TreeComparison(SqlReading reading) : reading_(reading) {}
+    TreeComparison(SqlReading reading, ColumnNodes qualified) : reading_(reading), qualified_(std::move(qualified)) {}
 
     bool same(const syntax::Expr& first, const syntax::Expr& second) const {
-        const syntax::Expr &a = first.bare(), &b = second.bare();
+        // Before SEMANTICS 4, the rules for a comparison or an interval depend on how it is written.
+        const bool is_early = reading_.semantics < 4;
+        const auto operation_of = is_early ? written_operation : usual_operation;
+        const Operation x = operation_of(first.bare()), y = operation_of(second.bare());
+        const syntax::Expr &a = *x.node, &b = *y.node;
+        if (x.is_negated != y.is_negated) return false;
+        if (!is_early && is_mirrored(x, y)) return true;
+        if (const auto length = is_early ? std::nullopt : literal_interval(a)) return length == literal_interval(b);
         const auto flags = [](const syntax::Expr& one) {
-            return std::tuple(one.kind, one.op, one.is_negated, one.has_subject, one.has_else, one.is_distinct,
-                              one.has_star, one.is_within_group, one.ignores_nulls, one.call_form);
+            return std::tuple(one.kind, one.has_subject, one.has_else, one.is_distinct, one.has_star,
+                              one.is_within_group, one.ignores_nulls, one.call_form);
         };
-        if (flags(a) != flags(b)) return false;
+        if (x.op != y.op || flags(a) != flags(b)) return false;
         if (a.kind == syntax::Kind::cast && !same_cast(a, b)) return false;
         const bool has_case = a.kind == syntax::Kind::string || a.kind == syntax::Kind::parameter;
-        return (has_case ? a.text == b.text : same_word(a.text, b.text)) && same_path(a.path, b.path) &&
-               same(flat_arguments(a), flat_arguments(b)) && same(a.query, b.query) && same(a.order_by, b.order_by) &&
-               same(a.filter, b.filter) && same(a.over, b.over);
+        return (has_case ? a.text == b.text : same_word(usual_text(a), usual_text(b))) &&
+               same_path(path_of(a), path_of(b)) && same(flat_arguments(a), flat_arguments(b)) &&
+               same(a.query, b.query) && same(a.order_by, b.order_by) && same(a.filter, b.filter) &&
+               same(a.over, b.over);
     }
 
     bool same(const syntax::Query& first, const syntax::Query& second) const {
@@ -108,6 +227,17 @@ class TreeComparison {
         return std::ranges::equal(a, b, [this](const Node& x, const Node& y) { return this->same(x, y); });
     }
 
+    // Whether they are a < b and b > a, or a = b and b = a.
+    bool is_mirrored(const Operation& x, const Operation& y) const {
+        const syntax::Expr &a = *x.node, &b = *y.node;
+        return !reading_.has_collations && a.kind == syntax::Kind::binary && b.kind == syntax::Kind::binary &&
+               mirrored_operator(x.op) == y.op && same(a.args[0], b.args[1]) && same(a.args[1], b.args[0]);
+    }
+
+    std::span<const syntax::Name> path_of(const syntax::Expr& expr) const {
+        return std::span(expr.path).subspan(qualified_.contains(&expr) ? 1 : 0);
+    }
+
     // Before SEMANTICS 4, the rules depend on the word that names a type.
     bool same_cast(const syntax::Expr& a, const syntax::Expr& b) const {
         const syntax::TypeName &x = *a.type, &y = *b.type;
@@ -115,7 +245,7 @@ class TreeComparison {
                x.numbers == y.numbers && x.has_zone == y.has_zone && usual_cast_form(a) == usual_cast_form(b);
     }
 
-    bool same_path(const std::vector<syntax::Name>& a, const std::vector<syntax::Name>& b) const {
+    bool same_path(std::span<const syntax::Name> a, std::span<const syntax::Name> b) const {
         if (a.size() == 1 && b.size() == 1) {
             if (same_word(a[0].text, "true") || same_word(a[0].text, "false"))
                 return same_word(a[0].text, b[0].text) && (a[0].quote == 0) == (b[0].quote == 0);
@@ -178,6 +308,7 @@ class TreeComparison {
     }
 
     SqlReading reading_;
+    ColumnNodes qualified_;  // of both trees: their qualifiers do not count
 };
 
 template <class Read>
@@ -185,7 +316,11 @@ bool has_same_tree(std::string_view a, std::string_view b, SqlReading reading, R
     if (a == b) return true;
     const syntax::Grammar grammar = reading.semantics >= 3 ? syntax::Grammar::weir : syntax::Grammar::sqlite;
     const auto first = read(a, grammar), second = read(b, grammar);
-    return first && second && TreeComparison(reading).same(*first.value().root, *second.value().root);
+    if (!first || !second) return false;
+    reading.has_collations = reading.has_collations || has_collate_node(first.value().tree);
+    ColumnNodes qualified = optionally_qualified(first.value(), reading);
+    qualified.merge(optionally_qualified(second.value(), reading));
+    return TreeComparison(reading, std::move(qualified)).same(*first.value().root, *second.value().root);
 }
 
 }  // namespace
@@ -196,6 +331,20 @@ bool is_same_expression(std::string_view a, std::string_view b, SqlReading readi
 
 bool is_same_query(std::string_view a, std::string_view b, SqlReading reading) {
     return has_same_tree(a, b, reading, syntax::read_query);
+}
+
+bool may_have_collation(std::string_view query) {
+    const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
+    return !parsed || has_collate_node(parsed.value().tree);
+}
+
+std::string without_qualifier(const std::string& expression, std::string_view qualifier) {
+    const auto parsed = syntax::read_expression(expression, syntax::Grammar::weir);
+    if (!parsed) return expression;
+    std::vector<Edit> edits;
+    for (const syntax::Expr* column : optionally_qualified(parsed.value(), {.qualifier = qualifier}))
+        edits.push_back(replacing(parsed.value().tree, {column->token, column->token + 2}, ""));
+    return apply_edits(expression, 0, expression.size(), edits).sql;
 }
 
 }  // namespace weir::sql

@@ -298,6 +298,16 @@ class Planner {
     }
 
     // Returns nothing if the object is as the file has it. Errors: conflict, if no statement can make it so.
+    // A plain view or an alert can read a plain view, whose columns keep their COLLATE.
+    static sql::SqlReading reading_of_queries(const catalog::CatalogSnapshot& present) {
+        const auto may_collate = [&present](const auto& object) {
+            const auto view = apply::find_plain_view(*present.objects, object.first);
+            return view && sql::may_have_collation(view->sql);
+        };
+        const auto& views = apply::objects_of(*present.objects, *apply::find_catalog_kind(apply::plain_view_kind_name));
+        return {.has_collations = std::ranges::any_of(views, may_collate)};
+    }
+
     Result<std::vector<Proposal>> propose(Goal& goal) const {
         const PipelineObject& object = *goal.object;
         const auto present = context_.catalog.snapshot();
@@ -312,7 +322,8 @@ class Planner {
             return propose_for_view(goal, *present, *flow);
         const auto* plain = object.as<sql::CreatePlainView>();
         if (const auto view = plain == nullptr ? std::nullopt : apply::find_plain_view(*present->objects, name)) {
-            const bool is_same = sql::is_same_query(view->sql, plain->query) && view->columns == plain->columns;
+            const bool is_same = sql::is_same_query(view->sql, plain->query, reading_of_queries(*present)) &&
+                                 view->columns == plain->columns;
             return replacing(object, is_same || !plain->fields_of.empty(), "alter");
         }
         // A plain view has no rows to lose, and its readers go by its name.
@@ -324,9 +335,9 @@ class Planner {
         if (const auto* alert = object.as<sql::ChangeAlert>()) {
             const sql::ChangeAlert& old = *stored->second->as<sql::ChangeAlert>();
             return replacing(object,
-                             sql::is_same_query(old.query, alert->query) && old.each == alert->each &&
-                                 old.every_ms == alert->every_ms && old.for_ms == alert->for_ms &&
-                                 old.connection == alert->connection,
+                             sql::is_same_query(old.query, alert->query, reading_of_queries(*present)) &&
+                                 old.each == alert->each && old.every_ms == alert->every_ms &&
+                                 old.for_ms == alert->for_ms && old.connection == alert->connection,
                              "alter");
         }
         const auto* connector = object.as<sql::ChangeConnector>();

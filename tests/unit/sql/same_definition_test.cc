@@ -64,16 +64,35 @@ TEST_CASE("same sql: expressions are equal if their trees are") {
          {"a AND b AND c", "(a and b) and c", "a AND (b AND c)"},
          {"a AND b OR c", "(a AND b) OR c"},
          {"a AND (b OR c)"},
-         {"a <> b", "a!=b"},
-         {"a = b", "[a] == `b`"},
-         {"b = a"},
-         {"a IS NOT NULL", "a is not null"},
+         {"a <> b", "a!=b", "NOT a = b", "b <> a", "NOT (b = a)"},
+         {"a = b", "[a] == `b`", "b = a", "NOT a <> b", "NOT NOT a = b"},
+         {"a < b", "b > a"},
+         {"a > b", "b < a"},
+         {"a <= b", "b >= a"},
+         {"a >= b"},
+         {"a LIKE b"},
+         {"b LIKE a"},
+         {"a COLLATE NOCASE = b COLLATE BINARY"},
+         {"b COLLATE BINARY = a COLLATE NOCASE"},
+         {"a"},
+         {"NOT a"},
+         {"NOT NOT a"},
+         {"a IN ('x')", "NOT a NOT IN ('x')"},
+         {"a NOT IN ('x')", "NOT a IN ('x')"},
+         {"(NOT a) IN ('x')"},
+         {"a BETWEEN 1 AND 2"},
+         {"a NOT BETWEEN 1 AND 2", "NOT a BETWEEN 1 AND 2"},
+         {"NOT a = ANY (SELECT b FROM t)"},
+         {"a <> ANY (SELECT b FROM t)"},
+         {"ifnull(a, b)", "COALESCE(a, b)"},
+         {"coalesce(b, a)"},
+         {"a IS NOT NULL", "a is not null", "NOT a IS NULL"},
          {"a IS NULL"},
          {"a IS \"NULL\""},
          {"a IS TRUE", "a is true"},
          {"a IS \"true\""},
          {"a IS FALSE"},
-         {"a NOT LIKE 'x' ESCAPE '!'", "a not like 'x' escape '!'"},
+         {"a NOT LIKE 'x' ESCAPE '!'", "a not like 'x' escape '!'", "NOT a LIKE 'x' ESCAPE '!'"},
          {"a NOT LIKE 'X' ESCAPE '!'"},
          {"a LIKE 'x' ESCAPE '!'"},
          {"1E3 + 0xFF + x'AB'", "1e3+0Xff+X'ab'"},
@@ -84,7 +103,11 @@ TEST_CASE("same sql: expressions are equal if their trees are") {
          {"extract(YEAR FROM ts AT TIME ZONE 'UTC')", "EXTRACT(year from ts at time zone 'UTC')"},
          {"extract(DAY FROM ts AT TIME ZONE 'UTC')"},
          {"INTERVAL '1' DAY", "interval '1' day"},
-         {"INTERVAL '1' HOUR"},
+         {"INTERVAL '1' HOUR", "interval '1 hour'", "1h", "INTERVAL 60 MINUTE"},
+         {"'1h'"},
+         {"INTERVAL '1' MONTH", "INTERVAL '1 month'"},
+         {"30d"},
+         {"INTERVAL (a) HOUR"},
          {"a COLLATE NOCASE", "a collate nocase"},
          {"trim(LEADING 'x' FROM a)", "TRIM(leading 'x' from a)"},
          {"trim(TRAILING 'x' FROM a)"},
@@ -115,6 +138,11 @@ TEST_CASE("same sql: expressions are equal if their trees are") {
 TEST_CASE("same sql: the stored definition says how a text is read") {
     CHECK(is_same_expression("event", "EVENT", {.has_bare_members = false}));
     CHECK_FALSE(is_same_expression("doc.id", "doc.ID", {.has_bare_members = false}));
+    CHECK(is_same_expression("a + doc.id", "S.a + s.doc.id", {.qualifier = "s"}));
+    CHECK_FALSE(is_same_expression("a", "t.a", {.qualifier = "s"}));
+    CHECK_FALSE(is_same_expression("true", "s.true", {.qualifier = "s"}));
+    CHECK_FALSE(is_same_expression("a = b", "b = a", {.has_collations = true}));
+    CHECK_FALSE(is_same_expression("a = b", "b = a", {.semantics = 3}));
     CHECK(is_same_expression("a || b ->> 'c'", "a || (b ->> 'c')"));
     CHECK_FALSE(is_same_expression("a || b ->> 'c'", "a || (b ->> 'c')", {.semantics = 2}));
     CHECK(is_same_expression("CAST(a AS TEXT)", "cast(a as text)", {.semantics = 2}));
@@ -122,43 +150,49 @@ TEST_CASE("same sql: the stored definition says how a text is read") {
 }
 
 TEST_CASE("same sql: queries are equal if their trees are") {
-    check_spellings({{"SELECT a FROM t", "select all (a) as a\nfrom \"T\" as t;", "(SELECT a FROM t)"},
-                     {"SELECT a AS A FROM t"},
-                     {"SELECT a AS b FROM t", "SELECT a b FROM t"},
-                     {"SELECT DISTINCT a FROM t"},
-                     {"SELECT DISTINCT ON (a) a FROM t"},
-                     {"SELECT * FROM t"},
-                     {"SELECT t.* FROM t"},
-                     {"SELECT a FROM u"},
-                     {"SELECT a FROM t WHERE a"},
-                     {"SELECT a FROM t GROUP BY a", "SELECT a AS a FROM t GROUP BY (a)"},
-                     {"SELECT a FROM t GROUP BY a WITH ROLLUP"},
-                     {"SELECT a FROM t GROUP BY a HAVING a"},
-                     {"SELECT a FROM t GROUP BY ALL"},
-                     {"SELECT a FROM t GROUP BY 1"},
-                     {"SELECT a FROM t GROUP BY (1)"},
-                     {"SELECT a FROM t QUALIFY a"},
-                     {"SELECT -a AS a FROM t ORDER BY a"},
-                     {"SELECT -a AS a FROM t ORDER BY (a)"},
-                     {"SELECT a FROM t LIMIT 1"},
-                     {"SELECT a FROM t LIMIT 1 OFFSET 2", "SELECT a FROM t LIMIT 2, 1"},
-                     {"SELECT a FROM t JOIN u x ON b", "select a from t inner join u as x on (b)"},
-                     {"SELECT a FROM t JOIN u y ON b"},
-                     {"SELECT a FROM t JOIN u x ON c"},
-                     {"SELECT a FROM t JOIN u x USING (b)"},
-                     {"SELECT a FROM t JOIN u x USING (c)"},
-                     {"SELECT a FROM t LEFT JOIN u x ON b", "SELECT a FROM t left outer join u x ON b"},
-                     {"SELECT a FROM t ANTI JOIN u x ON b"},
-                     {"SELECT a FROM t ASOF JOIN u x ON b"},
-                     {"SELECT a FROM TUMBLE(t, 1h)", "select a from table(tumble(table t, 1h))"},
-                     {"SELECT a FROM TUMBLE(t, 1m)"},
-                     {"SELECT a FROM t UNION SELECT 1"},
-                     {"SELECT a FROM t UNION ALL SELECT 1", "(select a from t) union all (select 1)"},
-                     {"(SELECT a FROM t LIMIT 1) UNION ALL SELECT 1"},
-                     {"WITH t AS (VALUES (1)) SELECT a FROM t", "with t as (values ((1))) select a from t"},
-                     {"WITH t AS (VALUES (2)) SELECT a FROM t"},
-                     {"WITH t(a) AS (VALUES (1)) SELECT a FROM t"}},
-                    [](const std::string& a, const std::string& b) { return is_same_query(a, b); });
+    check_spellings(
+        {{"SELECT a FROM t", "select all (a) as a\nfrom \"T\" as t;", "(SELECT a FROM t)", "SELECT t.a FROM t"},
+         {"SELECT b AS a FROM t WHERE a"},
+         {"SELECT b AS a FROM t WHERE t.a"},
+         {"SELECT -a AS a FROM t ORDER BY t.a"},
+         {"SELECT a FROM t, u"},
+         {"SELECT t.a FROM t, u"},
+         {"SELECT a AS A FROM t"},
+         {"SELECT a AS b FROM t", "SELECT a b FROM t"},
+         {"SELECT DISTINCT a FROM t"},
+         {"SELECT DISTINCT ON (a) a FROM t"},
+         {"SELECT * FROM t"},
+         {"SELECT t.* FROM t"},
+         {"SELECT a FROM u"},
+         {"SELECT a FROM t WHERE a"},
+         {"SELECT a FROM t GROUP BY a", "SELECT a AS a FROM t GROUP BY (a)"},
+         {"SELECT a FROM t GROUP BY a WITH ROLLUP"},
+         {"SELECT a FROM t GROUP BY a HAVING a"},
+         {"SELECT a FROM t GROUP BY ALL"},
+         {"SELECT a FROM t GROUP BY 1"},
+         {"SELECT a FROM t GROUP BY (1)"},
+         {"SELECT a FROM t QUALIFY a"},
+         {"SELECT -a AS a FROM t ORDER BY a"},
+         {"SELECT -a AS a FROM t ORDER BY (a)"},
+         {"SELECT a FROM t LIMIT 1"},
+         {"SELECT a FROM t LIMIT 1 OFFSET 2", "SELECT a FROM t LIMIT 2, 1"},
+         {"SELECT a FROM t JOIN u x ON b", "select a from t inner join u as x on (b)"},
+         {"SELECT a FROM t JOIN u y ON b"},
+         {"SELECT a FROM t JOIN u x ON c"},
+         {"SELECT a FROM t JOIN u x USING (b)"},
+         {"SELECT a FROM t JOIN u x USING (c)"},
+         {"SELECT a FROM t LEFT JOIN u x ON b", "SELECT a FROM t left outer join u x ON b"},
+         {"SELECT a FROM t ANTI JOIN u x ON b"},
+         {"SELECT a FROM t ASOF JOIN u x ON b"},
+         {"SELECT a FROM TUMBLE(t, 1h)", "select a from table(tumble(table t, 1h))"},
+         {"SELECT a FROM TUMBLE(t, 1m)"},
+         {"SELECT a FROM t UNION SELECT 1"},
+         {"SELECT a FROM t UNION ALL SELECT 1", "(select a from t) union all (select 1)"},
+         {"(SELECT a FROM t LIMIT 1) UNION ALL SELECT 1"},
+         {"WITH t AS (VALUES (1)) SELECT a FROM t", "with t as (values ((1))) select a from t"},
+         {"WITH t AS (VALUES (2)) SELECT a FROM t"},
+         {"WITH t(a) AS (VALUES (1)) SELECT a FROM t"}},
+        [](const std::string& a, const std::string& b) { return is_same_query(a, b); });
 }
 
 TEST_CASE("same definition: a view differs in nothing, in its columns, or in its rows") {
@@ -191,6 +225,24 @@ TEST_CASE("same definition: a view differs in nothing, in its columns, or in its
     CHECK(difference_of_views(weeks, weeks + " OFFSET THURSDAY") == rows);
 }
 
+TEST_CASE("same definition: the name of a view's only source makes no difference as a qualifier") {
+    using enum ViewDifference;
+    const std::string bare = "SELECT a, sum(n), max(n) AS n FROM s WHERE b GROUP BY a HAVING max(n) > 1 AND a > 0";
+    const std::string qualified =
+        "SELECT s.a, sum(s.n), max(s.n) AS n FROM s WHERE s.b GROUP BY s.a HAVING max(s.n) > 1 AND s.a > 0";
+    CHECK(difference_of_views(bare, qualified) == none);
+    CHECK(difference_of_views(qualified, bare) == none);
+    CHECK(difference_of_views("SELECT max(b) AS a FROM s GROUP BY s.a HAVING a > 1",
+                              "SELECT max(b) AS a FROM s GROUP BY s.a HAVING s.a > 1") == rows);
+    CHECK(difference_of_views("SELECT max(b) AS a FROM s GROUP BY s.a HAVING a > 1",
+                              "SELECT max(b) AS a FROM s GROUP BY a HAVING a > 1") == rows);
+    CHECK(difference_of_views("SELECT lower(a) AS a FROM t WHERE b", "SELECT lower(t.a) AS a FROM t WHERE t.b") ==
+          none);
+    // Version 0.4 needs the alias to read the qualifiers.
+    const auto view = create_statement<CreateView>("CREATE MATERIALIZED VIEW v AS " + qualified);
+    CHECK(definition(view).find(" FROM s AS s ") != std::string::npos);
+}
+
 TEST_CASE("same definition: a row view is compared by its query") {
     using enum ViewDifference;
     CHECK(difference_of_views("SELECT a FROM t WHERE b", "(select a as a from t where (b))") == none);
@@ -213,6 +265,8 @@ TEST_CASE("same definition: the tree chooses the engine of a view, whatever the 
     CHECK(is_row_view("SELECT count(*) AS n FROM TUMBLE(s, 1h) GROUP BY window_start ORDER BY n LIMIT 3"));
     CHECK(is_row_view("(SELECT a FROM t) UNION ALL (SELECT a FROM u)"));
     CHECK(is_row_view("SELECT a FROM t"));
+    CHECK_FALSE(is_row_view("SELECT upper(s.a) AS u, max(s.n) FROM s GROUP BY s.a"));
+    CHECK(is_row_view("SELECT upper(s.a) AS u, max(doc.n) FROM s GROUP BY s.a"));
 }
 
 TEST_CASE("same definition: derived streams and tables") {

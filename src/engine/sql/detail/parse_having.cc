@@ -80,7 +80,11 @@ class HavingResolver {
                                             " a view takes only unqualified names: GROUP BY terms, "
                                             "names given with AS, aggregates");
         const int key = key_of(expr.span);
-        if (key < 0) return cursor_.error(token, "'" + cursor_.text(expr.span) + "' is not in GROUP BY");
+        if (key < 0) {
+            const bool is_there_bare = key_of({expr.span.last - 1, expr.span.last}) >= 0;
+            return cursor_.error(token, concat("'", cursor_.text(expr.span), "' is not in GROUP BY",
+                                               is_there_bare ? ", which has unqualified names: write both alike" : ""));
+        }
         add(key, -1, expr.span);
         return {};
     }

@@ -58,6 +58,19 @@ QueryBounds bounds_of(const Cursor& cursor, std::size_t first) {
     return bounds;
 }
 
+// Whether the statement has a name such as `stream.column`. A stored view must be read as it always was. It says its
+// SEMANTICS, and has an alias if it needs one, so its answer is no.
+bool qualifies_by_stream(const Cursor& cursor, std::string_view stream) {
+    const std::span<const Token> tokens = cursor.tokens();
+    bool is_found = false;
+    for (std::size_t i = 1; i + 2 < tokens.size(); ++i) {
+        if (tokens[i].is_word("SEMANTICS") && tokens[i + 1].kind == TokenKind::number) return false;
+        is_found = is_found || (is_qualified_name(cursor, {i, i + 3}) && !tokens[i - 1].is(".") &&
+                                same_word(token_value(tokens[i]), stream));
+    }
+    return is_found;
+}
+
 // What chooses the engine of a view. Stored views are parsed at each start, so their answers must not change.
 struct QueryTraits {
     bool is_nested = false;    // it has a SELECT in parentheses
@@ -229,7 +242,9 @@ struct Item {
 
 class ViewParser {
   public:
-    explicit ViewParser(Cursor& cursor) : cursor_(cursor) {}
+    ViewParser(Cursor& cursor, bool may_imply_alias) : cursor_(cursor), may_imply_alias_(may_imply_alias) {}
+
+    bool has_implied_alias() const { return has_implied_alias_; }
 
     Result<CreateView> parse(bool or_replace) {
         view_.or_replace = or_replace;
@@ -254,6 +269,10 @@ class ViewParser {
         if (!cursor_.accept({"FROM"})) return cursor_.unexpected({"FROM", "','"});
         const std::size_t source = cursor_.at();
         TRY(parse_source(cursor_, view_));
+        // Nodes of all versions resolve qualifiers only in a view with an alias or a join, so it is stored as `s AS s`.
+        has_implied_alias_ = may_imply_alias_ && view_.alias.empty() && view_.joins.empty() &&
+                             qualifies_by_stream(cursor_, view_.stream);
+        if (has_implied_alias_) view_.alias = view_.stream;
         // With ksqlDB's WINDOW clause, GROUP BY leaves the window out.
         for (std::size_t i = source + 1; i < cursor_.at(); ++i)
             implies_window_ = implies_window_ || (cursor_.token(i).is_word("WINDOW") && cursor_.token(i + 2).is("("));
@@ -623,6 +642,8 @@ class ViewParser {
     }
 
     Cursor& cursor_;
+    bool may_imply_alias_;
+    bool has_implied_alias_ = false;  // the stream's name has become its alias
     CreateView view_;
     std::vector<Item> items_;
     std::vector<std::string> key_texts_;                            // Cursor::key of each of view_.keys
@@ -637,7 +658,21 @@ class ViewParser {
 }  // namespace
 
 Result<CreateView> parse_create_view(Cursor& cursor, bool or_replace) {
-    return ViewParser(cursor).parse(or_replace);
+    const std::size_t first = cursor.at();
+    ViewParser parser(cursor, true);
+    Result<CreateView> view = parser.parse(or_replace);
+    if (!view || !parser.has_implied_alias()) return view;
+    const auto names_member = [&view](const syntax::Expr& expr) {
+        return expr.path.size() > 2 || (expr.path.size() == 2 && !same_word(expr.path[0].text, view.value().stream));
+    };
+    if (std::ranges::none_of(cursor.parsed_expressions()->exprs, names_member)) return view;
+    // Only a row view reads doc.x in a JSON column, so a query that is one without the alias must stay one.
+    Cursor again(std::vector<Token>(cursor.tokens().begin(), cursor.tokens().end()));
+    again.back_to(first);
+    Result<CreateView> without_alias = ViewParser(again, false).parse(or_replace);
+    if (!without_alias || !without_alias.value().is_row_view) return view;
+    cursor.back_to(again.at());
+    return without_alias;
 }
 
 }  // namespace weir::sql
