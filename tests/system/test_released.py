@@ -110,7 +110,7 @@ def knows_its_events(server, keyed_at="0:81"):
 def takes_new_events(server):
     """Views decide what is late as they did when they were created."""
     # In the releases with more events, the window of the first day is final, so that event is late too.
-    is_final = server.sql("SELECT count(*) > 0 FROM access_final WHERE window_start = '2015-05-17T10:00:00Z'") == [[1]]
+    is_final = server.sql("SELECT count(*) FROM access_final WHERE window_start = '2015-05-17T00:00:00Z'") == [[1]]
     for day in "2015-05-17", "2015-05-09":
         event = {"event_id": f"of {day}", "timestamp": f"{day}T10:30:00Z", "properties": {"method": "GET", "status": 200, "bytes": 1}}
         status, answer = server.post("access", json.dumps(event))
