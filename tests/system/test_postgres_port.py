@@ -160,6 +160,11 @@ def test_postgres_port_has_transactions_as_a_state() -> None:
         session.execute("SELECT * FROM s", prepare=True)
         server.sql("ALTER STREAM s ADD COLUMN more TEXT")
         assert state(session, "SELECT * FROM s") == "0A000"  # the prepared statement has other columns now
+        try:
+            session.execute("SELECT * FROM s")
+            raise AssertionError("the statement ran with other columns")
+        except driver().Error as error:
+            assert error.diag.source_function == "RevalidateCachedQuery"  # asyncpg prepares again if it sees this
         assert len(session.execute("SELECT id, more FROM s").description) == 2
 
         wire = Wire(server.postgres)

@@ -65,8 +65,9 @@ struct Parameter {
 struct Problem {
     std::string state;  // SQLSTATE: "42P01"
     std::string message;
-    std::int64_t position = -1;  // in bytes from 0, in the text; -1: there is none
-    Reason reason = {};          // of a translation; pgsql/reasons.h says what follows from it
+    std::int64_t position = -1;     // in bytes from 0, in the text; -1: there is none
+    Reason reason = {};             // of a translation; pgsql/reasons.h says what follows from it
+    const char* routine = nullptr;  // PostgreSQL's function that raises it, if drivers ask for that
 };
 
 // A result column that calls pg_cancel_backend() or pg_terminate_backend(). The SQL gives the pid there. The caller

@@ -20,9 +20,9 @@ bool have_same_types(const Columns& a, const Columns& b) {
     return std::ranges::equal(a, b, {}, &pgsql::Column::type, &pgsql::Column::type);
 }
 
-// Drivers know this text, and prepare the statement again.
+// Drivers know this text or this routine, and prepare the statement again.
 Problem changed_columns() {
-    return {"0A000", "cached plan must not change result type"};
+    return {.state = "0A000", .message = "cached plan must not change result type", .routine = "RevalidateCachedQuery"};
 }
 
 Checked<std::shared_ptr<Session::Prepared>> Session::prepare(std::string_view text, std::int64_t character) {

@@ -209,6 +209,8 @@ void put_problem(std::string& out, std::string_view severity, const Problem& pro
     const char type = severity == "FATAL" || severity == "ERROR" ? 'E' : 'N';
     const std::string shown = concat("S", severity), plain = concat("V", severity);
     const std::string state = "C" + problem.state, message = "M" + problem.message;
+    if (problem.routine != nullptr)
+        return put_texts(out, type, {shown, plain, state, message, concat("R", problem.routine), ""});
     if (problem.position < 0) return put_texts(out, type, {shown, plain, state, message, ""});
     put_texts(out, type, {shown, plain, state, message, concat("P", problem.position + 1), ""});
 }
