@@ -27,6 +27,7 @@ def bulk(server, lines, path="/es/_bulk", headers=None):
     assert (status, fields["x-elastic-product"]) == (200, "Elasticsearch"), answer
     answer = json.loads(answer)
     statuses = [item[action]["status"] for item in answer["items"] for action in item]
+    assert all(isinstance(item[action]["_index"], str) for item in answer["items"] for action in item)
     assert answer["errors"] == any(one != 201 for one in statuses)
     return statuses
 
@@ -106,6 +107,28 @@ def test_senders_elasticsearch():
                  for line in ({"index": {"_index": name}}, {"n": n, "pad": "x" * 20})]
         assert bulk(server, lines) == [201, 201, 201, 400] * 1500
         assert query(server, "SELECT (SELECT count(*) FROM many), count(*) FROM typed") == [[3000, 1500]]
+
+
+def test_senders_elasticsearch_answers_have_their_required_members():
+    with Server() as server:
+        def ask(method, path, body=None):
+            return json.loads(server.request(method, "/es/" + path, body, JSON)[2])
+
+        shards = {"total": 1, "successful": 1, "failed": 0}
+        assert ask("PUT", "logs") == {"acknowledged": True, "shards_acknowledged": True, "index": "logs"}
+        assert ask("PUT", "logs/_doc/a", "{}") == {"_index": "logs", "_id": "a", "_version": 1, "result": "created",
+                                                   "_shards": shards, "_seq_no": 0, "_primary_term": 1}
+        items = ask("POST", "logs/_bulk", '{"index":{}}\n{}\n')["items"]
+        assert items == [{"index": {"_index": "logs", "status": 201}}]
+        assert ask("POST", "logs/_refresh") == {"_shards": shards}
+        assert set(ask("GET", "")["version"]) == {
+            "number", "build_date", "build_flavor", "build_hash", "build_snapshot", "build_type", "lucene_version",
+            "minimum_index_compatibility_version", "minimum_wire_compatibility_version"}
+        assert set(ask("GET", "_cluster/health")) == {
+            "cluster_name", "status", "timed_out", "number_of_nodes", "number_of_data_nodes", "active_primary_shards",
+            "active_shards", "relocating_shards", "initializing_shards", "unassigned_shards",
+            "unassigned_primary_shards", "delayed_unassigned_shards", "number_of_pending_tasks",
+            "number_of_in_flight_fetch", "task_max_waiting_in_queue_millis", "active_shards_percent_as_number"}
 
 
 def test_senders_influx():

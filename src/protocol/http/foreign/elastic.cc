@@ -2,7 +2,9 @@
 //
 // One body can name several streams. They go through the intake one after the other. If one of them fails for now, the
 // whole request gets a 503, because some senders do not retry single items.
+#include "base/concat.h"
 #include "base/json_text.h"
+#include "base/utf8.h"
 #include "dialect/bulk.h"
 #include "http/foreign/request.h"
 
@@ -16,11 +18,25 @@ namespace {
 
 // The official clients refuse every response without it.
 constexpr const char* elastic_lines = "X-Elastic-Product: Elasticsearch\r\n";
+constexpr std::size_t elastic_index_bytes_max = 255;
 
 // What senders set up. All of it is said to exist, so that they do not upload it, and uploads are ignored.
 constexpr std::array<std::string_view, 9> elastic_setup{
     "_index_template", "_component_template", "_template", "_ilm", "_ingest", "_data_stream", "_alias", "_aliases",
     "_nodes"};
+
+// Typed clients, such as Java's, throw if an answer lacks a member that Elastic's API specification requires. Those
+// members have fixed values where Weirhouse has no such thing.
+constexpr std::string_view elastic_shards = R"({"total":1,"successful":1,"failed":0})";
+constexpr std::string_view elastic_build =
+    R"("build_flavor":"default","build_type":"unknown","build_hash":"unknown","build_date":"1970-01-01T00:00:00Z",)"
+    R"("build_snapshot":false,"lucene_version":"0.0.0","minimum_wire_compatibility_version":"7.17.0",)"
+    R"("minimum_index_compatibility_version":"7.0.0")";
+constexpr std::string_view elastic_health =
+    R"({"cluster_name":"weirhouse","status":"green","timed_out":false,"number_of_nodes":1,"number_of_data_nodes":1,)"
+    R"("active_primary_shards":1,"active_shards":1,"relocating_shards":0,"initializing_shards":0,)"
+    R"("unassigned_shards":0,"unassigned_primary_shards":0,"delayed_unassigned_shards":0,"number_of_pending_tasks":0,)"
+    R"("number_of_in_flight_fetch":0,"task_max_waiting_in_queue_millis":0,"active_shards_percent_as_number":100.0})";
 
 // One stream of a request.
 struct BulkStream {
@@ -120,11 +136,18 @@ class ElasticRequest final : public ForeignRequest {
         const bool is_setup =
             is_index ||
             (!path.empty() && (std::ranges::count(elastic_setup, path[0]) > 0 || path.back() == "_refresh"));
-        if (is_setup && (reads || writes)) handshake_ = reads ? "{}" : R"({"acknowledged":true})";
+        if (is_setup && (reads || writes)) handshake_ = setup_answer(path, is_index, reads);
         if (!handshake_.empty()) return std::nullopt;
         return Problem{.detail =
                            "Weirhouse only adds documents, at /es/_bulk and /es/INDEX/_doc; to read them, send "
                            "SQL to /v1/sql"};
+    }
+
+    static std::string setup_answer(const std::vector<std::string>& path, bool is_index, bool reads) {
+        if (path.back() == "_refresh") return json_object({{"_shards", RawJson{elastic_shards}}});
+        if (reads) return "{}";
+        if (is_index) return json_object({{"acknowledged", true}, {"shards_acknowledged", true}, {"index", path[0]}});
+        return R"({"acknowledged":true})";
     }
 
     // Empty: nothing is known at this path.
@@ -132,10 +155,10 @@ class ElasticRequest final : public ForeignRequest {
         const std::string license = R"("license":{"uid":"weirhouse","type":"oss","mode":"oss","status":"active"})";
         if (path.empty())
             return R"({"name":"weirhouse","cluster_name":"weirhouse","cluster_uuid":"weirhouse","version":{"number":")" +
-                   version + R"(","build_flavor":"default"},"tagline":"You Know, for Search"})";
+                   concat(version, "\",", elastic_build, R"(},"tagline":"You Know, for Search"})");
         if (path[0] == "_license") return '{' + license + '}';
         if (path[0] == "_xpack") return '{' + license + R"(,"features":{}})";
-        if (path.size() == 2 && path[1] == "health") return R"({"cluster_name":"weirhouse","status":"green"})";
+        if (path.size() == 2 && path[1] == "health") return std::string(elastic_health);
         return {};
     }
 
@@ -159,7 +182,13 @@ class ElasticRequest final : public ForeignRequest {
         const bool is_new = outcome.accepted > 0;
         return {.status = is_new ? 201 : 200,
                 .headers = elastic_lines,
-                .body = json_object({{"_index", stream.name}, {"_id", id_}, {"result", is_new ? "created" : "noop"}})};
+                .body = json_object({{"_index", stream.name},
+                                     {"_id", id_},
+                                     {"_version", 1},
+                                     {"result", is_new ? "created" : "noop"},
+                                     {"_shards", RawJson{elastic_shards}},
+                                     {"_seq_no", 0},
+                                     {"_primary_term", 1}})};
     }
 
     Answer bulk_answer() const {
@@ -175,8 +204,11 @@ class ElasticRequest final : public ForeignRequest {
             const BulkStream& stream = progress_->streams[item.part];
             append_comma(body);
             body.append("{\"").append(item.action).append("\":{");
+            // The name of a stream that failed can be long, and each item would repeat it.
+            const bool is_named = stream.status || errors < limits::answer_list_max;
+            append_member(body, "_index", is_named ? cut_utf8(stream.name, elastic_index_bytes_max) : "");
             if (stream.status && !std::ranges::binary_search(stream.rejected, item.line)) {
-                body += "\"status\":201}}";
+                body += ",\"status\":201}}";
                 continue;
             }
             // Never 409, which senders take for a duplicate.
@@ -184,7 +216,7 @@ class ElasticRequest final : public ForeignRequest {
             if (++errors <= limits::answer_list_max) {
                 append_elastic_error(body, status, reason_for(stream, item.line));
             } else {
-                body += R"("error":{"type":"rejected","reason":"too many to list"})";
+                body += R"(,"error":{"type":"rejected","reason":"too many to list"})";
                 append_member(body, "status", status);
             }
             body += "}}";
