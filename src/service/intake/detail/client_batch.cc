@@ -52,6 +52,28 @@ bool has_unknown_id(const record::Schema& schema, std::span<const record::Record
     });
 }
 
+// Whether it is a table whose key a record has even without a value.
+bool null_deletes_row(const record::Stream& stream) {
+    return !stream.primary_key.empty() && std::ranges::none_of(stream.primary_key, [&stream](int c) {
+        return stream.schema.columns[static_cast<std::size_t>(c)].source == record::ColumnSource::value;
+    });
+}
+
+// A null value is stored as the change that deletes a row, so everything that reads a table sees one kind of deletion.
+Result<std::string> with_deletions(const record::BatchHeader& sent, record::RecordIterator& records) {
+    record::BatchBuilder builder;
+    records.rewind();
+    for (record::Record one; TRY(records.next(one));) {
+        if (!one.has_value) one.value = R"({"_deleted":true})";
+        one.has_value = true;
+        builder.add_record(one, one.timestamp_ms);
+    }
+    if (builder.bytes() > inflated_bytes_max)
+        return make_error(Errc::too_large, "the records and their deletions have more than ", inflated_bytes_max,
+                          " bytes: send smaller batches");
+    return finish_rewritten_batch(builder, sent);
+}
+
 }  // namespace
 
 // Kafka's protocol cannot warn a producer, so the server's log says it. A decoder says each thing once.
@@ -92,7 +114,7 @@ Step Decoder::decode_batch(Work& work) {
     const bool is_released = work.plan.transaction && work.plan.transaction->is_released();
     work.is_copied = work.is_copied || is_released;
     if (const std::size_t limit = sql::max_message_bytes(schema);
-        work.body.size() > limit && !work.is_copied && !work.is_masked)
+        work.body.size() > limit && !work.is_copied && !work.is_masked && !work.has_deletions)
         return refuse_size(work, "the batch has", limit, " bytes (max.message.bytes)");
     const auto read = record::read_batch(work.body);
     if (!read) return refuse_records(work, read.error().detail);
@@ -136,6 +158,14 @@ Step Decoder::decode_batch(Work& work) {
     if (schema.keeps_all() && value_bytes > limits::event_bytes_max)
         return refuse_size(work, "a value has", limits::event_bytes_max, " bytes");
     batch->reader = std::move(valid).value();
+    if (has_null && null_deletes_row(*work.stream)) {
+        auto rewritten = with_deletions(view.header, batch->reader);
+        if (!rewritten) return end_with(work, rewritten.error());
+        work.body = std::move(rewritten).value();
+        work.has_deletions = true;
+        work.was_staged = is_staged;
+        return decode_batch(work);
+    }
     if (schema.masks.empty() || work.is_masked) return check_records(work, std::move(batch), has_null);
     if (bytes_max_ < inflated_bytes_max &&
         value_bytes * static_cast<std::size_t>(batch->count) > masked_on_loop_bytes_max)
@@ -181,7 +211,9 @@ Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> ba
                 ((has_record_time(schema) || !sent.has_value) && sql::uses_append_time(schema)))
                 sent.timestamp_ms = record::event_time_is_append_time;
         }
-        const bool takes_tombstones = schema.needs_keys() && parts_.catalog.snapshot()->format >= Format::v5;
+        // A null value that is left in a table has no key, and must become a dead letter.
+        const bool takes_tombstones =
+            schema.needs_keys() && !work.stream->is_table() && parts_.catalog.snapshot()->format >= Format::v5;
         decoder_.decode_records(schema, batch->records, batch->reader.bytes(), now, shard.fingerprint_key(),
                                 check.value(), *events, takes_tombstones);
         if (events->unchecked) return Step::wants_thread;

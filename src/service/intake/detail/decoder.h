@@ -45,8 +45,9 @@ struct Work {
     bool is_large = false;         // it needs weir-large
     bool has_waited_for_schemas = false;
     bool is_masked = false;
-    bool was_staged = false;  // its batch was transactional before it was masked
-    bool is_copied = false;   // decode_copied_batch(), or a batch that a transaction releases
+    bool has_deletions = false;  // its null values were rewritten as deletions of rows
+    bool was_staged = false;     // its batch was transactional before it was rewritten
+    bool is_copied = false;      // decode_copied_batch(), or a batch that a transaction releases
     std::optional<replica::IngestRequest> request;
     replica::IngestOutcome outcome;
 

@@ -68,6 +68,19 @@ bool Masker::add_elements(std::string_view array, Status& status) {
     return in.take(']') && in.at_end();
 }
 
+std::string finish_rewritten_batch(record::BatchBuilder& builder, const record::BatchHeader& sent) {
+    std::string bytes(builder.finish(0, 0, (sent.attributes & 7) == 0 ? record::Codec::none : record::Codec::lz4));
+    record::BatchHeader header;
+    std::memcpy(&header, bytes.data(), sizeof header);
+    header.producer_id = sent.producer_id;
+    header.producer_epoch = sent.producer_epoch;
+    header.base_sequence = sent.base_sequence;
+    std::memcpy(bytes.data(), &header, sizeof header);
+    record::adopt_batch(bytes, header.max_timestamp_ms, record::ReaderVersion::first);  // for its CRC
+    bytes.reserve(bytes.size() + record::JsonDecoder::padding_bytes);
+    return bytes;
+}
+
 Result<std::string> Masker::batch(const record::BatchHeader& sent, record::RecordIterator& records) {
     record::BatchBuilder builder;
     records.rewind();
@@ -81,16 +94,7 @@ Result<std::string> Masker::batch(const record::BatchHeader& sent, record::Recor
         builder.add_record(one, one.timestamp_ms);
         if (builder.bytes() > limits::body_bytes_max) return too_much_masked();
     }
-    std::string bytes(builder.finish(0, 0, (sent.attributes & 7) == 0 ? record::Codec::none : record::Codec::lz4));
-    record::BatchHeader header;
-    std::memcpy(&header, bytes.data(), sizeof header);
-    header.producer_id = sent.producer_id;
-    header.producer_epoch = sent.producer_epoch;
-    header.base_sequence = sent.base_sequence;
-    std::memcpy(bytes.data(), &header, sizeof header);
-    record::adopt_batch(bytes, header.max_timestamp_ms, record::ReaderVersion::first);  // for its CRC
-    bytes.reserve(bytes.size() + record::JsonDecoder::padding_bytes);
-    return bytes;
+    return finish_rewritten_batch(builder, sent);
 }
 
 Status Masker::add_event(std::string_view event) {

@@ -51,4 +51,8 @@ class Masker {
     std::size_t copied_ = 0;  // bytes of event_ that out_ has, or has a replacement for
 };
 
+// A batch that takes the place of a client's, with the producer and sequence of `sent`. It has
+// JsonDecoder::padding_bytes of capacity after its end.
+std::string finish_rewritten_batch(record::BatchBuilder& builder, const record::BatchHeader& sent);
+
 }  // namespace weir::intake
