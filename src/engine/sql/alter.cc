@@ -385,6 +385,8 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
     if (statement.schema.keeps_all()) TRY(require_format(in_force, Format::v3, "ON ERROR KEEP"));
     if (!statement.schema.subject.empty()) TRY(require_format(in_force, Format::v3, "SCHEMA"));
     if (!statement.schema.topic_configs.empty()) TRY(require_format(in_force, Format::v3, "WITH (...)"));
+    if (statement.schema.topic_configs.contains(explicit_defaults_config))
+        TRY(require_format(in_force, Format::v6, "the topic config explicit.defaults"));
     for (const auto& [name, value] : statement.schema.topic_configs)
         if (present == nullptr || present->topic_config(name) != value) TRY(check_honoured(name, value));
     if (statement.or_replace && present != nullptr && statement.schema.partitions > present->partitions)
@@ -393,6 +395,8 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
 }
 
 Status settle_stream(AlterStream& statement, Format in_force) {
+    if (std::ranges::count(statement.configs, explicit_defaults_config, &ConfigChange::name) > 0)
+        TRY(require_format(in_force, Format::v6, "the topic config explicit.defaults"));
     statement.keeps_numbers = in_force >= Format::v5;
     if (statement.is_table) TRY(require_format(in_force, Format::v5, "ALTER TABLE"));
     if (statement.compacts) TRY(require_format(in_force, Format::v4, "COMPACT"));

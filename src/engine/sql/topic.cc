@@ -71,7 +71,11 @@ constexpr std::array<KnownConfig, 36> known_configs = {{
     {"unclean.leader.election.enable", ConfigType::boolean, "false"},
 }};
 
+constexpr KnownConfig explicit_defaults{explicit_defaults_config, ConfigType::list, "", 0,
+                                        "message.timestamp.after.max.ms,retention.bytes,retention.ms"};
+
 const KnownConfig* find_config(std::string_view name) {
+    if (name == explicit_defaults.name) return &explicit_defaults;
     const auto* found = std::ranges::find(known_configs, name, &KnownConfig::name);
     return found == known_configs.end() ? nullptr : found;
 }
@@ -119,6 +123,10 @@ std::int64_t number_of_config(const record::Schema& schema, std::string_view nam
     return config_number<std::int64_t>(value.empty() ? find_config(name)->default_value : value).value_or(0);
 }
 
+bool is_explicit_default(const record::Schema& schema, std::string_view name) {
+    return std::ranges::count(config_items(schema.topic_config(explicit_defaults.name)), name) > 0;
+}
+
 std::string retention_ms_text(std::int64_t retain_ms) {
     return std::to_string(retain_ms == record::retain_forever_ms ? -1 : retain_ms);
 }
@@ -147,6 +155,23 @@ std::string create_topic_sql(std::string_view name, std::int32_t partitions, std
 
 std::string alter_topic_sql(std::string_view name, std::span<const ConfigChange> changes) {
     return concat("ALTER STREAM ", quoted_if_needed(name), " SET ", configs_sql(changes));
+}
+
+std::vector<ConfigChange> with_explicit_defaults(std::span<const ConfigChange> changes, const record::Schema& present,
+                                                 Format in_force) {
+    std::vector<ConfigChange> all(changes.begin(), changes.end());
+    if (in_force < Format::v6) return all;
+    std::string list;
+    for (const std::string_view name : config_items(explicit_defaults.choices)) {
+        const auto change = std::ranges::find(changes, name, &ConfigChange::name);
+        const bool is_listed = change == changes.end()
+                                   ? is_explicit_default(present, name)
+                                   : trimmed(change->value.value_or("")) == find_config(name)->default_value;
+        if (is_listed) list += concat(list.empty() ? "" : ",", name);
+    }
+    if (list != present.topic_config(explicit_defaults.name))
+        all.push_back({std::string(explicit_defaults.name), list.empty() ? std::nullopt : std::optional(list)});
+    return all;
 }
 
 Status check_topic_config(const ConfigChange& change) {
@@ -182,7 +207,7 @@ std::vector<TopicConfig> topic_configs(const record::Stream& stream) {
         if (known.name == "message.timestamp.type" && schema.event_time < 0) value = "LogAppendTime";
         if (known.name == message_bytes && max_message_bytes(schema) > limits::event_bytes_max)
             value = std::to_string(limits::event_bytes_max);  // version 0.2 stored any number
-        const bool is_default = !is_stored && value == known.default_value;
+        const bool is_default = !is_stored && value == known.default_value && !is_explicit_default(schema, known.name);
         configs.push_back({known.name, std::move(value), known.default_value, known.type, is_default});
     }
     return configs;

@@ -5,6 +5,7 @@
 // `compact`, the stream has RETAIN FOREVER, and the retention configs are stored for the day when that changes.
 #pragma once
 
+#include "base/format.h"
 #include "base/result.h"
 #include "record/stream.h"
 #include "sql/statement.h"
@@ -21,6 +22,13 @@ namespace weir::sql {
 // The stream keeps every record, and guesses no ids: consumers count on each one.
 std::string create_topic_sql(std::string_view name, std::int32_t partitions, std::span<const ConfigChange> configs);
 std::string alter_topic_sql(std::string_view name, std::span<const ConfigChange> changes);  // `changes` not empty
+
+// A clause cannot say whether its default value was set. This config of our own lists those of the three for which it
+// was, so that a client reads back what it has set. It needs format 6, and is not shown to Kafka's clients.
+inline constexpr std::string_view explicit_defaults_config = "explicit.defaults";
+// `changes`, and the change of that list which follows from them for a stream that has `present`.
+std::vector<ConfigChange> with_explicit_defaults(std::span<const ConfigChange> changes, const record::Schema& present,
+                                                 Format in_force);
 
 // Errors: invalid_argument (Kafka has no such config, or it cannot have this value).
 Status check_topic_config(const ConfigChange& change);

@@ -3,7 +3,7 @@ set(kafka_requests
     requests/delete_groups.cc requests/delete_records.cc
     requests/describe_groups.cc requests/describe_log_dirs.cc requests/describe_transactions.cc requests/fetch.cc
     requests/list_offsets.cc requests/members.cc requests/metadata.cc requests/offset_commit.cc requests/offset_fetch.cc
-    requests/produce.cc requests/sasl.cc requests/transactions.cc)
+    requests/produce.cc requests/reassignments.cc requests/sasl.cc requests/transactions.cc)
 set(kafka_groups
     detail/assignors.cc detail/catalog_topics.cc detail/classic_groups.cc detail/classic_members.cc detail/consumer_bytes.cc
     detail/consumer_groups.cc detail/consumer_writes.cc detail/group_messages.cc)

@@ -49,6 +49,7 @@ constexpr auto api_table = std::to_array<Api>({
     {Key{37}, "CreatePartitions", 0, 3, 2, read_create_partitions, all_shards},
     {Key{42}, "DeleteGroups", 0, 2, 2, read_delete_groups, all_shards},
     {Key::incremental_alter_configs, "IncrementalAlterConfigs", 0, 1, 1, read_incremental_alter_configs, all_shards},
+    {Key{45}, "AlterPartitionReassignments", 0, 0, 0, read_alter_partition_reassignments, all_shards},
     {Key{46}, "ListPartitionReassignments", 0, 0, 0, read_list_partition_reassignments},
     {Key{47}, "OffsetDelete", 0, 0, never_flexible, read_offset_delete, all_shards},
     {Key{60}, "DescribeCluster", 0, 1, 0, read_describe_cluster, all_shards},

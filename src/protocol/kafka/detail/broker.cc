@@ -16,6 +16,7 @@ constexpr std::chrono::milliseconds catch_up_max{3'000};  // an election may com
 constexpr std::int64_t soon_us = 500'000;
 constexpr std::int64_t warning_every_us = 1'000'000;
 constexpr std::int64_t in_sync_lag_ms_max = 10'000;
+constexpr std::int64_t absent_listed_ms = 300'000;
 
 // As Kafka prints its ids: base64url without padding.
 std::string uuid_text(const Uuid& id) {
@@ -82,7 +83,10 @@ Brokers Broker::brokers(const Client& client, const cluster::ClusterState& state
         all.replicas.insert(leads ? all.replicas.begin() : all.replicas.end(), id);
         if (!is_up) all.offline.push_back(id);
         if (leads || (is_up && node.is_voter && node.lag_ms <= in_sync_lag_ms_max)) all.in_sync.push_back(id);
-        if (!is_up || !address) continue;
+        if (!address) continue;
+        if (!is_up && node.last_contact_ms >= 0 && node.last_contact_ms <= absent_listed_ms)
+            all.absent.push_back({id, address.value()});
+        if (!is_up) continue;
         all.reachable.push_back({id, address.value()});
         if (leads) all.leader = all.reachable.back();
     }

@@ -52,6 +52,7 @@ struct BrokerNode {
 // A shard as clients see it.
 struct Brokers {
     std::vector<BrokerNode> reachable;  // with a Kafka port
+    std::vector<BrokerNode> absent;     // with a Kafka port, and away for a short time or copying
     std::vector<std::int32_t> replicas, in_sync, offline;
     BrokerNode leader{-1, {}};  // -1: there is none, or it has no Kafka port
     std::int32_t epoch = 0;

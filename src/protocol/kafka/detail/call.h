@@ -43,7 +43,7 @@ struct Client {
     os::HostPort reached;  // our end of the connection
 };
 
-// The steps of SASL. Owner: the loop.
+// What a client has said about itself, and the steps of SASL. Owner: the loop.
 struct Login {
     enum class Step : std::uint8_t {
         none,
@@ -53,6 +53,7 @@ struct Login {
     Step next = Step::none;
     std::optional<auth::ScramExchange> scram;  // nullopt: the mechanism is PLAIN
     bool is_done = false;
+    bool is_librdkafka = false;  // by the software name in its ApiVersions
     std::shared_ptr<const Client> client;
 };
 

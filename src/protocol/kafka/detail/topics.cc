@@ -43,8 +43,9 @@ Status check_companion_names(const Call& call, std::string_view name) {
 
 Status create_stream_of(const Call& call, const NewTopic& topic) {
     catalog::Catalog& names = call.broker.parts.catalog;
-    auto create = TRY(
-        topic_statement<sql::CreateStream>(call, sql::create_topic_sql(topic.name, topic.partitions, topic.configs)));
+    const auto configs = sql::with_explicit_defaults(topic.configs, record::Schema(), names.snapshot()->format);
+    auto create =
+        TRY(topic_statement<sql::CreateStream>(call, sql::create_topic_sql(topic.name, topic.partitions, configs)));
     TRY(sql::settle_stream(create, nullptr, names.snapshot()->format));
     if (names.home().disk_full()) return Error{Errc::disk_full, "the disk is full: free space, then try again"};
     if (topic.only_checks) return {};
@@ -131,7 +132,10 @@ Refusal alter_topic(const Call& call, std::string_view name, std::span<const sql
                     bool only_checks) {
     if (changes.empty()) return {};
     if (Refusal wrong = check_topic_configs(changes); wrong.code != Code::none) return wrong;
-    return config_refusal(alter_stream_of(call, sql::alter_topic_sql(name, changes), only_checks));
+    const record::StreamPtr stream = call.names()->stream(name);
+    if (!stream) return refusal_of(Code::unknown_topic_or_partition);
+    const auto all = sql::with_explicit_defaults(changes, stream->schema, call.broker.parts.catalog.snapshot()->format);
+    return config_refusal(alter_stream_of(call, sql::alter_topic_sql(name, all), only_checks));
 }
 
 Refusal grow_topic(const Call& call, const record::Stream& stream, std::int32_t partitions, bool only_checks) {

@@ -1,5 +1,4 @@
-// What the cluster offers, and which node serves what: ApiVersions, Metadata, DescribeCluster, FindCoordinator and
-// ListPartitionReassignments.
+// What the cluster offers, and which node serves what: ApiVersions, Metadata, DescribeCluster and FindCoordinator.
 #include "cluster/shards.h"
 #include "kafka/detail/broker.h"
 #include "kafka/detail/topics.h"
@@ -24,6 +23,9 @@ struct TopicAsked {
 
 struct MetadataAsked {
     bool wants_all = false, may_create = false;
+    // A transaction of librdkafka can wait for ever for a coordinator that has left the list of brokers. Other clients
+    // get no absent nodes, because they ask every listed broker for its groups, and fail if one does not answer.
+    bool lists_absent = false;
     std::vector<TopicAsked> topics;
     std::shared_ptr<const cluster::Directory> directory;  // holds some of their names
 };
@@ -37,10 +39,12 @@ std::int32_t controller_of(const ShardBrokers& shards) {
     return -1;
 }
 
-void write_broker_nodes(Writer& out, const ShardBrokers& shards, bool has_rack) {
+void write_broker_nodes(Writer& out, const ShardBrokers& shards, bool has_rack, bool lists_absent) {
     std::vector<BrokerNode> nodes;
-    for (const auto& [id, brokers] : shards)
+    for (const auto& [id, brokers] : shards) {
         nodes.insert(nodes.end(), brokers.reachable.begin(), brokers.reachable.end());
+        if (lists_absent) nodes.insert(nodes.end(), brokers.absent.begin(), brokers.absent.end());
+    }
     out.structs(nodes, [&](const BrokerNode& node) {
         out.i32(node.id);
         out.string(node.address.host);
@@ -76,7 +80,7 @@ void answer_metadata(Call& call, const MetadataAsked& asked, Freshness freshness
     ShardBrokers brokers = call.brokers_by_shard();
     if (freshness == Freshness::unknown) brokers.at(call.broker.home().id()).leader.id = -1;
     Writer out = call.response(ThrottleSince{3});
-    write_broker_nodes(out, brokers, out.since(1));
+    write_broker_nodes(out, brokers, out.since(1), asked.lists_absent);
     if (out.since(2)) out.string(call.broker.cluster_id());
     if (out.since(1)) out.i32(controller_of(brokers));
     out.structs(asked.topics, [&](const TopicAsked& topic) { write_topic_metadata(out, call.broker, brokers, topic); });
@@ -157,9 +161,14 @@ Coordinated coordinator_of(const Call& call, std::string_view key, bool is_group
 
 }  // namespace
 
-// The request has only the client's name and version, which decide nothing.
-Action read_api_versions(Reader& /*in*/) {
-    return [](const CallPtr& call) {
+Action read_api_versions(Reader& in) {
+    // A copy reads the name, because a version that is not offered must get its answer whatever its body is.
+    const std::string_view software = in.since(3) ? Reader(in).string() : "";
+    // The bindings of librdkafka send names such as confluent-kafka-python and rust-rdkafka.
+    const bool is_librdkafka =
+        software.starts_with("confluent-kafka-") || software.find("rdkafka") != std::string_view::npos;
+    return [is_librdkafka](const CallPtr& call) {
+        call->login->is_librdkafka = is_librdkafka;
         Writer out = call->response(no_throttle);
         out.code(call->header.is_offered() ? Code::none : Code::unsupported_version);
         out.structs(apis(), [&out](const Api& api) {
@@ -184,6 +193,7 @@ Action read_metadata(Reader& in) {
     if (!in.since(1)) asked->wants_all = asked->topics.empty();
     asked->may_create = !in.since(4) || in.boolean();
     return [asked](const CallPtr& call) {
+        asked->lists_absent = call->login->is_librdkafka;
         call->broker.catch_up([call, asked](Freshness freshness) {
             // The response has no field for "ask again", and an empty list would mean that all topics are gone.
             if (!call->broker.home().ready()) return call->hang_up({});
@@ -212,7 +222,7 @@ Action read_describe_cluster(Reader& in) {
         if (out.since(1)) out.i8(endpoints);
         out.string(call->broker.cluster_id());
         out.i32(controller_of(brokers));
-        write_broker_nodes(out, brokers, true);
+        write_broker_nodes(out, brokers, /*has_rack=*/true, /*lists_absent=*/false);
         out.i32(operations_unknown);
         call->answer(std::move(out));
     };
@@ -239,17 +249,6 @@ Action read_find_coordinator(Reader& in) {
             if (out.since(4)) write_code();
         };
         out.since(4) ? out.structs(keys, write) : write(keys.front());
-        call->answer(std::move(out));
-    };
-}
-
-// Every node has every partition, so none is ever being moved. `kafka-topics --describe` asks.
-Action read_list_partition_reassignments(Reader& /*in*/) {
-    return [](const CallPtr& call) {
-        Writer out = call->response();
-        out.code(call->check(Need::read));
-        out.string_or_null("");
-        out.count(0);
         call->answer(std::move(out));
     };
 }
