@@ -192,7 +192,7 @@ def test_apply_refuses_what_the_statements_would_refuse_and_sends_nothing():
                 ("note TEXT", "note TEXT NOT NULL", "orders", "SET NOT NULL is not supported"),
                 ("cents INTEGER CHECK (cents >= 0)", "cents BLOB", "orders", "sales"),
                 ("age INTEGER", "age BOOLEAN", "customers", "can only become TEXT"),
-                ("count(*) AS n FROM", "count(*) AS m FROM", "hourly", "overall"),
+                ("count(*) AS n FROM", "count(id) AS m FROM", "hourly", "overall"),
                 ("SELECT id, cents FROM orders", "SELECT id, euros FROM orders", "large", "euros"),
                 ("sum(n) AS n FROM", "sum(n) AS total FROM", "quiet", "no longer work"),
                 ("EVERY 1h", "EVERY 1h TO nobody", "quiet", "nobody"),

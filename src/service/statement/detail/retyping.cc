@@ -32,8 +32,8 @@ Result<bool> reads_retyped_column(const catalog::CatalogSnapshot& present, const
 Result<std::vector<catalog::ViewPtr>> readers_of_new_types(const catalog::CatalogSnapshot& present,
                                                            const std::string& statement) {
     std::vector<catalog::ViewPtr> readers;
-    const sql::Statement parsed = TRY(sql::parse(statement));
-    const auto* alter = std::get_if<sql::AlterStream>(&parsed);
+    const Result<sql::Statement> parsed = sql::parse(statement);  // the plan already shows why it does not parse
+    const auto* alter = parsed ? std::get_if<sql::AlterStream>(&parsed.value()) : nullptr;
     const record::StreamPtr stream = alter == nullptr ? nullptr : present.stream(alter->name);
     if (stream == nullptr) return readers;
     const auto reads = [](const catalog::ViewDefinition& flow, ObjectId source) {
