@@ -95,10 +95,11 @@ class FateFinder {
         if (stream == nullptr) return RowFate();
         const std::string all = what_it_has(*stream);
         if (alter.compacts) return RowFate{FateKind::lost, all + " are lost, except the last one of each key"};
-        const sql::Statement stored = TRY(sql::parse(stream->statement));
-        const auto& before = std::get<sql::CreateStream>(stored);
-        if (const auto after = sql::altered(before, alter); after && !stream->is_table())
-            if (const std::string loss = sql::loss_text(before, after.value()); !loss.empty())
+        const Result<sql::Statement> stored = sql::parse(stream->statement);
+        const auto* before = stored ? std::get_if<sql::CreateStream>(&stored.value()) : nullptr;
+        if (before == nullptr) return RowFate();  // the catalog says what is wrong
+        if (const auto after = sql::altered(*before, alter); after && !stream->is_table())
+            if (const std::string loss = sql::loss_text(*before, after.value()); !loss.empty())
                 return RowFate{FateKind::lost, concat("some of ", all, " may be lost, because ", loss)};
         RowFate fate = stream_is_kept(*stream);
         for (const Change& change : alter.changes) {
