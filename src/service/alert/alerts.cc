@@ -36,18 +36,19 @@ std::vector<AlertStatus> alert_statuses(const Parts& parts, const Watcher& watch
         all.resolved_ms = std::max(all.resolved_ms, one.resolved_ms);
     }
     std::vector<AlertStatus> statuses;
-    const auto add = [&](const std::string& id, const std::string& name,
+    const auto add = [&](const std::string& id, const std::string& silence_id, const std::string& name,
                          const std::string& connection) -> AlertStatus& {
-        statuses.push_back({std::move(states[id]), decode_silences(find_object(objects, silence_kind, id).text)});
+        statuses.push_back(
+            {std::move(states[id]), decode_silences(find_object(objects, silence_kind, silence_id).text)});
         statuses.back().state.alert = name;
         statuses.back().state.connection = connection;
         return statuses.back();
     };
     for (const Definition& one : definitions_in(objects))
-        add(one.id, one.said.name, one.said.connection).definition = one;
+        add(one.id, one.silence_id, one.said.name, one.said.connection).definition = one;
     const std::string to = parts.reloadable().settings.to;
     for (const BuiltIn& one : built_in_alerts())
-        add(one.name, one.name, to).built_in = &one;
+        add(one.name, one.name, one.name, to).built_in = &one;
     return statuses;
 }
 

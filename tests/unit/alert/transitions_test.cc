@@ -102,6 +102,21 @@ TEST_CASE("a query that fails resolves no group") {
     CHECK(says(sent[1], R"("object":null,"state":"resolved")"));
 }
 
+TEST_CASE("on rows that are not current, groups fire and nothing resolves") {
+    State state;
+    check_each(state, 1000, hosts(0, 1));
+    check_each(state, 2000, {{"", "h has stopped", "", "[]", true}});
+    state.has_groups = true;
+    advance(state, hosts(1, 2), 0, {3000, "n1", ""}, false);
+    advance(state, hosts(2, 3), 1000, {3000, "n1", ""}, false);
+    advance(state, {}, 0, {3000, "n1", ""}, false);
+    announce(state, {}, {3000, "n1", ""});
+    CHECK((state.outbox.size() == 1 && says(state.outbox[0], R"("object":"h1","state":"firing")")));
+    CHECK((state.instances.size() == 3 && !state.instances.contains("h2")));  // h2 was only pending
+    CHECK(check_each(state, 4000, {}).size() == 1 + 3);
+    CHECK(state.instances.empty());
+}
+
 TEST_CASE("a storm is one summary, which tells each change and resolves with its last group") {
     State state;
     check_each(state, 1000, hosts(0, 1));

@@ -39,9 +39,13 @@ class Job {
     std::jthread thread_;
 };
 
-// These run the query with the scope of the key that made the alert. One finding if it returns rows or fails; with
-// EACH, one for each group.
-Findings check_query(const Parts& parts, const Definition& definition, const std::atomic<bool>& is_stopping);
+struct QueryOutcome {
+    Findings findings = {};  // one if the query returns rows or fails; with EACH, one for each group
+    bool is_current = true;  // the health of what it reads
+};
+
+// These run the query with the scope of the key that made the alert.
+QueryOutcome check_query(const Parts& parts, const Definition& definition, const std::atomic<bool>& is_stopping);
 // Errors: those of the query, with positions in its CREATE statement.
 Status compile_query(const Parts& parts, const Definition& definition);
 // Returns a warning if the query has groups and the alert has no EACH. Errors: invalid_argument (a column of EACH is

@@ -119,6 +119,7 @@ std::string encode_definition(const Definition& definition) {
                       {"for_ms", said.for_ms},
                       {"connection", said.connection},
                       {"id", definition.id},
+                      {"silence_id", definition.silence_id},
                       {"key", definition.key},
                       {"scope", std::vector(patterns.begin(), patterns.end())},
                       {"reads", definition.reads}});
@@ -134,6 +135,7 @@ Definition decode_definition(const Revised& stored) {
     definition.said.for_ms = integer_in(json, "for_ms");
     definition.said.connection = text_in(json, "connection");
     definition.id = text_in(json, "id");
+    definition.silence_id = json.contains("silence_id") ? text_in(json, "silence_id") : definition.id;
     definition.key = text_in(json, "key");
     definition.reads = texts_in(json, "reads");
     definition.revision = stored.revision;

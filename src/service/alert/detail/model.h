@@ -5,7 +5,8 @@
 //   kind alert_state     ID            its State; the leader writes it
 //                        ID@NODE       the State of an alert that each node checks for itself; that node writes it
 //
-// The ID of a user's alert is random. That of a built-in alert is its name.
+// The ID of a user's alert is random. That of a built-in alert is its name. A replacement with another receiver
+// gets a new ID, and keeps its silences under the old one.
 #pragma once
 
 #include "apply/catalog_kind.h"
@@ -43,6 +44,7 @@ struct Definition {
     sql::StreamScope scope;
     std::vector<std::string> reads;  // streams, views and system tables
     std::int64_t revision = 0;
+    std::string silence_id = {};
 
     std::string statement() const;
     // `visible`: what a key with `asker` sees of the catalog.
@@ -63,7 +65,7 @@ struct Finding {
     std::string text;                  // for people
     std::string relation = {};         // limited keys that see this stream or view see the finding
     std::string rows = "[]";           // JSON
-    bool is_failure = false;           // of the query
+    bool is_failure = false;           // of the query, or its rows are stopped or incomplete
     std::vector<Finding> groups = {};  // of the result, if the alert has no EACH
 };
 

@@ -1,6 +1,7 @@
 // The query of a user's alert.
 #include "alert/detail/job.h"
 #include "alert/detail/result_rows.h"
+#include "base/reason.h"
 #include "base/text.h"
 #include "sql/result_key.h"
 #include "sql/tokens.h"
@@ -8,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,8 +17,10 @@
 namespace weir::alert {
 namespace {
 
+using OnRead = std::function<void(const statement::Freshness&, std::int64_t)>;
+
 Result<query::QuerySummary> run_as_author(const Parts& parts, const Definition& definition, std::string text,
-                                          query::Pool& pool, ResultRows& sink) {
+                                          query::Pool& pool, ResultRows& sink, OnRead on_read = {}) {
     auth::Caller author;
     author.peer = "alert " + definition.said.name;
     author.name = definition.key;
@@ -27,7 +31,8 @@ Result<query::QuerySummary> run_as_author(const Parts& parts, const Definition& 
     request.rows_max = sink.rows_max();
     request.arrived_us = parts.statements.clock.monotonic_us();
     request.pool = &pool;
-    request.worst_health = catalog::Health::incomplete;  // on rows that no longer change it would stay quiet for good
+    request.on_read = std::move(on_read);
+    request.worst_health = catalog::Health::behind;  // on incomplete or stopped rows, it could stay quiet for good
     return statement::execute(parts.statements, author, request, sink).summary;
 }
 
@@ -44,14 +49,20 @@ Grouping grouping_of(const Parts& parts, const Definition& definition) {
 
 }  // namespace
 
-Findings check_query(const Parts& parts, const Definition& definition, const std::atomic<bool>& is_stopping) {
+QueryOutcome check_query(const Parts& parts, const Definition& definition, const std::atomic<bool>& is_stopping) {
     ResultRows sink(grouping_of(parts, definition), is_stopping);
-    const auto summary = run_as_author(parts, definition, definition.said.query, parts.slot, sink);
+    bool is_current = true;
+    const auto on_read = [&is_current](const statement::Freshness& freshness, std::int64_t) {
+        is_current = freshness.faults.empty();
+    };
+    const auto summary = run_as_author(parts, definition, definition.said.query, parts.slot, sink, on_read);
     Result<std::vector<Finding>> found = summary ? sink.findings(summary.value().truncated) : summary.error();
-    if (found) return std::move(found).value();
+    if (found) return {std::move(found).value(), is_current};
     const Error& error = found.error();
-    if (is_stopping || error.code == Errc::building || error.code == Errc::shutting_down) return std::nullopt;
-    return std::vector{Finding{"", "The query failed: " + shortened(error.detail, text_bytes_max), "", "[]", true}};
+    if (is_stopping || error.code == Errc::building || error.code == Errc::shutting_down) return {};
+    const bool is_about_health = error.reason == Reason::not_current;
+    const std::string text = (is_about_health ? "" : "The query failed: ") + shortened(error.detail, text_bytes_max);
+    return {std::vector{Finding{"", text, "", "[]", true}}, is_current && !is_about_health};
 }
 
 Status compile_query(const Parts& parts, const Definition& definition) {

@@ -72,9 +72,16 @@ Changed create_alert(const Parts& parts, const sql::ChangeAlert& said, const aut
     TRY(compile_query(parts, definition));
     std::vector<std::string> warnings = TRY(validate_groups(parts, definition));
     definition.reads = relations_read(*parts.statements.catalog.snapshot(), said.query);
+    definition.silence_id = definition.id;
     // The state has values of events, so it only passes to a replacement that the same keys see.
-    if (visible && visible->scope == definition.scope && visible->reads == definition.reads)
-        definition.id = visible->id;
+    if (visible && visible->scope == definition.scope && visible->reads == definition.reads) {
+        // With a new id, the old state resolves at the old receiver, and the new state fires at the new one.
+        const bool keeps_id = visible->said.connection.empty() || visible->said.connection == said.connection;
+        if (keeps_id) definition.id = visible->id;
+        // Version 0.4 looks for the silences under the id.
+        if (keeps_id || parts.statements.catalog.snapshot()->format >= Format::v6)
+            definition.silence_id = visible->silence_id;
+    }
     catalog::Changed changed = TRY(catalog::put_revised(parts.statements.catalog, definition_kind, said.name,
                                                         {present.revision + 1, "", encode_definition(definition)}));
     changed.warnings = std::move(warnings);
@@ -137,7 +144,7 @@ Changed change_alert(const Parts& parts, const sql::ChangeAlert& statement, cons
         return make_error(
             Errc::invalid_argument, "alert ", statement.name,
             " has no objects, because it has no EACH: leave ON out, or replace it with one that has EACH");
-    return silence_alert(parts, statement, visible->id);
+    return silence_alert(parts, statement, visible->silence_id);
 }
 
 }  // namespace

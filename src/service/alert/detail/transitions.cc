@@ -46,8 +46,8 @@ void note_change(Summary::Changes& changes, const std::string& object) {
 // Applies one check to a state.
 class Advancer {
   public:
-    Advancer(State& state, std::int64_t for_ms, const Moment& moment)
-        : state_(state), for_ms_(for_ms), moment_(moment), now_ms_(moment.now_ms) {}
+    Advancer(State& state, std::int64_t for_ms, const Moment& moment, bool may_resolve)
+        : state_(state), for_ms_(for_ms), moment_(moment), now_ms_(moment.now_ms), may_resolve_(may_resolve) {}
 
     Advanced run(const std::vector<Finding>& findings) {
         if (state_.instances.empty() || state_.refreshed_ms > now_ms_) state_.refreshed_ms = now_ms_;
@@ -79,19 +79,21 @@ class Advancer {
     void resolve_all_but(const std::set<std::string_view>& found) {
         std::erase_if(state_.instances, [&](const auto& item) {
             if (found.contains(item.first) || (state_.has_groups && item.first.empty())) return false;
-            resolve(item.second);
-            return true;
+            return resolve(item.second);
         });
     }
 
-    void resolve(const Instance& gone) {
+    // False: the instance keeps firing.
+    bool resolve(const Instance& gone) {
+        if (gone.is_firing && !may_resolve_) return false;
         if (gone.told == Told::in_summary)
             note_change(state_.summary.resolved, gone.finding.object);
         else if (gone.told != Told::nothing)
             state_.outbox.push_back(resolved_message(state_.alert, gone, moment_));
-        if (!gone.is_firing) return;
+        if (!gone.is_firing) return true;
         advanced_.transitions.push_back({false, gone.finding.object});
         state_.resolved_ms = now_ms_;
+        return true;
     }
 
     void report_left_out(const std::vector<const Finding*>& groups) {
@@ -101,7 +103,8 @@ class Advancer {
                             people_count(std::ssize(groups)), " more, such as ", groups.front()->object,
                             ". They are reported when others resolve. Make the query return fewer groups.")});
         }
-        if (const auto own = state_.instances.extract("")) resolve(own.mapped());
+        const auto own = state_.instances.find("");
+        if (own != state_.instances.end() && resolve(own->second)) state_.instances.erase(own);
     }
 
     void take(const Finding& finding) {
@@ -184,6 +187,7 @@ class Advancer {
     const std::int64_t for_ms_;
     const Moment& moment_;
     const std::int64_t now_ms_;
+    const bool may_resolve_;
     bool may_refresh_ = false;
     Advanced advanced_;
 };
@@ -217,8 +221,9 @@ void announce_summary(State& state, bool is_silenced, const Moment& moment) {
 
 }  // namespace
 
-Advanced advance(State& state, const std::vector<Finding>& findings, std::int64_t for_ms, const Moment& moment) {
-    return Advancer(state, for_ms, moment).run(findings);
+Advanced advance(State& state, const std::vector<Finding>& findings, std::int64_t for_ms, const Moment& moment,
+                 bool may_resolve) {
+    return Advancer(state, for_ms, moment, may_resolve).run(findings);
 }
 
 bool announce(State& state, const Silences& silences, const Moment& moment) {

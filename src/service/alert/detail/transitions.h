@@ -37,7 +37,9 @@ struct Advanced {
 
 // Applies the result of one check. Beyond instances_max or groups_max, new objects wait until others resolve. If an
 // alert with groups has a finding about itself, its query may have missed groups, so none of them resolves.
-Advanced advance(State& state, const std::vector<Finding>& findings, std::int64_t for_ms, const Moment& moment);
+// Without `may_resolve`, every object that fires keeps firing.
+Advanced advance(State& state, const std::vector<Finding>& findings, std::int64_t for_ms, const Moment& moment,
+                 bool may_resolve = true);
 
 // Queues the messages that are due and not silenced. True: the state has changed.
 bool announce(State& state, const Silences& silences, const Moment& moment);

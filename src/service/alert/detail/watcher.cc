@@ -16,6 +16,8 @@ constexpr std::int64_t write_retry_us = 1'000'000;
 constexpr std::int64_t send_retry_us_min = 250'000, send_retry_us_max = 60'000'000;
 // A view that changes all the time is checked no more often than this, and with at most a fifth of the slot's time.
 constexpr std::int64_t check_gap_us_min = 250'000, check_gap_factor = 5;
+// A source counts as current as soon as it runs again, which is before it has delivered its backlog.
+constexpr std::int64_t catch_up_us = 5'000'000;
 
 // Each write has the whole state. So one with many groups waits before the next, and adds some 128 KiB/s to the log.
 constexpr std::int64_t unpaced_state_bytes_max = 16 << 10, write_us_a_byte = 8;
@@ -123,10 +125,11 @@ void Watcher::step() {
 // Makes tracked_ what the catalog and leadership ask for.
 void Watcher::reconcile() {
     const apply::ObjectMap& objects = *catalog_->objects;
-    std::set<std::string> ids;
-    const auto track = [&](const std::string& name, const std::string& id) -> Tracked& {
-        ids.insert(id);
-        tracked_[name].silences = decode_silences(find_object(objects, silence_kind, id).text);
+    std::set<std::string> names, silence_ids;
+    const auto track = [&](const std::string& name, const std::string& silence_id) -> Tracked& {
+        names.insert(name);
+        silence_ids.insert(silence_id);
+        tracked_[name].silences = decode_silences(find_object(objects, silence_kind, silence_id).text);
         return tracked_[name];
     };
     if (!leads_) {
@@ -143,12 +146,12 @@ void Watcher::reconcile() {
             track(one.name, one.name).built_in = &one;
     }
     for (Definition& definition : leads_ ? definitions_in(objects) : std::vector<Definition>()) {
-        Tracked& alert = track(definition.id, definition.id);
+        Tracked& alert = track(definition.id, definition.silence_id);
         if (alert.definition && alert.definition->revision != definition.revision) alert.check_at_us = 0;
         alert.definition = std::move(definition);
     }
     for (auto& [name, alert] : tracked_)
-        if (!ids.contains(name)) alert.definition.reset();
+        if (!names.contains(name)) alert.definition.reset();
     watch_views();
     if (!leads_) return dropped_silences_.clear();
 
@@ -161,7 +164,7 @@ void Watcher::reconcile() {
     }
     std::set<std::string> orphans;
     for (const std::string& id : stored_names(objects, silence_kind)) {
-        if (ids.contains(id)) continue;
+        if (silence_ids.contains(id)) continue;
         orphans.insert(id);
         if (!dropped_silences_.contains(id))
             parts_.own_shard.propose(
@@ -198,8 +201,8 @@ void Watcher::watch_views() {
     parts_.feed.watch(subscriber_, parts_.statements.catalog.home(), std::move(watch));
 }
 
-void Watcher::take(Tracked& alert, const std::vector<Finding>& findings, std::int64_t for_ms) {
-    const Advanced advanced = advance(alert.state, findings, for_ms, moment_);
+void Watcher::take(Tracked& alert, const std::vector<Finding>& findings, std::int64_t for_ms, bool may_resolve) {
+    const Advanced advanced = advance(alert.state, findings, for_ms, moment_, may_resolve);
     log_transitions(alert.state, advanced.transitions);
     alert.has_fired = alert.has_fired || !advanced.transitions.empty();
     alert.is_dirty = true;
@@ -227,7 +230,7 @@ void Watcher::finish_check() {
     if (!check_ || check_->job->result() == nullptr) return;
     const Check check = std::move(*check_);
     check_.reset();
-    const Findings& findings = *check.job->result();
+    const auto& [findings, is_current] = *check.job->result();
     const auto at = tracked_.find(check.definition.id);
     if (at == tracked_.end() || !at->second.definition) return;
     Tracked& alert = at->second;
@@ -241,7 +244,11 @@ void Watcher::finish_check() {
         return;
     }
     (!findings->empty() && findings->front().is_failure ? checks_failed_ : checks_ok_).add();
-    take(alert, *findings, check.definition.said.for_ms);
+    if (is_current && !alert.is_current) alert.resolve_at_us = now_us_ + catch_up_us;
+    alert.is_current = is_current;
+    const bool is_catching_up = now_us_ < alert.resolve_at_us;
+    if (is_catching_up) alert.check_at_us = std::min(alert.check_at_us, alert.resolve_at_us);
+    take(alert, *findings, check.definition.said.for_ms, is_current && !is_catching_up);
 }
 
 // The alert that has been due for longest goes first.
@@ -260,7 +267,7 @@ void Watcher::begin_check() {
     *next->has_view_changed = false;
     next->check_at_us = now_us_ + next->definition->said.every_ms * 1000;
     const auto work = [this, definition = *next->definition] { return check_query(parts_, definition, is_stopping_); };
-    check_ = Check{*next->definition, now_us_, std::make_unique<Job<Findings>>("weir-alert-sql", *bell_, work)};
+    check_ = Check{*next->definition, now_us_, std::make_unique<Job<QueryOutcome>>("weir-alert-sql", *bell_, work)};
 }
 
 void Watcher::finish_deliveries() {

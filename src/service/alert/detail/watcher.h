@@ -52,12 +52,14 @@ class Watcher {
         State state;
         bool is_dirty = false;   // the log may have another state
         bool has_fired = false;  // in this process
+        bool is_current = true;  // what its last check read
         std::int64_t revision = 0;
         std::shared_ptr<std::atomic<Write>> write = std::make_shared<std::atomic<Write>>(Write::none);
         std::int64_t last_took_us = 0;  // of its query
         // Monotonic times.
         std::int64_t write_at_us = 0, send_at_us = 0, retry_us = 0;
         std::int64_t check_at_us = 0, early_check_at_us = 0;  // the second applies if a view has changed
+        std::int64_t resolve_at_us = 0;                       // nothing resolves before it
         Flag has_view_changed = std::make_shared<std::atomic<bool>>(false);
 
         bool is_of_node() const { return built_in != nullptr && built_in->subject == Subject::own_node; }
@@ -66,7 +68,7 @@ class Watcher {
     struct Check {
         Definition definition;
         std::int64_t began_us = 0;
-        std::unique_ptr<Job<Findings>> job;
+        std::unique_ptr<Job<QueryOutcome>> job;
     };
     struct Sending {
         std::string state_name, message_id;
@@ -77,7 +79,7 @@ class Watcher {
     void step();
     void reconcile();
     void watch_views();
-    void take(Tracked& alert, const std::vector<Finding>& findings, std::int64_t for_ms);
+    void take(Tracked& alert, const std::vector<Finding>& findings, std::int64_t for_ms, bool may_resolve = true);
     void check_built_in();
     void finish_check();
     void begin_check();
