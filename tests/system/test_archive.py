@@ -181,6 +181,19 @@ def test_archive_lags_until_a_base_follows_its_gap():
         becomes(lambda: server.sql("SELECT state, lag_ms FROM sys.archive"), [["running", 0]], "the new base")
 
 
+def test_archive_makes_a_new_base_when_its_pieces_are_gone():
+    with Vault() as vault, Server(env=vault.env) as server:
+        begin(vault, server)
+        server.stop()  # a start checks the history at once
+        for folder in {os.path.dirname(piece) for piece in vault.objects("pieces")}:
+            shutil.rmtree(folder)
+        vault.restore(code=1)
+        server.start()
+        becomes(lambda: server.metric("weir_archive_bases_total"), 1, "a new base")
+        vault.wait_for(server)
+        assert vault.restored(COUNT) == [[10]]
+
+
 def test_archive_of_a_leader_without_the_setting_fails_and_leaves_no_gap():
     with Vault() as vault, Cluster(env=vault.env) as cluster:
         first, _, bare = cluster.nodes

@@ -8,10 +8,28 @@ namespace weir::archive {
 namespace {
 
 constexpr std::int64_t hour_ms = 3'600'000;
+constexpr std::int64_t piece_turn_ms = 60'000;
+constexpr std::size_t pieces_per_turn = 2;
 
 std::string day_of(std::int64_t time_ms) {
     const std::string hour = hour_of(time_ms);
     return hour.substr(0, hour.find('T'));
+}
+
+// Looks for the pieces whose turn it is at `now_ms`, with one request each. A piece that cannot be listed counts as
+// missing, because an error would also stop the upload of the log.
+bool has_sampled_pieces(target::FileStore& store, const std::string& history, const Base& base, std::int64_t now_ms) {
+    std::vector<const Piece*> pieces;
+    for (const std::vector<Piece>& file : base.pieces)
+        for (const Piece& piece : file)
+            pieces.push_back(&piece);
+    const std::size_t first = static_cast<std::size_t>(now_ms / piece_turn_ms) * pieces_per_turn;
+    for (std::size_t i = 0; i < std::min(pieces_per_turn, pieces.size()); i++) {
+        const std::string path = piece_path(history, *pieces[(first + i) % pieces.size()]);
+        const Result<std::vector<Listing>> found = list_histories(store, path);
+        if (!found || found.value().empty()) return false;
+    }
+    return true;
 }
 
 }  // namespace
@@ -51,8 +69,10 @@ Result<End> Writer::find_end(std::int64_t now_ms) {
     End end{last_log_};
     const std::vector<LogIndex> bases = TRY(list_history(store_, history_, "bases/")).bases;
     std::erase_if(base_heads_, [&bases](const auto& known) { return !std::ranges::binary_search(bases, known.first); });
-    if (!bases.empty()) base_heads_.erase(bases.back());  // it may have been written again
-    if (!bases.empty()) end.base = TRY(base_head(bases.back()));
+    if (bases.empty()) return end;
+    const Base newest = TRY(read_base(store_, history_, bases.back()));  // it may have been written again
+    base_heads_[bases.back()] = newest.head;
+    if (has_sampled_pieces(store_, history_, newest, now_ms)) end.base = newest.head;
     if (bases.size() > 1) end.second_base_ms = TRY(base_head(bases[1])).time_ms;
     return end;
 }

@@ -27,6 +27,7 @@ class Writer {
     Writer(target::FileStore& store, std::string history) : store_(store), history_(std::move(history)) {}
 
     // Finds the end by listing the hours around `now_ms`, an append time, and earlier ones only if those are empty.
+    // It also looks for two pieces of the newest base, other ones each minute. If one is missing, the end has no base.
     // Errors: also corrupt, unsupported.
     Result<End> find_end(std::int64_t now_ms);
     // Uploads the entries and their marks.

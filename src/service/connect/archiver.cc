@@ -231,6 +231,8 @@ class Archiver::Leader {
         if (!end.value().belongs_to(shard_.history(), shard_.committed()))
             return begin_history(connection, "the archive has entries that this log does not have");
         history_began_ms_ = history->began_ms;
+        if (base_.index.value != 0 && end.value().base.index.value == 0)
+            obs::log(obs::Level::warning, "archive_base_lost", {{"index", std::to_string(base_.index.value)}});
         base_ = end.value().base;
         second_base_ms_ = end.value().second_base_ms;
         if (is_new || end.value().log.last < next_.head.last) go_on_from(end.value().log);

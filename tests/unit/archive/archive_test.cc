@@ -229,6 +229,23 @@ TEST_CASE("expiry keeps the newest base that is too old, with all after it, and 
     CHECK(ok(list_history(vault.reader.store(), "h2", "")).log.size() == 1);
 }
 
+TEST_CASE("a base that has lost a piece stops counting in that piece's turn, until the next base uploads it") {
+    Vault vault;
+    const std::vector<std::string> files{"a", "b", "c", "d", "e", "f"};
+    const auto turns_without_base = [&vault] {
+        int count = 0;
+        for (std::uint64_t turn = 0; turn < 3; turn++)
+            if (ok(vault.writer.find_end(time_at(turn))).base.index == LogIndex()) count++;
+        return count;
+    };
+    vault.put_base(10, files);
+    CHECK(turns_without_base() == 0);
+    REQUIRE(vault.reader.store().remove(piece_path("h", vault.listing().pieces.back())));
+    CHECK(turns_without_base() == 1);
+    CHECK(vault.put_base(10, files) == 1);
+    CHECK(turns_without_base() == 0);
+}
+
 TEST_CASE("a new leader finds the end, however old it is, and knows whether it is that of its own log") {
     Vault vault;
     CHECK(ok(vault.writer.find_end(noon_ms)).log.last == LogIndex());
