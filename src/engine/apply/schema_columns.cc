@@ -45,6 +45,34 @@ const TypedField* renamed_from(const TypedField& now, const VersionChange& chang
     return nullptr;
 }
 
+// Returns the paths of the names that the field had before, the previous one first. A version need not list them all,
+// so the others come from the columns that have followed the field.
+std::vector<record::ColumnPath> earlier_paths(const record::Schema& schema, const TypedField& now,
+                                              const VersionChange& change) {
+    std::vector<record::ColumnPath> paths;
+    if (change.previous.empty()) return paths;
+    const auto add = [&](const record::ColumnPath& path) {
+        if (path.steps.size() == 1 && path.steps != steps_of_field(now.field.name) &&
+            std::ranges::count(paths, path.steps, &record::ColumnPath::steps) == 0)
+            paths.push_back(path);
+    };
+    std::vector<std::string> names = now.field.aliases;
+    std::erase_if(names, [&change](const std::string& name) { return find_field(change.fields, name) != nullptr; });
+    const TypedField* const old = renamed_from(now, change);
+    if (old != nullptr) add({steps_of_field(old->field.name), path_of_field(old->field.name)});
+    names.insert(names.begin(), (old != nullptr ? *old : now).field.name);
+    for (const std::string& name : names) {
+        const std::vector<record::PathStep> steps = steps_of_field(name);
+        for (std::size_t c = schema.columns.size(); c-- > 0;) {  // the newest column has the latest names first
+            const record::Column& column = schema.columns[c];
+            // Any other column may combine unrelated fields.
+            const bool is_of_field = column.path == steps || column.path == steps_of_field(column.name);
+            if (is_of_field && column.has_path(steps)) std::ranges::for_each(column.paths(), add);
+        }
+    }
+    return paths;
+}
+
 // Returns the field's default as a literal of its column. Empty: it has none, or none that the column can hold.
 std::string default_literal(const schemas::Field& field) {
     schemas::JsonTree tree;
@@ -143,8 +171,9 @@ void add_field_columns(sql::CreateStream& topic, const VersionChange& change, st
         if (name.empty()) continue;
         std::string column = concat(sql::quoted_if_needed(name), " ", typed.type, " FROM ",
                                     sql::quote_string(path_of_field(typed.field.name)));
-        if (const TypedField* old = renamed_from(typed, change))
-            column += " OR " + sql::quote_string(path_of_field(old->field.name));
+        const std::vector<record::ColumnPath> earlier = earlier_paths(topic.schema, typed, change);
+        for (std::size_t p = 0; p < std::min(earlier.size(), sql::column_paths_max - 1); ++p)
+            column += " OR " + sql::quote_string(earlier[p].text);
         // Records of earlier versions lack the field. A null in a later record stays NULL.
         const bool is_new = !change.previous.empty() && find_field(change.previous, typed.field.name) == nullptr;
         const std::string literal = is_new ? default_literal(typed.field) : "";
@@ -174,11 +203,21 @@ void add_misfits(const record::Schema& schema, const VersionChange& change, cons
         misfit.events = earlier->events;
         *earlier = std::move(misfit);
     };
+    // A stream that gets several versions at once has not yet followed the earlier ones.
+    const auto has_or_wants = [&misfits](const record::Column& column, const std::string& name) {
+        return column.has_path(steps_of_field(name)) || std::ranges::any_of(misfits, [&](const ColumnMisfit& one) {
+                   return one.column == column.number && one.state != ColumnMisfit::State::mended &&
+                          one.wanted == path_of_field(name);
+               });
+    };
     for (const TypedField& now : change.previous.empty() ? VersionFields() : change.fields) {
         const TypedField* const renamed = renamed_from(now, change);
         const TypedField* const old = renamed != nullptr ? renamed : find_field(change.previous, now.field.name);
         for (const record::Column& column : schema.columns) {
-            const bool follows_name = renamed != nullptr && column.has_path(steps_of_field(renamed->field.name));
+            const bool follows_name = renamed != nullptr && has_or_wants(column, renamed->field.name);
+            if (column.path == steps_of_field(now.field.name) && column.paths().size() == sql::column_paths_max)
+                for (const record::ColumnPath& path : earlier_paths(schema, now, change))
+                    add(column, ColumnMisfit::Kind::path, path.text);
             if (follows_name) add(column, ColumnMisfit::Kind::path, path_of_field(now.field.name));
             if (schema.keeps_all() && (follows_name || column.has_path(steps_of_field(now.field.name))) &&
                 (old == nullptr || old->type != now.type))

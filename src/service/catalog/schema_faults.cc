@@ -13,8 +13,8 @@ using apply::ColumnMisfit;
 
 std::string schema_change_text(const ColumnMisfit& misfit, const std::string& subject, const std::string& column) {
     return concat("version ", misfit.version, " of subject ", subject, " has ",
-                  misfit.kind == ColumnMisfit::Kind::type ? "values of type " : "renamed a field to ", misfit.wanted,
-                  ", which column ", column);
+                  misfit.kind == ColumnMisfit::Kind::type ? "values of type " : "a renamed field with values at ",
+                  misfit.wanted, ", which column ", column);
 }
 
 std::string misfit_advice(const ColumnMisfit& misfit, const record::Stream& stream, const record::Column& column) {
