@@ -182,6 +182,60 @@ def test_renaming_a_protobuf_field_keeps_its_column():
         assert applies(server, "CREATE STREAM t (km INTEGER) PARTITIONS 1") == []
 
 
+def test_renaming_a_field_again_keeps_all_its_earlier_names():
+    def proto(name):
+        return {"schemaType": "PROTOBUF", "schema": f'syntax = "proto3"; message M {{ int32 {name} = 1; }}'}
+
+    def avro(*aliases):
+        return [record(field("a", "int")), record(field("b", "int", aliases=["a"])),
+                record(field("c", "int", aliases=aliases, default=0))]
+
+    with KafkaServer() as server:
+        for topic, schemas in (("both", avro("a", "b")), ("last", avro("b")), ("proto", map(proto, "abc")),
+                               ("late", avro("b"))):
+            if topic != "late":
+                assert Wire(server.kafka).create(topic) == 0
+            ids = [register(server, f"{topic}-value", schema) for schema in schemas]
+            if topic == "late":
+                assert Wire(server.kafka).create(topic) == 0
+            for schema_id, n in zip(ids, (1, 2, 4)):
+                body = bytes([0, 8, n]) if topic == "proto" else varint(n)
+                assert produce(server.kafka, topic, batch([(b"k", framed(schema_id, body))]))[0] == 0
+            sums = f'SELECT sum(a), sum(b), sum(c) FROM "{topic}"'
+            assert server.sql(sums) == [[7, 7, 7]] and warnings_of(server, sums) == "", (topic, server.sql(sums))
+
+
+def test_renaming_a_field_beyond_the_limit_of_paths_is_incomplete():
+    with KafkaServer() as server:
+        assert Wire(server.kafka).create("t") == 0
+        for n in range(1, 10):
+            schema = record(field(f"f{n}", "int", aliases=[f"f{n - 1}"]))
+            publish(server, register(server, "t-value", schema), varint(1))
+            if n == 8:
+                assert server.sql("SELECT sum(f8) FROM t") == [[8]] and warnings_of(server, "SELECT f8 FROM t") == ""
+        assert server.sql("SELECT sum(f9) FROM t") == [[8]]
+        warning = warnings_of(server, "SELECT f9 FROM t")
+        assert "$.f1, which column f9" in warning and "at most 8 paths" in warning, warning
+
+
+def test_renaming_a_masked_column_warns_of_clear_values():
+    with Server() as server:
+        server.sql("CREATE STREAM s (id INTEGER, email TEXT) PARTITIONS 1 MASK ('$.email' AS HASH)")
+        send(server, "s", {"id": 0, "email": "masked@x"}, {"id": 1, "mail": "early@x"})
+        warning = warnings_of(server, "ALTER STREAM s RENAME email TO mail")
+        assert "MASK of column mail does not cover '$.mail'" in warning, warning
+        send(server, "s", {"id": 2, "mail": "late@x"})
+        script = "CREATE STREAM s (id INTEGER, mail TEXT FROM '$.email' OR '$.mail') MASK ('$.email' AS HASH)"
+        _, steps, _ = apply(server, script, "--dry-run")
+        assert "leaves 2 stored values in clear text" in str([step["notes"] for step in steps]), steps
+        said = server.cli("apply", "-", input=script.encode()).stderr.decode()
+        assert "leaves 2 stored values in clear text" in said, said
+        server.sql(said[said.index("DELETE FROM"):].splitlines()[0])
+        send(server, "s", {"id": 3, "mail": "new@x"})
+        assert server.sql("SELECT id, _value LIKE '%@%' FROM s") == [[0, 0], [3, 0]]
+        assert warnings_of(server, "ALTER STREAM s ALTER mail ADD FROM '$.address'") == ""
+
+
 def test_renaming_a_column_stays_narrow_for_a_flow_or_a_sink_that_cannot_follow():
     with Folder() as folder, KafkaServer(env=settings(None, lake=folder.url)) as server:
         numbers = ("free", "grouped", "written")

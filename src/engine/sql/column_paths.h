@@ -24,6 +24,8 @@ record::ColumnPath member_path(const std::string& name);
 // Whether one of the paths leads through the other, or both are the same.
 bool paths_overlap(const std::vector<record::PathStep>& a, const std::vector<record::PathStep>& b);
 
+bool is_masked(const std::vector<record::Mask>& masks, const record::Column& column);  // all of it, or a part
+
 // Returns why the column cannot also read a path that it lacks. Empty: it can.
 std::string further_path_fault(const record::Column& column, const record::ColumnPath& path,
                                const std::vector<record::Mask>& masks);

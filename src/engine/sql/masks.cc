@@ -1,6 +1,7 @@
 // MASK: its syntax, and which columns a mask may cover.
 #include "record/members.h"
 #include "record/path.h"
+#include "sql/column_paths.h"
 #include "sql/detail/parsers.h"
 
 #include <algorithm>

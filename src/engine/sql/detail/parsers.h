@@ -63,8 +63,7 @@ bool has_other_mask(const std::vector<record::Mask>& masks, const record::Column
                     const record::Column& column);
 // Whether the columns can read what the masks leave. Errors: invalid_argument.
 Status check_masks(const CreateStream& stream);
-bool is_masked(const std::vector<record::Mask>& masks, const record::Column& column);  // all of it, or a part
-Status set_masks(CreateStream& stream, std::vector<record::Mask> masks);               // errors: conflict
+Status set_masks(CreateStream& stream, std::vector<record::Mask> masks);  // errors: conflict
 // topic.cc. ('name' = 'value', 'other' = DEFAULT)
 Result<std::vector<ConfigChange>> parse_configs(Cursor& cursor);
 // Stores checked topic configs, or turns them into the clauses that they stand for (topic.h).

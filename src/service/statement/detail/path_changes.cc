@@ -6,6 +6,7 @@
 #include "sql/tokens.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -107,6 +108,28 @@ std::string stored_values_text(std::int64_t count) {
     return concat(count, count == 1 ? " stored value" : " stored values");
 }
 
+std::ptrdiff_t count_masks_at(const record::Schema& schema, const record::ColumnPath& path) {
+    record::Column reader;
+    reader.path = path.steps;
+    const auto covers = [&reader](const record::Mask& mask) { return sql::is_masked({mask}, reader); };
+    return std::ranges::count_if(schema.masks, covers);
+}
+
+// A mask applies when an event arrives, so a path that gets one now may have clear values in stored events.
+std::string warning_of_clear_values(const StoredPaths& stored, const record::Stream& stream, const record::Column& now,
+                                    const record::ColumnPath& path) {
+    const std::string has_value = stored.value_at(path) + " IS NOT NULL";
+    const Result<std::int64_t> clear = stored.count(has_value);
+    if (clear && clear.value() == 0) return {};
+    return concat("the MASK of column ", now.name, " covers ", sql::quote_string(path.text),
+                  " only for new events, and leaves ", clear ? stored_values_text(clear.value()) : "any stored values",
+                  " in clear text. ",
+                  stream.is_table() ? "To erase them, DELETE their rows, and send those again"
+                                    : concat("To erase them, delete all events that have this member, including any "
+                                             "that arrive until then: DELETE FROM ",
+                                             sql::quoted_if_needed(stream.name), " WHERE ", has_value, " CASCADE"));
+}
+
 std::string warning_of_hidden_values(const StoredPaths& stored, const record::Column& old, const record::Column& now) {
     if (old.source != record::ColumnSource::value || now.source != record::ColumnSource::value) return {};
     const Result<std::int64_t> hidden =
@@ -153,6 +176,11 @@ std::vector<std::string> add_paths_of_new_names(const Run& run, sql::AlterStream
         if (const std::string why = obstacle_to_path(run, *stream, *next, column, path); !why.empty()) {
             warnings.push_back(concat("column ", column.name, " goes on reading ", sql::source_text(column),
                                       ", and not ", sql::quote_string(path.text), ", because ", why));
+            if (sql::is_masked(next->masks, column) && count_masks_at(*next, path) == 0 && !is_mirror(run, *stream))
+                warnings.push_back(concat("the MASK of column ", column.name, " does not cover ",
+                                          sql::quote_string(path.text),
+                                          ", so values that are sent under the new name are stored in clear text. To "
+                                          "mask them, add that path with ADD FROM, or list it in SET MASK"));
             continue;
         }
         PathChange& added = alter.changes.emplace_back(PathChange{PathChange::Kind::path, column.name});
@@ -185,6 +213,9 @@ std::vector<std::string> warnings_of_new_paths(const Run& run, const sql::AlterS
             warnings.push_back(warning_of_hidden_values(stored, old, now));
         else if (has_flows && sql::gains_paths(old, now))
             warnings.push_back(warning_of_revealed_values(stored, *stream, old, now));
+        for (const record::ColumnPath& path : now.paths())
+            if (!old.has_path(path.steps) && count_masks_at(*next, path) > count_masks_at(stream->schema, path))
+                warnings.push_back(warning_of_clear_values(stored, *stream, now, path));
     }
     std::erase(warnings, "");
     return warnings;

@@ -13,6 +13,7 @@ namespace weir::statement {
 std::vector<std::string> add_paths_of_new_names(const Run& run, sql::AlterStream& alter);
 
 // Counts the stored values that SET FROM hides, and those that ADD FROM reveals after flows have read their events.
+// It also counts the clear values at a new path of a masked column.
 std::vector<std::string> warnings_of_new_paths(const Run& run, const sql::AlterStream& alter);
 
 }  // namespace weir::statement
