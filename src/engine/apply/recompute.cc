@@ -172,6 +172,8 @@ class Recompute {
             const std::optional<log::JournalRecord>& record = next.value();
             if (!record || record->index != index)  // as apply does after each entry
                 if (const auto had = op_->fit(); !had) found_.why_not = had.error().detail;
+            // The journal is empty once all events have expired, and then any row may be of removed events.
+            if (!record && is_first && is_cut()) cut_append_ms_ = INT64_MAX;
             if (!record || !found_.why_not.empty()) return {};
             index = record->index;
             // What the journal itself no longer has was appended before.
