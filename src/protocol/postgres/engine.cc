@@ -153,6 +153,7 @@ Checked<std::vector<std::string>> run_request(const statement::Context& context,
     query::QuerySummary& summary = outcome.summary.value();
     sink.rows = summary.rows;
     if (summary.truncated) return Problem{"54000", "the result has too many rows; add a condition or a LIMIT"};
+    std::erase(summary.warnings, outcome.notice);
     if (!outcome.notice.empty()) summary.warnings.push_back(std::move(outcome.notice));
     if (is_behind) summary.warnings.emplace_back("this node is behind, so the result may lack the newest events");
     return std::move(summary.warnings);

@@ -114,6 +114,8 @@ void announce(const Run& run, const sql::Statement& statement, RowFate fate, Out
     if (const auto* alter = std::get_if<sql::AlterView>(&statement))
         for (std::string& warning : partial_column_warnings(run, *alter))
             warnings.push_back(std::move(warning));
+    // A loss is also a warning, because some formats have no notice. A port that shows notices removes the warning.
+    if (fate.kind == RowFate::Kind::lost) warnings.push_back(outcome.notice);
 }
 
 }  // namespace

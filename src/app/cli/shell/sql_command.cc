@@ -103,9 +103,11 @@ Client::Outcome print_streamed(const Console& console, Client& client, const std
 // -o json: the server's own document, printed as it comes. What stands from the last ']' on waits for more, or for the
 // end of the answer: one that breaks off is not closed. `is_torn`: that happened.
 Client::Outcome print_document(const Console& console, Client& client, const std::string& request, bool& is_torn) {
-    std::string held;
+    constexpr std::size_t change_answer_bytes_max = 64 << 10;
+    std::string held, beginning;  // the answer of a change is short, so `beginning` has all of it
     bool has_begun = false;
     const auto take = [&](std::string_view piece) {
+        beginning += piece.substr(0, change_answer_bytes_max - beginning.size());
         const std::size_t end = piece.rfind(']');
         held += piece.substr(0, end);
         if (end == std::string_view::npos) return true;
@@ -119,6 +121,10 @@ Client::Outcome print_document(const Console& console, Client& client, const std
     if (outcome.ok()) {
         outcome.answer.truncated = held.find("\"truncated\":true") != std::string::npos;  // behind the rows
         console.write(held.substr(0, held.find_last_not_of("\n \r") + 1));
+        if (const std::string notice = notice_of(beginning); !notice.empty()) {
+            console.say(notice);
+            outcome.answer.warnings = warnings_of(beginning);
+        }
     }
     return outcome;
 }

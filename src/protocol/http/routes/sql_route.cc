@@ -78,6 +78,7 @@ class AnswerSink : public query::ResultSink {
         end.behind = is_behind_;
         end.health = health_;
         end.warnings.erase(end.warnings.begin(), end.warnings.begin() + warnings_in_head_);
+        if (end_field_names(format_).empty()) std::erase(end.warnings, end.notice);  // JSON has the notice itself
         if (format_ == ResultFormat::parquet) {
             TRY(parquet_.end(text_));
             for (std::string& warning : parquet_.warnings())
