@@ -2,7 +2,7 @@
 import json
 import random
 
-from harness import Server
+from harness import Server, wait_for
 from sharded import Sharded
 from targets import Folder, PostgresTarget, becomes, settings
 from test_alter import refusal
@@ -387,3 +387,39 @@ def test_view_columns_apply_keeps_the_totals_of_expired_events_on_three_nodes():
             for step in ("stop", "start") if restarts else ():
                 for node in cluster.nodes:
                     getattr(node, step)()
+
+
+def test_view_columns_doctor_passes_flows_whose_events_have_all_expired():
+    with Server() as server:
+        server.sql("CREATE STREAM e (ts TIMESTAMP, v INTEGER, EVENT TIME ts) PARTITIONS 1 RETAIN 1s")
+        script = """CREATE MATERIALIZED VIEW total AS SELECT sum(v) AS s, max(v) AS m FROM e;
+                    CREATE MATERIALIZED VIEW groups AS SELECT v, count(*) AS n FROM e GROUP BY v;
+                    CREATE MATERIALIZED VIEW hours AS SELECT window_start, sum(v) AS s FROM TUMBLE(e, 1h) GROUP BY 1;
+                    CREATE STREAM copy AS SELECT v FROM e;
+                    CREATE TABLE latest AS SELECT v, ts FROM e PRIMARY KEY (v)"""
+        for statement in script.split(";"):
+            server.sql(statement)
+        settled(server)
+        send(server, "e", {"ts": START, "v": 1}, {"ts": START + 5 * HOUR, "v": 2})
+        wait_for(lambda: server.sql("SELECT count(*) FROM e") == [[0]], "the events to expire", 60)
+        assert "2 rows not compared" in doctor(server)
+        assert server.sql("SELECT s FROM total") == [[3]]
+        assert "use ALTER MATERIALIZED VIEW" in refusal(
+            server, "CREATE OR REPLACE MATERIALIZED VIEW total AS SELECT sum(v) AS m, max(v) AS s FROM e")
+        assert "Create another table" in refusal(
+            server, "CREATE OR REPLACE TABLE latest AS SELECT v, ts FROM e WHERE v > 0 PRIMARY KEY (v)")
+
+
+def test_view_columns_a_loss_reaches_standard_error_once_in_every_format():
+    formats = ("table", "csv", "ndjson", "json", "parquet")
+    with Server() as server:
+        server.sql("CREATE STREAM s (n INTEGER) PARTITIONS 1 RETAIN 1s")
+        items = ", ".join(f"sum(n + {i}) AS in_{name}" for i, name in enumerate(formats))
+        server.sql(f"CREATE MATERIALIZED VIEW v AS SELECT count(*) AS n, {items} FROM s")
+        settled(server)
+        send(server, "s", {"n": 1})
+        wait_for(lambda: server.sql("SELECT count(*) FROM s") == [[0]], "the event to expire", 60)
+        for name in formats:
+            settled(server)
+            ran = server.cli("sql", "-o", name, f"ALTER MATERIALIZED VIEW v DROP COLUMN in_{name}")
+            assert ran.returncode == 0 and ran.stderr.decode().count(f"in_{name} are lost") == 1, ran

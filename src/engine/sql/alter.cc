@@ -528,9 +528,11 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
 Status check_change(const CreateStream& from, const CreateStream& to, bool changes_columns) {
     const record::Schema& old = from.schema;
     const record::Schema& now = to.schema;
+    const char* const noun = from.is_table ? "table" : "stream";
     const auto refuse = [&](const std::string& why) {
-        return make_error(Errc::conflict, "stream ", from.name, " cannot be changed this way: ", why,
-                          ". Create another stream, or drop this one if you no longer need its events");
+        return make_error(Errc::conflict, noun, " ", from.name, " cannot be changed this way: ", why,
+                          ". Create another ", noun, ", or drop this one if you no longer need its ",
+                          from.is_table ? "rows" : "events");
     };
     if (from.is_table != to.is_table) return refuse(from.is_table ? "it is a table" : "it is not a table");
     if (from.query.has_value() != to.query.has_value())
@@ -556,7 +558,7 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
                                  : "a table keeps its key, and only ALTER TABLE changes its columns");
     const auto needs_alter = [&](const std::string& why, const std::string& clause) {
         if (from.query) return refuse(why);  // ALTER cannot change the columns of a SELECT
-        return make_error(Errc::conflict, "stream ", from.name, " cannot be changed this way: ", why,
+        return make_error(Errc::conflict, noun, " ", from.name, " cannot be changed this way: ", why,
                           ". If that is intended, use ALTER ", from.is_table ? "TABLE " : "STREAM ",
                           quoted_if_needed(from.name), clause);
     };
