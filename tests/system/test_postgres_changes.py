@@ -280,6 +280,20 @@ def test_postgres_changes_a_view_may_read_from_the_schema_public() -> None:
             assert "public." in failure(session, "CREATE VIEW z AS " + query)
 
 
+def test_postgres_changes_mistakes_in_definitions_have_their_sqlstates() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute("CREATE STREAM e (id INTEGER); CREATE TABLE t (id INTEGER, n INTEGER, PRIMARY KEY (id))")
+        session.execute("CREATE MATERIALIZED VIEW v AS SELECT id, count(*) AS n FROM e GROUP BY id")
+        session.execute("CREATE MATERIALIZED VIEW w AS SELECT n, count(*) AS ids FROM v GROUP BY n")
+        for statement, want in (
+                ("INSERT INTO e (id, nope) VALUES (1, 2)", "42703"), ("ALTER TABLE t DROP COLUMN nope", "42703"),
+                ("CREATE TABLE x (a INTEGER, PRIMARY KEY (b))", "42703"),
+                ("ALTER TABLE t ADD COLUMN n INTEGER", "42701"), ("CREATE STREAM x (a TEXT, a TEXT)", "42701"),
+                ("ALTER STREAM e ADD COLUMN a nope", "42704"), ("CREATE STREAM x (a nope)", "42704"),
+                ("CREATE STREAM x (a 5)", "42601"), ("DROP STREAM e", "2BP01"), ("DROP MATERIALIZED VIEW v", "2BP01")):
+            assert state(session, statement) == want, statement
+
+
 def test_postgres_changes_a_script_is_checked_before_it_drops() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         for name in "orders", "s":

@@ -9,6 +9,7 @@
 #include "apply/replace_view.h"
 #include "apply/tables.h"
 #include "base/limits.h"
+#include "base/reason.h"
 #include "sql/alter_columns.h"
 #include "sql/statement.h"
 
@@ -518,8 +519,10 @@ Status Applier::finish_replacement(View& view) {
 
 Status Applier::check_unread(const View& view) {
     if (view.readers.empty()) return {};
-    return make_error(Errc::conflict, view.name, " is read by ", view.readers[0]->name,
-                      view.readers.size() > 1 ? " and others" : "", ": drop its readers first, or add CASCADE");
+    return with_reason(
+        Reason::has_dependents,
+        make_error(Errc::conflict, view.name, " is read by ", view.readers[0]->name,
+                   view.readers.size() > 1 ? " and others" : "", ": drop its readers first, or add CASCADE"));
 }
 
 Status Applier::drop_view(ObjectId id) {
@@ -566,8 +569,9 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
         }
     }
     if (!names.empty() && !with_views) {
-        return Error{Errc::conflict,
-                     sql::depends_text(stream.def->name, std::move(names), stream.def->is_table(), are_all_views)};
+        return with_reason(Reason::has_dependents,
+                           Error{Errc::conflict, sql::depends_text(stream.def->name, std::move(names),
+                                                                   stream.def->is_table(), are_all_views)});
     }
     for (const auto* readers : {&stream.views, &stream.joined_by}) {
         while (!readers->empty())  // as deep as a chain is long

@@ -20,6 +20,10 @@ constexpr ReasonRow reason_rows[] = {
     {Reason::no_such_column, "42703"},  // in our dialect it may be a member of the event
     {Reason::no_such_function, "42883"},
     {Reason::no_such_parameter, "42P02", Fallback::never},
+    {Reason::no_such_type, "42704"},
+    {Reason::duplicate_column, "42701"},
+    {Reason::ambiguous_column, "42702", Fallback::never},
+    {Reason::has_dependents, "2BP01"},
     {Reason::unsupported_syntax, "0A000"},
     {Reason::wrong_argument_count, "42883"},
     {Reason::misplaced_aggregate, "42803"},

@@ -55,6 +55,8 @@ struct Session {
     // it.
     std::function<std::optional<Relation>(std::string_view name)> describe = {};
     std::int64_t server_started_at_ms = 0;
+    // Whether any event of the stream has this member in its `payload`. Only a DELETE asks.
+    std::function<bool(std::string_view stream, std::string_view member)> has_member = {};
 };
 
 struct Parameter {

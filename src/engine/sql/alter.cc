@@ -1,6 +1,7 @@
 // ALTER STREAM: its clauses, the definition that it makes, and which definition may follow which.
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "base/reason.h"
 #include "record/stream.h"
 #include "record/time.h"
 #include "record/time_rule.h"
@@ -65,7 +66,8 @@ class AlterParser {
         added.position = position;
         for (const auto& other : alter_.columns)
             if (same_word(other.column.name, added.column.name))
-                return error_at(position, "column " + added.column.name + " is added twice");
+                return with_reason(Reason::duplicate_column,
+                                   error_at(position, "column " + added.column.name + " is added twice"));
         alter_.columns.push_back(std::move(added));
         return {};
     }
@@ -161,8 +163,9 @@ Status add(CreateStream& stream, const AlterStream::NewColumn& added) {
     record::Column column = added.column;
     if (const int there = stream.schema.column(column.name); there >= 0) {
         if (added.if_not_exists) return {};
-        return error_at(added.position, concat("there is a column ", name_of(stream.schema, there),
-                                               " already; ADD COLUMN IF NOT EXISTS leaves it as it is"));
+        return with_reason(Reason::duplicate_column,
+                           error_at(added.position, concat("there is a column ", name_of(stream.schema, there),
+                                                           " already; ADD COLUMN IF NOT EXISTS leaves it as it is")));
     }
     if (column.is_untyped && !stream.schema.keeps_all())
         return error_at(added.position, "ANY is the type of a computed column: declare this one as JSON");
@@ -214,7 +217,9 @@ Status set_dedup_key(CreateStream& stream, const record::Schema& before, const A
     const std::vector<int> old_key = std::exchange(schema.dedup_key, {});
     for (const std::string& name : key.columns) {
         const int index = schema.column(name);
-        if (index < 0) return error_at(key.position, stream.name + " has no column " + name);
+        if (index < 0)
+            return with_reason(Reason::no_such_column, error_at(key.position, stream.name + " has no column " + name),
+                               name);
         if (std::ranges::count(schema.dedup_key, index) > 0)
             return error_at(key.position, "DEDUP KEY names " + name + " twice");
         schema.dedup_key.push_back(index);

@@ -8,6 +8,7 @@
 // NOW in the entry that apply completes.
 #include "sql/alter_columns.h"
 
+#include "base/reason.h"
 #include "base/text.h"
 #include "record/exact_number.h"
 #include "record/time_rule.h"
@@ -310,7 +311,9 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
     record::Schema& schema = stream.schema;
     const int index = schema.column(change.name);
     if (index < 0 && change.if_exists) return {};
-    if (index < 0) return error_at(change.to.position, stream.name + " has no column " + change.name);
+    if (index < 0)
+        return with_reason(Reason::no_such_column,
+                           error_at(change.to.position, stream.name + " has no column " + change.name), change.name);
     const auto c = static_cast<std::size_t>(index);
     record::Column& column = schema.columns[c];
     const record::Column before = column;
@@ -363,7 +366,8 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
             break;
         case ChangeKind::name:
             if (const int other = schema.column(to.name); other >= 0 && other != index)
-                return error_at(change.to.position, "there is a column " + to.name + " already");
+                return with_reason(Reason::duplicate_column,
+                                   error_at(change.to.position, "there is a column " + to.name + " already"));
             TRY(rename_in_checks(stream, before.name, to.name, change.to.position));
             column.name = to.name;
             return {};

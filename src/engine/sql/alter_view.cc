@@ -1,5 +1,6 @@
 #include "sql/alter_view.h"
 
+#include "base/reason.h"
 #include "base/text.h"
 #include "sql/detail/edits.h"
 #include "sql/detail/parsers.h"
@@ -20,11 +21,13 @@ namespace weir::sql {
 namespace {
 
 Error no_view_column(const CreateView& view, const std::string& column) {
-    return make_error(Errc::invalid_argument, view.name, " has no column ", column);
+    return with_reason(Reason::no_such_column, make_error(Errc::invalid_argument, view.name, " has no column ", column),
+                       column);
 }
 
 Error view_has_column(const CreateView& view, const std::string& column) {
-    return make_error(Errc::invalid_argument, view.name, " already has a column ", column);
+    return with_reason(Reason::duplicate_column,
+                       make_error(Errc::invalid_argument, view.name, " already has a column ", column));
 }
 
 std::optional<std::size_t> item_index(const CreateView& view, std::string_view column) {

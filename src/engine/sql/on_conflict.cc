@@ -1,5 +1,6 @@
 #include "sql/on_conflict.h"
 
+#include "base/reason.h"
 #include "sql/detail/parse_conflict.h"
 #include "sql/flow.h"
 
@@ -73,7 +74,9 @@ Status check_conflict_in_table(const ConflictClause& clause, const Insert& inser
     std::set<int> covered(table.primary_key.begin(), table.primary_key.end());
     for (const std::string& name : clause.updated) {
         const int column = table.schema.column(name);
-        if (column < 0) return make_error(Errc::invalid_argument, table.name, " has no column ", name);
+        if (column < 0)
+            return with_reason(Reason::no_such_column,
+                               make_error(Errc::invalid_argument, table.name, " has no column ", name), name);
         covered.insert(column);
     }
     std::string missing;

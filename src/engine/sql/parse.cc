@@ -208,6 +208,12 @@ Result<Statement> parse_delete(Cursor& cursor) {
     TRY(cursor.expect({"DELETE", "FROM"}));
     if (cursor.peek(1).is(".") && cursor.accept({"public"})) cursor.next();
     deletion.name = TRY(cursor.name("a stream, table or view after DELETE FROM"));
+    if (cursor.sees({"AS"}) ||
+        (!cursor.sees({"WHERE"}) && cursor.peek().is_name() && cursor.peek(1).is_word("WHERE"))) {
+        const std::string name = quoted_if_needed(deletion.name);
+        return cursor.error_near(concat("DELETE takes no alias. Write DELETE FROM ", name,
+                                        " WHERE ..., and qualify its columns as ", name, ".column"));
+    }
     if (!cursor.accept({"WHERE"})) return cursor.error_near("DELETE needs WHERE and a condition");
     const auto is_end = [](const Token& token) { return token.kind == TokenKind::end || token.is(";"); };
     const Token& first = cursor.peek();

@@ -72,6 +72,12 @@ enum class Reason : std::uint8_t {
     shard_unavailable,  // subject: the number of the shard, which the detail names too
     decimal_overflow,   // the numeric overflow that flows count
     not_current,        // the health of what a query reads is worse than its caller accepts
+
+    // More about names in SQL.
+    no_such_type,
+    duplicate_column,
+    ambiguous_column,  // a name in a DELETE probably does not mean the column that its author meant
+    has_dependents,    // a DROP without CASCADE of something that flows read
 };
 
 // with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", name), name)

@@ -1,5 +1,6 @@
 #include "postgres/engine.h"
 
+#include "base/reason.h"
 #include "pgsql/reasons.h"
 #include "sql/script.h"
 #include "sql/tokens.h"
@@ -109,7 +110,8 @@ const char* state_of_code(Errc code) {
 // `invalid` is for an invalid statement whose reason has no SQLSTATE. Drivers choose their exception by the result.
 std::string state_of_error(const Error& error, const char* invalid = state_of_code(Errc::invalid_argument)) {
     // With another code the statement is not at fault, or it was done in part.
-    if (error.code != Errc::invalid_argument && error.code != Errc::not_found) return state_of_code(error.code);
+    if (error.code != Errc::invalid_argument && error.code != Errc::not_found && error.reason != Reason::has_dependents)
+        return state_of_code(error.code);
     if (const std::string_view state = pgsql::state_of(error.reason); !state.empty()) return std::string(state);
     return error.code == Errc::invalid_argument ? invalid : state_of_code(error.code);
 }
@@ -252,6 +254,15 @@ Checked<pgsql::Translation> Engine::translate(const Job& job, const Command& com
         if (!relation.error().state.starts_with("42") || relation.error().state == "42501")
             undescribed = relation.error();
         return std::nullopt;
+    };
+    session.has_member = [&](std::string_view stream, std::string_view member) {
+        JobSink sink(job, [](const JobSink::Row&) { return Checked<>(); });
+        Checked<bool> searched = look_up(context_, job,
+                                         concat("SELECT 1 FROM ", sql::quoted_name(stream), " WHERE payload -> ",
+                                                sql::quote_string(member), " IS NOT NULL LIMIT 1"),
+                                         sink);
+        if (!searched) undescribed = searched.error();
+        return !searched || sink.rows > 0;
     };
     pgsql::Translation translation = command.is_translated ? pgsql::translate_change(command.text, session, parameters)
                                                            : pgsql::translate(command.text, session, parameters);

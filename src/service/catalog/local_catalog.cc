@@ -850,8 +850,9 @@ Result<Changed> LocalCatalog::drop(const sql::DropObject& statement) {
             are_all_views = are_all_views && other.value->kind == apply::FlowKind::view;
         }
         if (!names.empty())
-            return Error{Errc::conflict,
-                         sql::depends_text(statement.name, std::move(names), statement.is_table, are_all_views)};
+            return with_reason(Reason::has_dependents,
+                               Error{Errc::conflict, sql::depends_text(statement.name, std::move(names),
+                                                                       statement.is_table, are_all_views)});
     }
     const ObjectId id = statement.is_view ? view->id : stream->id;
     // Which views CASCADE drops the entry decides, where it stands in the log.

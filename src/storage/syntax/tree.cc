@@ -1,5 +1,7 @@
 #include "syntax/tree.h"
 
+#include "base/concat.h"
+
 namespace weir::syntax {
 namespace {
 
@@ -113,6 +115,26 @@ std::vector<const Table*> tables_of(const std::vector<Table>& from) {
             out.push_back(inner);
     }
     return out;
+}
+
+std::vector<SelectedName> names_selected_for_in(const Tree& tree) {
+    std::vector<SelectedName> names;
+    for (const Expr& expr : tree.exprs) {
+        if (expr.query == nullptr || (expr.kind != Kind::in_query && expr.kind != Kind::quantified)) continue;
+        for (const Select* select : expr.query->selects)
+            for (const Item& item : select->items)
+                if (!select->from.empty() && item.value != nullptr && item.value->bare().path.size() == 1)
+                    names.push_back({select, &item.value->bare()});
+    }
+    return names;
+}
+
+std::string outer_name_text(std::string_view name, std::string_view outer) {
+    const std::string qualified = concat(quoted_if_needed(outer), ".", quoted_if_needed(name));
+    return concat("the subquery's FROM has no column ", name, ", so the name means ", qualified,
+                  ", and the condition could match every row. Nothing was deleted. Select a column or a qualified "
+                  "member of the subquery's own table. If you mean the outer one, write ",
+                  qualified);
 }
 
 }  // namespace weir::syntax

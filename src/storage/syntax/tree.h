@@ -302,4 +302,14 @@ std::vector<const Expr*> conjuncts(const Expr* condition);
 // The entries of a FROM clause, with those in parentheses in the place of their group.
 std::vector<const Table*> tables_of(const std::vector<Table>& from);
 
+struct SelectedName {
+    const Select* select = nullptr;
+    const Expr* name = nullptr;
+};
+// The unqualified names that subqueries of IN, ANY and ALL select: the b of `a IN (SELECT b FROM t)`. A SELECT without
+// FROM is left out.
+std::vector<SelectedName> names_selected_for_in(const Tree& tree);
+// Why a DELETE is refused if such a name belongs to the table `outer`, outside of its subquery.
+std::string outer_name_text(std::string_view name, std::string_view outer);
+
 }  // namespace weir::syntax

@@ -7,6 +7,7 @@
 #include "base/number_text.h"
 #include "base/reason.h"
 #include "pgsql/detail/translator.h"
+#include "pgsql/reasons.h"
 #include "record/subtypes.h"
 #include "record/time.h"
 #include "syntax/parser.h"
@@ -130,15 +131,53 @@ Result<Change> read_change(std::vector<Token>& tokens, syntax::Tree& tree) {
 
 Translation Translator::run(const Change& change) {
     Translation out;
-    if (change.is_insert) {
-        out.sql = insertion(change);
-    } else {
-        const syntax::Select& select = *change.query->selects[0];
-        if (const Relation* relation = stored_relation(select.from[0].name, select.from[0].span.first))
-            out.sql = concat(change.is_explained ? "EXPLAIN " : "", "DELETE", filter(select, *relation),
-                             change.cascades ? " CASCADE" : "", change.forgets_ids ? " FORGET IDS" : "");
-    }
+    out.sql = change.is_insert ? insertion(change) : deletion(change);
     return finished(std::move(out));
+}
+
+std::string Translator::deletion(const Change& change) {
+    const syntax::Select& select = *change.query->selects[0];
+    const Relation* relation = stored_relation(select.from[0].name, select.from[0].span.first);
+    if (relation == nullptr) return {};
+    inner_names_ = syntax::names_selected_for_in(tree_);
+    const std::string rows = filter(select, *relation);
+    // After an error the statement fails or runs in our dialect, where `user` is an ordinary name.
+    if (!error_ && !lack_) check_bare_user();
+    // Only our dialect reads members by name, and its DELETE has no alias.
+    if (error_ && error_->state == state_of(Reason::no_such_column) && select.from[0].alias &&
+        std::ranges::any_of(relation->columns, is_json, &Column::type)) {
+        const std::string name = syntax::quoted_if_needed(relation->name);
+        append_all(error_->message, ". To read a JSON member by its name, leave out the alias: write DELETE FROM ",
+                   name, " WHERE ..., and qualify names with ", name);
+    }
+    return concat(change.is_explained ? "EXPLAIN " : "", "DELETE", rows, change.cascades ? " CASCADE" : "",
+                  change.forgets_ids ? " FORGET IDS" : "");
+}
+
+// A bare `user` is the session's user, so `user <> 'ann'` is true for every row.
+void Translator::check_bare_user() {
+    const auto word = std::ranges::find_if(tree_.exprs, [](const Expr& expr) {
+        return expr.path.size() == 1 && expr.path[0].quote == 0 && expr.path[0].text == "user";
+    });
+    if (word == tree_.exprs.end()) return;
+    for (const syntax::Select& select : tree_.selects) {
+        for (const syntax::Table* table : syntax::tables_of(select.from)) {
+            std::string_view name = table->name;
+            if (name.starts_with("public.") && find_relation(name) == nullptr) name.remove_prefix(name.find('.') + 1);
+            const Relation* relation = table->form == syntax::Table::Form::name ? find_relation(name) : nullptr;
+            if (relation == nullptr) continue;
+            const bool is_column = syntax::find_named(relation->columns, "user", &Column::name) != nullptr;
+            const Column* event = syntax::find_named(relation->columns, "payload", &Column::name);
+            const bool has_members = event != nullptr && is_json(event->type) && session_.has_member;
+            if (!is_column && !(has_members && session_.has_member(relation->name, "user"))) continue;
+            const char* const kind = is_column ? "column" : "member";
+            fail(word->token, Reason::ambiguous_column,
+                 concat("user without quotes is the session's user, but ", relation->name, " has a ", kind,
+                        " of that name. Nothing was deleted. Write \"user\" for the ", kind,
+                        ", or current_user for the session's user"));
+            return;
+        }
+    }
 }
 
 std::string Translator::filter(const syntax::Select& select, const Relation& relation) {

@@ -162,6 +162,8 @@ class Translator {
     // changes.cc
     // " FROM name WHERE condition", where the relation has its own name and no alias.
     std::string filter(const syntax::Select& select, const Relation& relation);
+    std::string deletion(const Change& change);
+    void check_bare_user();
     std::string insertion(const Change& change);
     // The SQL of a value for a column of type `to`.
     std::string assigned(const Value& value, Type to);
@@ -283,8 +285,9 @@ class Translator {
     const syntax::Query* root_ = nullptr;  // null: the statement is a change
     std::vector<Signal> signals_;
     bool reads_streams_ = false;
-    std::vector<std::string> arguments_;  // see Translation
-    std::string kept_name_;               // of the relation that is printed without an alias
+    std::vector<std::string> arguments_;             // see Translation
+    std::string kept_name_;                          // of the relation that is printed without an alias
+    std::vector<syntax::SelectedName> inner_names_;  // of a DELETE: these must be columns of their own SELECT
     std::size_t aliases_ = 0, depth_ = 0, printed_bytes_ = 0;
 };
 

@@ -1,6 +1,7 @@
 // CREATE STREAM and CREATE TABLE, and their columns.
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "base/reason.h"
 #include "record/exact_number.h"
 #include "record/path.h"
 #include "record/stream.h"
@@ -78,9 +79,10 @@ Status parse_column_type(Cursor& cursor, record::Column& column) {
                                      ? "; did you mean INTEGER?"
                                      : suggestion(name.text, {"TEXT", "INTEGER", "REAL", "BOOLEAN", "TIMESTAMP", "JSON",
                                                               "BLOB", "DATE", "DECIMAL", "BIGINT", "VARCHAR"});
-        return cursor.error_near(concat("expected the type of column ", column.name,
-                                        ": TEXT, INTEGER, REAL, BOOLEAN, TIMESTAMP, JSON or BLOB",
-                                        name.kind == TokenKind::word ? hint : ""));
+        return with_reason(name.kind == TokenKind::word ? Reason::no_such_type : Reason::none,
+                           cursor.error_near(concat("expected the type of column ", column.name,
+                                                    ": TEXT, INTEGER, REAL, BOOLEAN, TIMESTAMP, JSON or BLOB",
+                                                    name.kind == TokenKind::word ? hint : "")));
     }
     cursor.next();
     types::set_type(column, *type);
@@ -306,7 +308,8 @@ class StreamParser {
         if (is_hidden_column(name))
             return cursor_.error(where, "the name " + lower_ascii(name) + " is reserved: every stream has it");
         if (const record::Column* other = find_named(schema().columns, name, &record::Column::name))
-            return cursor_.error(where, "there is a column " + other->name + " already");
+            return with_reason(Reason::duplicate_column,
+                               cursor_.error(where, "there is a column " + other->name + " already"));
         return {};
     }
 
@@ -515,7 +518,10 @@ class StreamParser {
             if (same_word(name, reference.name)) return static_cast<int>(i);
             names.push_back(name);
         }
-        return error_at(reference.position, "there is no column " + reference.name + suggestion(reference.name, names));
+        return with_reason(
+            Reason::no_such_column,
+            error_at(reference.position, "there is no column " + reference.name + suggestion(reference.name, names)),
+            reference.name);
     }
 
     Status resolve() {

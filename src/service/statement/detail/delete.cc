@@ -6,6 +6,7 @@
 #include "apply/archive_objects.h"
 #include "apply/tables.h"
 #include "base/json_text.h"
+#include "base/reason.h"
 #include "base/utf8.h"
 #include "log/staging.h"
 #include "query/answers.h"
@@ -55,7 +56,14 @@ class Deletion {
         TRY(search_answers());
         TRY(search_transactions());
         const auto goes = [](const Part& part) { return part.doomed.count > 0 || !part.doomed.keys.empty(); };
-        if (!statement_.is_explained && std::ranges::any_of(parts_, goes)) TRY(search_.check_members());
+        if (Status checked = search_.check_names(std::ranges::any_of(parts_, goes)); !checked) {
+            const Reason reason = checked.error().reason;
+            if (!statement_.is_explained || (reason != Reason::no_such_column && reason != Reason::ambiguous_column))
+                return checked.error();
+            warnings_.push_back("this DELETE would be refused: " + checked.error().detail);
+            std::string& note = parts_[0].doomed.note;
+            append_all(note, note.empty() ? "this" : ". This", " DELETE would be refused: see the warning");
+        }
         if (!search_.is_wanted()) return Error{Errc::cancelled, "the statement was cancelled"};
         LogIndex index = home_.visible();
         if (!statement_.is_explained) {

@@ -7,7 +7,7 @@
 #include "sql/reads.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
-#include "statement/detail/missing_member.h"
+#include "statement/detail/delete_guard.h"
 #include "syntax/parser.h"
 
 #include <algorithm>
@@ -75,63 +75,14 @@ Status DeleteSearch::look(const std::string& text, const EachRow::OnRow& on_row)
     return {};
 }
 
-// The sample behind sys.fields lacks rare members and outlives expired events, so this asks the events.
-Result<bool> DeleteSearch::has_member(const sql::Member& member) {
-    bool is_found = false;
-    // A dot is a step of the path, or it was part of a quoted name.
-    TRY(look(concat("SELECT 1 FROM ", sql::quoted_name(member.stream), " WHERE payload -> ",
-                    sql::quote_string("$." + member.name), " IS NOT NULL OR payload -> ",
-                    sql::quote_string("$.\"" + member.name + '"'), " IS NOT NULL LIMIT 1"),
-             [&is_found](const Values&) { is_found = true; }));
-    return is_found;
-}
-
-Result<std::string> DeleteSearch::similar_name(const sql::Member& member, const sql::TableShape& shape) {
-    std::vector<std::string> known;
-    for (const auto& column : shape.columns)
-        known.push_back(column.first);
-    TRY(look(concat("SELECT DISTINCT substr(j.fullkey, 3) FROM (SELECT payload FROM ", sql::quoted_name(member.stream),
-                    " LIMIT 10000) AS e, json_tree(e.payload) AS j WHERE j.fullkey NOT LIKE '%]%' AND j.fullkey <> '$' "
-                    "LIMIT 10000"),
-             [&known](const Values& row) { std::erase(known.emplace_back(row[0].text), '"'); }));
-    const std::string* same = sql::find_named(known, member.name);
-    if (same == nullptr) same = sql::find_named(known, "payload." + member.name);
-    const std::string name = same != nullptr ? *same : nearest(member.name, known);
-    // The column payload hides an event's own member of that name.
-    return name.starts_with("payload.") ? "payload." + name : name;
-}
-
-Status DeleteSearch::check_members() {
+Status DeleteSearch::check_names(bool has_matches) {
     const auto visible = catalog::within(run_.context.catalog.snapshot(), run_.caller.streams);
-    sql::TableShape shape;
-    const auto find = [&](std::string_view name) -> const sql::TableShape* {
-        const record::StreamPtr relation = visible->source(visible->declared_name(std::string(name)));
-        if (relation == nullptr) return nullptr;
-        shape = sql::stream_shape(relation->name, relation->schema);
-        // A view has no hidden columns and no members.
-        if (relation->view) shape.columns.resize(shape.columns.size() - std::exchange(shape.hidden, 0));
-        return &shape;
-    };
-    const auto query =
-        sql::rewrite_query("SELECT 1" + from(sql::quoted_name(deletion_.name)) + deletion_.condition, find);
-    for (const sql::Member& member : query ? query.value().members : std::vector<sql::Member>()) {
-        const sql::TableShape* its = find(member.stream);
-        if (its == nullptr || member.is_below_payload) continue;
-        const bool is_risky = may_match_by_absence(deletion_.condition, member.name);
-        // The search warns of a member that the sample lacks, so most statements need no second scan.
-        if ((!is_risky && warnings().empty()) || TRY(has_member(member))) continue;
-        const std::string meant = TRY(similar_name(member, *its));
-        if (meant.empty() && !is_risky) continue;
-        return with_reason(Reason::no_such_column,
-                           make_error(Errc::invalid_argument, member.name, " is no column of ", member.stream,
-                                      ", and no event has that member",
-                                      meant.empty() ? ", so the condition could match events because they lack it."
-                                                    : "; did you mean " + meant + '?',
-                                      " Nothing was deleted. If the name is right, write payload ->> ",
-                                      sql::quote_string("$." + member.name)),
-                           member.name);
-    }
-    return {};
+    return guard_deletion({.query = "SELECT 1" + from(sql::quoted_name(deletion_.name)) + deletion_.condition,
+                           .condition = deletion_.condition,
+                           .has_matches = has_matches,
+                           .has_warnings = !warnings().empty()},
+                          *visible,
+                          [this](const std::string& text, const EachRow::OnRow& on_row) { return look(text, on_row); });
 }
 
 void DeleteSearch::set_condition_of(ObjectId flow, std::string condition, const ColumnOrigins& origins) {

@@ -70,9 +70,8 @@ class DeleteSearch {
     bool is_wanted() const { return !listed_.is_cancelled() && run_.sink.wanted(); }
     // Those of the first search, which is the target's. A SELECT with this condition has the same.
     std::vector<std::string> warnings() const { return warnings_.value_or(std::vector<std::string>()); }
-    // Errors: invalid_argument, if the condition has a bare name that no event has, and either a similar name exists or
-    // the condition may match events because they lack it.
-    Status check_members();
+    // Refuses a condition whose names probably match more than was meant (delete_guard.h).
+    Status check_names(bool has_matches);
 
     // Gives the condition another text for one flow, which has other names for the columns that it reads.
     void set_condition_of(ObjectId flow, std::string condition, const ColumnOrigins& origins);
@@ -110,9 +109,6 @@ class DeleteSearch {
     bool reads(const record::Mask& mask, const record::Schema& schema) const;
     std::string from(const std::string& table) const;
     std::string columns_from_json(const record::Stream& relation) const;
-    Result<bool> has_member(const sql::Member& member);  // whether any event has it
-    // The column or member that was probably meant. Empty: no name is similar.
-    Result<std::string> similar_name(const sql::Member& member, const sql::TableShape& shape);
     Status look(const std::string& text, const EachRow::OnRow& on_row);  // a query without the condition
     Status select(const std::string& before, const std::string& after, const EachRow::OnRow& on_row,
                   const query::TableRows* table = nullptr);

@@ -2,6 +2,7 @@
 
 #include "base/encodings.h"
 #include "base/json_text.h"
+#include "base/reason.h"
 #include "record/exact_number.h"
 #include "record/json_look_up.h"
 #include "record/json_syntax.h"
@@ -102,7 +103,9 @@ Result<RowEvents> RowEvents::make(const record::Stream& stream, const std::vecto
     const std::size_t count = !names.empty() ? names.size() : schema.columns.size() - (stream.is_table() ? 1 : 0);
     for (std::size_t i = 0; i < count; ++i) {
         const int column = names.empty() ? static_cast<int>(i) : schema.column(names[i]);
-        if (column < 0) return make_error(Errc::invalid_argument, stream.name, " has no column ", names[i]);
+        if (column < 0)
+            return with_reason(Reason::no_such_column,
+                               make_error(Errc::invalid_argument, stream.name, " has no column ", names[i]), names[i]);
         events.columns_.push_back(&schema.columns[static_cast<std::size_t>(column)]);
         TRY(add_member(events.event_, *events.columns_.back(), i));
     }

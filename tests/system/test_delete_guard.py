@@ -1,0 +1,98 @@
+"""DELETE refuses names that are valid SQL and would match more than was meant."""
+import json
+from typing import Any
+
+from test_alter import refusal
+from test_postgres_changes import failure, notices_of
+from test_postgres_port import PostgresServer, connect
+from test_statements import answer_of
+
+
+def fill(server: Any) -> None:
+    server.sql('CREATE STREAM d (id INTEGER, "user" TEXT, geo JSON)')
+    for stream in "d", "u":
+        server.post(stream, "\n".join(json.dumps({"id": n, "user": user, "geo": {"city": "A"}})
+                                      for n, user in enumerate(("ann", "bob", "cy"), 1)))
+
+
+def left(server: Any) -> list[list[int]]:
+    return [[row[0] for row in server.sql(f"SELECT id FROM {stream} ORDER BY id")] for stream in ("d", "u")]
+
+
+def test_delete_guard_checks_members_below_a_column() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        fill(server)
+        for rest, meant, spelling in (("d WHERE geo.cty IS NULL", "geo.city", "geo ->> '$.cty'"),
+                                      ("d WHERE d.geo.cty = 'A' OR id = 1", "geo.city", "geo ->> '$.cty'"),
+                                      ("u WHERE payload.usr IS NULL", "payload.user", "payload ->> '$.usr'"),
+                                      ("u WHERE geo.cty IS NULL", "geo.city", "payload ->> '$.geo.cty'")):
+            for said in refusal(server, "DELETE FROM " + rest, 400), failure(session, "DELETE FROM " + rest):
+                assert f"did you mean {meant}?" in said and "write " + spelling in said, said
+        assert "because they lack it" in refusal(server, "DELETE FROM d WHERE geo.altitude IS NULL", 400)
+        assert left(server) == [[1, 2, 3]] * 2
+        server.sql("DELETE FROM d WHERE geo ->> '$.cty' IS NULL AND geo.city = 'A' AND id = 1 OR geo.altitude = 5")
+        server.sql("DELETE FROM u WHERE payload ->> '$.usr' IS NULL AND payload.user = 'bob'")
+        assert left(server) == [[2, 3], [1, 3]]
+
+
+def test_delete_guard_refuses_a_subquery_that_selects_an_outer_name() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        fill(server)
+        server.sql("CREATE TABLE bl (uid INTEGER, who TEXT, PRIMARY KEY (uid))")
+        server.sql("INSERT INTO bl VALUES (1, 'ann')")
+        server.sql("CREATE VIEW plain AS SELECT uid FROM bl")
+        for rest in ("d WHERE id IN (SELECT id FROM bl)", "u WHERE id IN (SELECT id FROM bl)",
+                     "d WHERE id IN (SELECT id FROM u)", "d WHERE id = ANY (SELECT id FROM plain)",
+                     "d WHERE id IN (SELECT uid FROM bl UNION SELECT id FROM bl)",
+                     "d WHERE id IN (WITH w AS (SELECT uid FROM bl) SELECT id FROM w)"):
+            assert f"write {rest[0]}.id" in refusal(server, "DELETE FROM " + rest, 400), rest
+            said = failure(session, "DELETE FROM " + rest)
+            assert said.startswith("42702") and f"write {rest[0]}.id" in said, said
+        assert left(server) == [[1, 2, 3]] * 2
+        notices = notices_of(session)
+        for where, want in (("id IN (SELECT d.id FROM bl WHERE uid = id)", 1), ("id IN (SELECT id FROM d)", 3),
+                            ("id IN (SELECT uid FROM plain)", 1), ("id IN (SELECT u.id FROM u)", 3),
+                            ("id IN (SELECT id FROM (SELECT uid AS id FROM bl) AS b)", 1),
+                            ("EXISTS (SELECT id FROM bl WHERE uid = id)", 1)):
+            rows, warnings = answer_of(server, "EXPLAIN DELETE FROM d WHERE " + where)
+            session.execute("EXPLAIN DELETE FROM d WHERE " + where)
+            assert rows[0][2] == want and "refused" not in str(warnings + notices), (where, rows, warnings, notices)
+        assert session.execute('DELETE FROM d WHERE id IN (SELECT uid FROM bl WHERE who = "user")').rowcount == 1
+        assert left(server) == [[2, 3], [1, 2, 3]]
+
+
+def test_delete_guard_refuses_the_sessions_user_in_place_of_a_column() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        fill(server)
+        for stream in "d", "u", "public.u":
+            said = failure(session, f"DELETE FROM {stream} WHERE user <> 'ann'")
+            assert said.startswith("42702") and '"user"' in said and "current_user" in said, said
+        assert session.execute("DELETE FROM d WHERE current_user = 'nobody'").rowcount == 0
+        assert session.execute("""DELETE FROM u WHERE "user" <> 'ann'""").rowcount == 2
+        assert left(server) == [[1, 2, 3], [1]]
+        server.post("other", '{"n":1}')
+        assert session.execute("DELETE FROM other WHERE user <> 'nobody'").rowcount == 1
+
+
+def test_delete_guard_is_reported_by_explain() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        fill(server)
+        for where in "usr IS NULL", "id IN (SELECT id FROM (SELECT 1 AS n) AS one)", "geo.cty IS NULL":
+            rows, warnings = answer_of(server, "EXPLAIN DELETE FROM u WHERE " + where)
+            assert "would be refused" in rows[0][3] and warnings[-1].startswith("this DELETE would be refused: "), where
+        notices = notices_of(session)
+        session.execute("EXPLAIN DELETE FROM u WHERE usr IS NULL")
+        assert "would be refused: usr is no column" in str(notices), notices
+        assert "refused" not in str(answer_of(server, "EXPLAIN DELETE FROM u WHERE user IS NOT NULL"))
+
+
+def test_delete_guard_says_what_to_write_in_place_of_an_alias() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        fill(server)
+        for alias in "AS x", "x":
+            statement = f"DELETE FROM u {alias} WHERE x.id = 1"
+            for said in refusal(server, statement, 400), failure(session, statement):
+                assert "alias" in said and "DELETE FROM u WHERE" in said, said
+        server.sql("DELETE FROM u WHERE u.id = 1")
+        session.execute("DELETE FROM u WHERE u.id = 2")
+        assert left(server) == [[1, 2, 3], [3]]
