@@ -54,6 +54,8 @@ def test_statements_explain_delete_counts_and_warns_as_select_does() -> None:
             where = " FROM t1 WHERE " + condition(chance, TERMS + OUR_TERMS * 2)
             rows, warnings = answer_of(server, "SELECT *" + where)
             reach, same = answer_of(server, "EXPLAIN DELETE" + where)
+            if "sise" in where and rows:
+                assert same.pop().startswith("this DELETE would be refused: sise is no column"), where
             assert (reach[0][2], same) == (len(rows), warnings), where
             counts.add(len(rows))
             warned += bool(warnings)
