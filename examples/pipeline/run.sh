@@ -82,6 +82,7 @@ expect "its new column" 100 jq -Rn '[inputs | split(",")[3] | tonumber] | add' h
 fired='[FIRING] checkout_fails: errors='  # an alert whose query fails also fires, but with another text
 expect "the webhook has the alert" "$fired" grep -m1 -oF "$fired" webhook.log
 grep -m1 -F "$fired" webhook.log
+expect "no answer has a warning about its health" 0 rows "SELECT count(*) FROM sys.health WHERE health <> 'current'"
 expect "the archive has caught up" running rows 'SELECT state FROM sys.archive WHERE lag_ms = 0'
 weir archive verify vault --config weir.toml
 
