@@ -37,13 +37,14 @@ def test_cascade_leaves_flows_in_which_a_name_means_something_else() -> None:
         server.sql("INSERT INTO orders VALUES (1, 2, 600), (2, 1, 5), (3, 2, 600), (4, 1, 2000)")
         server.sql("INSERT INTO refunds VALUES (1, 5000)")
 
-        # The subquery's total is its own.
+        # The subquery's total is its own. by_buyer has the person under another name.
         large = "person IN (SELECT person FROM orders WHERE total > 1000)"
         assert deleted(server, f"EXPLAIN DELETE FROM orders WHERE {large} CASCADE") == \
-            {"orders": 2, "spent": 1, "nested": 1, "joined": 1, "halves": 2, "copies": 2}
+            {"orders": 2, "by_buyer": 1, "spent": 1, "nested": 1, "joined": 1, "halves": 2, "copies": 2}
         assert deleted(server, "EXPLAIN DELETE FROM orders WHERE _append_time > '2000-01-01' CASCADE") == \
             {"orders": 4, "named": 4, "halves": 4, "copies": 4}
-        assert deleted(server, "DELETE FROM public.people WHERE id = 1 CASCADE") == {"people": 1, "by_buyer": 1}
+        assert deleted(server, "DELETE FROM public.people WHERE id = 1 CASCADE") == \
+            {"people": 1, "by_buyer": 1, "joined": 1}
         assert deleted(server, "DELETE FROM orders WHERE total > 1000 CASCADE") == \
             {"orders": 1, "named": 1, "copies": 1}
         assert server.sql("SELECT id FROM named ORDER BY id") == [[1], [2], [3]]
