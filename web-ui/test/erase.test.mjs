@@ -58,7 +58,8 @@ test("the dialog shows the warnings about its condition", async () => {
   await node.send("visits", [{ user: "ann" }]);
   const page = await tab(`${node.url}/s/visits?where=${encodeURIComponent("usr IS NULL")}`);
   await page.getByRole("button", { name: "Delete these events", exact: true }).click();
-  await page.getByRole("dialog").getByText("did you mean user?").waitFor();
+  await page.getByRole("dialog").getByText(/reads a member of payload.*did you mean user\?/).waitFor();
+  await page.getByRole("dialog").getByText(/this DELETE would be refused.*did you mean user\?/).waitFor();
   noFaults(page);
   await page.goto(`${node.url}/s/visits?where=${encodeURIComponent("customer_id IS NULL")}`);
   await page.getByRole("button", { name: "Delete these events", exact: true }).click();
