@@ -42,7 +42,10 @@ TEST_CASE("a forecast needs a day of steady growth outside a copy") {
     CHECK(limit_after(100, [](int hour) { return 0.003 * hour; }) == "ok");
     for (int hours = 24; hours < 90; ++hours)
         CHECK(limit_after(hours, [](int hour) { return hour < 30 ? 0.1 : 0.7; }).find("t uses") == std::string::npos);
-    const auto by_day = [](int hour) { return 0.02 * (8 * (hour / 24) + std::min(hour % 24, 8)); };
+    const auto by_day = [](int hour) {
+        const int working_hours = 8 * (hour / 24) + std::min(hour % 24, 8);
+        return 0.02 * working_hours;
+    };
     CHECK(limit_after(48, by_day) != "ok");
 }
 

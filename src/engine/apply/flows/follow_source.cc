@@ -94,9 +94,9 @@ Status Applier::Flows::mend_misfits(Stream& stream, ColumnMisfit::Kind kind, std
     if (!define) return {};
     // A flow can be seeded only once in an entry, and another stream of this subject may have widened it.
     const auto was_widened = [this](const log::Restated& reader) { return widened_in_entry_.contains(reader.flow); };
-    const Status changed = std::ranges::any_of(define->readers, was_widened)
-                               ? Error{Errc::conflict, "another stream has widened one of its flows at the same time"}
-                               : self_.alter_stream(stream, *define);
+    Status changed = std::ranges::any_of(define->readers, was_widened)
+                         ? Error{Errc::conflict, "another stream has widened one of its flows at the same time"}
+                         : self_.alter_stream(stream, *define);
     if (ends_apply(changed)) return changed;
     for (const log::Restated& reader : changed ? define->readers : std::vector<log::Restated>())
         widened_in_entry_.insert(reader.flow);
@@ -152,7 +152,7 @@ Status Applier::Flows::extend_topic_tables(const Stream& stream) {
             continue;
         const std::string text = concat("CREATE OR REPLACE TABLE ", sql::quoted_if_needed(def->name), " FROM TOPIC ",
                                         sql::quoted_if_needed(stream.def->name));
-        const Status extended = [&]() -> Status {
+        Status extended = [&]() -> Status {
             const sql::CreateStream present = TRY(stored_stream(def->name, def->statement));
             const auto sent = std::get<sql::CreateStream>(TRY(sql::parse(text)));
             log::DefineStream define{def->id, def->version + 1, def->name,

@@ -59,7 +59,7 @@ std::string key_text(const store::Value& value, const std::string& column_type) 
 
 // The checksum tells long names apart that begin alike.
 std::string group_name(const std::vector<std::string>& key) {
-    const std::string name = join_with(key, ", ");
+    std::string name = join_with(key, ", ");
     if (name.size() <= group_name_bytes_max) return name;
     const std::string checksum = std::to_string(crc32c(0, name));
     return shortened(name, group_name_bytes_max - checksum.size() - 3) + checksum;
