@@ -115,7 +115,7 @@ Status Applier::write_rows() {
     TRY(fields_->write(database_->connection()));
     TRY(staging_.write_rows(database_->connection(), options_.shard));
     for (auto& [id, view] : views_) {
-        if (view->touched || !view->written_limit_share)
+        if (view->touched || !view->written_limit)
             TRY(view->write_limit_use(database_->connection(), options_.groups_max));
         if (view->touched) TRY(write_view_rows(*view));
     }

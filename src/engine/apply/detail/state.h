@@ -184,11 +184,11 @@ struct Applier::View {
     bool state_changed = false;   // `state`, since the last row commit
     std::unique_ptr<store::Statement> put_row, delete_row, put_late;
     WaitingRows waiting_rows;
-    std::shared_ptr<Build> build;                     // until the entry "view live", stopped on the way or not
-    std::vector<stream::LateRow> late;                // of the batch that it is being fed
-    std::optional<double> written_limit_share;        // in _limits, since the start
-    bool is_at_limit = false;                         // fit_view() has said so
-    std::int64_t rows_removed_before_ms = INT64_MIN;  // from the table, since the start
+    std::shared_ptr<Build> build;       // until the entry "view live", stopped on the way or not
+    std::vector<stream::LateRow> late;  // of the batch that it is being fed
+    std::optional<std::pair<double, const char*>> written_limit;  // its share and unit in _limits
+    bool is_at_limit = false;                                     // fit_view() has said so
+    std::int64_t rows_removed_before_ms = INT64_MIN;              // from the table, since the start
     // While CREATE OR REPLACE builds a view, the old one keeps the name. Each points to the other.
     View* replaces = nullptr;
     View* replacement = nullptr;

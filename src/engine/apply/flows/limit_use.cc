@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace weir::apply {
 namespace {
@@ -35,8 +36,8 @@ Status Applier::View::write_limit_use(store::Database& database, std::uint64_t k
     if (rows) add(TRY(rows->limit_use()));
     if (!nearest) return {};
     const double share = std::round(nearest->share() * limit_share_steps) / limit_share_steps;
-    if (share == written_limit_share) return {};
-    written_limit_share = share;
+    if (written_limit == std::pair(share, nearest->unit)) return {};
+    written_limit.emplace(share, nearest->unit);
     const std::string limit = nearest->unit == nullptr
                                   ? people_bytes(static_cast<double>(nearest->limit)) + " of state"
                                   : concat(people_count(static_cast<std::int64_t>(nearest->limit)), ' ', nearest->unit);
