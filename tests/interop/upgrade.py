@@ -50,6 +50,7 @@ SHARED_STATEMENTS = [
     "ALTER TABLE {}latest SET RETAIN 30d",
     "ALTER STREAM {}typed ALTER COLUMN later SET DEFAULT 'new' FROM NOW",
     "ALTER MATERIALIZED VIEW IF EXISTS {}absent REBUILD KEEP HISTORY",
+    "ALTER STREAM {}typed RENAME COLUMN later TO afterwards",
     "CREATE TABLE {}by_key FROM TOPIC {}typed",
     "CREATE STREAM {}uuids (id UUID EXACT)",
     "CREATE MATERIALIZED VIEW {}dearest AS SELECT last(n ORDER BY price) AS n FROM {}typed",
@@ -63,7 +64,6 @@ SHARED_STATEMENTS = [
     "KEEP FOREVER",
     "CREATE MATERIALIZED VIEW {}ranks AS SELECT id, rank() OVER (ORDER BY price) AS place FROM {}latest",
     "CREATE MATERIALIZED VIEW {}twice AS SELECT id FROM {}latest UNION ALL SELECT id FROM {}latest",
-    "ALTER STREAM {}typed RENAME COLUMN later TO afterwards",
 ]
 # Only the new program knows these. They must wait for the new format.
 NEW_STATEMENTS = [
@@ -280,7 +280,7 @@ def test_the_format_waits_for_the_old_nodes_of_another_shard() -> None:
 
 def test_sources_of_postgres_run_on_without_a_copy_also_after_going_back() -> None:
     with LogicalPostgres() as postgres, tempfile.TemporaryDirectory(prefix="weir-test-") as data:
-        env = settings(None, pg=postgres.url)
+        env, copies = settings(None, pg=postgres.url), "SELECT state, copies FROM sys.source_tables"
         postgres.rows("CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (0, 'x')")
 
         def add_row(server: Server, number: int) -> None:
@@ -296,13 +296,14 @@ def test_sources_of_postgres_run_on_without_a_copy_also_after_going_back() -> No
                 old.sql(f"CREATE SOURCE {name} FROM pg('public.t') INTO {name}")
                 Case(postgres, old, name).is_in("running")
             add_row(old, 1)
+            assert old.sql(copies) == [["running", 1]] * 2
         with Server(data, env={**env, HOLD: "true"}) as held:
             add_row(held, 2)
         with running(Programs.old), Server(data, env=env) as old:
             add_row(old, 3)
         with Server(data, env=env) as new:
             add_row(new, 4)
-            assert new.sql("SELECT state, copies FROM sys.source_tables") == [["running", 0]] * 2
+            assert new.sql(copies) == [["running", 1]] * 2, new.sql(copies)
 
 
 def main() -> int:
