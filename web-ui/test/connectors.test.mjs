@@ -98,7 +98,10 @@ test("a refused row is skipped, shown with its data, and sent again", async (t) 
     request.on("data", (piece) => (body += piece)).on("end", () => response.writeHead(isStrict && body.includes("odd") ? 422 : 204).end());
   });
   await new Promise((listens) => receiver.listen(0, "127.0.0.1", listens));
-  t.after(() => receiver.close().closeAllConnections());
+  t.after(() => {
+    receiver.close(); // returns nothing in Node.js 18
+    receiver.closeAllConnections();
+  });
   const node = await Node.start({ env: { WEIR_CONNECTIONS: `{ hook = { url = "http://127.0.0.1:${receiver.address().port}/" } }` } });
   await node.ask("/v1/streams/orders/events", { body: '{"a":"<b>odd"}' });
   await node.sql("CREATE SINK calls FROM orders INTO hook ON ERROR STOP");
