@@ -65,7 +65,7 @@ test("the dialog shows the warnings about its condition", async () => {
   await page.getByRole("button", { name: "Delete these events", exact: true }).click();
   await page.getByLabel("Type visits to confirm").fill("visits");
   await page.getByRole("button", { name: "Delete 1 event", exact: true }).click();
-  await page.getByRole("dialog").getByText("payload ->> '$.customer_id'").waitFor();
+  await page.getByRole("dialog").getByRole("alert").getByText("payload ->> '$.customer_id'").waitFor();
   assert.deepEqual(await rows("SELECT count(*) FROM visits"), [[1]]);
   await page.context().close();
 });
