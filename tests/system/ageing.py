@@ -265,7 +265,7 @@ class Pipeline:
 
     @contextlib.contextmanager
     def ill(self, health, cause, names=OF_PRODUCTS):
-        """What is inside makes these relations unhealthy, for that cause."""
+        """After the block, these relations must have that health, and their warnings must name the cause."""
         yield
         self.causes = dict.fromkeys(names, (health, cause))
         self.check()

@@ -24,7 +24,7 @@ void warn_of_stored_members(const Run& run, const sql::AlterStream& alter, Outco
     std::map<std::size_t, std::string> paths;  // by column
     EachRow rows([&](const std::vector<store::Value>& row) {
         for (const record::NearMember& near : record::near_members(schema, row.at(0).text))
-            // Whoever has just written a FROM does not mean the member with the column's name.
+            // A column that has just got a FROM is not meant to read the member with its own name.
             if (changed_columns.contains(static_cast<int>(near.column)) && !near.is_column_name)
                 paths.emplace(near.column, near.path);
     });
