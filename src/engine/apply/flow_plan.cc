@@ -50,7 +50,8 @@ Status check_joined_view(const Join& join, const record::Stream& table, int sema
 
 Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::FindStream& find) {
     FlowPlan plan;
-    const auto semantics = statement.semantics == 4 ? store::Semantics::fourth : store::Semantics::fifth;
+    const auto semantics =
+        static_cast<store::Semantics>(statement.semantics == 0 ? sql::view_semantics : statement.semantics);
     const sql::RowPlan& rows = plan.rows.emplace(
         TRY(sql::plan_rows(statement, find, [semantics](const record::Schema& schema, const std::string& sql) {
             return store::check_constants(schema, sql, store::Use::again, semantics);
@@ -699,7 +700,7 @@ Status check_decimal_sources(int semantics, const std::vector<sql::ColumnRead>& 
 Result<sql::CreateStream> settle_flow(const sql::CreateStream& statement, const sql::CreateStream* present,
                                       const sql::FindStream& find, Format in_force) {
     const int needed = statement.query->semantics, said = statement.query->is_semantics_implied ? 0 : needed;
-    if (needed >= 4) TRY(require_format(in_force, static_cast<Format>(needed), concat("SEMANTICS ", needed)));
+    if (needed >= 4) TRY(sql::require_semantics(in_force, needed));
     if (said != 0 && !statement.query->is_from_topic)  // that only copies
         TRY(check_decimal_sources(said, TRY(sql::flow_reads(*statement.query, find)), find));
     if (statement.query->is_from_topic) {

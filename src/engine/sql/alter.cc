@@ -293,9 +293,7 @@ bool restates_check(const record::Column& column, const record::Column* before) 
 
 Status settle_check(record::Column& column, Format in_force) {
     if (column.check_sql.empty()) return {};
-    if (column.check_semantics >= 3)
-        return require_format(in_force, static_cast<Format>(column.check_semantics),
-                              concat("SEMANTICS ", column.check_semantics));
+    if (column.check_semantics >= 3) return require_semantics(in_force, column.check_semantics);
     column.check_semantics = newest_semantics(in_force);
     return {};
 }

@@ -182,8 +182,7 @@ std::string canonical(const CreateView& statement) {
     if (statement.is_row_view) {
         return concat(
             out, quoted_if_needed(statement.name), " AS (", statement.query.sql, ")", keep, history,
-            semantics_text(statement.semantics == 0 ? row_view_semantics : statement.semantics, statement.printed),
-            tail);
+            semantics_text(statement.semantics == 0 ? view_semantics : statement.semantics, statement.printed), tail);
     }
     out += quoted_if_needed(statement.name) + " AS SELECT ";
     for (const ViewItem& item : statement.items) {

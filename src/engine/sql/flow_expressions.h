@@ -9,7 +9,6 @@
 #include "sql/rewrite.h"
 #include "sql/statement.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -18,9 +17,16 @@
 
 namespace weir::sql {
 
-// What new flows and CHECKs get. A SEMANTICS has the number of the format that it needs.
-inline int newest_semantics(Format in_force) {
-    return std::min(static_cast<int>(in_force), view_semantics);
+// The SEMANTICS that new flows and CHECKs get.
+inline int newest_semantics(Format in_force, bool is_row_view = false) {
+    if (in_force >= Format::v6) return view_semantics;
+    return is_row_view && in_force == Format::v5 ? 6 : static_cast<int>(in_force);
+}
+
+// Errors: as require_format().
+inline Status require_semantics(Format in_force, int semantics) {
+    return require_format(in_force, static_cast<Format>(semantics <= 5 ? semantics : semantics - 1),
+                          concat("SEMANTICS ", semantics));
 }
 
 class FlowExpressions {

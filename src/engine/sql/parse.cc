@@ -417,7 +417,7 @@ Status rewrite_checks(CreateStream& stream, std::size_t first, bool is_settled) 
         }
         // ALTER has made a column exact that this CHECK reads.
         if (!bound && is_settled && std::ranges::any_of(stream.schema.columns, &record::Column::is_held))
-            bound = bound_by(column.check_semantics = view_semantics);
+            bound = bound_by(column.check_semantics = std::max(column.check_semantics, 5));
         const Placed printed = TRY(with_origin(std::move(bound), places)).text;
         column.check_sql = printed.sql;
         stream.check_places[c] = through(printed.places, places);

@@ -21,9 +21,6 @@
 
 namespace weir::sql {
 
-// Only row views have SEMANTICS 6. Its expressions are those of 5 (view_semantics), and it also needs format 5. Its
-// planner orders the joins, applies conditions early, and takes any join and subqueries in expressions.
-constexpr int row_view_semantics = 6;
 constexpr std::size_t row_steps_max = 100;
 constexpr std::int64_t top_rows_max = 10'000;
 

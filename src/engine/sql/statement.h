@@ -215,7 +215,10 @@ struct RebuildView {
 //   JSON. JSON is compared
 //      by value, a view without keys always has its row, first() and last() over a table go by time, and FLUSH ends the
 //      wait of all events in OVER. Needs format 5
-constexpr int view_semantics = 5;
+//   6  only for row views. Its expressions are those of 5. Its planner orders the joins, applies conditions early, and
+//      takes any join and subqueries in expressions. Needs format 5
+//   7  numbers from JSON equal text in every comparison, and a row view can join a stream in any form. Needs format 6
+constexpr int view_semantics = 7;
 
 // CREATE VIEW: a query under a name.
 struct CreatePlainView {

@@ -104,11 +104,13 @@ Status settle_view(const CatalogSnapshot& present, const record::Stream& stream,
                    bool has_said) {
     if (statement.is_row_view) {
         Result<apply::FlowPlan> plan = apply::plan_flow(stream, statement, streams_of(present));
-        if (!plan && !has_said && statement.semantics < sql::row_view_semantics) {
+        if (!plan && !has_said && statement.semantics < sql::view_semantics) {
             sql::CreateView later = statement;
-            later.semantics = sql::row_view_semantics;
-            if (apply::plan_flow(stream, later, streams_of(present)))
-                TRY(require_format(present.format, Format::v5, "a join, a subquery or another step of this view"));
+            for (const Format format : {Format::v5, Format::v6}) {
+                later.semantics = sql::newest_semantics(format, true);
+                if (format > present.format && apply::plan_flow(stream, later, streams_of(present)))
+                    TRY(require_format(present.format, format, "a join, a subquery or another step of this view"));
+            }
         }
         statement.printed = TRY(std::move(plan)).printed;
         TRY(require_format(present.format, Format::v4, "a view that does more than group one stream"));
@@ -665,11 +667,9 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
     TRY(sql::check_new_name(as_written.name, snapshot()->format));
     sql::CreateView statement = as_written;
     const Format format = snapshot()->format;
-    sql::settle(statement, statement.is_row_view && format >= Format::v5 ? sql::row_view_semantics
-                                                                         : sql::newest_semantics(format));
+    sql::settle(statement, sql::newest_semantics(format, statement.is_row_view));
     if (statement.semantics >= (statement.is_row_view ? 5 : 4))
-        TRY(require_format(format, static_cast<Format>(std::min(statement.semantics, sql::view_semantics)),
-                           concat("SEMANTICS ", statement.semantics)));
+        TRY(sql::require_semantics(format, statement.semantics));
     if (statement.from_retained) TRY(require_format(format, Format::v3, "FROM RETAINED"));
     if (statement.keeps_history) TRY(require_format(format, Format::v5, "KEEP HISTORY"));
     if (statement.rebuilds)

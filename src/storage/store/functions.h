@@ -32,7 +32,8 @@ namespace weir::store {
 //   third   PostgreSQL's functions of text and time, and Unicode's letter case
 //   fourth  the functions of today's queries; logarithms, powers and angles are correctly rounded
 //   fifth   the functions over DECIMALs
-enum class Semantics : std::uint8_t { first = 1, second = 2, third = 3, fourth = 4, fifth = 5 };
+// From fifth on, a later one only adds functions. The numbers are those of SEMANTICS.
+enum class Semantics : std::uint8_t { first = 1, second, third, fourth, fifth, sixth, seventh };
 constexpr Semantics present_semantics = Semantics::third;
 
 // What now() and ago() answer. The owner of the connection sets it between statements.

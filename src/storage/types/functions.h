@@ -63,6 +63,7 @@ enum class Flows : std::uint8_t {
     since_3,
     since_4,
     since_5,
+    since_7 = 7,
     rounded,  // in all CHECKs, and in flows since SEMANTICS 4, where it is correctly rounded
     never,
     clock,   // never: it reads the clock, which stands still during a query

@@ -6,6 +6,7 @@
 #include "base/reason.h"
 #include "base/text.h"
 #include "record/time.h"
+#include "sql/statement.h"
 #include "syntax/parser.h"
 
 #include <algorithm>
@@ -215,6 +216,12 @@ Result<const syntax::Expr*> Cursor::tree(std::string_view what) {
     if (is_new_syntax(tokens_, *root)) require_fourth_format();
     at_ = root->span.last;
     return root;
+}
+
+Result<int> Cursor::semantics(int oldest) {
+    const std::int64_t said = TRY(integer("SEMANTICS", oldest, view_semantics));
+    if (said == 6) return error(previous(), "SEMANTICS 6 is only for views over tables and views; leave it out");
+    return static_cast<int>(said);
 }
 
 Status Cursor::settle_semantics(int& semantics, bool& is_implied) const {

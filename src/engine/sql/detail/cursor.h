@@ -75,6 +75,7 @@ class Cursor {
     void require_fourth_format() { needed_semantics_ = std::max(needed_semantics_, 4); }
     void require_fifth_format() { needed_semantics_ = 5; }  // the same, one format later
     Status settle_semantics(int& semantics, bool& is_implied) const;
+    Result<int> semantics(int oldest);  // the number behind SEMANTICS, in anything but a row view
 
     // The text of a span with each gap (white space, comments) as one space.
     Placed placed(TokenSpan span) const;

@@ -245,7 +245,7 @@ class FlowParser {
         } else if (cursor_.accept({"FROM", "NOW"})) {
             query_.from_now = true;
         } else if (cursor_.accept({"SEMANTICS"})) {
-            query_.semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 3, view_semantics)));
+            query_.semantics = TRY(cursor_.semantics(3));
             if (query_.semantics >= 4) query_.printed = TRY(parse_printed(cursor_));
         } else if (cursor_.sees_any({"GROUP", "HAVING", "EMIT"})) {
             return refuse("GROUP BY, HAVING or EMIT", "use CREATE MATERIALIZED VIEW");

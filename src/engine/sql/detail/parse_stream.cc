@@ -232,8 +232,7 @@ class StreamParser {
         const TokenSpan span = TRY(cursor_.parenthesised("CHECK"));
         if (span.empty()) return cursor_.error(at, "CHECK () needs an expression");
         column.check_sql = cursor_.text(span);
-        if (cursor_.accept({"SEMANTICS"}))
-            column.check_semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 3, view_semantics)));
+        if (cursor_.accept({"SEMANTICS"})) column.check_semantics = TRY(cursor_.semantics(3));
         if (column.check_semantics >= 4 && cursor_.accept({"PRINTED"}))
             column.check_as_written = std::exchange(column.check_sql, TRY(parse_printed_text(cursor_)));
         return cursor_.places(span);

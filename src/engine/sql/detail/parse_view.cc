@@ -172,7 +172,7 @@ Result<bool> parse_row_view_clauses(Cursor& cursor, TokenSpan query, CreateView&
     view.keeps_history = !view.from_retained && cursor.accept({"KEEP", "HISTORY"});
     view.allows_partial = cursor.accept({"ALLOW", "PARTIAL"});
     if (!cursor.accept({"SEMANTICS"})) return true;
-    const Result<std::int64_t> said = cursor.integer("SEMANTICS", 4, row_view_semantics);
+    const Result<std::int64_t> said = cursor.integer("SEMANTICS", 4, view_semantics);
     if (!said) return false;
     view.semantics = static_cast<int>(said.value());
     view.printed = TRY(parse_printed(cursor));
@@ -522,7 +522,7 @@ class ViewParser {
                     return cursor_.error(where, "FROM NOW and FROM RETAINED cannot be combined");
             } else if (TRY(cursor_.accept_once({"SEMANTICS"}))) {
                 semantics_ = &where;
-                view_.semantics = static_cast<int>(TRY(cursor_.integer("SEMANTICS", 1, view_semantics)));
+                view_.semantics = TRY(cursor_.semantics(1));
                 if (view_.semantics >= 4) view_.printed = TRY(parse_printed(cursor_));
             } else {
                 TRY(refuse_clause());

@@ -14,7 +14,7 @@ RowViewPlanner::RowViewPlanner(const CreateView& view, std::vector<Token> tokens
       cursor_(std::move(tokens)),
       find_(find),
       check_(check),
-      expressions_(view.semantics == 0 ? row_view_semantics : view.semantics, view.printed) {}
+      expressions_(view.semantics == 0 ? view_semantics : view.semantics, view.printed) {}
 
 Result<RowPlan> RowViewPlanner::plan(const syntax::Query& query) {
     const RowRelation rows = TRY(plan_query(query, {}, {}));
