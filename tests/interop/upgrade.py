@@ -67,6 +67,7 @@ SHARED_STATEMENTS = [
 ]
 # Only the new program knows these. They must wait for the new format.
 NEW_STATEMENTS = [
+    "ALTER STREAM {}prices ADD COLUMN initial TEXT FROM '$.note' MATCH '^(.)'",
     "ALTER MATERIALIZED VIEW {}sums ADD COLUMN largest AS max(n)",
     "ALTER MATERIALIZED VIEW {}hops RENAME COLUMN part TO quarter",
     "ALTER STREAM {}prices ALTER COLUMN price ADD FROM '$.cost'",

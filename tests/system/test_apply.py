@@ -243,7 +243,7 @@ CREATE STREAM "odd-name" (
   "select" UUID, price DECIMAL(12, 2) DEFAULT 1.5, plain DECIMAL, at TIMESTAMP(6), exact BOOLEAN DEFAULT TRUE,
   day TIMESTAMP FORMAT '%d.%m.%Y' ZONE 'Europe/Berlin', share REAL FORMAT 'percent', born DATE DEFAULT '2020-01-02',
   n INTEGER NOT NULL DEFAULT (1 + 1) CHECK (n BETWEEN 0 AND 9 OR lower(tag) IN ('a;b', 'it''s')),
-  tag TEXT FROM '$.x[0]."a b"',
+  tag TEXT FROM '$.x[0]."a b"', took INTEGER FROM '$.message' MATCH 'it''s (\d+)',
   trace TEXT FROM HEADER 'trace', payload JSON FROM '$', EVENT TIME day MAX FUTURE 2d IDLE AFTER 1m
 ) PARTITIONS 2 BY tag RETAIN FOREVER MAX 5GB ON ERROR REJECT;
 CREATE STREAM topic (k TEXT FROM KEY, v INTEGER) ON ERROR KEEP

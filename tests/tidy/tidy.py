@@ -20,7 +20,7 @@ THIRD_PARTY = {
     r"uv\.h": {"net"},
     r"sqlite3\.h|mpfr\.h|md5\.h|sha2\.h": {"store"},
     r"gmp\.h": {"record"},
-    r"re2/.*": {"store", "schemas"},
+    r"re2/.*": {"record", "store", "schemas"},
     r"google/protobuf/.*": {"schemas"},
     r"lmdb\.h": {"stream"},
     r"simdjson\.h": {"record"},

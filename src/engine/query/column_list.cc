@@ -19,7 +19,7 @@ namespace {
 // A tombstone has NULL in the columns of the value, whatever they declare.
 bool is_never_null(const record::Schema& schema, std::size_t c) {
     const record::Column& column = schema.columns[c];
-    return column.not_null && !(schema.may_have_tombstones() && column.source == record::ColumnSource::value);
+    return column.not_null && !(schema.may_have_tombstones() && column.needs_value());
 }
 
 void add_column_row(OwnedRows& rows, const std::string& table, const std::string& kind, const std::string& name,

@@ -39,7 +39,7 @@ std::string differences_path(const std::string& shard_dir) {
 
 bool is_plain_topic(const record::Schema& schema) {
     return schema.keeps_all() && std::ranges::all_of(schema.columns, [](const record::Column& column) {
-               return column.source != record::ColumnSource::value || column.path.empty();
+               return column.source != record::ColumnSource::match && column.path.empty();
            });
 }
 

@@ -326,6 +326,7 @@ Status settle_uuid(record::Column& column, const record::Column* before, Format 
 
 Status check_format_6_parts(const record::Column& column, Format in_force) {
     if (!column.further_paths.empty()) TRY(require_format(in_force, Format::v6, "a column with several paths"));
+    if (column.source == record::ColumnSource::match) TRY(require_format(in_force, Format::v6, "MATCH"));
     return column.default_keeps_null ? require_format(in_force, Format::v6, "IF ABSENT") : Status();
 }
 

@@ -335,6 +335,7 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
             column.path = to.path;
             column.path_text = to.path_text;
             column.header = to.header;
+            column.match = to.match;
             column.further_paths.clear();
             [[fallthrough]];
         case ChangeKind::path:

@@ -1,5 +1,6 @@
 #include "sql/column_paths.h"
 
+#include "record/text_pattern.h"
 #include "sql/detail/parsers.h"
 #include "sql/tokens.h"
 
@@ -14,6 +15,11 @@ std::string source_text(const record::Column& column) {
     for (const record::ColumnPath& path : column.further_paths)
         text += " OR " + quote_string(path.text);
     return text;
+}
+
+std::string match_sql(const record::Column& column, const std::string& member) {
+    return concat("regexp_extract(CAST(", member, " AS TEXT), ", quote_string(column.match->pattern->expression()),
+                  ", 1)");
 }
 
 record::ColumnPath member_path(const std::string& name) {

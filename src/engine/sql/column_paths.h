@@ -19,6 +19,8 @@ constexpr std::size_t column_paths_max = 8;
 
 // Returns what follows FROM: `'$.km' OR '$.distance'`, or `KEY`.
 std::string source_text(const record::Column& column);
+// Returns the SQL for the text that a column with MATCH reads. `member` is the SQL for its whole member.
+std::string match_sql(const record::Column& column, const std::string& member);
 // Returns the path of the top-level member with this name.
 record::ColumnPath member_path(const std::string& name);
 // Whether one of the paths leads through the other, or both are the same.

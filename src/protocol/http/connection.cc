@@ -268,7 +268,8 @@ void Loop::on_head(Connection& c) {
     }
     if (c.foreign) {
         c.plan = {};
-        if (auto problem = c.foreign->begin(head, {auth_, c.caller, *rules_}, c.plan))
+        if (auto problem =
+                c.foreign->begin(head, {auth_, c.caller, *rules_, parts_.catalog, parts_.clock.wall_ms()}, c.plan))
             return refuse(c, *problem, reason_of(problem->status));
     } else if (match.route->place == Place::ingest) {
         c.plan = {};

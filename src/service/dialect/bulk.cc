@@ -15,23 +15,36 @@ namespace {
 
 constexpr std::array<std::string_view, 4> bulk_actions{"index", "create", "update", "delete"};
 
+// In a shape, 9 is any digit, 1 and 3 are digits up to these, - may also be an underscore, and . is any of the three.
+bool fits_shape(char shape, char c) {
+    if (shape == '-' || shape == '.') return c == '-' || c == '_' || c == shape;
+    return shape == '2' ? c == '2' : c >= '0' && c <= shape;
+}
+
+// Returns the size of the first of the shapes in which the name ends, or 0.
+std::size_t shaped_suffix_bytes(std::string_view name, std::initializer_list<std::string_view> shapes) {
+    for (const std::string_view shape : shapes)
+        if (name.size() > shape.size() &&
+            std::ranges::equal(shape, name.substr(name.size() - shape.size()), fits_shape))
+            return shape.size();
+    return 0;
+}
+
 // Bytes of the last date or number, with its separator; 0: there is none.
 std::size_t index_suffix_bytes(std::string_view index) {
-    // 9 is any digit, 1 and 3 are digits up to these, and - may also be an underscore.
-    constexpr std::array<std::string_view, 4> shapes{"-2099-19-39", "-2099-19", "-20991939", "-000999"};
-    const auto fits = [](char shape, char c) {
-        if (shape == '-') return c == '-' || c == '_';
-        return shape == '2' ? c == '2' : c >= '0' && c <= shape;
-    };
-    for (const std::string_view shape : shapes)
-        if (index.size() > shape.size() && std::ranges::equal(shape, index.substr(index.size() - shape.size()), fits))
-            return shape.size();
+    if (const std::size_t bytes = shaped_suffix_bytes(index, {"-2099-19-39", "-2099-19", "-20991939", "-000999"}))
+        return bytes;
     // 9.1.0, 2026.03.05, 2026.03
     const std::size_t separator = index.find_last_not_of("0123456789.");
-    if (separator == index.npos || separator == 0 || !fits('-', index[separator])) return 0;
+    if (separator == index.npos || separator == 0 || !fits_shape('-', index[separator])) return 0;
     const std::string_view numbers = index.substr(separator + 1);
     const bool is_month = numbers.size() == 7 && numbers.starts_with("20") && numbers[4] == '.';
     return is_month || std::ranges::count(numbers, '.') == 2 ? numbers.size() + 1 : 0;
+}
+
+std::string_view destination_of(std::string_view index, const HasDatedStreams& has_dated) {
+    const std::string_view stream = stream_of_index(index), family = family_of_stream(stream);
+    return family != stream && has_dated && has_dated(family) ? stream : family;
 }
 
 struct BulkAction {
@@ -75,8 +88,8 @@ std::string_view write_document_id(std::string_view document, std::string_view i
 
 class BulkReader {
   public:
-    BulkReader(std::string_view body, std::string_view index, std::size_t bytes_max)
-        : rest_(body), default_index_(index), bytes_max_(bytes_max) {}
+    BulkReader(std::string_view body, std::string_view index, std::size_t bytes_max, const HasDatedStreams& has_dated)
+        : rest_(body), default_index_(index), bytes_max_(bytes_max), has_dated_(has_dated) {}
 
     Result<Bulk> read() && {
         std::string_view last_line;
@@ -112,7 +125,7 @@ class BulkReader {
     Status choose_part(std::string_view index) {
         if (!writers_.empty() && index == index_) return {};
         index_ = index;
-        const std::string_view stream = stream_of_index(index);
+        const std::string_view stream = destination_of(index, has_dated_);
         part_ = static_cast<std::uint32_t>(std::ranges::find(streams_, stream) - streams_.begin());
         if (part_ < streams_.size()) return {};
         if (part_ == bulk_streams_max)
@@ -149,6 +162,7 @@ class BulkReader {
     std::string_view rest_;
     const std::string_view default_index_;
     const std::size_t bytes_max_;
+    const HasDatedStreams& has_dated_;
     std::size_t line_number_ = 0, bytes_ = 0;
     std::string index_;  // of the last action, which belongs to part_
     std::uint32_t part_ = 0;
@@ -165,11 +179,19 @@ std::string_view stream_of_index(std::string_view index) {
     return index;
 }
 
-Result<Bulk> read_bulk(std::string_view body, std::string_view index, std::size_t bytes_max) {
-    return BulkReader(body, index, bytes_max).read();
+std::string_view family_of_stream(std::string_view stream) {
+    const std::size_t bytes =
+        shaped_suffix_bytes(stream, {".2099.19.39.39", ".2099193939", ".2099.19.39", ".20991939", ".2099.19"});
+    return bytes == 0 ? stream : stream_of_index(stream.substr(0, stream.size() - bytes));
 }
 
-Result<Bulk> read_document(std::string_view body, std::string_view index, std::string_view id, std::size_t bytes_max) {
+Result<Bulk> read_bulk(std::string_view body, std::string_view index, std::size_t bytes_max,
+                       const HasDatedStreams& has_dated) {
+    return BulkReader(body, index, bytes_max, has_dated).read();
+}
+
+Result<Bulk> read_document(std::string_view body, std::string_view index, std::string_view id, std::size_t bytes_max,
+                           const HasDatedStreams& has_dated) {
     LineWriter out(bytes_max, body.size() + 256);
     if (record::is_json(body)) {
         out.flattened(write_document_id(body, id, out));
@@ -179,7 +201,7 @@ Result<Bulk> read_document(std::string_view body, std::string_view index, std::s
     }
     Bulk bulk;
     bulk.parts.push_back(TRY(std::move(out).finish()));
-    bulk.parts[0].stream = stream_of_index(index);
+    bulk.parts[0].stream = destination_of(index, has_dated);
     bulk.items.push_back({"index"});
     return bulk;
 }

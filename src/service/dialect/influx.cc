@@ -31,8 +31,8 @@ bool is_plain_decimal(std::string_view token) {
 
 class PointReader {
   public:
-    PointReader(std::string_view body, std::int64_t unit_ns, LineWriter& out)
-        : body_(body), unit_ns_(unit_ns), out_(out) {}
+    PointReader(std::string_view body, std::int64_t unit_ns, std::int64_t now_ms, LineWriter& out)
+        : body_(body), unit_ns_(unit_ns), now_ms_(now_ms), out_(out) {}
 
     void read_all() {
         while (at_ < body_.size() && !out_.is_full()) {
@@ -87,13 +87,15 @@ class PointReader {
         } while (take(','));
         out_.put('}');
         skip_spaces();
-        if (peek() != '\n') {
+        out_.raw(",\"timestamp\":");
+        if (peek() == '\n') {
+            out_.time(now_ms_ * 1'000'000);
+        } else {
             const auto units = number_from<std::int64_t>(take_token());
             std::int64_t time_ns = 0;
             if (!units) return "the timestamp must be an integer of 64 bits";
             if (__builtin_mul_overflow(*units, unit_ns_, &time_ns))
                 return "the timestamp is out of range; check the parameter precision";
-            out_.raw(",\"timestamp\":");
             out_.time(time_ns);
             out_.id_of(body_.substr(begin, at_ - begin), static_cast<std::uint64_t>(unit_ns_));
             skip_spaces();
@@ -178,7 +180,7 @@ class PointReader {
     }
 
     const std::string_view body_;
-    const std::int64_t unit_ns_;
+    const std::int64_t unit_ns_, now_ms_;
     LineWriter& out_;
     std::size_t at_ = 0;
     std::string unescaped_;
@@ -196,9 +198,10 @@ std::optional<std::int64_t> influx_unit_ns(std::string_view precision) {
     return std::nullopt;
 }
 
-Result<record::Translated> read_influx(std::string_view body, std::int64_t unit_ns, std::size_t bytes_max) {
+Result<record::Translated> read_influx(std::string_view body, std::int64_t unit_ns, std::int64_t now_ms,
+                                       std::size_t bytes_max) {
     LineWriter out(bytes_max, 2 * body.size() + 256);
-    PointReader(body, unit_ns, out).read_all();
+    PointReader(body, unit_ns, now_ms, out).read_all();
     return std::move(out).finish();
 }
 

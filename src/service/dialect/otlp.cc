@@ -381,10 +381,13 @@ class RequestReader {
             out.name("timestamp");
             out.time(static_cast<std::int64_t>(observed_ns));
         }
-        if (fields.last(3).bytes.empty() && severity >= 1 && severity <= 4 * severities.size()) {
-            out.name("event_type");
-            out.quoted(severities[(severity - 1) / 4]);
-        }
+        if (severity < 1 || severity > 4 * severities.size()) return;
+        // Each library has its own texts, such as error and SEVERE, so a query needs the name of the number.
+        out.name("level");
+        out.quoted(severities[(severity - 1) / 4]);
+        if (!fields.last(3).bytes.empty()) return;
+        out.name("event_type");
+        out.quoted(severities[(severity - 1) / 4]);
     }
 
     void complete_span(const Fields& fields) {

@@ -169,8 +169,9 @@ CsvColumns csv_columns(const Schema& schema) {
     CsvColumns columns;
     if (schema.lenient) return columns;
     for (const Column& column : schema.columns)
-        columns.push_back(
-            {column.name, column.written_type(), column.path, column.number_format, column.further_paths});
+        if (column.source != ColumnSource::match)
+            columns.push_back(
+                {column.name, column.written_type(), column.path, column.number_format, column.further_paths});
     return columns;
 }
 
@@ -185,8 +186,9 @@ struct CsvReader::State {
 
     std::int64_t rows = 0;  // that were read, those above the header too
     bool has_names = false;
-    std::vector<std::string> names;  // of the fields
-    bool has_quoted_header = false;  // all of it: then "" says no more than nothing
+    std::vector<std::string> header_row;  // as it is written
+    std::vector<std::string> names;       // of the fields
+    bool has_quoted_header = false;       // all of it: then "" says no more than nothing
     std::vector<Member> members;
     std::size_t named_fields = 0;  // up to the last member's
     std::size_t names_bytes = 0;
@@ -287,8 +289,10 @@ struct CsvReader::State {
         table.separator = layout->separator;
         table.given_mark = options.decimal_mark.value_or('\0');
         std::vector<FieldProfile> profiles = profiles_of(*splitter, ahead, is_whole, names, table.given_mark);
+        if (layout->other_separator != 0) table.note(separator_doubt(*layout));
         if (layout->has_header) {
             TRY(check_header(profiles));
+            header_row = std::exchange(names, distinct_names(names));
         } else {
             names = member_columns(columns);
             const std::size_t made_up = names.empty() ? std::min(profiles.size(), CsvSplitter::fields_max) : 0;
@@ -343,7 +347,7 @@ struct CsvReader::State {
             if (!fields.empty()) table.note((fields.size() == 1 ? "column " : "columns ") + listed(fields) + why);
         };
         note(unnamed, " of the table left out: no name in the header");
-        note(repeated, " of the table left out: the name is repeated in the header");
+        note(repeated, " of the table left out: another column fills the same member");
         note_unmatched();
         return {};
     }
@@ -432,7 +436,7 @@ struct CsvReader::State {
                           layout->has_header ? ", and the header has " : ", and there are columns for ", names.size());
         };
         if (fields > names.size()) return bad(widths());
-        if (layout->has_header && repeats_header(*splitter, names)) {
+        if (layout->has_header && repeats_header(*splitter, header_row)) {
             skip(Skip::header);
             return {};
         }

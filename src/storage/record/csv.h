@@ -2,7 +2,7 @@
 //
 // The header names the members. A header that is a column of the stream goes where that column reads it, and its values
 // are written for the column's type; failing an exact match, letter case, spaces and underscores do not count. Columns
-// without a name, and those whose name was there before, are left out (notes()). detail/csv_values.h says what
+// without a name are left out (notes()). A repeated name gets a number: a, a.1, a.2. detail/csv_values.h says what
 // becomes of a value.
 //
 // Title rows, rows without a value, a repeated header and rows of totals are no events; they are counted (counts()).
@@ -44,6 +44,7 @@ struct CsvLayout {
     bool has_cr_ends = false;
     std::int32_t header_row = 0;  // how many rows are above it, blank ones included
     std::int64_t header_line = 1;
+    char other_separator = 0;  // one that may also be right
 };
 
 // The columns of the stream that the events are for. None: the header's names are taken as they stand.

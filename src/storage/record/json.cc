@@ -13,8 +13,10 @@
 #include "record/detail/json_value.h"
 #include "record/exact_number.h"
 #include "record/identity.h"
+#include "record/json_string.h"
 #include "record/registered_schemas.h"
 #include "record/subtypes.h"
+#include "record/text_pattern.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 
@@ -243,6 +245,33 @@ class RecordParts {
     detail::Scanner scanner_{Schema{}};
 };
 
+// Finds what a column of the value reads: a member, or the part of its text that a MATCH captures.
+class ValueTokens {
+  public:
+    // Valid until the next call.
+    const Token& of(const detail::Scanner& scanner, const PlannedColumn& planned) {
+        const Token& member = scanner.token(planned);
+        return planned.match == nullptr ? member : captured(member, *planned.match->pattern);
+    }
+
+  private:
+    const Token& captured(const Token& member, const TextPattern& pattern) {
+        token_ = {};
+        const auto part = member.kind == Kind::text ? pattern.find(detail::text_of(member, scratch_)) : std::nullopt;
+        if (!part || !is_utf8(*part)) return token_;
+        quoted_.clear();
+        append_json_string(*part, quoted_);
+        const std::size_t size = quoted_.size() - 2;
+        quoted_.append(JsonDecoder::padding_bytes, '\0');
+        token_ = {
+            .begin = quoted_.data() + 1, .size = size32(size), .kind = Kind::text, .escaped = size > part->size()};
+        return token_;
+    }
+
+    Token token_;
+    std::string quoted_, scratch_;
+};
+
 Reject reason_of(Fault fault) {
     return fault == Fault::too_deep ? Reject::too_deep : Reject::malformed_json;
 }
@@ -394,13 +423,14 @@ struct JsonDecoder::State {
     }
     const Token& token(std::size_t c) {
         const PlannedColumn& planned = scanner.plan().column(c);
-        return planned.source == ColumnSource::value ? scanner.token(planned)
+        return planned.source == ColumnSource::value ? values.of(scanner, planned)
                                                      : parts.token(call.schema->columns[c], call.record);
     }
 
     Call call;
     void (*pause)() = nullptr;
     detail::Scanner scanner;
+    ValueTokens values;
     RecordParts parts;
     ReaderVersion plan_reader = reader_version;  // the latest that the schema's time zones allow
     std::size_t rows_made = 0;                   // the length of the vectors, at least columns.rows
@@ -676,13 +706,15 @@ bool JsonDecoder::State::take_time(const char* begin, const char* end, std::uint
     std::int64_t ms = call.record.time_ms;
     // A tombstone whose time is too far ahead still has to remove its key, so it gets the append time.
     const bool borrows_time = call.record.is_tombstone() && column.source != ColumnSource::timestamp;
+    // A line of a log is worth keeping even without its time.
+    const bool is_matched = column.source == ColumnSource::match;
     if (column.source != ColumnSource::timestamp && !borrows_time) {
         const Token& t = token(static_cast<std::size_t>(schema.event_time));
         const auto read_time = column.has_microseconds() ? detail::read_microseconds : detail::read_time;
         const Read read = read_time(column.time_rule.get(), t, call.out->reader, scratch, ms);
         if (column.has_microseconds()) ms = floor_milliseconds(ms);
-        if (read != Read::value && call.forgives()) {
-            if (read != Read::null) time_ms = event_time_unreadable;
+        if (read != Read::value && (call.forgives() || is_matched)) {
+            if (read != Read::null || is_matched) time_ms = event_time_unreadable;
             return true;
         }
         if (read != Read::value) {
@@ -694,7 +726,7 @@ bool JsonDecoder::State::take_time(const char* begin, const char* end, std::uint
     }
     if (ms > call.now_ms && static_cast<std::uint64_t>(ms) - static_cast<std::uint64_t>(call.now_ms) >
                                 static_cast<std::uint64_t>(std::max<std::int64_t>(schema.max_future_ms, 0))) {
-        if (call.forgives() || borrows_time) {  // mostly a local time without its offset
+        if (call.forgives() || borrows_time || is_matched) {  // mostly a local time without its offset
             time_ms = event_time_ahead;
             return true;
         }
@@ -723,7 +755,8 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
             continue;
         }
         // For CHECKs; the append time is not known yet.
-        if (planned_column.source == ColumnSource::timestamp || (is_tombstone && is_event_time)) {
+        if (planned_column.source == ColumnSource::timestamp ||
+            (is_event_time && (is_tombstone || planned_column.match))) {
             const std::int64_t ms = is_stamped(time_ms) ? call.now_ms : time_ms;
             put_value(batch.columns[c], false, row, Cell{time_in_column(schema.columns[c], ms), {}});
             continue;
@@ -737,7 +770,7 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
             Read read = time_ms == event_time_is_append_time ? Read::null : Read::wrong_type;
             if (!is_event_time) {
                 read = planned_column.source == ColumnSource::value
-                           ? detail::read_value(planned_column, scanner.token(planned_column), call.out->reader,
+                           ? detail::read_value(planned_column, values.of(scanner, planned_column), call.out->reader,
                                                 batch.bytes, scratch, cell)
                            : parts.read(schema.columns[c], planned_column, call.record, batch.bytes, cell);
             }
@@ -807,7 +840,7 @@ void JsonDecoder::State::take_key(std::size_t row) {
 // Whether the row is a tombstone, and the column is one of the value.
 bool JsonDecoder::State::skips_check(std::size_t row, std::size_t c) const {
     return reads_tombstones(call.out->reader) && !call.records[call.out->index[row]].has_value &&
-           c < call.schema->columns.size() && call.schema->columns[c].source == ColumnSource::value;
+           c < call.schema->columns.size() && call.schema->columns[c].needs_value();
 }
 
 void JsonDecoder::State::run_checks(ColumnCheck& check) {
@@ -919,13 +952,20 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
         else
             column.number.push_back(0);
         const bool is_of_value = planned_column.source == ColumnSource::value;
-        if (event.is_tombstone() && static_cast<int>(c) == schema.event_time) {
-            put_value(column, sliced, row, Cell{time_in_column(schema.columns[c], event.time_ms), {}});
+        if (static_cast<int>(c) == schema.event_time && (event.is_tombstone() || planned_column.match)) {
+            // The record has the time that the door found, or else the time of arrival, but only in milliseconds.
+            Cell time{time_in_column(schema.columns[c], event.time_ms), {}}, exact;
+            if (schema.columns[c].has_microseconds() && planned_column.match &&
+                read_value(planned_column, values.of(stored_scanner, planned_column), event.reader, out.bytes, scratch,
+                           exact) == Read::value &&
+                floor_milliseconds(exact.number) == event.time_ms)
+                time = exact;
+            put_value(column, sliced, row, time);
             continue;
         }
         if ((is_of_value && event.is_null) || put_shared(out, c, planned_column, row)) continue;
         Cell cell;
-        Read read = is_of_value ? read_value(planned_column, stored_scanner.token(planned_column), event.reader,
+        Read read = is_of_value ? read_value(planned_column, values.of(stored_scanner, planned_column), event.reader,
                                              out.bytes, scratch, cell)
                                 : parts.read(schema.columns[c], planned_column, event, out.bytes, cell);
         // A time that the door found too far ahead counts as none.

@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/text.h"
 #include "record/detail/sampled_values.h"
 #include "record/detail/type_trials.h"
 #include "record/members.h"
@@ -44,7 +45,7 @@ void settle_date_order(const std::vector<TimeFormats>& formats, DateOrder given,
         proposal.date_order = shows_day ? DateOrder::day_first : DateOrder::month_first;
 }
 
-// An event without its time is rejected, so the column must have one in each row.
+// An event without its time is rejected, so the column must have one in each row, unless it has a MATCH.
 void choose_event_time(Proposal& proposal) {
     constexpr auto usual =
         std::to_array<std::string_view>({"timestamp", "event_time", "time", "ts", "datetime", "created_at", "date"});
@@ -52,7 +53,8 @@ void choose_event_time(Proposal& proposal) {
     std::tuple<bool, std::ptrdiff_t> best;
     for (std::size_t c = 0; c < proposal.columns.size(); ++c) {
         const ProposedColumn& column = proposal.columns[c];
-        if (column.choices[column.chosen].type != "TIMESTAMP" || column.values < proposal.rows) continue;
+        if (column.choices[column.chosen].type != "TIMESTAMP") continue;
+        if (column.values < proposal.rows && column.pattern.empty()) continue;
         if (column.future_days > future_days_max) continue;
         const std::tuple rank{column.future_days > 0, std::ranges::find(usual, column.name) - usual.begin()};
         if (proposal.event_time && rank >= best) continue;
@@ -90,6 +92,24 @@ void choose_id(const Sample& sample, const SampledValues& sampled, Proposal& pro
     }
 }
 
+// A row of units below the header would make every column of numbers TEXT.
+void note_units(const SampledValues& sampled, Proposal& proposal) {
+    std::vector<std::string> units;
+    for (std::size_t c = 0; c < proposal.columns.size(); ++c) {
+        const ProposedColumn& column = proposal.columns[c];
+        const auto real = std::ranges::find(column.choices, "REAL", &TypeChoice::type);
+        if (column.values < 3 || column.first_values.empty() || column.first_values[0].empty()) continue;
+        if (real->rejected == 1 && real->first_rejected == column.first_values[0] &&
+            sampled.fields[c].values.size() > 1)
+            units.push_back(concat('"', column.first_values[0], "\" in ", column.name));
+    }
+    if (units.empty()) return;
+    units.resize(std::min<std::size_t>(units.size(), 3));
+    proposal.notes.push_back(concat("the first row has text above numbers (", join_with(units, ", "),
+                                    "). If it holds units, remove it from the file, because it is stored as an event "
+                                    "and makes those columns TEXT"));
+}
+
 Result<Proposal> propose_from(const Sample& sample) {
     Proposal proposal;
     SampledValues sampled = TRY(sample_values(sample, proposal));
@@ -114,11 +134,16 @@ Result<Proposal> propose_from(const Sample& sample) {
                               free_name(field, sampled, sample, proposal.columns)};
         for (const PathStep& step : field.path)
             column.path += path_step_text(step.name);
-        column.is_declared = !field.path.empty() && std::ranges::count(sample.present, field.path, &Column::path) > 0;
+        column.pattern = field.pattern;
+        column.is_declared = std::ranges::any_of(sample.present, [&field](const Column& present) {
+            if (field.pattern.empty()) return !field.path.empty() && present.path == field.path;
+            return present.source == ColumnSource::match && same_text(present.name, field.label);
+        });
         try_types(field, sampled, formats[f], proposal.date_order, sample.now_ms, column, proposal.notes);
         column.is_unique = column.values == proposal.rows && std::ssize(field.values) == proposal.rows;
         proposal.columns.push_back(std::move(column));
     }
+    if (sampled.table) note_units(sampled, proposal);
     choose_event_time(proposal);
     choose_id(sample, sampled, proposal);
     return proposal;

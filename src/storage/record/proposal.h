@@ -31,6 +31,7 @@ struct Sample {
     std::string stream{};
     std::vector<Column> present{};  // the columns that the stream has already
     std::int64_t now_ms = 0;
+    bool allows_match = true;  // the format in force has MATCH
 };
 
 struct TypeChoice {
@@ -51,6 +52,8 @@ struct ProposedColumn {
     std::vector<std::string> first_values{};  // as they are written; "" where a row has none
     std::vector<std::string> first_dates{};   // of dates that depend on their order, in words: "2 Jan 2025"
     std::int64_t future_days = 0;             // how far its latest time is ahead of now, if by more than an hour
+    std::string pattern{};                    // of MATCH; "": it reads the whole member
+    std::string zone{};                       // that the abbreviations in its times belong to
     bool is_unique = false;                   // each row has a value of its own
 };
 

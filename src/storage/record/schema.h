@@ -63,10 +63,17 @@ struct Mask {
 };
 
 class RegisteredSchemas;
+class TextPattern;
 class TimeRule;
 
 // The part of a record that a column reads.
-enum class ColumnSource : std::uint8_t { value, key, header, timestamp };
+enum class ColumnSource : std::uint8_t { value, key, header, timestamp, match };
+
+// FROM '$.message' MATCH '...': the part of a member's text that a pattern captures.
+struct MemberMatch {
+    ColumnPath member;
+    std::shared_ptr<const TextPattern> pattern;
+};
 
 // A DEFAULT that was changed with FROM NOW. Stored events before these offsets still have it.
 struct EarlierDefault {
@@ -86,7 +93,8 @@ struct Column {
     std::string default_sql;                         // expression text of DEFAULT, empty where there is none
     std::shared_ptr<const TimeRule> time_rule = {};  // of FORMAT and ZONE, null where neither stands
     ColumnSource source = ColumnSource::value;       // the others have no `path`
-    std::string header = {};                         // its name, if that is the source
+    std::string header = {};  // tells two of a source apart: a header's name, or `path_text` of a MATCH
+    std::shared_ptr<const MemberMatch> match = {};  // if that is the source
     // ANY, in a derived stream or a topic: it is read as JSON is, and SQL sees numbers and text (store/untyped.h).
     bool is_untyped = false;
     // sql/ rewrites a CHECK into `check_sql`, by the rules of its SEMANTICS. This is what it was before.
@@ -108,6 +116,8 @@ struct Column {
 
     std::vector<ColumnPath> paths() const;  // `path` and the further ones; none if its source is not the value
     bool has_path(const std::vector<PathStep>& steps) const;
+    // Says whether it reads the record's value, which a tombstone lacks.
+    bool needs_value() const { return source == ColumnSource::value || source == ColumnSource::match; }
     bool is_exact() const { return subtype == Subtype::exact_decimal; }
     bool has_microseconds() const { return subtype == Subtype::exact_microseconds; }
     // Says whether its values are held in a form that only the binder may compute with.

@@ -8,15 +8,17 @@ using namespace weir;
 
 namespace {
 
+const std::string arrival = ",\"timestamp\":\"1970-01-01T00:00:01.000000000Z\"}\n";
+
 std::string points_of(std::string_view body, std::int64_t unit_ns = 1) {
-    return dialect::test::shown(dialect::read_influx(body, unit_ns, 10'000));
+    return dialect::test::shown(dialect::read_influx(body, unit_ns, 1000, 10'000));
 }
 
 }  // namespace
 
 TEST_CASE("influx: fields keep their types") {
     const auto f = [](const std::string& value, const std::string& want) {
-        CHECK(points_of("m v=" + value) == R"({"event_type":"m","tags":{},"fields":{"v":)" + want + "}}\n");
+        CHECK(points_of("m v=" + value) == R"({"event_type":"m","tags":{},"fields":{"v":)" + want + "}" + arrival);
     };
     f("1", "1.0");
     f("-0.50", "-0.50");
@@ -35,8 +37,7 @@ TEST_CASE("influx: fields keep their types") {
 
 TEST_CASE("influx: names, comments and line ends") {
     CHECK(points_of("# note\r\n\n my\\ m,a\\==x\\,y,b=C:\\d\"=  f\\ 1=1i,g=2i \r\n") ==
-          R"({"event_type":"my m","tags":{"a=":"x,y","b":"C:\\d\"="},"fields":{"f 1":1,"g":2}})"
-          "\n");
+          R"({"event_type":"my m","tags":{"a=":"x,y","b":"C:\\d\"="},"fields":{"f 1":1,"g":2})" + arrival);
 }
 
 TEST_CASE("influx: the time keeps its nanoseconds, and the id never changes") {
@@ -59,7 +60,7 @@ TEST_CASE("influx: a bad line is a dead letter, and the next one is read") {
                                    "m v=NaN", "m v=1e999", "m v=1.5i", "m v=-1u", "m v=9223372036854775808i",
                                    "m v=\"open", "m v=\"a\"b", "m v=1 1.5", "m v=1 1 1", "{\"a\":1}"}) {
         CHECK(points_of(line + "\nn v=t") ==
-              "\n{\"event_type\":\"n\",\"tags\":{},\"fields\":{\"v\":true}}\ndead 0: " + line + '\n');
+              "\n{\"event_type\":\"n\",\"tags\":{},\"fields\":{\"v\":true}" + arrival + "dead 0: " + line + '\n');
     }
     CHECK(points_of("m v=\"" + std::string(2000, '\1') + '"') == "too_large");
 }

@@ -47,12 +47,13 @@ TEST_CASE("otlp: a log record gets its resource, in whatever order the fields co
     out.bytes(99, "from a later version");
     out.bytes(5, otlp_field(1, "a \"b\"\n"));
     out.varint(2, 17);
-    CHECK(otlp_events(protobuf_logs(otlp_field(2, log) + otlp_field(2, "\x0A\x05")), Signal::logs,
-                      OtlpEncoding::protobuf) ==
-          R"({"observed_time":"2023-11-14T22:13:20.000000001Z","severity_number":17,"body":"a \"b\"\u000a",)"
-          R"("trace_id":"01ab","timestamp":"2023-11-14T22:13:20.000000001Z","event_type":"ERROR","scope":"lib",)"
-          R"("key":"shop","resource":{"service.name":"shop"}})"
-          "\n\ndead 1: \x0A\x05\n");
+    CHECK(
+        otlp_events(protobuf_logs(otlp_field(2, log) + otlp_field(2, "\x0A\x05")), Signal::logs,
+                    OtlpEncoding::protobuf) ==
+        R"({"observed_time":"2023-11-14T22:13:20.000000001Z","severity_number":17,"body":"a \"b\"\u000a",)"
+        R"("trace_id":"01ab","timestamp":"2023-11-14T22:13:20.000000001Z","level":"ERROR","event_type":"ERROR","scope":"lib",)"
+        R"("key":"shop","resource":{"service.name":"shop"}})"
+        "\n\ndead 1: \x0A\x05\n");
 }
 
 TEST_CASE("otlp: values of every type") {

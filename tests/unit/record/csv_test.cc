@@ -131,10 +131,9 @@ TEST_CASE("the rows tell what separates fields") {
           "2: {\"a,b\":1.2,\"c\":3}\n");
 }
 
-TEST_CASE("columns without a name and repeated ones are left out and named") {
-    CHECK(rows_of(",a,b,a\n0,1,2,3\n") ==
-          "2: {\"a\":1,\"b\":2}\n# column 1 of the table left out: no name in the header\n"
-          "# column 4 (a) of the table left out: the name is repeated in the header\n");
+TEST_CASE("columns without a name are left out and named, and repeated names get numbers") {
+    CHECK(rows_of(",a,a.1,a,a\n0,1,2,3,4\n") ==
+          "2: {\"a\":1,\"a.1\":2,\"a.2\":3,\"a.3\":4}\n# column 1 of the table left out: no name in the header\n");
     CHECK(rows_of("\"\",\"\"\n1,2\n", {.title_rows = 0}) == "!line 1: no column of the header has a name\n");
     CHECK(rows_of(std::string(3000, 'a') + std::string(3000, ',') + "b\n") ==
           "!line 1: the header has more than 2000 columns\n");

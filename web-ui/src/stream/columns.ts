@@ -9,6 +9,8 @@ export interface Choice {
 export interface Candidate {
   label: string; // its header, or its path as people write it
   path?: string; // none: it is found by its place in a file without a header
+  match?: string; // the pattern that takes it out of the text at its path
+  zone?: string; // of the abbreviations in its times
   name: string;
   type: string; // of the proposed choice
   declared: boolean;

@@ -7,11 +7,12 @@ import type { Proposal } from "./columns.ts";
 const bytesMost = 64 << 20; // of a request
 const sampleBytes = 4 << 20;
 
-// The rows as text. Only a Parquet file or a workbook has a `content_type`, because the server has unpacked it.
+// The rows as text. Only a Parquet file, a workbook or a log has a `content_type`, because the server has unpacked it.
 export interface Source {
   rows: Blob;
   content_type?: string;
   types?: string;
+  is_log?: boolean;
   sheets: string[]; // the first is the one that was read
   notes: string[];
 }
@@ -19,8 +20,9 @@ export interface Source {
 export async function sourceOf(file: File, sheet: string, signal: AbortSignal): Promise<Source> {
   if (file.size > bytesMost) throw new Error(`The page sends files of up to ${f.bytes(bytesMost)}. Use weir produce, which reads files of any size.`);
   const head = await file.slice(0, 5).text();
-  if (!["PAR1\x15", "PK\x03\x04"].some((mark) => head.startsWith(mark)) && !/\.(parquet|xlsx?)$/i.test(file.name)) return { rows: file, sheets: [], notes: [] };
-  const response = await ask(`/v1/unpack?sheet=${encodeURIComponent(sheet)}`, { body: file, type: "application/octet-stream", signal });
+  const isLog = /\.(log|out)([.-][\d-]+)?$/i.test(file.name) && !/^\s*(\{|\[\s*\{)/.test(head);
+  if (!isLog && !["PAR1\x15", "PK\x03\x04"].some((mark) => head.startsWith(mark)) && !/\.(parquet|xlsx?)$/i.test(file.name)) return { rows: file, sheets: [], notes: [] };
+  const response = await ask(`/v1/unpack?sheet=${encodeURIComponent(sheet)}&log=${isLog}`, { body: file, type: "application/octet-stream", signal });
   if (!response.ok) throw await problemOf(response);
   const bytes = new Uint8Array(await response.arrayBuffer());
   const end = bytes.indexOf(10);

@@ -109,7 +109,7 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
         {headers && <Select label="Header" name="header" of={[["", field("header") ? "Detect it" : `Detected: ${found}`], ...headers, ["-1", "There is none"]]} />}
         {proposal?.envelope && <Select label="Events" name="each" value={proposal.envelope} of={[[proposal.envelope, `Each element of ${proposal.envelope.slice(2)}`], ["", "The whole file is one"]]} />}
       </div>
-      {proposal && info === "new" && may("admin") && <Check label="Declare the columns of this new stream" name="declare" isOn={Boolean(proposal.table ?? source.data.value?.types)} />}
+      {proposal && info === "new" && may("admin") && <Check label="Declare the columns of this new stream" name="declare" isOn={Boolean(proposal.table ?? source.data.value?.types ?? source.data.value?.is_log)} />}
       {source.data.value?.notes.map((note) => <Status key={note} tone="warn">{sentenceOf(note)}</Status>)}
       {failure ? <p class="status err" role="alert">{sentenceOf(failure)}</p> : !proposal ? <p class="dim" role="status">Reading the file …</p> : isDeclaring ? (
         <>

@@ -40,7 +40,7 @@ Result<SentSample> sample_to_send(const Declaration& wanted, EventInput& input, 
         TRY(beginning.is_whole ? reader.finish() : reader.settle());
         sample.body = lines.take(SIZE_MAX, record::proposal_sample_bytes, true).body;
         is_cut = is_cut || !lines.empty();
-        // A log may still be empty, and lines of text always have the same column.
+        // A log may still be empty, and lines of text always have this column.
         if (sample.body.empty() && options.format == EventFormat::raw) sample.body = "{\"message\":\"text\"}\n";
         // The server also reads an envelope that is cut off.
         if (sample.body.empty() || sample.body.size() > record::proposal_sample_bytes) {

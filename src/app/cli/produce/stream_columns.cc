@@ -26,7 +26,7 @@ Result<record::CsvColumns> parse_stream_columns(std::string_view answer) {
         const std::string type = member(column, "type") == "ANY" ? "JSON" : string_of(member(column, "type"));
         const auto* const known = std::ranges::find(types, type, record::type_name);
         const std::string from = string_of(member(column, "path"));
-        if (from == "KEY" || from == "TIMESTAMP" || from.starts_with("HEADER ")) continue;  // not in the event
+        if (!from.starts_with('$')) continue;  // it is no member of the event
         auto path = record::parse_path(from);
         if (known == types.end() || !path) return bad;
         columns.push_back({string_of(member(column, "name")), *known, std::move(path).value(),

@@ -5,6 +5,7 @@
 #include "record/exact_number.h"
 #include "record/path.h"
 #include "record/stream.h"
+#include "record/text_pattern.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 #include "sql/column_paths.h"
@@ -328,8 +329,24 @@ class StreamParser {
             column.source = record::ColumnSource::timestamp;
             column.path_text = "TIMESTAMP";
         } else {
-            return paths(column);
+            TRY(paths(column));
+            if (cursor_.sees({"MATCH"})) return match(column);
         }
+        return {};
+    }
+
+    Status match(record::Column& column) {
+        if (!column.further_paths.empty()) return cursor_.error("MATCH reads one path; remove the others");
+        cursor_.next();
+        const Token& where = cursor_.peek();
+        const std::string expression = TRY(text_behind("MATCH", R"('status=(\d+)')"));
+        auto pattern = record::TextPattern::make(expression);
+        if (!pattern)
+            return cursor_.error(where, concat("MATCH of column ", column.name, ": ", pattern.error().detail));
+        column.source = record::ColumnSource::match;
+        column.match = std::make_shared<const record::MemberMatch>(
+            record::MemberMatch{{std::exchange(column.path, {}), column.path_text}, std::move(pattern).value()});
+        column.header = column.path_text = concat(quote_string(column.path_text), " MATCH ", quote_string(expression));
         return {};
     }
 

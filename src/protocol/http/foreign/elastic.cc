@@ -70,6 +70,13 @@ struct BulkProgress {
     }
 };
 
+bool has_dated_streams(const catalog::CatalogSnapshot& names, std::string_view family) {
+    for (const auto& [name, stream] : names.streams)
+        if (name.size() > family.size() && name.starts_with(family) && dialect::family_of_stream(name) == family)
+            return true;
+    return false;
+}
+
 // Whether only this stream's items have failed, and sending them again cannot help.
 bool is_fault_of_stream(const Error& error) {
     return error.code == Errc::not_found || error.code == Errc::conflict || error.code == Errc::invalid_argument ||
@@ -165,10 +172,13 @@ class ElasticRequest final : public ForeignRequest {
     void plan_documents(const std::string& index, const SenderAccess& access, intake::Plan& plan) {
         plan.has_documents = true;
         plan.translate = [progress = progress_, index, id = id_, is_bulk = is_bulk_, &keys = access.keys,
-                          caller = access.caller](std::string_view body,
-                                                  std::size_t bytes_max) -> Result<record::Translated> {
-            progress->bulk = TRY(is_bulk ? dialect::read_bulk(body, index, bytes_max)
-                                         : dialect::read_document(body, index, id, bytes_max));
+                          &names = access.catalog, caller = access.caller](
+                             std::string_view body, std::size_t bytes_max) -> Result<record::Translated> {
+            const auto has_dated = [&names](std::string_view family) {
+                return has_dated_streams(*names.snapshot(), family);
+            };
+            progress->bulk = TRY(is_bulk ? dialect::read_bulk(body, index, bytes_max, has_dated)
+                                         : dialect::read_document(body, index, id, bytes_max, has_dated));
             for (const record::Translated& part : progress->bulk.parts)
                 progress->streams.push_back({part.stream, check_destination(keys, caller, part.stream)});
             return progress->take_current(bytes_max);

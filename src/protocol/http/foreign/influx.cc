@@ -59,8 +59,8 @@ class InfluxRequest final : public ForeignRequest {
             return problem_of(allowed.error());
         const auto unit_ns = dialect::influx_unit_ns(value_of("precision"));
         if (!unit_ns) return Problem{.detail = "precision must be ns, us, ms, s, m or h"};
-        plan.translate = [unit = *unit_ns](std::string_view body, std::size_t bytes_max) {
-            return dialect::read_influx(body, unit, bytes_max);
+        plan.translate = [unit = *unit_ns, now_ms = access.now_ms](std::string_view body, std::size_t bytes_max) {
+            return dialect::read_influx(body, unit, now_ms, bytes_max);
         };
         return std::nullopt;
     }

@@ -23,6 +23,8 @@ struct SenderAccess {
     auth::Authenticator& keys;
     const auth::Caller& caller;
     const AccessRules& rules;
+    const catalog::Catalog& catalog;
+    std::int64_t now_ms = 0;
 };
 
 class ForeignRequest {

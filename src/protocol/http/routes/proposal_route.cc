@@ -63,9 +63,12 @@ std::string proposed_statement(const std::string& stream, const Proposal& propos
                                std::string_view text_column) {
     std::vector<std::string> lines;
     for (const ProposedColumn& column : proposal.columns) {
+        const bool has_zone = !column.zone.empty() && column.choices[column.chosen].type == "TIMESTAMP";
         const bool needs_from = !column.path.empty() && column.path != "$." + column.name;
         lines.push_back(concat(sql::quoted_if_needed(column.name), " ", column.choices[column.chosen].sql,
-                               needs_from ? " FROM " + sql::quote_string(column.path) : ""));
+                               has_zone ? " ZONE " + sql::quote_string(column.zone) : "",
+                               needs_from ? " FROM " + sql::quote_string(column.path) : "",
+                               column.pattern.empty() ? "" : " MATCH " + sql::quote_string(column.pattern)));
     }
     if (!text_column.empty() && std::ranges::count(proposal.columns, text_column, &ProposedColumn::name) == 0)
         lines.push_back(sql::quoted_if_needed(text_column) + " TEXT");
@@ -90,6 +93,8 @@ void append_proposed_column(std::string& out, const ProposedColumn& column) {
                                 JsonMember("first_rejected", choice.first_rejected).only_if(choice.rejected > 0)});
     append_object(out, {{"label", column.label},
                         JsonMember("path", column.path).only_if(!column.path.empty()),
+                        JsonMember("match", column.pattern).only_if(!column.pattern.empty()),
+                        JsonMember("zone", column.zone).only_if(!column.zone.empty()),
                         {"name", column.name},
                         {"type", column.choices[column.chosen].type},
                         {"declared", column.is_declared},
@@ -137,6 +142,7 @@ Result<Answer> handle_proposal(const RouteContext& context, const Call& call, co
     const record::StreamPtr stream = snapshot->stream(snapshot->declared_name(call.parameter));
     if (stream != nullptr) sample.present = stream->schema.columns;
     sample.stream = call.parameter;
+    sample.allows_match = snapshot->format >= Format::v6;
     sample.now_ms = context.parts.clock.wall_ms();
     const Proposal proposal = TRY(record::propose_columns(sample));
 

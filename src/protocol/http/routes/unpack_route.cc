@@ -1,4 +1,4 @@
-// POST /v1/unpack: the rows of a Parquet file or an Excel workbook as text, for the page.
+// POST /v1/unpack: the rows of a Parquet file, an Excel workbook or a log as events, for the page.
 //
 // The server looks only at the first bytes of the file. A confined process reads it (cli/produce/unpack_worker.cc):
 //
@@ -73,15 +73,17 @@ class Unpacking {
 
 Result<Answer> handle_unpack(const RouteContext& context, const Call& call, const Parameters& parameters,
                              Reply& reply) {
-    TRY(check_known(parameters, {"sheet"}));
-    if (!call.body.starts_with("PAR1") && !call.body.starts_with("PK"))
+    TRY(check_known(parameters, {"sheet", "log"}));
+    const bool is_log = TRY(flag_parameter(parameters, "log"));
+    if (!is_log && !call.body.starts_with("PAR1") && !call.body.starts_with("PK"))
         return bad_input(
             "this is neither a Parquet file nor an .xlsx workbook without a password. Save an .xls file as .xlsx");
     const std::string_view sheet = parameter(parameters, "sheet").value_or("");
-    os::Child child = TRY(os::Child::spawn({.program = "/proc/self/exe",
-                                            .arguments = {"weir", "unpack-worker", "--", concat("sheet=", sheet)},
-                                            .nice = unpack_nice,
-                                            .sees_secrets = false}));
+    os::Child child =
+        TRY(os::Child::spawn({.program = "/proc/self/exe",
+                              .arguments = {"weir", "unpack-worker", "--", is_log ? "log" : concat("sheet=", sheet)},
+                              .nice = unpack_nice,
+                              .sees_secrets = false}));
     const Unpacking process(context, call, reply, child);
     TRY(process.send(call.body));
     Result<std::string> piece = TRY(process.receive());

@@ -102,7 +102,7 @@ Status bind_sink_clauses(Kind kind, const std::vector<std::string>& columns, Def
 Status check_tombstone_key(const Change& said, const record::Schema& schema) {
     for (const std::string& name : said.key) {
         const int column = schema.column(name);
-        if (column >= 0 && schema.columns[static_cast<std::size_t>(column)].source == record::ColumnSource::value)
+        if (column >= 0 && schema.columns[static_cast<std::size_t>(column)].needs_value())
             return invalid_connector(concat("DELETE ON TOMBSTONE: a tombstone has no value, so its ", name,
                                             " would be NULL. Use a KEY whose columns are FROM KEY or FROM HEADER"));
     }

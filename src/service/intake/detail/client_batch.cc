@@ -55,7 +55,7 @@ bool has_unknown_id(const record::Schema& schema, std::span<const record::Record
 // Whether it is a table whose key a record has even without a value.
 bool null_deletes_row(const record::Stream& stream) {
     return !stream.primary_key.empty() && std::ranges::none_of(stream.primary_key, [&stream](int c) {
-        return stream.schema.columns[static_cast<std::size_t>(c)].source == record::ColumnSource::value;
+        return stream.schema.columns[static_cast<std::size_t>(c)].needs_value();
     });
 }
 

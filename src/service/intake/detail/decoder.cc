@@ -113,6 +113,22 @@ void warn_of_near_members(Work& work, const record::DecodedEvents& events, const
     work.has_near_members = true;
 }
 
+// In a JSON column such a value is a string, which has no members. Only a request's first event is looked at.
+void warn_of_quoted_json(Work& work, const record::DecodedEvents& events) {
+    const record::Schema& schema = work.stream->schema;
+    for (std::size_t c = 0; c < schema.columns.size() && events.columns.rows > 0; ++c) {
+        const record::Column& column = schema.columns[c];
+        if (column.type != record::ColumnType::json || column.is_untyped || schema.lenient) continue;
+        if (events.columns.columns[c].present[0] == 0 || !events.columns.text(c, 0).starts_with(R"("{\")")) continue;
+        const std::string name = sql::quoted_if_needed(column.name);
+        work.warnings.push_back(
+            {"json_in_string",
+             concat("column ", column.name,
+                    " got JSON inside a string, where ->> finds no members. Send the object itself, or read it as (",
+                    name, " ->> '$')::json ->> 'member'")});
+    }
+}
+
 // For bodies that never reach the shard although nothing is wrong with them.
 void begin_outcome(Work& work, const shard::Handle& shard) {
     work.outcome.dry_run = work.plan.dry_run;
@@ -359,6 +375,7 @@ Step Decoder::decode(Work& work) {
     add_advice(work, *events);
     warn_of_extra_digits(work, *events);
     warn_of_near_members(work, *events, parts_.catalog);
+    warn_of_quoted_json(work, *events);
     for (record::Rejection& rejection : events->rejected) {
         if (work.is_masked && work.json().substr(rejection.raw.offset, rejection.raw.size) == Masker::unmaskable)
             Masker::forget_bytes(rejection);

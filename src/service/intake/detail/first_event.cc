@@ -3,6 +3,7 @@
 #include "base/json.h"
 #include "base/json_cursor.h"
 #include "base/limits.h"
+#include "record/log_layout.h"
 #include "record/time.h"
 
 #include <algorithm>
@@ -88,6 +89,8 @@ void choose_time(const Json& members, FirstEvent& first) {
         }
     }
     first.lacks_time = !has_timestamp;  // one that cannot be read has its own warning
+    if (members.size() <= 2 && members.contains("message") && members["message"].is_string())
+        first.has_time_in_message = !record::log_layout_of({members["message"].get<std::string>()}).time.empty();
 }
 
 void read_column_from(const std::string& member, int index, record::Schema& schema) {
@@ -168,7 +171,11 @@ std::vector<Warning> first_warnings(std::string_view stream, const FirstEvent& f
              concat(start, " has no event_id, uuid or message_id: events that are sent again will be stored twice. ",
                     advice)});
     }
-    if (first.lacks_time)
+    if (first.lacks_time && first.has_time_in_message)
+        warnings.push_back(
+            {"no_event_time", start + " has a time in its message, but the lines count as of their arrival. "
+                                      "To use their own times, create the stream with weir produce --declare"});
+    else if (first.lacks_time)
         warnings.push_back({"no_event_time", start +
                                                  " has no readable time in timestamp, @timestamp, time, ts or date: "
                                                  "events without a timestamp count as of their arrival. To use "

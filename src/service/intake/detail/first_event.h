@@ -19,6 +19,7 @@ struct FirstEvent {
     bool lacks_time = false;
     std::string id{};     // the member that has the id; empty: as `kind` says
     std::string owner{};  // Plan::owner
+    bool has_time_in_message = false;
 };
 
 // So much of a body is searched for an id that occurs twice.

@@ -1,6 +1,7 @@
 #include "statement/detail/column_warnings.h"
 
 #include "base/utf8.h"
+#include "sql/column_paths.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -12,6 +13,9 @@ namespace {
 std::string sent_value_of(const record::Column& column) {
     if (column.source == record::ColumnSource::key) return "_key";
     if (column.source == record::ColumnSource::header) return "(_headers ->> " + sql::quote_string(column.header) + ")";
+    if (column.source == record::ColumnSource::match)
+        return sql::match_sql(
+            column, "iif(json_valid(_value), _value, NULL) ->> " + sql::quote_string(column.match->member.text));
     if (column.source != record::ColumnSource::value) return {};
     std::string values;
     for (const record::ColumnPath& path : column.paths())

@@ -4,6 +4,7 @@
 #include "base/ascii.h"
 #include "base/reason.h"
 #include "base/text.h"
+#include "sql/column_paths.h"
 #include "sql/reads.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
@@ -274,6 +275,8 @@ std::string DeleteSearch::columns_from_json(const record::Stream& relation) cons
         std::string sent;
         for (const record::ColumnPath& path : column.paths())
             if (path.text.starts_with('$')) append_all(sent, member_of_raw(path.text), ", ");
+        if (column.source == record::ColumnSource::match)
+            sent = sql::match_sql(column, member_of_raw(column.match->member.text)) + ", ";
         if (!sent.empty()) value = concat("coalesce(", sent, value, ")");
         const std::string type =
             column.subtype == record::Subtype::uuid ? "UUID" : sql::shown_type(shape.columns[c].second);

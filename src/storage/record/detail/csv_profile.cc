@@ -1,6 +1,7 @@
 #include "record/detail/csv_profile.h"
 
 #include "base/ascii.h"
+#include "base/concat.h"
 #include "base/utf8.h"
 #include "record/detail/decimal.h"
 #include "record/detail/number_format.h"
@@ -11,6 +12,7 @@
 #include <array>
 #include <cstddef>
 #include <tuple>
+#include <unordered_map>
 #include <vector>
 
 namespace weir::record {
@@ -163,6 +165,29 @@ std::size_t header_of(const std::vector<SampleRow>& rows, const std::vector<std:
     return first;
 }
 
+// The first line was taken for a title, because the layout's separator does not split it. Another separator wins if it
+// splits that line into names, and each row below into no more fields than there are names.
+void reconsider_title(std::string_view sample, bool is_whole, CsvLayout& layout) {
+    for (const char other : separators) {
+        const std::vector<SampleRow> rows = split(sample, is_whole, {other, layout.has_cr_ends});
+        const std::size_t first = first_row(rows);
+        if (first == rows.size() || !has_only_names(rows[first])) continue;
+        const std::size_t fields = rows[first].fields.size();
+        const bool fits = std::ranges::all_of(rows, [fields](const SampleRow& row) {
+            return row.is_blank || (row.fields.size() > 1 && row.fields.size() <= fields);
+        });
+        if (!fits) {
+            if (fields > 2) layout.other_separator = other;
+            continue;
+        }
+        layout.other_separator = 0;
+        layout.separator = other;
+        layout.header_row = static_cast<std::int32_t>(first);
+        layout.header_line = rows[first].line;
+        return;
+    }
+}
+
 }  // namespace
 
 bool is_missing_word(std::string_view text) {
@@ -300,6 +325,26 @@ std::string folded_name(std::string_view name) {
     return out;
 }
 
+std::vector<std::string> distinct_names(std::vector<std::string> names) {
+    std::unordered_map<std::string, std::size_t> uses;
+    for (const std::string& name : names)
+        uses[name] = 0;
+    for (std::string& name : names) {
+        std::size_t& count = uses[name];
+        if (name.empty() || count++ == 0) continue;
+        while (!uses.try_emplace(concat(name, ".", count - 1), 1).second)
+            ++count;
+        name = concat(name, ".", count - 1);
+    }
+    return names;
+}
+
+std::string separator_doubt(const CsvLayout& layout) {
+    const auto shown = [](char mark) { return mark == '\t' ? std::string("a tab") : concat("'", mark, "'"); };
+    return concat("the fields are split at ", shown(layout.separator), ", but ", shown(layout.other_separator),
+                  " may be the separator. If it is, use weir produce --separator, or separator in Content-Type");
+}
+
 std::string_view separator_line(std::string_view text) {
     constexpr std::string_view told = "sep=";
     const std::size_t end = text.find_first_of("\r\n");
@@ -317,6 +362,7 @@ CsvLayout layout_of(std::string_view sample, bool is_whole, const CsvOptions& op
     best.has_header = options.has_header.value_or(true);
     best.has_cr_ends = has_cr_ends(sample);
     std::tuple<std::size_t, std::size_t, std::size_t> best_fit{0, 0, 0};  // columns named, rows alike, fields
+    std::size_t best_first_fields = 0;                                    // in the first line
     bool is_first = true;
     for (const char separator : separators) {
         const char tried = options.separator.value_or(separator);
@@ -338,7 +384,10 @@ CsvLayout layout_of(std::string_view sample, bool is_whole, const CsvOptions& op
         best.separator = tried;
         best.header_row = static_cast<std::int32_t>(header);
         best.header_line = is_there ? rows[header].line : 1;
+        best_first_fields = first_row(rows) < header ? rows[first_row(rows)].fields.size() : 0;
     }
+    if (best_first_fields == 1 && std::get<0>(best_fit) == 0 && !options.separator && !options.title_rows)
+        reconsider_title(sample, is_whole, best);
     return best;
 }
 

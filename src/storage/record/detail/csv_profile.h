@@ -58,6 +58,12 @@ bool has_name_above_values(const std::vector<std::string>& header, const std::ve
 // "Order ID" and "order_id" are the same header to a reader: without letter case, spaces and underscores.
 std::string folded_name(std::string_view name);
 
+// Numbers the repetitions of a name, as pandas does: a, a.1, a.2. Empty names stay.
+std::vector<std::string> distinct_names(std::vector<std::string> names);
+
+// The note on a layout that has an `other_separator`.
+std::string separator_doubt(const CsvLayout& layout);
+
 // `sample`: the text from its first byte, without a byte order mark; `is_whole`: there is no more of it. What `options`
 // say is not asked of the sample.
 CsvLayout layout_of(std::string_view sample, bool is_whole, const CsvOptions& options, const CsvColumns& columns);

@@ -34,8 +34,8 @@ CsvValues::CsvValues(std::string name, std::optional<ColumnType> type, NumberFor
 }
 
 void CsvValues::choose_kind() {
-    has_amounts_ = format_ != NumberFormat::plain || !digits_of_formatted(profile_.first).empty() ||
-                   from_accounting(profile_.first).has_value();
+    has_amounts_ =
+        format_ != NumberFormat::plain || shows_amount(profile_.first) || from_accounting(profile_.first).has_value();
     if (!type_) {
         if (profile_.values == 0) return;
         kind_ = profile_.is_number() ? Kind::number : profile_.is_boolean() ? Kind::boolean : Kind::text;

@@ -47,6 +47,10 @@ bool read_sql_blob(std::string_view sql, std::string& out) {
     return bytes.has_value();
 }
 
+ColumnSource planned_source(const Column& column) {
+    return column.needs_value() ? ColumnSource::value : column.source;
+}
+
 }  // namespace
 
 DefaultValue literal_default(ColumnType type, std::string_view sql) {
@@ -130,7 +134,8 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
         planned.subtype = column.subtype;
         planned.time_rule = column.time_rule;
         planned.number_format = column.number_format;
-        planned.source = column.source;
+        planned.source = planned_source(column);
+        if (column.source == ColumnSource::match) planned.match = column.match;
         planned.precision = column.precision;
         planned.scale = column.scale;
         planned.rounds = column.rounds();
@@ -141,6 +146,7 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
             then.default_sql = earlier.sql;
             planned.earlier_fallbacks.push_back(earlier.sql.empty() ? DefaultValue() : literal_default(then));
         }
+        if (planned.match != nullptr) planned.node = place(planned.match->member.steps);
         if (column.source != ColumnSource::value) continue;
         planned.node = place(column.path);
         for (const ColumnPath& path : column.further_paths)
@@ -149,7 +155,7 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
         for (std::size_t earlier = 0; earlier < c && is_sliced(column.type) && planned.same_as < 0; ++earlier) {
             const PlannedColumn& other = columns_[earlier];
             if (other.node == planned.node && other.further_nodes == planned.further_nodes &&
-                other.type == planned.type && other.subtype == planned.subtype)
+                other.type == planned.type && other.subtype == planned.subtype && other.match == nullptr)
                 planned.same_as = static_cast<int>(earlier);
         }
     }
@@ -202,7 +208,9 @@ bool Plan::fits(const Schema& schema) const {
     for (std::size_t c = 0; c < sources_.size(); ++c) {
         const Column& column = schema.columns[c];
         const PlannedColumn& planned = columns_[c];
-        if (column.type != planned.type || column.subtype != planned.subtype || column.source != planned.source ||
+        if (column.type != planned.type || column.subtype != planned.subtype ||
+            planned_source(column) != planned.source ||
+            (column.source == ColumnSource::match ? column.match : nullptr) != planned.match ||
             column.time_rule != planned.time_rule || column.number_format != planned.number_format ||
             column.precision != planned.precision || column.scale != planned.scale ||
             column.rounds() != planned.rounds || column.path != sources_[c].path ||

@@ -43,7 +43,8 @@ struct PlannedColumn {
     int same_as = -1;        // an earlier column of the same place and type, whose text this one shares
     ColumnType type = ColumnType::text;
     Subtype subtype = Subtype::none;
-    ColumnSource source = ColumnSource::value;  // the others have no node
+    ColumnSource source = ColumnSource::value;  // the others have no node; a MATCH counts as the value
+    std::shared_ptr<const MemberMatch> match;
     NumberFormat number_format = NumberFormat::plain;
     std::uint8_t precision = 0, scale = 0;  // of a DECIMAL
     bool rounds = false;

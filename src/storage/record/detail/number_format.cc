@@ -290,4 +290,9 @@ std::string_view digits_of_formatted(std::string_view text) {
     return parts && (parts->has_currency() || parts->has_percent()) ? parts->digits : std::string_view();
 }
 
+bool shows_amount(std::string_view text) {
+    const auto is_of_code = [](char c) { return is_letter_or_digit(c) || c == '-'; };
+    return !digits_of_formatted(text).empty() && !std::ranges::all_of(text, is_of_code);
+}
+
 }  // namespace weir::record

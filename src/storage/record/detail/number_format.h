@@ -45,4 +45,8 @@ std::optional<std::string> from_accounting(std::string_view text);
 // The digits and marks of an amount or a percentage; empty: `text` has neither a currency nor a percent sign.
 std::string_view digits_of_formatted(std::string_view text);
 
+// Says whether the text is an amount or a percentage beyond doubt. R-1001 and PHP123 are more likely codes, so a
+// currency in letters needs decimals or a space.
+bool shows_amount(std::string_view text);
+
 }  // namespace weir::record

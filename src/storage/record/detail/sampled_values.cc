@@ -6,8 +6,11 @@
 #include "base/utf8.h"
 #include "record/detail/number_format.h"
 #include "record/json.h"
+#include "record/json_string.h"
 #include "record/json_syntax.h"
+#include "record/log_layout.h"
 #include "record/members.h"
+#include "record/text_pattern.h"
 
 #include <algorithm>
 #include <deque>
@@ -79,9 +82,13 @@ bool begins_with_fraction(std::string_view text, const std::optional<CsvLayout>&
 }
 
 void take_header(const CsvSplitter& row, bool has_names, SampledValues& sampled, std::vector<std::size_t>& places) {
-    for (std::size_t i = 0; i < row.size(); ++i) {
-        const std::string label = has_names ? std::string(row.field(i).text) : concat("column", i + 1);
-        if (label.empty() || std::ranges::count(sampled.fields, label, &SampledField::label) > 0) continue;
+    std::vector<std::string> labels;
+    for (std::size_t i = 0; i < row.size(); ++i)
+        labels.push_back(has_names ? std::string(row.field(i).text) : concat("column", i + 1));
+    labels = distinct_names(std::move(labels));
+    for (std::size_t i = 0; i < labels.size(); ++i) {
+        const std::string& label = labels[i];
+        if (label.empty()) continue;
         sampled.fields.push_back({label, has_names ? std::vector<PathStep>{{label, -1}} : std::vector<PathStep>()});
         places.push_back(i);
     }
@@ -111,6 +118,7 @@ Result<SampledValues> sample_table(const Sample& sample, std::string_view text, 
     SampledValues sampled;
     if (!proposal.layout) return sampled;
     const CsvLayout& layout = *proposal.layout;
+    if (layout.other_separator != 0) proposal.notes.push_back(separator_doubt(layout));
     const char mark = sample.table.decimal_mark.value_or('\0');
     sampled.table = {layout.separator, mark, layout.decimal_mark, {}};
     const std::size_t told_bytes = separator_line(text).size();
@@ -144,8 +152,8 @@ Result<SampledValues> sample_table(const Sample& sample, std::string_view text, 
         lost.push_back(std::to_string(place + 1));
     if (!lost.empty())
         proposal.notes.push_back(
-            concat("these columns have no name or a repeated one, and are not stored: ", join_with(lost, ", "),
-                   ". To keep them, rename them in the file, or choose another header (--title-rows)"));
+            concat("these columns have no name, and are not stored: ", join_with(lost, ", "),
+                   ". To keep them, name them in the file, or choose another header (--title-rows)"));
     return sampled;
 }
 
@@ -221,6 +229,37 @@ std::vector<std::string_view> json_events(const Sample& sample, std::string_view
     return elements;
 }
 
+// Adds a field for the time and one for the level, if the lines of a text log have them.
+void add_log_fields(const MemberValues& message, SampledValues& sampled, Proposal& proposal) {
+    std::vector<std::string> lines;
+    lines.reserve(message.rows.size());
+    for (const auto& row : message.rows)
+        lines.emplace_back(JsonCursor(row.second).text().value_or(""));
+    const LogLayout layout = log_layout_of(lines);
+    const auto add = [&](const char* label, const std::string& expression) {
+        if (expression.empty()) return;
+        SampledField& field = sampled.fields.emplace_back(SampledField{label, message.path});
+        field.pattern = expression;
+        const TextPattern pattern(expression);
+        for (std::size_t at = 0; at < lines.size(); ++at) {
+            const std::optional<std::string_view> part = pattern.find(lines[at]);
+            if (!part) continue;
+            std::string quoted;
+            append_json_string(*part, quoted);
+            field.add(quoted, message.rows[at].first);
+        }
+    };
+    add("time", layout.time);
+    add("level", layout.level);
+    if (!layout.time.empty() && !layout.has_zone)
+        proposal.notes.emplace_back(
+            "the times of these lines name no zone. If they are not in UTC, give the column time a ZONE");
+    if (layout.has_only_clock)
+        proposal.notes.emplace_back(
+            "the times of these lines lack the day or the year, so the lines get their time of arrival. To keep their "
+            "own, add the whole date to the log's layout");
+}
+
 SampledValues sample_json(const Sample& sample, std::string_view text, Proposal& proposal) {
     MemberValues events;
     for (const std::string_view event : json_events(sample, text, proposal))
@@ -229,6 +268,8 @@ SampledValues sample_json(const Sample& sample, std::string_view text, Proposal&
     std::deque<MemberValues> open;
     std::ranges::move(members_within(events, sampled_members_max), std::back_inserter(open));
     SampledValues sampled;
+    if (sample.allows_match && open.size() == 1 && open[0].path[0].name == "message")
+        add_log_fields(open[0], sampled, proposal);
     while (!open.empty()) {
         const MemberValues member = std::move(open.front());
         open.pop_front();

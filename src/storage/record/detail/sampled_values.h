@@ -25,6 +25,7 @@ struct SampledField {
     std::unordered_map<std::string, std::size_t> places{};  // in `values`
     std::vector<std::string> first_rows{};
     FieldProfile profile{};  // of a table's field
+    std::string pattern{};   // whose matches the values are; "": they are the whole member
 
     void add(std::string_view text, std::int64_t row);
 };

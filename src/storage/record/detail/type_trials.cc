@@ -6,9 +6,11 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "record/detail/number_format.h"
+#include "record/detail/zone_abbreviations.h"
 #include "record/exact_number.h"
 #include "record/json.h"
 #include "record/json_string.h"
+#include "record/text_pattern.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 
@@ -60,10 +62,20 @@ bool names_time(const std::string& label) {
                          {"time", "timestamp", "ts", "date", "datetime", "day", "at", "created", "updated", "epoch"});
 }
 
-std::shared_ptr<const TimeRule> rule_of(const std::string& format) {
+std::shared_ptr<const TimeRule> rule_of(const std::string& format, const std::string& zone = {}) {
     if (format.empty()) return nullptr;
-    auto rule = TimeRule::make(format, "", "");
+    auto rule = TimeRule::make(format, zone, "");
     return rule ? std::move(rule).value() : nullptr;
+}
+
+// Returns the zone of the first abbreviation with which one of the times ends, or "".
+std::string abbreviated_zone(const std::vector<std::string>& texts) {
+    for (const std::string& text : texts) {
+        const std::string_view word = std::string_view(text).substr(text.rfind(' ') + 1);
+        for (const detail::ZoneAbbreviations& known : detail::zone_abbreviations)
+            if (word != "GMT" && (word == known.winter || word == known.summer)) return std::string(known.zone);
+    }
+    return {};
 }
 
 struct FormatFit {
@@ -72,16 +84,19 @@ struct FormatFit {
 };
 
 // Tries each of these ways to write a day, alone and with each way to write a time of day.
-FormatFit best_format(const std::vector<std::string>& texts, const std::vector<std::string>& days) {
+FormatFit best_format(const std::vector<std::string>& texts, const std::vector<std::string>& days,
+                      const std::string& zone) {
     FormatFit best;
     for (const std::string& day : days) {
-        for (const char* clock : {"", " %H:%M", " %H:%M:%S", " %H:%M:%S.%f", " %I:%M %p", " %I:%M:%S %p", " %I:%M%p",
-                                  ", %H:%M", ", %H:%M:%S", ", %I:%M %p", ", %I:%M:%S %p", " %H:%M:%S %z"}) {
-            const auto rule = rule_of(day + clock);
+        for (const char* clock :
+             {"", " %H:%M", " %H:%M:%S", " %H:%M:%S.%f", " %I:%M %p", " %I:%M:%S %p", " %I:%M%p", ", %H:%M",
+              ", %H:%M:%S", ", %I:%M %p", ", %I:%M:%S %p", " %H:%M:%S %z", " %H:%M:%S,%f"}) {
+            const std::string format = concat(day, clock, zone.empty() ? "" : " %Z");
+            const auto rule = rule_of(format, zone);
             if (!rule || !rule->read(texts[0])) continue;
             const auto read = static_cast<std::size_t>(std::ranges::count_if(
                 texts, [&rule](const std::string& text) { return rule->read(text).has_value(); }));
-            if (read > best.read) best = {day + clock, read};
+            if (read > best.read) best = {format, read};
         }
     }
     return best;
@@ -104,7 +119,7 @@ struct Shapes {
         if (text.size() > 2 * time_bytes_max || has_containers) return;
         const bool is_marked = !digits_of_formatted(text).empty();
         has_percent = has_percent || (is_marked && text.find('%') != text.npos);
-        has_money = has_money || (is_marked && text.find('%') == text.npos) || text.ends_with(')');
+        has_money = has_money || (shows_amount(text) && text.find('%') == text.npos) || text.ends_with(')');
         has_fractions = has_fractions || has_signed_exponent(text);
         const bool is_whole = text.find_first_of(".,") == text.npos;
         has_codes = has_codes ||
@@ -136,7 +151,7 @@ struct Shapes {
 // A schema with a column for each choice, and an event for each value that has a member for each of them.
 class Trials {
   public:
-    Trials(const SampledField& field, const SampledValues& sampled, const std::string& time_format)
+    Trials(const SampledField& field, const SampledValues& sampled, std::shared_ptr<const TimeRule> time_rule)
         : field_(field), table_(sampled.table) {
         using enum ColumnType;
         add("TEXT", text);
@@ -145,7 +160,7 @@ class Trials {
         add_decimal("DECIMAL");
         add("REAL FORMAT 'money'", real, NumberFormat::money);
         add("REAL FORMAT 'percent'", real, NumberFormat::percent);
-        add("TIMESTAMP", timestamp).time_rule = rule_of(time_format);
+        add("TIMESTAMP", timestamp).time_rule = std::move(time_rule);
         add("TIMESTAMP FORMAT 'excel'", timestamp).time_rule = rule_of("excel");
         add("BOOLEAN", boolean);
         add("JSON", json);
@@ -282,6 +297,25 @@ void check_meaning(const SampledField& field, bool is_table, bool has_doubtful_c
                            "in the future. If they are in the past, write the years with four digits"));
 }
 
+// Tells of values that may mean more than their type says: times in an unknown form, and date serials.
+void note_other_readings(const SampledField& field, const Trials& trials, bool is_table, const ProposedColumn& column,
+                         std::vector<std::string>& notes) {
+    static const TextPattern date(
+        R"(^\D{0,12}(\d+[-/. ]\w+[-/. ,]+\d+.{1,3}\d:\d\d|\d+[-/]\w+[-/]\d\d+$|\d+,? \d{4}\b.{0,5}\d:\d\d))");
+    if (trials.rows == 0) return;
+    const std::string first = plain_text(field.values[0].text, is_table);
+    const bool is_recent_serial = std::ranges::all_of(field.values, [](const SampledField::Value& value) {
+        const auto days = leading_number<double>(value.text);
+        return days >= 25'569 && days < 73'051;  // from 1970 to 2099
+    });
+    if (column.chosen == as_text && first.size() <= time_bytes_max && date.find(first))
+        notes.push_back(concat("column ", column.name, " is TEXT, although \"", first,
+                               "\" looks like a time. To read it as one, declare a TIMESTAMP with a FORMAT"));
+    if ((column.chosen == as_integer || column.chosen == as_real) && is_recent_serial && names_time(field.label))
+        notes.push_back(concat("column ", column.name, " has numbers such as ", first,
+                               ". If they are a spreadsheet's dates, declare it as TIMESTAMP FORMAT 'excel'"));
+}
+
 std::string date_in_words(std::int64_t ms) {
     constexpr std::string_view months = "JanFebMarAprMayJunJulAugSepOctNovDec";
     std::string day = format_rfc3339(ms);
@@ -320,6 +354,7 @@ TimeFormats time_formats_of(const SampledField& field, bool is_table) {
     }
     if (texts.empty()) return {};
     const std::string& first = texts[0];
+    const std::string zone = abbreviated_zone(texts);
     const auto read_freely = static_cast<std::size_t>(
         std::ranges::count_if(texts, [](const std::string& text) { return parse_time(text).has_value(); }));
     const std::size_t digits = first.find_first_not_of("0123456789");
@@ -330,7 +365,7 @@ TimeFormats time_formats_of(const SampledField& field, bool is_table) {
         if (mark != '/' && mark != '-' && mark != '.') return FormatFit();
         std::vector<std::string> days{concat(one, mark, other, mark, "%Y")};
         if (may_be_short) days.push_back(concat(one, mark, other, mark, "%y"));
-        return best_format(texts, days);
+        return best_format(texts, days, zone);
     };
     FormatFit day = in_order("%d", "%m"), month = in_order("%m", "%d");
     const std::size_t most = std::max(day.read, month.read);
@@ -340,22 +375,27 @@ TimeFormats time_formats_of(const SampledField& field, bool is_table) {
         const DateOrder order = day.read == month.read ? DateOrder::unknown
                                 : day.read == most     ? DateOrder::day_first
                                                        : DateOrder::month_first;
-        return {day.read == most ? day.format : month.format, month.read == most ? month.format : day.format, order,
-                first, most == texts.size()};
+        return {day.read == most ? day.format : month.format,
+                month.read == most ? month.format : day.format,
+                order,
+                first,
+                most == texts.size(),
+                zone};
     }
     if (read_freely == texts.size()) return {};
-    std::vector<std::string> days{"%d-%b-%y", "%d-%b-%Y",  "%d %b %Y", "%d %b %y",
-                                  "%b %d %Y", "%b %d, %Y", "%Y/%m/%d", "%Y-%m-%d"};
+    std::vector<std::string> days{"%d-%b-%y",  "%d-%b-%Y", "%d %b %Y", "%d %b %y", "%b %d %Y",
+                                  "%b %d, %Y", "%Y/%m/%d", "%Y-%m-%d", "%d/%b/%y", "%d/%b/%Y"};
     if (names_time(field.label)) days.emplace_back("%Y%m%d");
-    const FormatFit other = best_format(texts, days);
-    return other.read > read_freely ? TimeFormats{other.format, other.format, {}, {}} : TimeFormats();
+    const FormatFit other = best_format(texts, days, zone);
+    return other.read > read_freely ? TimeFormats{other.format, other.format, {}, {}, false, zone} : TimeFormats();
 }
 
 void try_types(const SampledField& field, const SampledValues& sampled, const TimeFormats& formats, DateOrder order,
                std::int64_t now_ms, ProposedColumn& column, std::vector<std::string>& notes) {
     const bool is_table = sampled.table.has_value();
     const std::string& format = order == DateOrder::month_first ? formats.month_first : formats.day_first;
-    Trials trials(field, sampled, format);
+    const auto rule = rule_of(format, formats.zone);
+    Trials trials(field, sampled, rule);
     trials.run();
     const auto stated = std::ranges::find(trials.choices, field.stated_type, &TypeChoice::type);
     const bool is_stated = stated != trials.choices.end() && stated->rejected == 0;
@@ -367,6 +407,12 @@ void try_types(const SampledField& field, const SampledValues& sampled, const Ti
                                " would reject ", people_count(trials.choices[nearly].rejected), " of its ",
                                people_count(trials.rows), " values, such as \"", trials.choices[nearly].first_rejected,
                                "\""));
+    else if (!is_stated)
+        note_other_readings(field, trials, is_table, column, notes);
+    if (column.chosen == as_time && !formats.zone.empty())
+        notes.push_back(concat("the times of column ", column.name, " end in an abbreviation, which is read as one of ",
+                               formats.zone, ". If it means another zone, change the ZONE"));
+    column.zone = formats.zone;
     const bool has_doubtful_century = format.find("%y") != format.npos && trials.latest_ms > now_ms + whole_day_ms;
     if (!is_stated) check_meaning(field, is_table, has_doubtful_century, column, notes);
     if (trials.shapes.has_microseconds) trials.choices[as_time].sql += "(6)";
@@ -375,7 +421,6 @@ void try_types(const SampledField& field, const SampledValues& sampled, const Ti
     column.values = trials.rows;
     if (trials.latest_ms > now_ms + usual_future_ms)
         column.future_days = (trials.latest_ms - now_ms) / whole_day_ms + 1;
-    const auto rule = rule_of(format);
     for (const std::string& value : field.first_rows) {
         const std::string text = plain_text(value, is_table);
         column.first_values.emplace_back(cut_utf8(text, shown_value_bytes));

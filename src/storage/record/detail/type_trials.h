@@ -16,6 +16,7 @@ struct TimeFormats {
     DateOrder order = DateOrder::unknown;  // the one that the values show
     std::string ordered_date;              // the first value, if it begins with a day or a month
     bool reads_all = false;
+    std::string zone{};  // that the abbreviation at the end of the times belongs to
 };
 TimeFormats time_formats_of(const SampledField& field, bool is_table);
 

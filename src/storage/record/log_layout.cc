@@ -1,0 +1,82 @@
+#include "record/log_layout.h"
+
+#include "base/concat.h"
+#include "record/detail/zone_abbreviations.h"
+#include "record/text_pattern.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+
+namespace weir::record {
+namespace {
+
+constexpr std::size_t log_lines_tried_max = 500, log_head_bytes = 200;
+
+constexpr auto log_times = std::to_array<std::string_view>({
+    R"(\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?)",                         // most loggers
+    R"(\d\d?[-/. ](?:\d\d|[A-Z][a-z]{2})[-/. ]\d{4}[ :]\d\d:\d\d:\d\d(?:[.,]\d+)?)",  // Tomcat, Redis and PHP
+    R"([A-Z][a-z]{2} [A-Z][a-z]{2} +\d+ \d\d:\d\d:\d\d(?:\.\d+)? \d{4})",             // Apache's error log
+});
+// What stands before the time: nothing, a mark such as "I, [" or "time=", or a level or an address.
+constexpr auto log_time_places = std::to_array<std::string_view>({"^", R"(^.{0,8}?\b)", R"(^.{0,32}?\b)"});
+
+constexpr auto log_levels = std::to_array<std::string_view>({
+    R"(\blevel=(\w+))",                                           // slog and logfmt
+    R"([\[:](debug|info|notice|warn|error|crit|alert|emerg)\])",  // nginx and Apache
+    R"(\b([A-Z]{3,9}\d?):  )",                                    // PostgreSQL
+    R"(\b(TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|SEVERE|CRITICAL|FATAL)\b)",
+});
+
+std::size_t matching_lines(const std::vector<std::string_view>& lines, const std::string& expression) {
+    const TextPattern pattern(expression);
+    return static_cast<std::size_t>(
+        std::ranges::count_if(lines, [&pattern](std::string_view line) { return pattern.find(line).has_value(); }));
+}
+
+// Adds the zone that follows the time in nearly all of the `count` lines. In fewer, it is a part of their messages.
+void add_log_time(const std::vector<std::string_view>& lines, const std::string& opened, std::size_t count,
+                  LogLayout& layout) {
+    std::vector<std::string> zones{R"((?:Z|[+-]\d\d:?\d\d))", R"( [+-]\d\d(?::?\d\d)?)", " (?:UTC|GMT)"};
+    for (const detail::ZoneAbbreviations& zone : detail::zone_abbreviations)
+        zones.push_back(concat(" (?:", zone.winter, "|", zone.summer, ")"));
+    const auto zone = std::ranges::find_if(zones, [&](const std::string& one) {
+        return matching_lines(lines, concat(opened, one, R"()\b)")) * 10 >= count * 9;
+    });
+    layout.has_zone = zone != zones.end();
+    layout.time = concat(opened, layout.has_zone ? *zone : "", ")");
+}
+
+}  // namespace
+
+LogLayout log_layout_of(const std::vector<std::string>& lines) {
+    std::vector<std::string_view> heads;
+    // They are taken from the whole sample, because a log may begin with a banner.
+    for (std::size_t at = 0; at < lines.size(); at += lines.size() / log_lines_tried_max + 1)
+        if (const std::string_view line = lines[at]; !line.empty() && line[0] != ' ' && line[0] != '\t')
+            heads.push_back(line.substr(0, std::min(line.find('\n'), log_head_bytes)));
+    const auto is_usual = [&heads](std::size_t count) { return count > 0 && count * 3 >= heads.size(); };
+    LogLayout layout;
+    std::string opened;
+    std::size_t most = 0;
+    for (const std::string_view place : log_time_places) {
+        for (const std::string_view time : log_times) {
+            const std::size_t count = matching_lines(heads, concat(place, "(", time, ")"));
+            if (count * 10 <= most * 11) continue;  // a few more may be times within messages
+            most = count;
+            opened = concat(place, "(", time);
+        }
+    }
+    if (is_usual(most)) add_log_time(heads, opened, most, layout);
+    layout.has_only_clock = layout.time.empty() && is_usual(matching_lines(heads, R"(^.{0,16}?(\d\d:\d\d:\d\d))"));
+    most = 0;
+    for (const std::string_view level : log_levels) {
+        const std::size_t count = matching_lines(heads, std::string(level));
+        if (!is_usual(count) || count <= most) continue;
+        most = count;
+        layout.level = level;
+    }
+    return layout;
+}
+
+}  // namespace weir::record

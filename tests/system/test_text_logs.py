@@ -1,0 +1,129 @@
+"""Lines of text get their own time and level, through columns with MATCH."""
+import json
+
+from harness import Server, wait_for
+
+# A line as each program writes it, its time in UTC, and its level.
+LAYOUTS = {
+    "spring": ("2026-03-05T09:15:00.123+01:00  WARN 71 --- [main] c.e.Shop : slow", "08:15:00.123", "WARN"),
+    "log4j": ("2026-03-05 08:15:00,123 [pool-1] ERROR shop.Cart - no INFO", "08:15:00.123", "ERROR"),
+    "python": ("2026-03-05 08:15:00,123 - shop - WARNING - low stock", "08:15:00.123", "WARNING"),
+    "level_first": ("INFO  2026-03-05 08:15:00.123 shop: due 2027-01-01 00:00:00", "08:15:00.123", "INFO"),
+    "go": ("2026/03/05 08:15:00 -12 degrees", "08:15:00.000", None),
+    "slog": ('time=2026-03-05T08:15:00.123Z level=INFO msg="no ERROR"', "08:15:00.123", "INFO"),
+    "rails": ("E, [2026-03-05T08:15:00.123000 #71] ERROR -- : failed", "08:15:00.123", "ERROR"),
+    "postgres": ("2026-03-05 09:15:00.123 CET [71] LOG:  checkpoint starting: time", "08:15:00.123", "LOG"),
+    "nginx": ("2026/03/05 08:15:00 [error] 71#71: *1 open() failed", "08:15:00.000", "error"),
+    "apache": ("[Thu Mar 05 08:15:00.123000 2026] [core:notice] [pid 71] AH00094", "08:15:00.123", "notice"),
+    "tomcat": ("05-Mar-2026 08:15:00.123 SEVERE [main] org.apache.Startup failed", "08:15:00.123", "SEVERE"),
+}
+
+
+def declare(server, stream, text, *options):
+    told = server.cli("produce", stream, "--declare", *options, input=text.encode())
+    assert told.returncode == 0, told.stderr
+    return told.stderr.decode()
+
+
+def test_text_logs_of_the_usual_layouts_get_their_time_and_level():
+    with Server() as server:
+        for name, (line, clock, level) in LAYOUTS.items():
+            other = line.replace("-12 degrees", "started")
+            declare(server, name, f"{line}\n\tat shop.Cart.add(Cart.java:7)\n{other}\n", "--multiline")
+            rows = server.sql(f"SELECT time, {'level' if level else 'NULL'}, message FROM {name} ORDER BY _offset")
+            want = [f"2026-03-05T{clock}Z", level]
+            assert rows == [[*want, line + "\n\tat shop.Cart.add(Cart.java:7)"], [*want, other]], (name, rows)
+
+
+def test_text_logs_keep_a_line_without_a_usable_time_at_its_arrival():
+    with Server() as server:
+        said = declare(server, "app", "2026-03-05 08:15:00 INFO a\n2026-03-05 09:15:00 ERROR b\n", "--multiline")
+        assert "name no zone" in said, said
+        server.sql("CREATE MATERIALIZED VIEW hours AS SELECT window_start, count(*) FROM TUMBLE(app, 1h) GROUP BY 1")
+        lines = ["2026-03-05 09:30:00 INFO c", "banner", "2026-13-45 08:15:00 INFO d", "2999-01-01 00:00:00 INFO e"]
+        status, answer = server.post("app", "".join(json.dumps({"message": line}) + "\n" for line in lines))
+        counts = {warning["code"]: warning["count"] for warning in answer["warnings"]}
+        assert (status, answer["accepted"], counts) == (200, 4, {"unreadable_time": 2, "future_time": 1}), answer
+        for _ in range(2):
+            assert server.sql("SELECT count(*) FROM app WHERE time = _append_time") == [[3]]
+            assert server.sql("SELECT * FROM hours ORDER BY 1 LIMIT 2") == [
+                ["2026-03-05T08:00:00.000Z", 1], ["2026-03-05T09:00:00.000Z", 2]]
+            server.kill()
+            server.start()
+
+
+def test_text_logs_say_when_their_times_are_not_used():
+    with Server() as server:
+        told = server.cli("produce", "plain", "--multiline", input=b"2026-03-05 08:15:00 INFO a\n")
+        assert b"has a time in its message" in told.stderr, told.stderr
+        said = declare(server, "clock", "08:15:00.123 [main] INFO  shop.Cart - a\n", "--multiline")
+        assert "lack the day or the year" in said and "EVENT TIME" not in said, said
+        assert server.sql("SELECT level FROM clock") == [["INFO"]]
+
+
+def test_text_logs_match_works_with_alter_delete_and_derived_streams():
+    with Server() as server:
+        server.sql("CREATE STREAM app (message TEXT, ms INTEGER FROM '$.message' MATCH 'took=(\\S+)')")
+        lines = ['by "Ann\\" took=12', 'by "Bob" took=30', 'by "Bob" took=long', "idle"]
+        answer = server.post("app", "".join(json.dumps({"message": line}) + "\n" for line in lines))[1]
+        assert (answer["accepted"], answer["errors"][0]["code"]) == (3, "wrong_type"), answer
+        server.sql("""ALTER STREAM app ADD COLUMN who TEXT FROM '$.message' MATCH 'by "([^"]*)"'""")
+        assert server.sql("SELECT who, ms FROM app ORDER BY ms NULLS LAST") == [["Ann\\", 12], ["Bob", 30], [None, None]]
+        server.sql("CREATE STREAM slow AS SELECT * FROM app WHERE ms > 20")
+        server.sql("INSERT INTO app (message) VALUES ('by \"Cy\" took=99')")
+        wait_for(lambda: server.sql("SELECT who FROM slow ORDER BY 1") == [["Bob"], ["Cy"]], "the derived stream")
+        server.sql("DELETE FROM app WHERE who = 'Bob' CASCADE")
+        assert server.sql("SELECT who FROM slow") == [["Cy"]]
+        assert server.sql("SELECT count(*) FROM sys.dead_letters") == [[0]]
+        for pattern, why in [("(a", "invalid"), ("a", "exactly one pair"), ("(a)(b)", "exactly one pair")]:
+            answer = server.sql_answer(f"CREATE STREAM bad (a TEXT FROM '$.m' MATCH '{pattern}')")
+            assert why in str(answer), answer
+
+
+def test_text_logs_are_unpacked_for_the_page():
+    with Server() as server:
+        log = b"2026-03-05 08:15:00 ERROR a\n\tat b\n"
+        body = server.request("POST", "/v1/unpack?log=true", log, {"Content-Type": "application/octet-stream"})[-1]
+        assert json.loads(body.splitlines()[1]) == {"message": "2026-03-05 08:15:00 ERROR a\n\tat b"}, body
+
+
+def test_declare_reads_exports_without_misreading_them():
+    with Server() as server:
+        def load(name, text):
+            return declare(server, name, text, "--format", "csv"), server.sql(f"SELECT * FROM {name} ORDER BY _offset")
+
+        assert load("jira", "key,rank,note\nT-1,0|a,x\nT-2,0|b\nT-3,0|c\nT-4,0|d,y\n")[1] == [
+            ["T-1", "0|a", "x"], ["T-2", "0|b", None], ["T-3", "0|c", None], ["T-4", "0|d", "y"]]
+        assert load("codes", "a,b,c,d\nR-1001,R101,PHP-123,R 5\nR-1002,R102,PHP-124,R7\n")[1] == [
+            ["R-1001", "R101", "PHP-123", 5.0], ["R-1002", "R102", "PHP-124", 7.0]]
+        assert load("times", "a,b\n22/Sep/25 9:26 AM,2026/03/25 3:15:07 PM EST\n")[1] == [
+            ["2025-09-22T09:26:00.000Z", "2026-03-25T20:15:07.000Z"]]
+        assert load("comments", "id,Comment,Comment,Comment\n7,a,b,c\n")[1] == [[7, "a", "b", "c"]]
+        assert load("rooms", "name,room\nAnn,R1\nBob,R2\nTotal,R3\n")[1][-1] == ["Total", "R3"]
+        assert "looks like a time" in load("odd", "n,due\n5,5 janv 2026 10:30\n")[0]
+        assert "If it holds units" in load("units", "speed,load\nm/s,kg\n1.5,2\n2.5,3\n")[0]
+        assert "FORMAT 'excel'" in load("serials", "order date,n\n46086,1\n46087,2\n")[0]
+
+
+def test_json_inside_a_string_gets_a_warning_with_a_way_to_read_it():
+    with Server() as server:
+        server.sql("CREATE STREAM hooks (body JSON)")
+        warning = server.post("hooks", json.dumps({"body": json.dumps({"member": "x"})}))[1]["warnings"][0]
+        assert warning["code"] == "json_in_string", warning
+        assert server.sql(f"SELECT {warning['message'].split('read it as ')[1]} FROM hooks") == [["x"]]
+
+
+def test_senders_get_a_time_a_level_and_one_stream_for_dated_indexes():
+    with Server() as server:
+        assert server.request("POST", "/write?db=points", b"cpu idle=1")[0] == 204
+        assert server.sql("SELECT count(*) FROM points WHERE event_time > now() - INTERVAL '1 day'") == [[1]]
+        records = [{"timeUnixNano": "1772698500000000000", "severityNumber": 17, "severityText": text}
+                   for text in ("ERROR", "error", "SEVERE")]
+        body = json.dumps({"resourceLogs": [{"scopeLogs": [{"logRecords": records}]}]})
+        assert server.request("POST", "/v1/logs", body, {"Content-Type": "application/json"})[0] == 200
+        assert server.sql("SELECT count(*) FROM otel_logs WHERE level = 'ERROR'") == [[3]]
+        server.sql('CREATE STREAM "old.2026.03.04" (n INTEGER)')
+        for index in ("app-2026.03.05.17", "app-2026.03.05.18", "fluentd.2026.03.05", "old.2026.03.05"):
+            assert server.request("POST", f"/es/{index}/_doc", '{"n":1}', {"Content-Type": "application/json"})[0] == 201
+        assert server.sql("SELECT name FROM sys.streams WHERE name NOT IN ('points', 'otel_logs') ORDER BY 1") == [
+            ["app"], ["fluentd"], ["old.2026.03.04"], ["old.2026.03.05"]]
