@@ -89,4 +89,7 @@ class ObjectMap : public SharedMap<NamedObject, ObjectOrder> {
 std::vector<std::pair<std::string_view, const CatalogObject*>> objects_of(const ObjectMap& all,
                                                                           const CatalogKind& kind);
 
+// As the time_zone of a dashboard: each viewer sees it in their own zone.
+inline constexpr std::string_view zone_of_viewer = "viewer";
+
 }  // namespace weir::apply

@@ -277,6 +277,8 @@ Status plan_projection(const sql::CreateStream& statement, const sql::FlowQuery&
         return {};
     }
     projection.columns = statement.schema.columns;
+    if (!statement.query->event_time.sql.empty()) projection.time_column = statement.schema.event_time;
+    projection.future_allowed_ms = statement.schema.future_allowed_ms();
     projection.checks_integers = expressions.semantics() >= 4;
     projection.is_token.resize(projection.columns.size());
     if (query.is_from_topic) return plan_from_topic(query, row, projection);
@@ -380,7 +382,8 @@ Status settle_columns(sql::CreateStream& statement, const record::Schema& source
         const sql::Placed bound = TRY(row.bind(item.value));
         const int plain = row.column_of(bound.sql);
         // An undeclared stream's event may have another time than its column says.
-        if (plain >= 0 && plain == source.event_time && !source.lenient && schema.event_time < 0)
+        if (plain >= 0 && plain == source.event_time && source.event_clock < 0 && !source.lenient &&
+            schema.event_time < 0)
             schema.event_time = static_cast<int>(schema.columns.size());
         schema.columns.push_back(item_column(item.name, bound, plain, row, query));
     }
@@ -426,6 +429,8 @@ bool have_one_layout(const record::Schema& a, const record::Schema& b) {
         take_whole_schema(bare.schema, source);
         bare.schema.columns = std::exchange(bare.schema, {}).columns;
         bare.schema.event_time = source.event_time;
+        bare.schema.event_clock = source.event_clock;
+        bare.schema.event_zone = source.event_zone;
         bare.schema.on_error = source.on_error;
         bare.schema.lenient = source.lenient;
         return sql::canonical(bare);
@@ -470,7 +475,8 @@ Status unite_columns(sql::CreateStream& statement, sql::FlowQuery& select, const
     for (std::size_t c = 0; c < select.items.size(); ++c) {
         const sql::Placed bound = TRY(row.bind(select.items[c].value));
         const int plain = row.column_of(bound.sql);
-        if (schema.event_time == static_cast<int>(c) && (plain < 0 || plain != source.event_time || source.lenient))
+        if (schema.event_time == static_cast<int>(c) &&
+            (plain < 0 || plain != source.event_time || source.event_clock >= 0 || source.lenient))
             schema.event_time = -1;
         if (sql::same_word(bound.sql, "NULL")) continue;
         const record::Column own = item_column(schema.columns[c].name, bound, plain, row, select);
@@ -489,7 +495,7 @@ Status unite_columns(sql::CreateStream& statement, sql::FlowQuery& select, const
 Result<record::Stream> settle_selects(sql::CreateStream& statement, const sql::FindStream& find) {
     sql::FlowQuery& query = *statement.query;
     record::Stream model = *TRY(source_of(query, find));
-    bool keeps_bytes = !statement.is_table;
+    bool keeps_bytes = !statement.is_table && query.event_time.sql.empty();
     for (const sql::FlowQuery* select : query.selects())
         keeps_bytes = keeps_bytes && select->is_whole_event() &&
                       !sql::has_earlier_defaults(TRY(source_of(*select, find))->schema) &&
@@ -548,7 +554,8 @@ Status keep_stated_columns(sql::CreateStream& statement, const record::Schema& s
     std::vector<record::Column>& columns = statement.schema.columns;
     const std::size_t count = stated.columns.size();
     if (statement.query->is_whole_event() && count < columns.size() &&
-        std::max(statement.schema.event_time, statement.schema.partition_by) < static_cast<int>(count))
+        std::max({statement.schema.event_time, statement.schema.event_clock, statement.schema.partition_by}) <
+            static_cast<int>(count))
         columns.resize(count);
     if (statement.query->is_whole_event()) TRY(keep_own_names(statement, stated));
     const auto is_same = [](const record::Column& a, const record::Column& b) {
@@ -567,6 +574,22 @@ std::vector<sql::FlowItem> extended_topic_items(const sql::CreateStream& table, 
             items.push_back({column.name, false, {sql::quoted_name(column.name)}});
     }
     return items;
+}
+
+Status take_own_event_time(sql::CreateStream& statement) {
+    sql::Placed& name = statement.query->event_time;
+    record::Schema& schema = statement.schema;
+    const std::int64_t position = sql::origin_of(name.places, 0);
+    schema.event_time = schema.column(name.sql);
+    if (schema.event_time < 0)
+        return refusal_at(position, "EVENT TIME needs a column of the SELECT, and ", name.sql, " is not one");
+    const record::Column& column = schema.columns[static_cast<std::size_t>(schema.event_time)];
+    if (column.written_type() != record::ColumnType::timestamp && column.subtype != record::Subtype::date)
+        return refusal_at(position, "EVENT TIME needs a TIMESTAMP or DATE column; ", column.name, " is ",
+                          column.declared_type(), ", so CAST it");
+    name.sql = column.name;
+    schema.delay_ms = std::exchange(statement.query->delay_ms, {}).value_or(schema.delay_ms);
+    return {};
 }
 
 Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement, const sql::CreateStream* present,
@@ -596,7 +619,8 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
     statement.schema.delay_ms = times.delay_ms;
     statement.schema.idle_after_ms = times.idle_after_ms;
     statement.schema.max_future_ms = times.max_future_ms;
-    if (model != nullptr && times.event_time < 0) statement.schema.event_time = -1;
+    if (model != nullptr && times.event_time < 0) statement.schema.event_time = statement.schema.event_clock = -1;
+    if (!query.event_time.sql.empty()) TRY(take_own_event_time(statement));
     statement.retain_ms = std::exchange(query.retain_ms, {}).value_or(model ? model->retain_ms : source.retain_ms);
     statement.retain_bytes = std::exchange(query.retain_bytes, {}).value_or(model ? model->retain_bytes : -1);
     if (replaces) query.from_now = present->query->from_now;

@@ -238,6 +238,7 @@ Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
             const auto create = sql::stored_view(object.statement);
             if (!create) return unreadable();
             known = {table.stream, object.statement, TRY(shape_of_view(create.value(), *table.stream))};
+            known.shape.buckets = buckets_of_view(create.value());
         }
         table.shape = known.shape;
         table.shape.name = object.name;
@@ -263,6 +264,18 @@ Result<sql::FindStream> CatalogReader::sources_of(const sql::CreateView& view) {
     return sql::FindStream([sources](std::string_view name) {
         const auto found = sources.find(lower_ascii(name));
         return found == sources.end() ? nullptr : found->second;
+    });
+}
+
+// Recurses as sources_of() does. A view that cannot be read only takes the labels of a chart away.
+std::vector<sql::TimeBucket> CatalogReader::buckets_of_view(const sql::CreateView& view) {
+    sql::TableShape shape;
+    return sql::view_buckets(view, [&](std::string_view name) -> const sql::TableShape* {
+        const auto object = object_where("name = ?1 COLLATE NOCASE", Value::of(name));
+        if (!object || !object.value() || !object.value()->is_view || sql::same_word(name, view.name)) return nullptr;
+        auto table = table_of(*object.value());
+        if (table) shape = std::move(table.value().shape);
+        return table ? &shape : nullptr;
     });
 }
 
@@ -487,11 +500,13 @@ Status CatalogReader::add_rows(const std::string& name, const TableColumns& colu
 }
 
 std::vector<QueryColumn> columns_of(const std::vector<store::ResultColumn>& columns,
-                                    const std::vector<std::string>& told_types) {
+                                    const std::vector<std::string>& told_types,
+                                    std::span<const sql::TimeBucket> buckets) {
     std::vector<QueryColumn> out;
     for (std::size_t i = 0; i < columns.size(); ++i) {
         const bool is_told = i < told_types.size() && !told_types[i].empty();
         out.push_back({columns[i].name, is_told ? told_types[i] : columns[i].declared_type});
+        if (i < buckets.size()) out.back().bucket = buckets[i];
     }
     return out;
 }

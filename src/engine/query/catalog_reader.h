@@ -128,6 +128,7 @@ class CatalogReader {
     Result<std::optional<Object>> object_where(const std::string& condition, store::Value parameter);
     Result<record::StreamPtr> stream_of(const Object& object);
     Result<Table> table_of(Object object);
+    std::vector<sql::TimeBucket> buckets_of_view(const sql::CreateView& view);
     Result<sql::TableShape> shape_of_view(const sql::CreateView& view, const record::Stream& stream);
     Result<sql::FindStream> sources_of(const sql::CreateView& view);
     Result<bool> is_in_scope(ObjectId id);
@@ -181,6 +182,7 @@ class CatalogReader {
 // A result's columns with their types: what the text told (RewrittenQuery::column_types) stands before what SQLite
 // knows.
 std::vector<QueryColumn> columns_of(const std::vector<store::ResultColumn>& columns,
-                                    const std::vector<std::string>& told_types);
+                                    const std::vector<std::string>& told_types,
+                                    std::span<const sql::TimeBucket> buckets = {});
 
 }  // namespace weir::query

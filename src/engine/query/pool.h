@@ -11,6 +11,7 @@
 #include "query/tables.h"
 #include "record/fingerprint.h"
 #include "sql/stream_scope.h"
+#include "sql/time_bucket.h"
 #include "store/value.h"
 
 #include <cstdint>
@@ -35,12 +36,16 @@ struct QueryRequest {
     sql::StreamScope scope = {};    // other streams do not exist for this query
     std::string leader = {};        // what system tables show as a stream's leader
     bool is_admin = false;          // of all streams: it may read sys.audit
+    // Another shard can read these two from format 6 on.
+    std::string time_zone = {};  // of the query (sql/binder/time_zone.h); empty: UTC
+    bool wants_buckets = false;  // in the result's columns
 };
 
 struct QueryColumn {
     std::string name;
     std::string
         type;  // "TEXT", "INTEGER", "REAL", "BOOLEAN", "TIMESTAMP", "JSON", "BLOB", "DECIMAL(12, 2)"; "": unknown
+    sql::TimeBucket bucket = {};
 };
 
 struct QuerySummary {

@@ -21,9 +21,9 @@ namespace {
 
 class BoundedSink final : public store::RowSink {
   public:
-    BoundedSink(ResultSink& sink, const std::vector<std::string>& types) : sink_(sink), types_(types) {}
+    BoundedSink(ResultSink& sink, const sql::RewrittenQuery& query) : sink_(sink), query_(query) {}
     bool columns(const std::vector<store::ResultColumn>& columns) override {
-        const std::vector<QueryColumn> told = columns_of(columns, types_);
+        const std::vector<QueryColumn> told = columns_of(columns, query_.column_types, query_.buckets);
         shown_ = ShownValues(told);
         return sink_.columns(told);
     }
@@ -39,7 +39,7 @@ class BoundedSink final : public store::RowSink {
 
   private:
     ResultSink& sink_;
-    const std::vector<std::string>& types_;
+    const sql::RewrittenQuery& query_;
     ShownValues shown_;
     std::size_t bytes_ = 0;
 };
@@ -80,7 +80,7 @@ class ViewPages final : public ShortReads {
         std::vector<store::Value> parameters;
         for (const OwnedValue& value : page.literals.empty() ? request.parameters : page.literals)
             parameters.push_back(borrow(value));
-        BoundedSink rows(sink, query.column_types);
+        BoundedSink rows(sink, query);
         const store::ReadLimits limits{.rows_max = request.rows_max, .steps_max = steps_max, .will_come_again = true};
         const bool is_cut = TRY(reader_->run(query.sql, parameters, limits, rows));
         if (!rows.is_whole) return Error{Errc::too_large, "the page has too many bytes"};

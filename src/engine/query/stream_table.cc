@@ -305,7 +305,7 @@ class StreamTable final : public store::TableSource {
 
     bool can_prune(int column, store::Comparison) const override {
         return column == index_of(hidden_partition) || column == index_of(hidden_offset) ||
-               column == parts_->stream->schema.event_time;
+               column == parts_->stream->schema.time_column();
     }
 
     std::vector<int> key() const override { return look_up_.key(); }
@@ -364,7 +364,7 @@ class StreamTable final : public store::TableSource {
         for (const store::Constraint& constraint : constraints) {
             if (constraint.column == index_of(hidden_partition)) partitions.narrow(constraint.op, constraint.value);
             if (constraint.column == index_of(hidden_offset)) plan.offsets.narrow(constraint.op, constraint.value);
-            if (constraint.column == parts_->stream->schema.event_time)
+            if (constraint.column == parts_->stream->schema.time_column())
                 plan.times.narrow(constraint.op, constraint.value);
         }
         const bool none = partitions.empty() || plan.offsets.empty() || plan.times.empty();

@@ -5,6 +5,7 @@
 #include "base/reason.h"
 #include "query/row_source.h"
 
+#include <algorithm>
 #include <bit>
 #include <cstring>
 
@@ -69,6 +70,15 @@ constexpr std::uint8_t real_with_digits = 16;  // in the place of a ValueType, f
 
 void result_columns_fields(auto& wire, auto& columns) {
     wire.list(columns, [&](auto& column) { wire(column.name, column.type); });
+}
+
+bool has_buckets(const std::vector<QueryColumn>& columns) {
+    return std::ranges::any_of(columns, [](const QueryColumn& column) { return !column.bucket.size.empty(); });
+}
+
+void bucket_fields(auto& wire, auto& columns) {
+    for (auto& column : columns)
+        wire(column.bucket.size, column.bucket.zone);
 }
 
 }  // namespace
@@ -165,13 +175,20 @@ Result<Hello> read_hello(std::string_view body) {
 }
 
 std::string query_frame(const QueryRequest& request) {
-    return frame_of(FrameType::query, [&](MessageWriter& out) { query_fields(out, request); });
+    return frame_of(FrameType::query, [&](MessageWriter& out) {
+        query_fields(out, request);
+        if (request.wants_buckets || !request.time_zone.empty()) out(request.time_zone, request.wants_buckets);
+    });
 }
 
 Result<QueryRequest> read_query(std::string_view body) {
     MessageReader in(body);
     QueryRequest request;
     query_fields(in, request);
+    if (in.goes_on()) {
+        in(request.time_zone, request.wants_buckets);
+        in.require(request.wants_buckets || !request.time_zone.empty());
+    }
     for (const TableRows& table : request.tables)
         in.require(!table.columns.empty());
     if (!in.is_whole()) return broken("query");
@@ -179,7 +196,10 @@ Result<QueryRequest> read_query(std::string_view body) {
 }
 
 std::string columns_frame(const std::vector<QueryColumn>& columns) {
-    return frame_of(FrameType::columns, [&](MessageWriter& out) { result_columns_fields(out, columns); });
+    return frame_of(FrameType::columns, [&](MessageWriter& out) {
+        result_columns_fields(out, columns);
+        if (has_buckets(columns)) bucket_fields(out, columns);
+    });
 }
 
 Result<std::vector<QueryColumn>> read_columns(std::string_view body) {
@@ -188,6 +208,10 @@ Result<std::vector<QueryColumn>> read_columns(std::string_view body) {
     in.require(count > 0 && count <= result_columns_max);
     std::vector<QueryColumn> columns;
     result_columns_fields(in, columns);
+    if (in.goes_on()) {
+        bucket_fields(in, columns);
+        in.require(has_buckets(columns));
+    }
     if (!in.is_whole()) return broken("list of columns");
     return columns;
 }

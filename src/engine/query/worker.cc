@@ -152,7 +152,8 @@ class HandedFile final : public store::SpillDisk {
 // Gathers rows into frames, and cuts those that are too large for one.
 class ChannelSink final : public store::RowSink {
   public:
-    ChannelSink(Channel& channel, const std::vector<std::string>& types) : channel_(channel), types_(types) {}
+    ChannelSink(Channel& channel, const std::vector<std::string>& types, std::span<const sql::TimeBucket> buckets = {})
+        : channel_(channel), types_(types), buckets_(buckets) {}
 
     bool columns(const std::vector<store::ResultColumn>& columns) override {
         std::size_t bytes = 0;
@@ -160,7 +161,7 @@ class ChannelSink final : public store::RowSink {
             bytes += column.name.size();
         if (bytes > column_names_bytes_max)
             return refuse("the names of the result's columns have more than 1 MiB together");
-        const std::vector<QueryColumn> told = columns_of(columns, types_);
+        const std::vector<QueryColumn> told = columns_of(columns, types_, buckets_);
         shown_ = ShownValues(told);
         repeated_rows_ = all_rows_;
         if (all_rows_ == 0) columns_ = columns_frame(told);
@@ -244,6 +245,7 @@ class ChannelSink final : public store::RowSink {
 
     Channel& channel_;
     const std::vector<std::string>& types_;
+    const std::span<const sql::TimeBucket> buckets_;
     ShownValues shown_;
     std::vector<bool> is_json_column_;
     std::string frame_;
@@ -445,7 +447,7 @@ class QueryWorker {
         if (explain) catalog_->explain_into(&notes);
         auto rewritten = sql::rewrite_query(
             explain ? explain->text : request.sql, [this](std::string_view name) { return catalog_->find(name); },
-            arguments_of(request.parameters));
+            arguments_of(request.parameters), request.time_zone);
         TRY(Status(catalog_->status()));
         const sql::RewrittenQuery query = TRY(std::move(rewritten));
         TRY(catalog_->add_tables(query.tables));
@@ -482,7 +484,8 @@ class QueryWorker {
         std::vector<store::Value> first_parameters = parameters;
         if (pushed) first_parameters.resize(sql::parameter_count(first_sql));
         TRY(catalog_->keep_joined_views(first_sql, first_parameters));
-        ChannelSink sink(channel_, query.column_types);
+        ChannelSink sink(channel_, query.column_types,
+                         std::span(query.buckets).first(request.wants_buckets ? query.buckets.size() : 0));
         store::ReadLimits read_limits{.deadline_us = deadline_us, .rows_max = request.rows_max};
         if (explain) {
             read_limits.deadline_us = std::min(deadline_us, clock_.monotonic_us() + explain_us_max);

@@ -267,6 +267,8 @@ bool same_column(const record::Column& a, const record::Column& b) {
 Status settle_time_rule(record::Column& column, const record::TimeRule* before, Format in_force) {
     using record::TimeRule;
     if (column.time_rule == nullptr) return {};
+    if (column.written_type() != record::ColumnType::timestamp)
+        TRY(require_format(in_force, Format::v6, "FORMAT of a " + column.declared_type()));
     const std::shared_ptr<const TimeRule> rule = column.time_rule;
     if (!rule->zone().empty() && !rule->names_table()) {
         if (before != nullptr && before->zone() == rule->zone())
@@ -359,6 +361,10 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
     if (statement.is_table || statement.query)
         TRY(require_format(in_force, Format::v3, statement.is_table ? "a table" : "a derived stream"));
     if (statement.query && statement.query->is_from_topic) TRY(require_format(in_force, Format::v5, "FROM TOPIC"));
+    if (statement.schema.event_time != statement.schema.time_column())
+        TRY(require_format(in_force, Format::v6, "a DATE or two columns as the EVENT TIME"));
+    if (statement.query && !statement.query->event_time.sql.empty())
+        TRY(require_format(in_force, Format::v6, "EVENT TIME behind a SELECT"));
     number_columns(statement.schema, present, statement.is_table);
     if (present != nullptr) TRY(keep_gained_paths(statement.schema, *present));
     statement.schema.revision = present != nullptr ? present->revision : 0;
@@ -584,8 +590,16 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
                           " is new and NOT NULL without a DEFAULT, so stored events would have no value");
     }
     if (!std::ranges::equal(from.primary_key, to.primary_key, is_same)) return refuse("a table keeps its key");
-    if (!is_same(old.event_time, now.event_time))
-        return refuse("EVENT TIME must remain " + name_of(old, old.event_time) + ", because windows depend on it");
+    const auto zone_of = [](const record::Schema& schema) {
+        return schema.event_zone ? schema.event_zone->zone() : "";
+    };
+    if (!is_same(old.event_time, now.event_time) || !is_same(old.event_clock, now.event_clock) ||
+        zone_of(old) != zone_of(now))
+        return refuse(concat("EVENT TIME must remain ",
+                             old.event_clock < 0 ? name_of(old, old.event_time) : event_time_text(old),
+                             ", because windows depend on it"));
+    if (from.query && to.query && from.query->event_time.sql.empty() != to.query->event_time.sql.empty())
+        return refuse("EVENT TIME cannot be added or removed, because windows depend on it");
     const bool has_new_key = !std::ranges::equal(old.dedup_key, now.dedup_key, is_same);
     if (has_new_key && now.dedup_key.empty())
         return refuse("DEDUP KEY must remain " + keys_of(old) + ", because clients that resend events rely on it");

@@ -52,7 +52,7 @@ Status rename_in_checks(CreateStream& stream, const std::string& from, const std
 std::string role_of(const CreateStream& stream, int column) {
     const record::Schema& schema = stream.schema;
     if (std::ranges::count(stream.primary_key, column) > 0) return "in the PRIMARY KEY";
-    if (column == schema.event_time) return "the EVENT TIME";
+    if (column == schema.event_time || column == schema.event_clock) return "the EVENT TIME";
     if (std::ranges::count(schema.dedup_key, column) > 0) return "in the DEDUP KEY";
     return column == schema.partition_by ? "the column of PARTITIONS ... BY" : "";
 }
@@ -72,7 +72,7 @@ Status drop_column(CreateStream& stream, int index, std::int64_t position) {
                 position,
                 concat("the CHECK of column ", other.name, " reads ", name, ": drop or change that CHECK first"),
                 Errc::conflict);
-    for (int* later : {&schema.event_time, &schema.partition_by})
+    for (int* later : {&schema.event_time, &schema.event_clock, &schema.partition_by})
         if (*later > index) --*later;
     for (std::vector<int>* key : {&schema.dedup_key, &stream.primary_key})
         for (int& later : *key)
@@ -379,7 +379,7 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
     if (!role.empty() && (change.kind == ChangeKind::drop || !reads_alike(before, column))) {
         const char* const advice =
             stream.is_table ? ", so it can only be renamed. To change it, create another table"
-            : index == schema.event_time || index == schema.partition_by
+            : index == schema.event_time || index == schema.event_clock || index == schema.partition_by
                 ? ", which decides how events are stored. To change it, create a second stream, INSERT the old events, "
                   "and SWAP the two"
                 : ". To change it, first use SET DEDUP KEY with other columns, such as a new one with the same FROM";

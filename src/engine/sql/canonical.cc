@@ -73,6 +73,12 @@ std::string column_text(const record::Column& column) {
     return out;
 }
 
+std::string event_time_text(const record::Schema& schema) {
+    if (schema.event_clock < 0) return column_names(schema, {schema.event_time});
+    return concat("(", column_names(schema, {schema.event_time, schema.event_clock}), ")",
+                  schema.event_zone ? " ZONE " + quote_string(schema.event_zone->zone()) : "");
+}
+
 std::string joins_text(const std::string& alias, const std::vector<Join>& joins) {
     std::string out = alias.empty() ? "" : " AS " + quoted_if_needed(alias);
     for (const Join& join : joins) {
@@ -108,6 +114,8 @@ std::string query_text(const FlowQuery& query) {
         out += (&key == query.primary_key.data() ? " PRIMARY KEY (" : ", ") + quoted_if_needed(key.sql);
     if (!query.primary_key.empty()) out += ")";
     if (!query.delete_when.sql.empty()) out += " DELETE WHEN " + query.delete_when.sql;
+    if (!query.event_time.sql.empty()) out += " EVENT TIME " + quoted_if_needed(query.event_time.sql);
+    if (query.delay_ms) out += " DELAY " + record::format_duration(*query.delay_ms);
     if (query.lateness_ms) out += " LATENESS " + record::format_duration(*query.lateness_ms);
     if (query.retain_ms) out += " RETAIN " + record::format_duration(*query.retain_ms);
     if (query.retain_bytes) out += " MAX " + format_size(*query.retain_bytes);
@@ -130,7 +138,7 @@ std::string canonical(const CreateStream& statement) {
     std::string times = concat(" DELAY ", record::format_duration(schema.delay_ms), " MAX FUTURE ",
                                record::format_duration(schema.max_future_ms));
     if (schema.idle_after_ms >= 0) times += " IDLE AFTER " + record::format_duration(schema.idle_after_ms);
-    if (schema.event_time >= 0) out += ", EVENT TIME " + column_names(schema, {schema.event_time}) + times;
+    if (schema.event_time >= 0) out += ", EVENT TIME " + event_time_text(schema) + times;
     if (!schema.dedup_key.empty())
         append_all(out, ", DEDUP KEY (", column_names(schema, schema.dedup_key), ") WITHIN ",
                    record::format_duration(schema.dedup_within_ms));

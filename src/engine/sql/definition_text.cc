@@ -131,6 +131,7 @@ std::string written_text(CreateStream stream, bool lists_columns) {
         for (const int key : stream.primary_key)
             stream.query->primary_key.push_back({schema.columns[static_cast<std::size_t>(key)].name, {}});
         stream.query->retain_ms = stream.retain_ms;
+        if (!stream.query->event_time.sql.empty()) stream.query->delay_ms = schema.delay_ms;
         if (stream.retain_bytes >= 0) stream.query->retain_bytes = stream.retain_bytes;
         schema.columns.clear();
     }

@@ -116,10 +116,13 @@ class StreamComparison {
         CreateStream changed = stored_;
         changed.primary_key = stored_indexes(wanted_.primary_key);
         changed.schema.event_time = stored_index(wanted_.schema.event_time);
+        changed.schema.event_clock = stored_index(wanted_.schema.event_clock);
+        changed.schema.event_zone = wanted_.schema.event_zone;
         changed.schema.partition_by = stored_index(wanted_.schema.partition_by);
         changed.schema.on_error = wanted_.schema.on_error;
         changed.schema.lenient = wanted_.schema.lenient;
         if (changed.primary_key != stored_.primary_key || changed.schema.event_time != stored_.schema.event_time ||
+            changed.schema.event_clock != stored_.schema.event_clock ||
             changed.schema.partition_by != stored_.schema.partition_by) {
             // It compares key columns by what they read, and two columns can read the same.
             for (std::size_t c = 0; c < changed.schema.columns.size(); ++c)
@@ -307,6 +310,7 @@ Result<Difference> difference(const CreateStream& stored, const CreateStream& wa
     CreateStream whole = wanted;
     if (wanted.query && wanted.schema.columns.empty()) whole.schema = stored.schema;
     if (wanted.query) {
+        whole.schema.delay_ms = wanted.query->delay_ms.value_or(whole.schema.delay_ms);
         whole.retain_ms = wanted.query->retain_ms.value_or(wanted.retain_ms);
         whole.retain_bytes = wanted.query->retain_bytes.value_or(wanted.retain_bytes);
     }

@@ -69,6 +69,8 @@ struct FlowQuery {
     std::optional<std::int64_t> retain_ms, retain_bytes;
     // FROM TOPIC. The items key_bytes and value_bytes are NULL, and only hold their places.
     bool is_from_topic = false;
+    Placed event_time;                     // the column of its own EVENT TIME; empty: events keep their source's time
+    std::optional<std::int64_t> delay_ms;  // behind that, as it was sent
 
     // SELECT * of the first stream, and nothing else: events keep their bytes.
     bool is_whole_event() const;

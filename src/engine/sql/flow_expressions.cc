@@ -97,6 +97,8 @@ bool cuts_microseconds(AggregateKind kind, std::string_view argument) {
 
 std::string aggregate_type(AggregateKind kind, const std::string& given, int semantics) {
     std::string argument = cuts_microseconds(kind, given) ? "TIMESTAMP" : given;
+    if (given == "TIME" && semantics >= 7 && (kind == AggregateKind::sum || kind == AggregateKind::avg))
+        argument = "INTERVAL";
     if (const auto digits =
             old_decimal_named(argument) ? old_decimal_named(argument) : record::DecimalType::named(argument)) {
         if (kind == AggregateKind::sum) return record::DecimalType{0, digits->scale}.name();
@@ -125,6 +127,7 @@ AggregateArguments aggregate_arguments(AggregateKind kind, std::string_view valu
         return {.order = sort_function(value_type, semantics).empty() ? "" : "weir_json_key"};
     const bool sums = kind == sum || kind == avg;
     if (!sums && kind < approx_quantile) return {};
+    if (sums && value_type == "TIME" && semantics >= 7) return {.convert = "weir_since_midnight"};
     if (cuts_microseconds(kind, value_type)) return {.convert = "weir_us_floor"};
     if (value_type == record::microseconds_type) return {};
     if (is_decimal_type(value_type)) return {.convert = sums ? "" : "weir_exact_real", .is_exact = sums};

@@ -61,7 +61,8 @@ std::string mask_fault(const CreateStream& stream, const Mask& mask, std::size_t
     const record::Column& column = stream.schema.columns[c];
     if (!overlaps(mask, path)) return {};
     const bool is_gone = mask.path.size() < path.size() || mask.kind == Mask::Kind::null;
-    if (static_cast<int>(c) == stream.schema.event_time) return "is the EVENT TIME, which cannot be masked";
+    if (static_cast<int>(c) == stream.schema.event_time || static_cast<int>(c) == stream.schema.event_clock)
+        return "is the EVENT TIME, which cannot be masked";
     if (is_key_column(stream, c) && (is_gone || mask.kind != Mask::Kind::hash))
         return "is part of a key, so its own path can only be masked AS HASH";
     if (mask.path.size() > path.size()) return {};

@@ -49,19 +49,19 @@ std::string shown_type(std::string_view type) {
     return std::string(type.ends_with('?') ? "" : type);
 }
 
-Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& find,
-                                     std::span<const Argument> arguments) {
+Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& find, std::span<const Argument> arguments,
+                                     std::string_view zone) {
     text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);  // what is missing is missing behind the last word
     const auto parsed = TRY(read_query(text, syntax::Grammar::weir));
     const std::optional<Placed> plain = TRY(restructure(text, parsed.tree, find));
     if (!plain) {
-        RewrittenQuery bound = TRY(binder::bind_query(parsed.tree, *parsed.root, find, arguments));
+        RewrittenQuery bound = TRY(binder::bind_query(parsed.tree, *parsed.root, find, arguments, zone));
         for (std::string& type : bound.column_types)
             type = shown_type(type);
         return bound;
     }
     // Once: nothing is left to restructure.
-    RewrittenQuery query = TRY(with_known_origin(rewrite_query(plain->sql, find, arguments), plain->places));
+    RewrittenQuery query = TRY(with_known_origin(rewrite_query(plain->sql, find, arguments, zone), plain->places));
     query.positions = through(query.positions, plain->places);
     return query;
 }
@@ -93,6 +93,7 @@ TableShape stream_shape(const std::string& name, const record::Schema& schema) {
         shape.columns.emplace_back(hidden.name, hidden.type);
     shape.hidden = hidden_columns.size();
     if (schema.event_time >= 0) shape.event_time = schema.columns[static_cast<std::size_t>(schema.event_time)].name;
+    if (schema.event_clock >= 0) shape.event_clock = schema.columns[static_cast<std::size_t>(schema.event_clock)].name;
     return shape;
 }
 

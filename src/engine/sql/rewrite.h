@@ -6,6 +6,7 @@
 #include "record/schema.h"
 #include "sql/places.h"
 #include "sql/statement.h"
+#include "sql/time_bucket.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -54,7 +55,9 @@ struct TableShape {
     std::vector<std::pair<std::string, std::string>> columns;  // name, type; hidden ones too
     std::size_t hidden = 0;       // so many of the last: found by their names, but neither by `*` nor by NATURAL JOIN
     std::string event_time = {};  // of a stream: the column of its EVENT TIME, if it has one
-    std::vector<std::string> key = {};  // of a table: the columns of its PRIMARY KEY
+    std::vector<std::string> key = {};     // of a table: the columns of its PRIMARY KEY
+    std::string event_clock = {};          // the TIME column, if `event_time` has only the day
+    std::vector<TimeBucket> buckets = {};  // of a view that a query reads: by column, or empty
     bool operator==(const TableShape&) const = default;
 };
 
@@ -91,6 +94,7 @@ struct RewrittenQuery {
     std::vector<Member> members;
     // Not 0: the text has so many parameters, but `sql` has literals for some. It numbers the rest, and may take fewer.
     std::size_t written_parameters = 0;
+    std::vector<TimeBucket> buckets;  // by result column; may be shorter than the result
 
     std::size_t user_position(std::size_t rewritten) const;
 };
@@ -106,9 +110,12 @@ using FindShape = std::function<const TableShape*(std::string_view name)>;
 
 // If the text parses, `find` is asked about each table in it. Errors: invalid_argument (syntax, not a read, a TIMESTAMP
 // compared with what is no time, ago() or bucket() of what is no duration), unsupported (a window outside of a view),
-// too_large.
+// too_large. `zone`: see binder/time_zone.h; empty: UTC.
 Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& find,
-                                     std::span<const Argument> arguments = {});
+                                     std::span<const Argument> arguments = {}, std::string_view zone = {});
+
+// Returns TableShape::buckets. `find` is asked for the views that it reads.
+std::vector<TimeBucket> view_buckets(const CreateView& view, const FindShape& find);
 
 // What an expression is used as.
 enum class Role : std::uint8_t {

@@ -18,6 +18,9 @@ Result<RowPlan> plan_rows(const CreateView& view, const FindStream& find, const 
 }
 
 Status check_time_column(const record::Stream& stream, const ViewWindow& window) {
+    if (stream.schema.has_event_days() && !window.zone.empty() && !same_word(window.zone, "UTC"))
+        return make_error(Errc::invalid_argument, "the EVENT TIME of ", stream.name,
+                          " is a DATE, which is the same in every zone: leave ZONE out");
     const int time = stream.schema.event_time;
     const std::string name = time < 0 ? "_append_time" : stream.schema.columns[static_cast<std::size_t>(time)].name;
     if (window.time_column.empty() || same_word(window.time_column, name)) return {};

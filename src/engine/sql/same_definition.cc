@@ -68,7 +68,8 @@ std::string clauses_of_flow(FlowQuery query) {
     for (Placed& key : query.primary_key)
         key.sql = lower_ascii(key.sql);
     query.delete_when = {};
-    query.retain_ms = query.retain_bytes = std::nullopt;
+    query.event_time.sql = lower_ascii(query.event_time.sql);
+    query.retain_ms = query.retain_bytes = query.delay_ms = std::nullopt;
     query.from_now = false;
     query.semantics = 0;
     query.printed.clear();

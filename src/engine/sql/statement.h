@@ -52,6 +52,8 @@ struct CreateStream {
 
 // The stream that a stored definition makes, without its id, version and time.
 record::Stream stream_of(const CreateStream& statement, std::string text);
+// What follows EVENT TIME, for a schema that has one: `ts`, or `(day, time) ZONE 'Europe/Berlin'`.
+std::string event_time_text(const record::Schema& schema);
 // A column that reads the member of its name; without a type it is ANY.
 record::Column member_column(const std::string& name, std::optional<record::ColumnType> type);
 
@@ -217,7 +219,8 @@ struct RebuildView {
 //      wait of all events in OVER. Needs format 5
 //   6  only for row views. Its expressions are those of 5. Its planner orders the joins, applies conditions early, and
 //      takes any join and subqueries in expressions. Needs format 5
-//   7  numbers from JSON equal text in every comparison, and a row view can join a stream in any form. Needs format 6
+//   7  numbers from JSON equal text in every comparison, and a row view can join a stream in any form. TIME has
+//      arithmetic. Needs format 6
 constexpr int view_semantics = 7;
 
 // CREATE VIEW: a query under a name.

@@ -169,7 +169,10 @@ void append_columns(std::string& out, const std::vector<query::QueryColumn>& col
         else if (column.type == record::microseconds_type)
             append_object(out, {{"name", column.name}, {"type", "TIMESTAMP"}, {"declared", column.type}});
         else
-            append_object(out, {{"name", column.name}, {"type", column.type}});
+            append_object(out, {{"name", column.name},
+                                {"type", column.type},
+                                JsonMember("bucket", column.bucket.size).only_if(!column.bucket.size.empty()),
+                                JsonMember("time_zone", column.bucket.zone).only_if(!column.bucket.zone.empty())});
     }
     out += ']';
 }

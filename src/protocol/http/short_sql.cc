@@ -52,7 +52,7 @@ Result<Answer> ShortSql::read(const Call& call) {
     auto parsed = read_sql_request(call.content_type, call.body, parameters.value());
     if (!parsed) return not_here;
     SqlRequest& request = parsed.value();
-    if (request.format == ResultFormat::parquet) return not_here;
+    if (request.format == ResultFormat::parquet || !request.time_zone.empty()) return not_here;
     // A key that asks for more than it may is refused where other statements are.
     const bool asks_for_more =
         request.rows_max > limits::sql_rows_default || request.timeout_ms > limits::sql_timeout_ms_default;

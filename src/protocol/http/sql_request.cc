@@ -7,6 +7,7 @@
 #include "record/exact_number.h"
 #include "record/json.h"
 #include "record/json_look_up.h"
+#include "record/time_math.h"
 
 #include <algorithm>
 #include <array>
@@ -60,6 +61,11 @@ Result<std::int64_t> positive(std::string_view text, const std::string& name, st
     return std::min(*value, max);
 }
 
+Result<std::string> zone_named(const std::string& name) {
+    TRY(record::LocalClock::of(name, record::sql_zone_table));
+    return lower_ascii(name) == "utc" ? "" : name;
+}
+
 Status read_json(std::string_view body, SqlRequest& out) {
     const Json json = TRY(
         read_json_object(body,
@@ -85,9 +91,12 @@ Status read_json(std::string_view body, SqlRequest& out) {
         } else if (name == "require_current") {
             if (!value.is_boolean()) return bad_input("require_current is true or false");
             out.requires_current = value.get<bool>();
+        } else if (name == "time_zone") {
+            if (!value.is_string()) return bad_input("time_zone must be a string: \"Europe/Berlin\"");
+            out.time_zone = TRY(zone_named(value.get_ref<const std::string&>()));
         } else {
             return bad_input("unknown member " + name.substr(0, 100) +
-                             "; known are query, params, min_index, timeout_ms, max_rows, require_current");
+                             "; known are query, params, min_index, timeout_ms, max_rows, require_current, time_zone");
         }
     }
     if (!json.contains("query")) return bad_input("member query is missing");
@@ -133,6 +142,8 @@ Result<SqlRequest> read_sql_request(std::string_view content_type, std::string_v
             out.format = *format;
         } else if (name == "require_current") {
             out.requires_current |= TRY(flag_parameter(url, name));
+        } else if (name == "time_zone") {
+            out.time_zone = TRY(zone_named(std::string(value)));
         } else if (name == "min_index" && !is_json) {
             out.min_index = TRY(parse_min_index(value));
         } else if (name == "timeout_ms" && !is_json) {

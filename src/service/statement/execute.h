@@ -63,7 +63,9 @@ struct Request {
     const query::TableRows* table = nullptr;  // a SELECT may read it besides the others
     // A query fails if what it reads has a worse health, and warns if that is not current. Nothing: it does neither.
     std::optional<catalog::Health> worst_health = catalog::Health::stopped;
-    bool hides_causes = false;  // it is told only the health and its time, as a limited key is
+    bool hides_causes = false;    // it is told only the health and its time, as a limited key is
+    std::string query_zone = {};  // of what the statement reads (sql/binder/time_zone.h); empty: UTC
+    bool wants_buckets = false;   // see query::QueryColumn
 
     std::int64_t deadline_us() const { return arrived_us + timeout_ms * 1000; }
 };

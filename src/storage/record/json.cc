@@ -403,6 +403,9 @@ struct JsonDecoder::State {
     void decode_array(const char* at, const char* end, bool utf8_checked);
     void take_line(const char* begin, const char* end, std::uint32_t index, bool utf8_checked);
     void take_event(const char* begin, const char* end, std::uint32_t index);
+    // These read the event time from the column `at`. The second moves it on to the column of the time of day.
+    Read read_timestamp(int at, std::int64_t& ms);
+    Read read_day_and_clock(int& at, std::int64_t& ms);
     bool take_time(const char* begin, const char* end, std::uint32_t index, std::int64_t& time_ms);
     bool take_columns(const char* begin, const char* end, std::uint32_t index, std::size_t row, std::int64_t time_ms);
     void take_key(std::size_t row);
@@ -699,6 +702,37 @@ void JsonDecoder::State::take_event(const char* begin, const char* end, std::uin
     if (pause != nullptr && out.columns.rows % events_a_turn == 0) pause();
 }
 
+Read JsonDecoder::State::read_timestamp(int at, std::int64_t& ms) {
+    const Column& column = call.schema->columns[static_cast<std::size_t>(at)];
+    const auto read_time = column.has_microseconds() ? detail::read_microseconds : detail::read_time;
+    const Read read =
+        read_time(column.time_rule.get(), token(static_cast<std::size_t>(at)), call.out->reader, scratch, ms);
+    if (column.has_microseconds()) ms = floor_milliseconds(ms);
+    return read;
+}
+
+Read JsonDecoder::State::read_day_and_clock(int& at, std::int64_t& ms) {
+    const Schema& schema = *call.schema;
+    std::string text;
+    const auto append = [&] {
+        const auto c = static_cast<std::size_t>(at);
+        Cell cell;
+        return detail::read_value(scanner.plan().column(c), token(c), call.out->reader, text, scratch, cell);
+    };
+    const bool is_date = schema.columns[static_cast<std::size_t>(at)].subtype == Subtype::date;
+    if (const Read read = is_date ? append() : read_timestamp(at, ms); read != Read::value) return read;
+    if (!is_date) text = date_of_text(format_rfc3339(ms)).value_or("");
+    if (text.empty()) return Read::wrong_type;
+    if (schema.event_clock >= 0) {
+        at = schema.event_clock;
+        text += ' ';
+        if (const Read read = append(); read != Read::value) return read;
+    }
+    const std::optional<std::int64_t> time = schema.event_zone ? schema.event_zone->read(text) : parse_time(text);
+    ms = time.value_or(0);
+    return time ? Read::value : Read::wrong_type;
+}
+
 bool JsonDecoder::State::take_time(const char* begin, const char* end, std::uint32_t index, std::int64_t& time_ms) {
     const Schema& schema = *call.schema;
     if (schema.event_time < 0) return true;
@@ -709,23 +743,22 @@ bool JsonDecoder::State::take_time(const char* begin, const char* end, std::uint
     // A line of a log is worth keeping even without its time.
     const bool is_matched = column.source == ColumnSource::match;
     if (column.source != ColumnSource::timestamp && !borrows_time) {
-        const Token& t = token(static_cast<std::size_t>(schema.event_time));
-        const auto read_time = column.has_microseconds() ? detail::read_microseconds : detail::read_time;
-        const Read read = read_time(column.time_rule.get(), t, call.out->reader, scratch, ms);
-        if (column.has_microseconds()) ms = floor_milliseconds(ms);
+        int at = schema.event_time;  // the column that was read last
+        const Read read = schema.time_column() >= 0 ? read_timestamp(at, ms) : read_day_and_clock(at, ms);
         if (read != Read::value && (call.forgives() || is_matched)) {
             if (read != Read::null || is_matched) time_ms = event_time_unreadable;
             return true;
         }
         if (read != Read::value) {
-            reject(begin, end, index, Reject::bad_event_time, schema.event_time,
-                   read == Read::null ? detail::absent_message(column, "the EVENT TIME is", t)
-                                      : detail::wrong_type_message(column, t));
+            const auto c = static_cast<std::size_t>(at);
+            reject(begin, end, index, Reject::bad_event_time, at,
+                   read == Read::null ? detail::absent_message(schema.columns[c], "the EVENT TIME is", token(c))
+                                      : detail::wrong_type_message(schema.columns[c], token(c)));
             return false;
         }
     }
     if (ms > call.now_ms && static_cast<std::uint64_t>(ms) - static_cast<std::uint64_t>(call.now_ms) >
-                                static_cast<std::uint64_t>(std::max<std::int64_t>(schema.max_future_ms, 0))) {
+                                static_cast<std::uint64_t>(schema.future_allowed_ms())) {
         if (call.forgives() || borrows_time || is_matched) {  // mostly a local time without its offset
             time_ms = event_time_ahead;
             return true;
@@ -743,9 +776,10 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
     const Schema& schema = *call.schema;
     ColumnBatch& batch = call.out->columns;
     const bool is_tombstone = call.record.is_tombstone();
+    const int time_column = schema.time_column();
     for (std::size_t c = 0; c < schema.columns.size(); ++c) {
         const PlannedColumn& planned_column = scanner.plan().column(c);
-        const bool is_event_time = static_cast<int>(c) == schema.event_time;
+        const bool is_event_time = static_cast<int>(c) == time_column;
         if (is_event_time && !is_stamped(time_ms)) {
             Cell cell{time_in_column(schema.columns[c], time_ms), {}};  // take_time() has read the milliseconds
             if (schema.columns[c].has_microseconds() && planned_column.source != ColumnSource::timestamp &&
@@ -952,7 +986,7 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
         else
             column.number.push_back(0);
         const bool is_of_value = planned_column.source == ColumnSource::value;
-        if (static_cast<int>(c) == schema.event_time && (event.is_tombstone() || planned_column.match)) {
+        if (static_cast<int>(c) == schema.time_column() && (event.is_tombstone() || planned_column.match)) {
             // The record has the time that the door found, or else the time of arrival, but only in milliseconds.
             Cell time{time_in_column(schema.columns[c], event.time_ms), {}}, exact;
             if (schema.columns[c].has_microseconds() && planned_column.match &&
@@ -969,7 +1003,8 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
                                              out.bytes, scratch, cell)
                                 : parts.read(schema.columns[c], planned_column, event, out.bytes, cell);
         // A time that the door found too far ahead counts as none.
-        if ((schema.lenient || schema.keeps_all()) && static_cast<int>(c) == schema.event_time && read == Read::value &&
+        if ((schema.lenient || schema.keeps_all()) && static_cast<int>(c) == schema.time_column() &&
+            read == Read::value &&
             (schema.columns[c].has_microseconds() ? floor_milliseconds(cell.number) : cell.number) != event.time_ms)
             read = Read::wrong_type;
         if (read == Read::value)

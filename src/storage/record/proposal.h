@@ -31,7 +31,9 @@ struct Sample {
     std::string stream{};
     std::vector<Column> present{};  // the columns that the stream has already
     std::int64_t now_ms = 0;
-    bool allows_match = true;  // the format in force has MATCH
+    bool has_format_6 = true;  // so a column may have MATCH, and a DATE a FORMAT or the event time
+    bool wants_dates = false;  // a column of days becomes a DATE, and not a TIMESTAMP
+    std::string time_zone{};   // of times without an offset; empty: UTC
 };
 
 struct TypeChoice {
@@ -55,6 +57,7 @@ struct ProposedColumn {
     std::string pattern{};                    // of MATCH; "": it reads the whole member
     std::string zone{};                       // that the abbreviations in its times belong to
     bool is_unique = false;                   // each row has a value of its own
+    std::string time_format{};                // by which a TIMESTAMP would read it
 };
 
 struct Proposal {
@@ -68,6 +71,7 @@ struct Proposal {
     std::string
         ordered_date;  // a date that begins with its day or its month; without `date_order`, nothing tells which
     std::optional<std::size_t> event_time, id;  // in `columns`
+    std::optional<std::size_t> event_clock;     // the time of day, if `event_time` has only the day
     std::vector<std::string> notes;
 };
 

@@ -70,6 +70,12 @@ std::string_view on_error_name(OnError on_error) {
     return on_error == OnError::reject ? "REJECT" : "DEAD LETTER";
 }
 
+std::int64_t Schema::future_allowed_ms() const {
+    constexpr std::int64_t offset_ms_max = 14LL * 3'600'000;
+    return std::clamp<std::int64_t>(max_future_ms, 0, INT64_MAX - offset_ms_max) +
+           (has_event_days() ? offset_ms_max : 0);
+}
+
 bool Schema::reads_only_value() const {
     return std::ranges::all_of(columns, [](const Column& c) { return c.source == ColumnSource::value; });
 }

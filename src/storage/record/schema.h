@@ -181,6 +181,20 @@ struct Schema {
     // How often ALTER has changed or dropped columns. What was derived under another revision is outdated.
     std::uint32_t revision = 0;
     std::uint32_t last_number = 0;  // the highest that a column has had
+    // EVENT TIME (day, time) ZONE 'x': `event_time` is the day's column, and this is the TIME column. -1: there is
+    // none.
+    int event_clock = -1;
+    std::shared_ptr<const TimeRule> event_zone = {};  // null: UTC
+
+    // Returns the TIMESTAMP column whose value is the event time, or -1. A column that has only its day is not one.
+    int time_column() const {
+        if (event_time < 0 || event_clock >= 0) return -1;
+        return columns[static_cast<std::size_t>(event_time)].subtype == Subtype::date ? -1 : event_time;
+    }
+    // Says whether the events have only a day, which counts as midnight UTC.
+    bool has_event_days() const { return event_time >= 0 && event_clock < 0 && time_column() < 0; }
+    // Returns `max_future_ms`, and for days also the 14 hours by which a day can begin earlier than in UTC.
+    std::int64_t future_allowed_ms() const;
 
     bool keeps_all() const { return on_error == OnError::keep; }
     bool reads_only_value() const;

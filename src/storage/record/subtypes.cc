@@ -7,6 +7,7 @@
 #include "record/detail/number_format.h"
 #include "record/time.h"
 #include "record/time_math.h"
+#include "record/time_rule.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -59,6 +60,42 @@ std::optional<std::string> time_of_day_of_text(std::string_view text) {
     time.erase(time.find_last_not_of('0') + 1);
     if (time.back() == '.') time.pop_back();
     return time;
+}
+
+std::optional<std::string> date_of_text(std::string_view text, const TimeRule* format) {
+    if (format == nullptr) return date_of_text(text);
+    if (const std::optional<std::int64_t> ms = format->read(text)) return date_of_text(format_rfc3339(*ms));
+    return text.size() == 10 && text[4] == '-' ? date_of_text(text) : std::nullopt;
+}
+
+std::optional<std::string> time_of_day_of_text(std::string_view text, const TimeRule* format) {
+    if (const std::optional<std::int64_t> ms = format == nullptr ? std::nullopt : format->read(text))
+        return time_of_day_at(microseconds_of(text, *ms));
+    // Beside FORMAT '%I:%M %p', 1:08 has lost its half of the day.
+    return format == nullptr || text.size() >= 8 ? time_of_day_of_text(text) : std::nullopt;
+}
+
+std::optional<std::string> time_of_day_of_literal(std::string_view text) {
+    text = trimmed(text);
+    const std::string half = lower_ascii(text.substr(std::max<std::size_t>(text.size(), 2) - 2));
+    if (half != "am" && half != "pm") return time_of_day_of_text(text);
+    std::optional<std::string> time = time_of_day_of_text(trimmed(text.substr(0, text.size() - 2)));
+    const int hour = time ? leading_number<int>(*time) : 0;
+    if (!time || hour > 12) return std::nullopt;
+    return time->replace(0, 2, std::to_string(100 + hour % 12 + (half == "pm" ? 12 : 0)).substr(1));
+}
+
+std::string time_of_day_at(std::int64_t us) {
+    constexpr std::int64_t whole_day_us = 86'400'000'000;
+    const std::string time = format_microseconds((us % whole_day_us + whole_day_us) % whole_day_us);
+    return time_of_day_of_text(std::string_view(time).substr(11, time.size() - 12)).value_or("");
+}
+
+std::int64_t microseconds_since_midnight(std::string_view time_of_day) {
+    const auto part = [time_of_day](std::size_t at) { return leading_number<std::int64_t>(time_of_day.substr(at)); };
+    std::string fraction(time_of_day.substr(std::min<std::size_t>(time_of_day.size(), 9)));
+    fraction.resize(6, '0');
+    return (part(0) * 3600 + part(3) * 60 + part(6)) * 1'000'000 + leading_number<std::int64_t>(fraction);
 }
 
 std::optional<std::string> uuid_of_text(std::string_view text) {

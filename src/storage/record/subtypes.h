@@ -14,6 +14,15 @@ namespace weir::record {
 std::optional<std::string> date_of_text(std::string_view text);
 // "09:05:00" from "9:05". A fraction of up to nine digits stays, without its last zeros.
 std::optional<std::string> time_of_day_of_text(std::string_view text);
+// The same for a column's FORMAT, if it has one. Such a column also takes what SQL writes: 2026-03-01 and 09:05:00.
+std::optional<std::string> date_of_text(std::string_view text, const TimeRule* format);
+std::optional<std::string> time_of_day_of_text(std::string_view text, const TimeRule* format);
+// For text in SQL, which may also end with AM or PM.
+std::optional<std::string> time_of_day_of_literal(std::string_view text);
+// Returns the time of day of microseconds since 1970.
+std::string time_of_day_at(std::int64_t us);
+// Returns the microseconds since midnight of a time of day as it is held.
+std::int64_t microseconds_since_midnight(std::string_view time_of_day);
 // A UUID in lower case with its hyphens, from either case, with or without hyphens and braces.
 std::optional<std::string> uuid_of_text(std::string_view text);
 

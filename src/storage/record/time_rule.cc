@@ -245,6 +245,17 @@ Result<std::shared_ptr<const TimeRule>> TimeRule::make(std::string format, const
     return std::shared_ptr<const TimeRule>(std::move(rule));
 }
 
+Result<std::shared_ptr<const TimeRule>> TimeRule::make_for_time_of_day(const std::string& format) {
+    auto rule = std::make_shared<TimeRule>();
+    rule->steps_ = TRY(expanded("%F " + format));
+    rule->format_ = format;
+    rule->is_time_of_day_ = true;
+    const auto has = [&rule](std::string_view letter) { return rule->steps_.find(letter) != std::string::npos; };
+    if ((!has("%H") && !has("%I")) || has("%z") || has("%Z") || !rule->format_fault().empty())
+        return bad("the FORMAT of a TIME has the hour, and no day or zone, such as '%I:%M %p'");
+    return std::shared_ptr<const TimeRule>(std::move(rule));
+}
+
 std::string_view TimeRule::newest_table() {
     return Zone::newest_table();
 }
@@ -284,7 +295,8 @@ std::optional<std::int64_t> TimeRule::read(std::string_view text, ReaderVersion 
     if (is_date_serial()) {
         time = read_serial(text, serial_epoch_days_);
     } else if (!steps_.empty()) {
-        Reader steps(steps_, text, is_strict);
+        const std::string on_first_day = is_time_of_day_ ? concat("1970-01-01 ", text) : std::string();
+        Reader steps(steps_, is_time_of_day_ ? std::string_view(on_first_day) : text, is_strict);
         time = steps.read(!zones_.empty());
         if (time && !time->offset_ms && !steps.abbreviation().empty()) {
             if (abbreviations_ != nullptr)

@@ -36,6 +36,8 @@ class TimeRule {
     // with; empty: the same. Errors: invalid_argument, says what is wrong with which of them.
     static Result<std::shared_ptr<const TimeRule>> make(std::string format, const std::string& zone, std::string table,
                                                         const std::string& first_table = {});
+    // For the FORMAT of a TIME. read() gives a time on the first day of 1970. Errors: invalid_argument.
+    static Result<std::shared_ptr<const TimeRule>> make_for_time_of_day(const std::string& format);
     static std::string_view newest_table();
     static constexpr std::string_view format_2_table = "2025b";  // the only one that older programs have
 
@@ -57,7 +59,7 @@ class TimeRule {
 
   private:
     std::string format_, steps_, zone_name_, table_, first_table_;  // steps_: the format without shorthands
-    bool names_table_ = false;
+    bool names_table_ = false, is_time_of_day_ = false;
     std::int64_t serial_epoch_days_ = 0;              // the day that has the serial 0, since 1970
     std::vector<std::shared_ptr<const Zone>> zones_;  // by each table from the first one on
     std::shared_ptr<const Zone> abbreviations_;       // if the format has %Z

@@ -25,8 +25,17 @@
 //   weir_us_of_seconds(x)        as to_timestamp(x), with six digits of the second
 //   weir_us_part(field, t)       the 'epoch' or the 'second'. weir_us_duration_part(field, ms) is that of a difference
 //   weir_us_text(t), weir_us_add(a, b), weir_us_subtract(a, b)
+//
+// SEMANTICS 7 adds those of TIME, which is held as text. What is not a time of day gives NULL and a warning.
+//
+//   weir_time_of_day(x)          CAST: from a time of day, or from a time by the rules of weir_timestamp(x)
+//   weir_time_of_day_add(t, ms)  wraps around at midnight
+//   weir_since_midnight(t)       whole milliseconds
+//
+// Only queries have weir_with_offset(x, zone), which gives text that is a time without an offset that of the zone.
 #include "base/utf8.h"
 #include "record/calendar.h"
+#include "record/session_zone.h"
 #include "record/subtypes.h"
 #include "record/time.h"
 #include "record/time_math.h"
@@ -308,7 +317,59 @@ void add_microseconds(sqlite3_context* context, int count, sqlite3_value** argum
         sqlite3_result_int64(context, us);
 }
 
+std::optional<std::string> time_of_day_argument(sqlite3_context* context, sqlite3_value* argument) {
+    const Value value = value_of(argument);
+    if (value.type != ValueType::text) {
+        const std::optional<std::int64_t> ms = time_by_size(value);
+        return ms && record::is_calendar_time(*ms) ? std::optional(record::time_of_day_at(*ms * 1000)) : std::nullopt;
+    }
+    if (auto time = record::time_of_day_of_literal(unquoted(value.text))) return time;
+    if (const auto us = record::parse_microseconds(unquoted(value.text))) return record::time_of_day_at(*us);
+    warn(context, Warnings::Kind::time, value.text);
+    return std::nullopt;
+}
+
+void cast_to_time_of_day(sqlite3_context* context, int, sqlite3_value** arguments) {
+    if (const auto time = time_of_day_argument(context, arguments[0])) give_string(context, *time);
+}
+
+void add_to_time_of_day(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const auto time = time_of_day_argument(context, arguments[0]);
+    const auto us = rounded_ms(std::fmod(sqlite3_value_double(arguments[1]), 86'400'000) * 1000);
+    if (time && us) give_string(context, record::time_of_day_at(record::microseconds_since_midnight(*time) + *us));
+}
+
+void time_since_midnight(sqlite3_context* context, int, sqlite3_value** arguments) {
+    if (const auto time = time_of_day_argument(context, arguments[0]))
+        sqlite3_result_int64(context, record::microseconds_since_midnight(*time) / 1000);
+}
+
+void add_zone_offset(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value value = value_of(arguments[0]);
+    if (value.type != ValueType::text) return sqlite3_result_value(context, arguments[0]);
+    const auto zone = compiled_argument<record::SessionZone>(
+        context, arguments, 1, [](std::string_view name) { return record::SessionZone::of(std::string(name)); });
+    if (zone == nullptr) return;
+    if (const auto time = zone->with_offset(unquoted(value.text))) return give_string(context, *time);
+    sqlite3_result_value(context, arguments[0]);
+}
+
 }  // namespace
+
+Status register_time_of_day_functions(sqlite3* db, Warnings* warnings) {
+    const ScalarFunction functions[] = {
+        {"weir_since_midnight", 1, time_since_midnight},
+        {"weir_time_of_day", 1, cast_to_time_of_day},
+        {"weir_time_of_day_add", 2, add_to_time_of_day},
+    };
+    return register_scalars(db, functions, warnings);
+}
+
+Status register_query_zone_functions(sqlite3* db) {
+    const ScalarFunction functions[] = {{"weir_with_offset", 2, add_zone_offset}};
+    return register_scalars(db, functions, nullptr);
+}
 
 Status register_microsecond_functions(sqlite3* db, Warnings* warnings, bool bad_time_is_null) {
     const ScalarFunction functions[] = {

@@ -334,6 +334,7 @@ constexpr Function all[] = {
     {"weir_right", of(text, integer), to_text, since_3},
     {"weir_seconds", of(value), to_any, since_3},
     {"weir_shown_time", of(value), to_text, since_3},
+    {"weir_since_midnight", of(value), to_interval, since_7},
     {"weir_span", of(number, number), to_text, never},
     {"weir_span_months", of(value), to_integer, never},
     {"weir_span_rest", of(value), to_integer, never},
@@ -341,6 +342,8 @@ constexpr Function all[] = {
     {"weir_strftime", of(value, value), to_text, since_3},
     {"weir_sum", of(value), to_numeric, never, "", "", aggregate},
     {"weir_time", of(value), to_first},
+    {"weir_time_of_day", of(text), to_time_of_day, since_7},
+    {"weir_time_of_day_add", of(value, value), to_time_of_day, since_7},
     {"weir_time_text", of(value), to_first, since_3},
     {"weir_timestamp", of(value), to_time, since_3},
     {"weir_total", of(value), to_real, never, "", "", aggregate},
@@ -358,6 +361,7 @@ constexpr Function all[] = {
     {"weir_us_text", of(value), to_text, since_5},
     {"weir_us_try", of(value), to_microseconds, since_5},
     {"weir_utc", of(timestamp, text), to_time, since_3},
+    {"weir_with_offset", of(value, text), to_first, never},
     {"weir_uuid", of(text), to_text, since_5},
 };
 

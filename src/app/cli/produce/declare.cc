@@ -53,6 +53,8 @@ Result<SentSample> sample_to_send(const Declaration& wanted, EventInput& input, 
     sample.query = concat("?cut=", is_cut ? "true" : "false", beginning.types.empty() ? "" : "&types=true",
                           wanted.follows ? "&follow=true" : "", "&date_order=", wanted.date_order,
                           "&text_column=", options.names_file ? file_member : "", sample.query);
+    if (wanted.wants_dates) sample.query += "&dates=true";
+    if (!wanted.time_zone.empty()) sample.query += "&time_zone=" + percent_encoded(wanted.time_zone);
     return sample;
 }
 

@@ -18,6 +18,8 @@ struct Declaration {
     bool has_more = false;   // other files or lines follow the input
     bool follows = false;
     bool dry_run = false;  // the statement is only printed
+    bool wants_dates = false;
+    std::string time_zone = {};  // of times without an offset; "": UTC
 };
 
 // Returns an exit code if the command ends here, and has then said why. A stream that exists stays as it is. `options`

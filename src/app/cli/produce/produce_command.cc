@@ -17,11 +17,11 @@ namespace {
 struct ProduceWords {
     ProduceOptions options;
     std::string input_format, encoding, separator, decimal_mark, state_dir, retry_for = "30s";
-    std::string each, sheet, date_order;
+    std::string each, sheet, date_order, time_zone;
     std::vector<std::string> files;
     std::int64_t title_rows = -1, in_flight = 8;
     bool has_header = false, has_no_header = false, follow = false;
-    bool declare = false, multiline = false, name_file = false;
+    bool declare = false, dates = false, multiline = false, name_file = false;
 };
 
 // Takes "Records" for "$.Records".
@@ -43,6 +43,8 @@ Status check_combination(const ProduceWords& words, EventFormat format) {
         return refuse("--encoding, --separator and --decimal are only for text");
     if (!words.date_order.empty() && (!words.declare || (words.date_order != "dmy" && words.date_order != "mdy")))
         return refuse("--date-order takes dmy or mdy, and needs --declare");
+    if ((words.dates || !words.time_zone.empty()) && !words.declare)
+        return refuse("--dates and --time-zone need --declare");
     return {};
 }
 
@@ -95,7 +97,7 @@ Result<Exit> do_follow(const Call& call, const ProduceWords& words, const Server
         const std::string file = first_file_of(words.files);
         EventInput first = TRY(EventInput::open({file.empty() ? "/dev/null" : file}, input));
         Client client(server);
-        const Declaration wanted{options.stream, words.date_order, true, true};
+        const Declaration wanted{options.stream, words.date_order, true, true, false, words.dates, words.time_zone};
         if (const auto ended = declare_stream_for(call.console, client, wanted, first, input)) return *ended;
     }
     os::StopSignals stop = TRY(os::StopSignals::take());
@@ -133,7 +135,8 @@ Result<Exit> do_produce(const Call& call, const ProduceWords& words, const Serve
     if (reading.format == EventFormat::parquet && !reading.names_file) tell_partition_folder(call.console, files);
     if (words.declare) {
         Client client(server);
-        const Declaration wanted{options.stream, words.date_order, files.size() > 1, false, options.dry_run};
+        const Declaration wanted{options.stream,  words.date_order, files.size() > 1, false,
+                                 options.dry_run, words.dates,      words.time_zone};
         if (const auto ended = declare_stream_for(call.console, client, wanted, input, reading)) return *ended;
     }
     if (is_table(reading.format)) {
@@ -169,6 +172,8 @@ void declare_produce(Command& weir) {
                    "ndjson (any JSON), csv, parquet, xlsx, combined (access log) or raw; default: by name");
     produce.flag("--declare", &words.declare, "create the stream with columns that fit; --dry-run only prints its SQL");
     produce.option("--date-order", &words.date_order, "ORDER", "for --declare: dmy or mdy, if 3/5/2026 could be both");
+    produce.flag("--dates", &words.dates, "for --declare: make days a DATE and times of day a TIME");
+    produce.option("--time-zone", &words.time_zone, "ZONE", "for --declare: the zone of times without an offset");
     produce.option("--each", &words.each, "PATH", "JSON: the array whose elements are the events, such as '$.Records'");
     produce.flag("--multiline", &words.multiline, "lines of text: make one event of a message and its stack trace");
     produce.flag("--name-file", &words.name_file, "add the file's path to each event, as source_file");

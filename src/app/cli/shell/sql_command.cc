@@ -194,6 +194,7 @@ std::string sql_request(const std::string& statement, const SqlOptions& options)
     if (options.timeout_ms > 0) request["timeout_ms"] = options.timeout_ms;
     if (options.rows_max > 0) request["max_rows"] = options.rows_max;
     if (options.requires_current) request["require_current"] = true;
+    if (!options.time_zone.empty()) request["time_zone"] = options.time_zone;
     return to_text(request);
 }
 
@@ -273,6 +274,7 @@ void add_query_limits(Command& command, SqlOptions& options, std::string& timeou
     command.option("--timeout", &timeout, "TIME", "time limit, such as 30s; default 10s");
     command.option("--max-rows", &options.rows_max, "N", "maximum number of rows; default 10000").between(1, 0x1p40);
     command.flag("--require-current", &options.requires_current, "fail instead of warning if the rows are not current");
+    command.option("--time-zone", &options.time_zone, "ZONE", "for days and hours, such as Europe/Berlin; default UTC");
 }
 
 void declare_sql(Command& weir) {

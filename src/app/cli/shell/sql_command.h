@@ -21,11 +21,12 @@ struct SqlOptions {
     std::int64_t timeout_ms = 0;  // 0: the server's default
     std::int64_t rows_max = 0;    // 0: the server's default
     bool requires_current = false;
+    std::string time_zone{};  // "": UTC
 };
 
 struct Asking;
 struct Command;
-// --timeout, --max-rows and --require-current.
+// --timeout, --max-rows, --require-current and --time-zone.
 void add_query_limits(Command& command, SqlOptions& options, std::string& timeout);
 
 // A syntax error in a script, if a statement before it would change something. Then none of the script is sent.

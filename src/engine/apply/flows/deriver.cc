@@ -5,6 +5,9 @@
 #include "os/thread.h"
 #include "record/json_string.h"
 #include "record/registered_schemas.h"
+#include "record/subtypes.h"
+#include "record/time.h"
+#include "record/time_math.h"
 
 #include <algorithm>
 #include <utility>
@@ -104,9 +107,39 @@ class Projection {
         }
         if (!plan_.keeps_bytes) events_ += '}';
         ends_.push_back(events_.size());
+        if (plan_.time_column >= 0) times_.push_back(own_time(i));
         const std::size_t written = events_.size() - before;
         bytes_ += (written == 0 ? origin.value.size() : written) + origin.key.size() + origin.headers.size();
         is_too_much_ = ends_.size() > events_max || bytes_ > bytes_max || written > limits::event_bytes_max;
+    }
+
+    std::optional<std::int64_t> own_time(std::size_t i) {
+        const auto c = static_cast<std::size_t>(plan_.time_column);
+        const store::Value value = values_.at(i, c);
+        std::optional<std::int64_t> ms;
+        if (value.type == store::ValueType::text) ms = record::parse_time(value.text);
+        if (value.type == store::ValueType::integer)
+            ms = plan_.columns[c].has_microseconds() ? record::floor_milliseconds(value.integer) : value.integer;
+        return ms && record::is_calendar_time(*ms) ? ms : std::nullopt;
+    }
+
+    // One time far in the future would close all windows of the views that read this stream.
+    Status check_times(const record::Record& origin, DerivedLog& log) {
+        for (const std::optional<std::int64_t>& ms : times_) {
+            if (ms && *ms - log.append_ms() <= plan_.future_allowed_ms) continue;
+            const std::string& name = plan_.columns[static_cast<std::size_t>(plan_.time_column)].name;
+            ends_.clear();
+            if (!ms)
+                return log.add_dead_letter(
+                    origin,
+                    concat("column ", name, " is the EVENT TIME, and it is NULL; give it a value with coalesce()"),
+                    record::Reject::bad_event_time, name);
+            return log.add_dead_letter(origin,
+                                       concat("column ", name, " is the EVENT TIME, and ", record::format_rfc3339(*ms),
+                                              " is too far in the future; if it is right, raise MAX FUTURE"),
+                                       record::Reject::future_event_time, name);
+        }
+        return {};
     }
 
     // Writes key_bytes, value_bytes or _deleted of a table FROM TOPIC. False: column `v` is none of them.
@@ -130,18 +163,22 @@ class Projection {
             TRY(log.add_dead_letter(origin,
                                     "this event would give more than 10000 events, more than 16 MiB, or an event "
                                     "of more than 10 MB"));
+        } else {
+            TRY(check_times(origin, log));
         }
-        std::size_t begin = 0;
+        record::Record timed = origin;
+        std::size_t begin = 0, next_time = 0;
         for (const std::size_t end : ends_) {
+            if (!times_.empty()) timed.timestamp_ms = times_[next_time++].value_or(0);
             const std::string_view event = std::string_view(events_).substr(begin, end - begin);
-            TRY(event.empty()
-                    ? log.add(plan_.first_partition + partition, origin, origin.value, origin.reader)
-                    : log.add(plan_.first_partition + partition, origin, event, record::ReaderVersion::third));
+            TRY(event.empty() ? log.add(plan_.first_partition + partition, origin, origin.value, origin.reader)
+                              : log.add(plan_.first_partition + partition, timed, event, record::ReaderVersion::third));
             begin = end;
         }
         events_.clear();
         if (events_.capacity() > limits::mib) events_.shrink_to_fit();
         ends_.clear();
+        times_.clear();
         bytes_ = 0;
         is_too_much_ = false;
         return {};
@@ -155,6 +192,7 @@ class Projection {
     // What the present origin has given so far.
     std::string events_, decoded_;
     std::vector<std::size_t> ends_;
+    std::vector<std::optional<std::int64_t>> times_;  // with an EVENT TIME of its own
     std::size_t bytes_ = 0;
     bool is_too_much_ = false;
     std::string overflowed_;  // the name of an INTEGER column

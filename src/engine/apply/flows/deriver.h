@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "record/batch.h"
+#include "record/json.h"
 #include "stream/event_operator.h"
 #include "stream/operator.h"
 
@@ -43,11 +44,14 @@ class DerivedLog {
     DerivedLog(std::int64_t append_ms, EndOffset end_offset, OnBatch on_batch)
         : append_ms_(append_ms), end_offset_(std::move(end_offset)), on_batch_(std::move(on_batch)) {}
 
+    std::int64_t append_ms() const { return append_ms_; }
+
     // With the time, key and headers of `origin`. Errors, here and below: those of on_batch; corrupt.
     Status add(PartitionNo partition, const record::Record& origin, std::string_view value,
                record::ReaderVersion reader);
-    // `origin` would have given too much.
-    Status add_dead_letter(const record::Record& origin, std::string_view message);
+    // `origin` would have given too much, or an event without a valid time in `column`.
+    Status add_dead_letter(const record::Record& origin, std::string_view message,
+                           record::Reject reason = record::Reject::too_large, std::string_view column = {});
     Status end_batches();
 
   private:

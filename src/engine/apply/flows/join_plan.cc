@@ -79,11 +79,14 @@ class StreamJoinPlanner {
                                   "without a partner, write LEFT JOIN ... WHERE its key IS NULL");
         if (join_.is_asof) return refusal_at(join_.position, join_.name + " is a stream, and ASOF needs a table");
         for (const std::size_t side : {stream::left_side, stream::right_side}) {
-            if (plan_.sides[side].schema.event_time >= 0) continue;
+            if (plan_.sides[side].schema.time_column() >= 0) continue;
             const bool is_left = side == stream::left_side;
-            return refusal_at(is_left ? query_.stream_position : join_.position,
-                              "a join of two streams compares their event times, and " +
-                                  (is_left ? query_.stream : join_.name) + " has no EVENT TIME");
+            return refusal_at(
+                is_left ? query_.stream_position : join_.position,
+                "a join of two streams compares their event times, and " + (is_left ? query_.stream : join_.name) +
+                    (plan_.sides[side].schema.event_time < 0
+                         ? " has no EVENT TIME"
+                         : " has a day as its EVENT TIME: derive a stream whose EVENT TIME is a TIMESTAMP"));
         }
         return {};
     }

@@ -138,6 +138,8 @@ class OverPlanner {
     Status check_order(const sql::OverCall& written) const {
         const int time = row_.schema().event_time;
         if (time < 0) return refusal("OVER follows event time, and this stream has no EVENT TIME");
+        if (row_.schema().time_column() < 0)
+            return refusal("OVER needs one TIMESTAMP column as the EVENT TIME: derive a stream that has one");
         if (row_.column_of(TRY(row_.bind(written.order)).sql) == time) return {};
         return refusal(
             concat("OVER in a derived stream needs ORDER BY ", row_.own_name(static_cast<std::size_t>(time)),

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/utf8.h"
 #include "record/time.h"
+#include "record/time_math.h"
 #include "sql/statement.h"
 
 #include <algorithm>
@@ -123,6 +124,7 @@ Status check_dashboard(const ObjectBody& body) {
     TRY(demand_that(body[3].empty() || (range_ms >= range_ms_min && range_ms <= range_ms_max),
                     "range must be a duration from 1s to 3650d"));
     if (!body[4].empty()) TRY(check_variables(json_or_discarded<Json>(body[4])));
+    if (!body[5].empty() && body[5] != zone_of_viewer) TRY(record::LocalClock::of(body[5], record::sql_zone_table));
     if (!body[1].empty()) TRY(check_cells("columns", json_or_discarded<Json>(body[1]), grid_columns_max));
     const Json tiles = json_or_discarded<Json>(body[2]);
     TRY(demand_that(tiles.is_array(), "tiles must be an array"));
@@ -148,7 +150,8 @@ CatalogKinds dashboard_kinds() {
                          {.name = "columns", .bytes_max = 8, .is_json = true},
                          {.name = "tiles", .bytes_max = 128 * limits::kib, .is_required = true, .is_json = true},
                          {.name = "range", .bytes_max = 16, .since = Format::v4},
-                         {.name = "variables", .bytes_max = 32 * limits::kib, .is_json = true, .since = Format::v4}},
+                         {.name = "variables", .bytes_max = 32 * limits::kib, .is_json = true, .since = Format::v4},
+                         {.name = "time_zone", .bytes_max = 64, .since = Format::v6}},
              .count_max = 200,
              .bytes_max = 8 * limits::mib,
              .check = check_dashboard},

@@ -111,10 +111,31 @@ Value Translator::moved(const Value& time, Op op, const Value& interval) {
     return made(clock.empty() ? day : concat("(", day, clock, ")"), Type::timestamptz);
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): time_arithmetic() gets no time of day from here
+Value Translator::time_of_day_arithmetic(const Expr& expr, Value left, Value right) {
+    if (expr.op != Op::subtract && expr.op != Op::divide && left.type == Type::time) std::swap(left, right);
+    if (right.type == Type::unknown && expr.op == Op::subtract) right = convert(right, Type::time);
+    if (left.type == Type::unknown && expr.op != Op::multiply)
+        left = convert(left, expr.op == Op::add ? Type::interval : Type::time);
+    const bool moves_it =
+        expr.op == Op::add ? category_of(left.type) == 'T' : expr.op == Op::subtract && category_of(right.type) == 'T';
+    for (Value* side : {&left, &right}) {
+        if (side->type == Type::time)
+            *side = made(concat("CAST(", side->sql, " AS TIME)"), Type::time);
+        else if (moves_it && has_months(*side))
+            *side = made(concat("(", rest_of(as_span(*side)), " * INTERVAL '1 ms')"), Type::interval);
+    }
+    if (moves_it) return made(fill("($1 $2 $3)", {left.sql, tree_.tokens[expr.token].text, right.sql}), Type::time);
+    for (Value* side : {&left, &right})
+        if (side->type == Type::time) *side = made(concat("CAST(", side->sql, " AS INTERVAL)"), Type::interval);
+    return time_arithmetic(expr, left, right);
+}
+
 Value Translator::time_arithmetic(const Expr& expr, Value left, Value right) {
     const std::string_view mark = tree_.tokens[expr.token].text;
     const auto of = [mark](const std::string& a, const std::string& b) { return fill("($1 $2 $3)", {a, mark, b}); };
     const auto is_interval = [](const Value& value) { return category_of(value.type) == 'T'; };
+    if (left.type == Type::time || right.type == Type::time) return time_of_day_arithmetic(expr, left, right);
     if ((expr.op == Op::multiply && !is_interval(left)) ||
         (expr.op == Op::add && !is_moment(left.type) && is_moment(right.type)))
         std::swap(left, right);

@@ -330,6 +330,7 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
     const std::string& name = expr.text;
     // What the clock shows. Our engine takes that for a time in UTC.
     const auto wall = [this](const Value& time) {
+        if (time.type == Type::time) return "CAST(" + time.sql + " AS TIME)";
         return time.type == Type::interval ? time.sql : coerce(time, Type::timestamp).sql;
     };
     if (args.empty() && (name == "localtimestamp" || name == "localtime"))

@@ -497,7 +497,9 @@ Value Translator::pattern(const Expr& expr, Values args) {
 }
 
 Value Translator::arithmetic(const Expr& expr, Value left, Value right) {
-    const auto is_timely = [](const Value& value) { return is_moment(value.type) || category_of(value.type) == 'T'; };
+    const auto is_timely = [](const Value& value) {
+        return is_moment(value.type) || category_of(value.type) == 'T' || value.type == Type::time;
+    };
     if (is_timely(left) || is_timely(right)) return time_arithmetic(expr, std::move(left), std::move(right));
     if (left.type == Type::unknown && right.type == Type::unknown) left = convert(left, Type::numeric);
     for (const Value* side : {&left, &right})

@@ -232,6 +232,7 @@ class Translator {
     static std::string if_found(const std::vector<Field>& row, const std::string& sql);
 
     // calendar.cc
+    Value time_of_day_arithmetic(const Expr& expr, Value left, Value right);
     Value time_arithmetic(const Expr& expr, Value left, Value right);
     Value moved(const Value& time, syntax::Op op, const Value& interval);
     Value with_places(Value value, std::size_t places);  // a time or an interval, rounded to so many of the second

@@ -77,7 +77,7 @@ BlockReader::BlockReader(StreamTableParts parts, std::vector<store::SourceColumn
         keys_.emplace_back(is_looked_up(keys_.size()) ? "" : columns_[member.column].name, member.path, member.is_truth,
                            member.is_json);
     for (const Bound& bound : bounds_) {
-        if (static_cast<int>(bound.input) != parts_.stream->schema.event_time || bound.lets_nulls_pass) continue;
+        if (static_cast<int>(bound.input) != parts_.stream->schema.time_column() || bound.lets_nulls_pass) continue;
         const bool has_equal = (bound.orders & order_bit(0)) != 0;
         if ((bound.orders & order_bit(-1)) == 0)
             times_.narrow(has_equal ? store::Comparison::ge : store::Comparison::gt, bound.constant);
@@ -243,7 +243,7 @@ Status BlockReader::load_from_log(Block& block, const std::function<Status()>& g
             ++end;
         const LogRange range{block.stretch.partition, from + rows[next], from + rows[end - 1] + 1, times_.least,
                              times_.greatest};
-        const auto scan = TRY(scan_log(*table, parts_.stream->schema.event_time, used, range));
+        const auto scan = TRY(scan_log(*table, parts_.stream->schema.time_column(), used, range));
         for (std::size_t read = 0; TRY(scan->next()); ++read) {
             if (read % 256 == 0) TRY(go_on());
             const std::int64_t row = scan->column(static_cast<int>(offset_)).integer - from;

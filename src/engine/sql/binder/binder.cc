@@ -11,6 +11,8 @@
 #include "sql/binder/microseconds.h"
 #include "sql/binder/scope.h"
 #include "sql/binder/steps.h"
+#include "sql/binder/time_of_day.h"
+#include "sql/binder/time_zone.h"
 #include "sql/tokens.h"
 #include "types/functions.h"
 
@@ -112,6 +114,11 @@ struct Outputs {
             columns[c].type = values[c]->type;
         }
     }
+    std::vector<TimeBucket> buckets() const {
+        std::vector<TimeBucket> all(values.size());
+        std::ranges::transform(std::span(columns).first(values.size()), all.begin(), &Column::bucket);
+        return all;
+    }
     void add(Column column, Node* value) {
         columns.push_back(std::move(column));
         if (is_whole) values.push_back(value);
@@ -132,8 +139,9 @@ struct Common {
 
 class Binder {
   public:
-    Binder(const syntax::Tree& tree, int semantics, const FindShape* find, std::span<const Argument> arguments = {})
-        : tree_(tree), typed_(tree, semantics, find != nullptr, arguments), find_(find) {}
+    Binder(const syntax::Tree& tree, int semantics, const FindShape* find, std::span<const Argument> arguments = {},
+           std::string_view zone = {})
+        : tree_(tree), typed_(tree, semantics, find != nullptr, arguments, zone), find_(find) {}
 
     Result<RewrittenQuery> statement(const Query& whole) {
         Node* all = typed_.part({0, whole.span.last});
@@ -149,7 +157,15 @@ class Binder {
             if (expr.kind == Kind::parameter && typed_.has_spelled_parameters())
                 out_.written_parameters = std::max<std::size_t>(out_.written_parameters, expr.number);
         if (whole.span.first == 0) out_.column_types = std::move(shown_);
+        if (whole.span.first == 0) out_.buckets = outputs.buckets();
         return std::move(out_);
+    }
+
+    std::vector<TimeBucket> buckets_of(const Query& whole) {
+        is_view_ = true;
+        Outputs outputs;
+        query(whole, nullptr, outputs);
+        return outputs.buckets();
     }
 
     Result<BoundExpression> one_expression(const Expr& expr, const TableShape& shape, Role role) {
@@ -303,6 +319,8 @@ class Binder {
         if (!converts_) return;
         if (typed_.semantics() >= 3) {
             make_plain(typed_, node);
+            apply_time_zone(typed_, node);
+            convert_times_of_day(typed_, node);
             convert_operands(typed_, node, scope.event_order());
         }
         convert_comparisons(typed_, node);
@@ -351,6 +369,7 @@ class Binder {
         const Resolved found = resolve(typed_, scope, node, reads_members_);
         const std::optional<Member>& member = found.member;
         note_name(node, written, found, scope);
+        if (found.column != nullptr && !member) node.bucket = found.column->bucket;
         if (node.type.has(held_types) && typed_.semantics() < 5)
             typed_.fail_near(node, concat("a ", held_name(node.type), " column needs SEMANTICS 5"));
         if (member) member_names_.push_back(member->name.substr(0, member->name.find('.')));
@@ -405,6 +424,7 @@ class Binder {
         if (measures && !over.base.empty()) measured_windows_.push_back(over.base);
         const bool is_measured = key != nullptr && (measures || find_named(measured_windows_, over.name));
         if (is_measured) microseconds_to_timestamp(typed_, *key);
+        if (is_measured) time_of_day_to_interval(typed_, *key);
         if (is_measured && key->type.has(of::decimal)) {
             typed_.warn(
                 "RANGE measures a DECIMAL as a REAL, so a row at its edge may be missed; order by whole units, such as "
@@ -660,6 +680,7 @@ class Binder {
                                 "give both as epoch_ms(x), or use UNION ALL");
                 type = type | own;
                 has_real = has_real || own.is(of::real);
+                if (!own.is_null() && branch.columns[c].bucket != all.columns[c].bucket) all.columns[c].bucket = {};
             }
             const TypeSet common = common_type(std::exchange(type, {}));
             for (Outputs& branch : branches) {
@@ -760,6 +781,7 @@ class Binder {
                       node.type};
         owner.holes.push_back({whole->source, whole, Binding::loosest, one.alias ? "" : column.name});
         if (one.alias) column.name = *one.alias;
+        column.bucket = bucket_of(node);
         outputs.add(std::move(column), &node);
     }
 
@@ -773,14 +795,15 @@ class Binder {
             is_found = true;
             outputs.is_whole = outputs.is_whole && source.is_known;
             if (!source.series_name.empty() && (!qualifier.empty() || scope.sources.size() == 1)) {
-                outputs.add({source.series_name, source.columns[0].type}, nullptr);
+                outputs.add({source.series_name, source.columns[0].type, false, false, {}, source.columns[0].bucket},
+                            nullptr);
                 return put(one.span, source.series_column() + " AS " + quoted_name(source.series_name), owner);
             }
             for (const Column& column : source.columns) {
                 if (column.is_hidden || (column.is_merged && qualifier.empty()) ||
                     outputs.columns.size() >= outputs_max)
                     continue;
-                outputs.add({column.name, column.type, false, false, column.stream}, nullptr);
+                outputs.add({column.name, column.type, false, false, column.stream, column.bucket}, nullptr);
                 note_read(source, column, ColumnRead::By::star, one.span);
                 if (reads_ && qualifier.empty())
                     reads_->columns.back().is_sure = std::ranges::all_of(scope.sources, &Source::is_known);
@@ -869,9 +892,13 @@ class Binder {
         // It is bound as the call that it looks like.
         const Expr& written = calls_.emplace_back(
             Expr{.kind = Kind::call, .span = table.span, .token = table.span.first, .text = name, .args = table.args});
-        const TypeSet value = expression(written, scope, owner).type;
+        const Node& call = expression(written, scope, owner);
+        const TypeSet value = call.type;
         if (name != "json_each" && name != "json_tree")
-            return {table.name, {{name, value}, {"value", value, true}}, name == "generate_series"};
+            return {
+                table.name,
+                {{name, value, false, false, {}, bucket_of(call)}, {"value", value, true, false, {}, bucket_of(call)}},
+                name == "generate_series"};
         return {table.name,
                 {{"key"},
                  {"value", value},
@@ -986,8 +1013,8 @@ class Binder {
 }  // namespace
 
 Result<RewrittenQuery> bind_query(const syntax::Tree& tree, const Query& query, const FindShape& find,
-                                  std::span<const Argument> arguments) {
-    return Binder(tree, view_semantics, &find, arguments).statement(query);
+                                  std::span<const Argument> arguments, std::string_view zone) {
+    return Binder(tree, view_semantics, &find, arguments, zone).statement(query);
 }
 
 Result<BoundExpression> bind_expression(const syntax::Tree& tree, const Expr& expr, const TableShape& shape,
@@ -1007,6 +1034,10 @@ Result<Placed> bind_members(const syntax::Tree& tree, const Expr& expr, std::spa
 
 Reads query_reads(const syntax::Tree& tree, const Query& query, const FindShape& find, bool is_view) {
     return Binder(tree, view_semantics, &find).reads_of(query, is_view);
+}
+
+std::vector<TimeBucket> query_buckets(const syntax::Tree& tree, const Query& query, const FindShape& find) {
+    return Binder(tree, view_semantics, &find).buckets_of(query);
 }
 
 Reads expression_reads(const syntax::Tree& tree, const Expr& expr, std::span<const NamedShape> sources) {

@@ -16,7 +16,7 @@ namespace weir::sql::binder {
 
 // `query` ends the statement. What stands before it is copied. Its column types are those of a TableShape.
 Result<RewrittenQuery> bind_query(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find,
-                                  std::span<const Argument> arguments);
+                                  std::span<const Argument> arguments, std::string_view zone = {});
 Result<BoundExpression> bind_expression(const syntax::Tree& tree, const syntax::Expr& expr, const TableShape& shape,
                                         int semantics, Role role);
 // Only writes out the names that read members. `aliases` are names outside of aggregates.
@@ -25,6 +25,7 @@ Result<Placed> bind_members(const syntax::Tree& tree, const syntax::Expr& expr, 
 
 // These only tell what is read, also where binding fails. `is_view`: the query is that of a materialized view.
 Reads query_reads(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find, bool is_view);
+std::vector<TimeBucket> query_buckets(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find);
 Reads expression_reads(const syntax::Tree& tree, const syntax::Expr& expr, std::span<const NamedShape> sources);
 
 }  // namespace weir::sql::binder

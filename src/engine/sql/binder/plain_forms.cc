@@ -200,8 +200,13 @@ struct Plain {
     enum class Counts : std::uint8_t { nothing, ms, months } counts = Counts::nothing;
     std::optional<record::Interval> constant = {};  // if it has months and milliseconds, the node counts the latter
     std::optional<bool> has_zone = {};              // of a cast to a timestamp, and of AT TIME ZONE 'UTC'
+    bool is_days = false;                           // see Node::counts_days
 };
 using Counts = Plain::Counts;
+
+bool is_whole_days(record::Interval length) {
+    return length.ms % 86'400'000 == 0;
+}
 
 bool has_local_time(const Node& node) {
     return node.calls({"weir_local"}) || std::ranges::any_of(node.args, [](auto* a) { return has_local_time(*a); });
@@ -224,6 +229,7 @@ class PlainForms {
         if (plain.counts == Counts::months || (plain.constant && plain.constant->months != 0))
             typed_.fail_near(leftmost(node), "months have no fixed length: write ts + INTERVAL '1 month', or use days");
         become(node, "weir_interval($1)", {typed_.detach(node)});
+        node.counts_days = plain.is_days;
     }
 
     Plain lower(Node& node) {
@@ -247,10 +253,10 @@ class PlainForms {
         return {};
     }
 
-    Plain constant_interval(Node& node, record::Interval length, const Node& cause) {
+    Plain constant_interval(Node& node, record::Interval length, const Node& cause, bool is_days) {
         const bool is_months = length.ms == 0 && length.months != 0;
         TypedTree::replace(node, *typed_.formed(std::to_string(is_months ? length.months : length.ms), cause));
-        return {is_months ? Counts::months : Counts::ms, length};
+        return {is_months ? Counts::months : Counts::ms, length, {}, is_days};
     }
 
     // A length has whole milliseconds if it stays the same when nearly half of one is added or taken away.
@@ -263,7 +269,10 @@ class PlainForms {
 
     Plain interval_of(Node& node, const std::string& text, const Node& cause) {
         warn_if_rounded(text);
-        if (const auto length = record::parse_interval(text)) return constant_interval(node, *length, cause);
+        const auto unit = record::interval_of_unit(std::string_view(text).substr(text.find_last_of(" 0123456789") + 1));
+        const bool is_days = node.kind != Kind::duration && unit && is_whole_days(*unit);  // 7d is 168 hours
+        if (const auto length = record::parse_interval(text))
+            return constant_interval(node, *length, cause, is_days && is_whole_days(*length));
         typed_.fail_near(cause, "expected an interval, such as '15 minutes', '1 day' or '3 months'");
         return {};
     }
@@ -276,13 +285,13 @@ class PlainForms {
         finish(count);
         become(node, concat("$1 * ", unit.months + unit.ms), {&count});
         ++node.parentheses;
-        return {unit.months != 0 ? Counts::months : Counts::ms};
+        return {.counts = unit.months != 0 ? Counts::months : Counts::ms, .is_days = is_whole_days(unit)};
     }
 
     Plain sign(Node& node) {
         const Plain plain = lower(*node.args[0]);
         if (!plain.constant || node.op != Op::negate) return plain;
-        return constant_interval(node, {-plain.constant->months, -plain.constant->ms}, *node.args[0]);
+        return constant_interval(node, {-plain.constant->months, -plain.constant->ms}, *node.args[0], plain.is_days);
     }
 
     // In -x->>'a' the sign is the member's. SQLite would look for a member of -x.
@@ -339,7 +348,8 @@ class PlainForms {
         };
         const bool scales = (first.counts == Counts::nothing) != (second.counts == Counts::nothing) &&
                             (node.op == Op::multiply || second.counts == Counts::nothing);
-        if (scales && !is_mixed(first) && !is_mixed(second)) return {std::max(first.counts, second.counts)};
+        if (scales && !is_mixed(first) && !is_mixed(second))
+            return {.counts = std::max(first.counts, second.counts), .is_days = first.is_days || second.is_days};
         settle(*node.args[0], first);
         settle(*node.args[1], second);
         return {};
@@ -419,7 +429,7 @@ class PlainForms {
         const Plain time = lower(*args[0]);
         settle(*args[0], time);
         finish(*args[1]);
-        if (same_word(literal_of(*args[1]).value_or(""), "utc")) {
+        if (same_word(literal_of(*args[1]).value_or(""), "utc") && typed_.zone().empty()) {
             become(node, "weir_timestamp($1)", {args[0]});
             node.keeps_microseconds = true;
             return {.has_zone = true};
@@ -482,7 +492,7 @@ class PlainForms {
         if (name.word == "uuid" && typed_.semantics() >= 5) return "weir_uuid(CAST($1 AS TEXT))";
         if (type == Type::boolean) return "weir_boolean($1)";
         if (type == Type::date) return "weir_date($1)";
-        if (type == Type::time) return "time($1)";
+        if (type == Type::time) return typed_.semantics() >= 7 ? "weir_time_of_day($1)" : "time($1)";
         if (type == Type::interval) return "weir_interval($1)";
         return concat("CAST($1 AS ", types::name_of(type), ")");
     }

@@ -155,10 +155,13 @@ Source source_of(const TableShape& shape) {
     Source source{shape.name, {}, !shape.columns.empty(), shape.hidden > 0, shape.event_time};
     source.table = shape.name;
     source.key = shape.key;
+    source.event_clock = shape.event_clock;
     source.columns.reserve(shape.columns.size());
     for (const auto& [name, type] : shape.columns) {
         const bool is_hidden = source.columns.size() + shape.hidden >= shape.columns.size();
         source.columns.push_back({name, set_named(type), is_hidden});
+        if (source.columns.size() <= shape.buckets.size())
+            source.columns.back().bucket = shape.buckets[source.columns.size() - 1];
         if (source.is_stream && same_word(name, event_column)) source.columns.back().stream = shape.name;
     }
     return source;
@@ -173,6 +176,10 @@ std::string Scope::event_order() const {
         std::string own = of + quoted_name(first.event_time);
         if (const Column* column = first.find(first.event_time); column != nullptr && column->type.is(of::microseconds))
             own = "weir_us_floor(" + own + ")";
+        else if (column != nullptr && column->type.is(of::date))
+            own = "weir_timestamp(" + own + ")";
+        if (!first.event_clock.empty())
+            own += concat(" + weir_since_midnight(", of, quoted_name(first.event_clock), ")");
         const std::string time = first.event_time.empty() ? arrival : concat("coalesce(", own, ", ", arrival, ")");
         return concat(time, ", ", of, "_partition, ", of, "_offset");
     }

@@ -19,6 +19,7 @@ struct Column {
     bool is_hidden = false;   // found by its name, but neither by * nor by NATURAL JOIN
     bool is_merged = false;   // USING or NATURAL: * has the column of an earlier table in its place
     std::string stream = {};  // of a stream's own `payload`
+    TimeBucket bucket = {};
 };
 
 // An entry of FROM.
@@ -31,6 +32,7 @@ struct Source {
     std::string series_name = {};       // of generate_series() AS g or AS g(i): another name for its column
     std::string table = {};             // its name in the catalog; empty: a subquery, a WITH or a function
     std::vector<std::string> key = {};  // of a table
+    std::string event_clock = {};       // as in TableShape
 
     const Column* find(std::string_view name) const { return find_named(columns, name, &Column::name); }
     // As SQLite calls it.

@@ -57,6 +57,8 @@ struct Node {
     bool has_given_type = false;      // a column, a subquery or a cast to JSON: nothing is inferred
     bool keeps_microseconds = false;  // it is the cast that AT TIME ZONE 'UTC' has become
     int converted_in = 0;             // the step
+    bool counts_days = false;         // an interval that was written in days or weeks
+    TimeBucket bucket = {};           // of a column
 
     std::string_view source = {};
     std::vector<Hole> holes = {};
@@ -76,13 +78,15 @@ struct Node {
 class TypedTree {
   public:
     // `semantics`: see view_semantics. A query has the newest.
-    TypedTree(const syntax::Tree& tree, int semantics, bool is_query, std::span<const Argument> arguments = {})
-        : tree_(tree), semantics_(semantics), is_query_(is_query), arguments_(arguments) {}
+    TypedTree(const syntax::Tree& tree, int semantics, bool is_query, std::span<const Argument> arguments = {},
+              std::string_view zone = {})
+        : tree_(tree), semantics_(semantics), is_query_(is_query), arguments_(arguments), zone_(zone) {}
 
     const syntax::Tree& tree() const { return tree_; }
     int semantics() const { return semantics_; }
     bool is_early() const { return semantics_ < 4; }  // early_rules.h applies
     bool is_query() const { return is_query_; }
+    const std::string& zone() const { return zone_; }  // of a query; empty: UTC
 
     // Nodes for `expr` and all below it, except in queries, FILTER and OVER. `finish` sees each, children first.
     Node* import(const syntax::Expr& expr, const std::function<void(Node&)>& finish);
@@ -135,6 +139,7 @@ class TypedTree {
     const int semantics_;
     const bool is_query_;
     const std::span<const Argument> arguments_;
+    const std::string zone_;
     std::deque<Node> nodes_;
     std::deque<std::string> texts_;  // of the nodes that were made
     int step_ = 1;

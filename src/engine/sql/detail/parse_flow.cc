@@ -28,7 +28,8 @@ Result<std::string> parse_alias(Cursor& cursor) {
     if (cursor.sees_any({"SEMI", "ANTI"}) && cursor.peek(1).is_one_of({"JOIN", "LEFT"}) &&
         !syntax::qualifies_a_name(cursor.tokens(), cursor.peek().text))
         return std::string();
-    const bool is_followed = ends_source(cursor.peek(1)) || cursor.peek(1).is_one_of({"SEMI", "ANTI", "ALLOW"});
+    const bool is_followed =
+        ends_source(cursor.peek(1)) || cursor.peek(1).is_one_of({"SEMI", "ANTI", "ALLOW", "EVENT"});
     if (!cursor.peek().is_name() || ends_source(cursor.peek()) || !is_followed) return std::string();
     return cursor.name("an alias");
 }
@@ -225,6 +226,17 @@ class FlowParser {
         return {};
     }
 
+    Status event_time() {
+        if (is_table_) return refuse("EVENT TIME", "declare it in a derived stream, and read that");
+        cursor_.accept({"EVENT", "TIME"});
+        if (cursor_.peek().is("("))
+            return refuse("EVENT TIME of two columns", "select day + time AS ts, and name that");
+        const std::int64_t position = cursor_.position();
+        query_.event_time = {TRY(cursor_.name("a column of the SELECT after EVENT TIME")), {{0, position}}};
+        if (cursor_.accept({"DELAY"})) query_.delay_ms = TRY(cursor_.duration("DELAY"));
+        return {};
+    }
+
     Status clause() {
         const Token& where = cursor_.peek();
         if (!is_table_ && cursor_.sees_any({"PRIMARY", "DELETE"}))
@@ -234,6 +246,8 @@ class FlowParser {
                 query_.primary_key.push_back({key.name, {{0, key.position}}});
         } else if (cursor_.accept({"DELETE", "WHEN"})) {
             query_.delete_when = TRY(expression("the condition after DELETE WHEN"));
+        } else if (cursor_.sees({"EVENT", "TIME"})) {
+            TRY(event_time());
         } else if (cursor_.accept({"LATENESS"})) {
             query_.lateness_position = static_cast<std::int64_t>(where.position);
             query_.lateness_ms = TRY(cursor_.duration("LATENESS"));

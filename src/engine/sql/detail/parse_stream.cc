@@ -266,11 +266,18 @@ class StreamParser {
         if (column.written_type() == record::ColumnType::real && zone.empty())
             column.number_format = record::number_format_named(format);
         if (column.number_format != record::NumberFormat::plain) return {};
-        if (column.written_type() != record::ColumnType::timestamp)
+        const bool is_clock = column.subtype == record::Subtype::time;
+        if (is_clock || column.subtype == record::Subtype::date) {
+            if (!zone.empty())
+                return cursor_.error(first, concat("a ", column.declared_type(),
+                                                   " has no ZONE; write EVENT TIME (day, time) ZONE '...'"));
+        } else if (column.written_type() != record::ColumnType::timestamp) {
             return cursor_.error(
                 first, concat("FORMAT and ZONE only apply to a TIMESTAMP, and column ", column.name, " is ",
                               record::type_name(column.written_type()), "; a REAL takes FORMAT 'money' or 'percent'"));
-        auto rule = record::TimeRule::make(std::move(format), zone, std::move(table), first_table);
+        }
+        auto rule = is_clock ? record::TimeRule::make_for_time_of_day(format)
+                             : record::TimeRule::make(std::move(format), zone, std::move(table), first_table);
         if (!rule) return cursor_.error(first, concat("column ", column.name, ": ", rule.error().detail));
         column.time_rule = std::move(rule).value();
         return {};
@@ -422,7 +429,20 @@ class StreamParser {
     }
 
     Status event_time() {
+        const bool has_two = cursor_.accept_op("(");
         event_time_ = NameAt{TRY(cursor_.name("a TIMESTAMP column after EVENT TIME")), cursor_.previous().position};
+        if (has_two) {
+            TRY(cursor_.expect_op(",", "the day of EVENT TIME (day, time)"));
+            event_clock_ = NameAt{TRY(cursor_.name("a TIME column")), cursor_.previous().position};
+            TRY(cursor_.expect_op(")", "the columns of EVENT TIME"));
+        }
+        if (const Token& where = cursor_.peek(); cursor_.accept({"ZONE"})) {
+            if (!has_two)
+                return cursor_.error(where, "ZONE follows EVENT TIME (day, time), or the type of a TIMESTAMP column");
+            auto rule = record::TimeRule::make({}, TRY(text_behind("ZONE", "'Europe/Berlin'")), {});
+            if (!rule) return cursor_.error(where, rule.error().detail);
+            schema().event_zone = std::move(rule).value();
+        }
         while (TRY(time_option())) {
         }
         return follows({"DELAY", "MAX", "IDLE"});
@@ -540,14 +560,28 @@ class StreamParser {
             reference.name);
     }
 
+    Status resolve_event_time(const NameAt& name) {
+        schema().event_time = TRY(index_of(name));
+        const record::Column& column = schema().columns[static_cast<std::size_t>(schema().event_time)];
+        if (column.written_type() != record::ColumnType::timestamp && column.subtype != record::Subtype::date)
+            return error_at(name.position, concat("EVENT TIME needs a TIMESTAMP or DATE column; ", column.name, " is ",
+                                                  column.declared_type()));
+        if (!event_clock_) return {};
+        schema().event_clock = TRY(index_of(*event_clock_));
+        const record::Column& clock = schema().columns[static_cast<std::size_t>(schema().event_clock)];
+        if (clock.subtype != record::Subtype::time)
+            return error_at(event_clock_->position, concat("the second column of EVENT TIME must be a TIME; ",
+                                                           clock.name, " is ", clock.declared_type()));
+        if (column.source == record::ColumnSource::timestamp || (column.time_rule && !column.time_rule->zone().empty()))
+            return error_at(name.position,
+                            column.name + " must have only the day: make it a DATE, and write ZONE after the ')'");
+        return {};
+    }
+
     Status resolve() {
         if (schema().columns.empty()) return cursor_.error("a stream needs at least one column");
         if (event_time_) {
-            schema().event_time = TRY(index_of(*event_time_));
-            const record::Column& column = schema().columns[static_cast<std::size_t>(schema().event_time)];
-            if (column.written_type() != record::ColumnType::timestamp)
-                return error_at(event_time_->position, concat("EVENT TIME needs a TIMESTAMP column; ", column.name,
-                                                              " is ", record::type_name(column.written_type())));
+            TRY(resolve_event_time(*event_time_));
         } else if (!stream_.query && time_option_ != nullptr) {
             return cursor_.error(*time_option_,
                                  "DELAY, MAX FUTURE and IDLE AFTER need an event time: add EVENT TIME column");
@@ -614,7 +648,8 @@ class StreamParser {
         for (std::size_t c = 0; c < stream_.schema.columns.size(); ++c) {
             const Places& places = stream_.default_places[c];
             if (places.empty()) continue;
-            const bool is_time = stream_.schema.event_time == static_cast<int>(c);
+            const bool is_time =
+                stream_.schema.event_time == static_cast<int>(c) || stream_.schema.event_clock == static_cast<int>(c);
             if (is_time || std::ranges::count(stream_.schema.dedup_key, static_cast<int>(c)) > 0)
                 return error_at(
                     origin_of(places, 0),
@@ -629,7 +664,7 @@ class StreamParser {
     bool in_columns_ = true;
     std::vector<ConfigChange> configs_;
     // These are resolved when all columns are known, because EVENT TIME may stand before its column.
-    std::optional<NameAt> event_time_, partition_by_;
+    std::optional<NameAt> event_time_, event_clock_, partition_by_;
     std::vector<NameAt> dedup_key_, primary_key_;
     const Token* time_option_ = nullptr;  // the last DELAY, MAX FUTURE or IDLE AFTER
     const Token* untyped_ = nullptr;      // the last ANY

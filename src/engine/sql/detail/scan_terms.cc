@@ -369,11 +369,31 @@ std::int64_t ScanTerms::bucket_size(ScanNode node) const {
                                           : 0;
 }
 
+// Whether it is the bucket, the date or a field above the second of a TIMESTAMP column in a constant zone.
+bool ScanTerms::cuts_local_time(ScanNode node) const {
+    const auto text_at = [](ScanNode call, std::size_t index) {
+        return operand_at(call, index)->kind == NodeKind::string ? operand_at(call, index)->text : std::string();
+    };
+    if (node->is_call("bucket") && node->args.size() == 3) {
+        const std::string size = text_at(node, 1);
+        return is_time_column(operand_at(node, 0)) && !text_at(node, 2).empty() && !size.empty() &&
+               record::parse_duration_ms(size).value_or(0) % 1000 == 0;
+    }
+    const bool is_field =
+        node->is_call("date_part") && node->args.size() == 2 &&
+        types::has_word("year quarter month week day dow isodow doy hour minute", lower_ascii(text_at(node, 0)));
+    if (!is_field && (!node->is_call("weir_date") || node->args.size() != 1)) return false;
+    const ScanNode local = operand_at(node, node->args.size() - 1);
+    return local->is_call("weir_local") && local->args.size() == 2 && is_time_column(operand_at(local, 0)) &&
+           !text_at(local, 1).empty();
+}
+
 // A length of time that divides an hour, and within whose buckets the node has one value. 0: it reads no input.
 std::int64_t ScanTerms::grain(ScanNode node) const {
     const syntax::Expr& call = *node;
     if (facts_.at(node).is_member || facts_.at(node).column != none) return 1;
     if (const std::int64_t size_ms = bucket_size(node); size_ms > 0) return std::gcd(size_ms, grain_hour_ms);
+    if (cuts_local_time(node)) return 1000;  // the offsets of zones have whole seconds
     if (call.kind == NodeKind::call && !call.args.empty() && call.args.size() <= 2) {
         const ScanNode last = operand_at(node, call.args.size() - 1);
         const bool is_time = is_time_column(last);

@@ -141,6 +141,7 @@ class ScanTerms {
     std::size_t comparison_term(ScanNode left, syntax::Op op, ScanNode right);
     std::vector<std::size_t> function_arguments(ScanNode call);
     bool is_time_column(ScanNode node) const;
+    bool cuts_local_time(ScanNode node) const;
     std::int64_t bucket_size(ScanNode node) const;
     std::int64_t grain(ScanNode node) const;
     bool add_comparison(ScanNode node, ScanNode operand, unsigned orders, ScanNode constant);

@@ -23,6 +23,7 @@ struct SqlRequest {
     std::int64_t rows_max = limits::sql_rows_default;
     ResultFormat format = ResultFormat::rows;
     bool requires_current = false;
+    std::string time_zone;  // empty: UTC
 };
 
 // From the body (the statement, or JSON) and the URL (format, and the rest for plain statements; query if there is no

@@ -35,6 +35,7 @@ struct StoredDashboard {
 
     Json tiles() const { return json_or_discarded<Json>(object->body[2]); }
     const std::string& range() const { return object->body[3]; }
+    const std::string& time_zone() const { return object->body[5]; }
     Json variables() const {
         return object->body[4].empty() ? Json::array() : json_or_discarded<Json>(object->body[4]);
     }
@@ -89,6 +90,7 @@ Answer whole_dashboard(const RouteContext& context, const std::string& name, con
     out["updated_at"] = record::format_rfc3339(stored.object->updated_at_ms);
     if (!stored.object->body[1].empty()) out["columns"] = json_or_discarded<Json>(stored.object->body[1]);
     if (!stored.range().empty()) out["range"] = stored.range();
+    if (!stored.time_zone().empty()) out["time_zone"] = stored.time_zone();
     if (const Json variables = stored.variables(); !variables.empty()) out["variables"] = variables;
     Json views = Json::array();
     const Json tiles = stored.tiles();
@@ -110,7 +112,8 @@ Answer dashboard_changed(const RouteContext& context, const Call& call, const ca
 }
 
 // The body for /v1/sql that runs a tile. A link has the stored range and defaults: other values could show other rows.
-Result<std::string> tile_request(const StoredDashboard& stored, const std::string& text, std::int64_t now_ms) {
+Result<std::string> tile_request(const StoredDashboard& stored, const std::string& text, std::int64_t now_ms,
+                                 std::string_view viewer_zone) {
     constexpr std::int64_t usual_range_ms = 3'600'000;
     Json values = Json::object();
     values[":from"] =
@@ -134,6 +137,8 @@ Result<std::string> tile_request(const StoredDashboard& stored, const std::strin
     Json request = Json::object();
     request["query"] = query + text.substr(copied);
     request["params"] = std::move(params);
+    const std::string zone(stored.time_zone() == apply::zone_of_viewer ? viewer_zone : stored.time_zone());
+    if (!zone.empty()) request["time_zone"] = zone;
     return json_text(request);
 }
 
@@ -166,7 +171,7 @@ Result<Answer> handle_unshare_dashboard(const RouteContext& context, const Call&
 // The caller has no key. It gets the dashboard, or with `tile` the result of that tile's stored query.
 Result<Answer> handle_shared_dashboard(const RouteContext& context, const Call& call, const Parameters& parameters,
                                        Reply& reply) {
-    TRY(check_known(parameters, {"link", "tile"}));
+    TRY(check_known(parameters, {"link", "tile", "time_zone"}));
     TRY(statement::check_ready(context.statements));
     const os::Digest presented = os::Sha256().of(parameter(parameters, "link").value_or(""));
     const auto stored = find_dashboard(context.parts.catalog.snapshot(), call.parameter);
@@ -185,7 +190,8 @@ Result<Answer> handle_shared_dashboard(const RouteContext& context, const Call& 
     Call asked = call;
     asked.caller = {.peer = call.caller.peer, .name = "link:" + call.parameter, .only_reads = true};
     asked.content_type = "application/json";
-    asked.body = TRY(tile_request(stored.value(), text, context.parts.clock.wall_ms()));
+    asked.body = TRY(tile_request(stored.value(), text, context.parts.clock.wall_ms(),
+                                  parameter(parameters, "time_zone").value_or("")));
     return handle_sql(context, asked, {}, reply);
 }
 

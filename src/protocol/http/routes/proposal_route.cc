@@ -7,6 +7,7 @@
 #include "http/detail/read_wait.h"
 #include "record/path.h"
 #include "record/proposal.h"
+#include "record/time_math.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
 
@@ -46,6 +47,9 @@ Result<record::Sample> sample_of(const Call& call, const Parameters& parameters)
     const std::string_view order = parameter(parameters, "date_order").value_or("");
     if (!order.empty() && order != "dmy" && order != "mdy") return bad_input("date_order takes dmy or mdy");
     if (!order.empty()) sample.date_order = order == "dmy" ? DateOrder::day_first : DateOrder::month_first;
+    sample.wants_dates = TRY(flag_parameter(parameters, "dates"));
+    sample.time_zone = parameter(parameters, "time_zone").value_or("");
+    if (!sample.time_zone.empty()) TRY(record::LocalClock::of(sample.time_zone, record::sql_zone_table));
     if (const auto each = filled_parameter(parameters, "each")) {
         auto path = record::parse_path(*each);
         if (!path) return bad_input("each must be the path of an array, such as each=$.Records");
@@ -59,7 +63,7 @@ std::string max_future_of(const ProposedColumn& column) {
     return concat(column.future_days <= 1 ? 1 : std::min<std::int64_t>(column.future_days / 365 + 2, 100) * 365, "d");
 }
 
-std::string proposed_statement(const std::string& stream, const Proposal& proposal, std::string_view retain,
+std::string proposed_statement(const record::Sample& sample, const Proposal& proposal, std::string_view retain,
                                std::string_view text_column) {
     std::vector<std::string> lines;
     for (const ProposedColumn& column : proposal.columns) {
@@ -74,13 +78,16 @@ std::string proposed_statement(const std::string& stream, const Proposal& propos
         lines.push_back(sql::quoted_if_needed(text_column) + " TEXT");
     if (proposal.event_time) {
         const ProposedColumn& time = proposal.columns[*proposal.event_time];
-        lines.push_back(concat("EVENT TIME ", sql::quoted_if_needed(time.name),
-                               time.future_days > 0 ? " MAX FUTURE " + max_future_of(time) : ""));
+        std::string names = sql::quoted_if_needed(time.name);
+        if (proposal.event_clock)
+            names = concat("(", names, ", ", sql::quoted_if_needed(proposal.columns[*proposal.event_clock].name), ")",
+                           sample.time_zone.empty() ? "" : " ZONE " + sql::quote_string(sample.time_zone));
+        lines.push_back(concat("EVENT TIME ", names, time.future_days > 0 ? " MAX FUTURE " + max_future_of(time) : ""));
     }
     if (proposal.id)
         lines.push_back(
             concat("DEDUP KEY (", sql::quoted_if_needed(proposal.columns[*proposal.id].name), ") WITHIN 7d"));
-    return concat("CREATE STREAM ", sql::quoted_if_needed(stream), " (\n  ", join_with(lines, ",\n  "),
+    return concat("CREATE STREAM ", sql::quoted_if_needed(sample.stream), " (\n  ", join_with(lines, ",\n  "),
                   "\n) PARTITIONS 1 RETAIN ", retain);
 }
 
@@ -133,7 +140,7 @@ Result<bool> took_its_name(const RouteContext& context, const record::Stream& st
 }  // namespace
 
 Result<Answer> handle_proposal(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    TRY(check_known(parameters, {"cut", "types", "date_order", "each", "follow", "text_column"}));
+    TRY(check_known(parameters, {"cut", "types", "date_order", "each", "follow", "text_column", "dates", "time_zone"}));
     if (context.parts.clock.monotonic_us() >= call.query_deadline_us)
         return Error{Errc::overloaded, "all threads for queries were busy; try again"};
     record::Sample sample = TRY(sample_of(call, parameters));
@@ -142,7 +149,7 @@ Result<Answer> handle_proposal(const RouteContext& context, const Call& call, co
     const record::StreamPtr stream = snapshot->stream(snapshot->declared_name(call.parameter));
     if (stream != nullptr) sample.present = stream->schema.columns;
     sample.stream = call.parameter;
-    sample.allows_match = snapshot->format >= Format::v6;
+    sample.has_format_6 = snapshot->format >= Format::v6;
     sample.now_ms = context.parts.clock.wall_ms();
     const Proposal proposal = TRY(record::propose_columns(sample));
 
@@ -153,7 +160,7 @@ Result<Answer> handle_proposal(const RouteContext& context, const Call& call, co
     const bool has_order = proposal.date_order != DateOrder::unknown;
     const bool is_settled = !proposal.columns.empty() && (has_order || proposal.ordered_date.empty());
     const std::string statement =
-        proposed_statement(call.parameter, proposal, retain, parameter(parameters, "text_column").value_or(""));
+        proposed_statement(sample, proposal, retain, parameter(parameters, "text_column").value_or(""));
     return json_answer(
         {{"rows", proposal.rows},
          {"content_type", proposal.layout      ? "text/csv"
@@ -165,6 +172,7 @@ Result<Answer> handle_proposal(const RouteContext& context, const Call& call, co
          JsonMember("ambiguous_date", proposal.ordered_date).only_if(!proposal.ordered_date.empty()),
          JsonMember("date_order", proposal.date_order == DateOrder::day_first ? "dmy" : "mdy").only_if(has_order),
          JsonMember("event_time", name_of(proposal.event_time)).only_if(proposal.event_time.has_value()),
+         JsonMember("event_clock", name_of(proposal.event_clock)).only_if(proposal.event_clock.has_value()),
          JsonMember("id", name_of(proposal.id)).only_if(proposal.id.has_value()),
          {"retain", retain},
          {"notes", RawJson{json_strings(proposal.notes)}},

@@ -132,6 +132,11 @@ class AnswerSink : public query::ResultSink {
     std::string text_;
 };
 
+bool is_definition(std::string_view statement) {
+    const std::string_view first = sql::first_word(statement);
+    return sql::same_word(first, "CREATE") || sql::same_word(first, "ALTER");
+}
+
 Problem statement_problem(const statement::Outcome& outcome, const std::string& text) {
     const Error& error = outcome.summary.error();
     if (error.reason == Reason::not_current) return {.status = 409, .code = "not_current", .detail = error.detail};
@@ -155,8 +160,7 @@ std::optional<std::int64_t> sql_deadline_us(const Call& call, const Parameters& 
     const auto request = read_sql_request(call.content_type, call.body, parameters);
     if (!request) return std::nullopt;
     // The loop asks, and to read a definition may take longer than it has: a CHECK of 4 KB was good for 100 ms.
-    const std::string_view first = sql::first_word(request.value().statement);
-    if (sql::same_word(first, "CREATE") || sql::same_word(first, "ALTER")) return std::nullopt;
+    if (is_definition(request.value().statement)) return std::nullopt;
     const auto statement = sql::parse(request.value().statement);
     if (!statement || !sql::is_read(statement.value())) return std::nullopt;
     // SHOW computes next to nothing, but may wait for its min_index as long.
@@ -184,6 +188,8 @@ Result<Answer> handle_sql(const RouteContext& context, const Call& call, const P
             value.text.clear();
     AnswerSink sink(context, asked.format, reply);
     const bool is_shared_tile = call.route->handler != handle_sql;
+    // What a definition means, and what it checks, must not depend on who sends it.
+    if (!asked.time_zone.empty() && is_definition(asked.statement)) asked.time_zone.clear();
     const statement::Request request{
         .text = std::move(asked.statement),
         .parameters = std::move(asked.parameters),
@@ -197,8 +203,11 @@ Result<Answer> handle_sql(const RouteContext& context, const Call& call, const P
         // A shared dashboard's link is checked only here.
         .may_pass = !is_shared_tile,
         .was_passed = call.was_passed,
+        .time_zone = asked.time_zone,
         .worst_health = asked.requires_current ? catalog::Health::current : catalog::Health::stopped,
-        .hides_causes = is_shared_tile};
+        .hides_causes = is_shared_tile,
+        .query_zone = asked.time_zone,
+        .wants_buckets = true};
     const statement::Outcome outcome = statement::execute(context.statements, call.caller, request, sink);
     if (outcome.elsewhere) {
         reply.pass_to(*outcome.elsewhere, outcome.is_read);

@@ -94,6 +94,8 @@ void append_settings(std::string& out, const record::Stream& stream) {
     if (stream.retain_bytes >= 0) append_member(out, "retain_bytes", stream.retain_bytes);
     if (schema.event_time >= 0) {
         append_member(out, "event_time", column(schema.event_time));
+        if (schema.event_clock >= 0) append_member(out, "event_clock", column(schema.event_clock));
+        if (schema.event_zone != nullptr) append_member(out, "event_zone", schema.event_zone->zone());
         append_member(out, "delay", record::format_duration(schema.delay_ms));
         if (schema.idle_after_ms >= 0) append_member(out, "idle_after", record::format_duration(schema.idle_after_ms));
         append_member(out, "max_future", record::format_duration(schema.max_future_ms));
@@ -120,7 +122,8 @@ void append_columns(std::string& out, const record::Schema& schema) {
         append_comma(out);
         out += '{';
         append_members(out, {{"name", c.name}, {"type", c.is_untyped ? "ANY" : record::type_name(c.written_type())}});
-        if (c.is_held()) append_member(out, "declared", c.declared_type());
+        if (c.is_held() || c.subtype == record::Subtype::date || c.subtype == record::Subtype::time)
+            append_member(out, "declared", c.declared_type());
         if (c.time_rule != nullptr && !c.time_rule->format().empty())
             append_member(out, "format", c.time_rule->format());
         if (c.number_format != record::NumberFormat::plain)

@@ -134,7 +134,7 @@ class StreamReader final : public RowReader {
         }
         if (reads_columns_) TRY(check_column_types(job_, traits_, *stream_, relation_.columns));
         exact_.emplace(schema);
-        if (schema.event_time >= 0) relation_.time_column = static_cast<std::size_t>(schema.event_time);
+        if (schema.time_column() >= 0) relation_.time_column = static_cast<std::size_t>(schema.event_time);
         next_.shard_dir = job_.shard_dir;
         next_.stream = stream_->id;
         next_.from = EventQuery::From::cursor;

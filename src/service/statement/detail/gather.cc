@@ -83,6 +83,10 @@ class Gatherer {
         std::string call;
         MessageWriter out(call);
         const bool wants_faults = run_.checks_health && !is_system && context.catalog.snapshot()->format >= Format::v6;
+        const Format format = context.catalog.snapshot()->format;
+        if (!asked.time_zone.empty())
+            TRY(require_format(format, Format::v6, "a time zone in a query of another shard"));
+        asked.wants_buckets = asked.wants_buckets && format >= Format::v6;
         rows_call_fields(out, is_system, wants_faults, run_.request.min_index);
         out.raw(query::encode_query(asked));
         std::vector<std::pair<ShardId, std::string>> calls;

@@ -401,7 +401,7 @@ class Inserter {
     // Null: it has none, or it is in another shard.
     const record::Column* event_time_of_source() const {
         const auto* source = present_->streams.find(insert_.source);
-        if (source == nullptr || source->value->schema.event_time < 0) return nullptr;
+        if (source == nullptr || source->value->schema.time_column() < 0) return nullptr;
         const record::Schema& schema = source->value->schema;
         return &schema.columns[static_cast<std::size_t>(schema.event_time)];
     }
@@ -415,7 +415,7 @@ class Inserter {
     std::string event_time() const {
         const record::Column* old = event_time_of_source();
         std::string known = old == nullptr ? "NULL" : milliseconds_of(old->name);
-        if (stream_->schema.event_time < 0) return known;
+        if (stream_->schema.time_column() < 0) return known;
         const record::Column& own = stream_->schema.columns[static_cast<std::size_t>(stream_->schema.event_time)];
         if (own.source != record::ColumnSource::value || (old != nullptr && old->path == own.path)) return known;
         return concat("coalesce(TRY_CAST(iif(json_valid(_value), _value, NULL) ->> ", sql::quote_string(own.path_text),

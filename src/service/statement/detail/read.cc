@@ -66,6 +66,8 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     query.scope = run.caller.streams;
     query.is_admin = asker_of(run.caller).sees_all;
     query.leader = context.leader();
+    query.time_zone = run.request.query_zone;
+    query.wants_buckets = run.request.wants_buckets;
     if (query::mentions_table(query.sql, query::QueryLog::table_name))
         query.tables.push_back(context.queries.log().table(asker_of(run.caller), clock));
     if (run.table != nullptr) query.tables.push_back(*run.table);

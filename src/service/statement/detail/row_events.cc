@@ -45,7 +45,7 @@ std::optional<record::ExactNumber> number_only_in_sql(std::string_view text) {
 
 // `type`: of the query's column.
 void append_inserted(std::string& out, const record::Column& column, const std::string& type, const Value& value,
-                     const std::optional<SessionZone>& zone) {
+                     const std::optional<record::SessionZone>& zone) {
     const bool is_boolean = type == "BOOLEAN" || column.type == record::ColumnType::boolean;
     const record::ColumnType written = column.written_type();
     const bool is_number = written == record::ColumnType::integer || written == record::ColumnType::real;
@@ -82,7 +82,7 @@ void append_inserted(std::string& out, const record::Column& column, const std::
 
 // Recurses as deep as a path is long.
 void append_event(std::string& out, const EventMember& at, const std::vector<query::QueryColumn>& types,
-                  const std::vector<Value>& row, const std::optional<SessionZone>& zone) {
+                  const std::vector<Value>& row, const std::optional<record::SessionZone>& zone) {
     if (at.column != nullptr) return append_inserted(out, *at.column, types[at.value].type, row[at.value], zone);
     out += '{';
     for (const EventMember& member : at.members) {
@@ -109,7 +109,7 @@ Result<RowEvents> RowEvents::make(const record::Stream& stream, const std::vecto
         events.columns_.push_back(&schema.columns[static_cast<std::size_t>(column)]);
         TRY(add_member(events.event_, *events.columns_.back(), i));
     }
-    if (!time_zone.empty()) events.zone_ = TRY(SessionZone::of(time_zone));
+    if (!time_zone.empty()) events.zone_ = TRY(record::SessionZone::of(time_zone));
     return events;
 }
 

@@ -4,8 +4,8 @@
 #include "base/result.h"
 #include "query/pool.h"
 #include "record/schema.h"
+#include "record/session_zone.h"
 #include "record/stream.h"
-#include "statement/detail/session_zone.h"
 #include "store/value.h"
 
 #include <cstddef>
@@ -38,7 +38,7 @@ class RowEvents {
   private:
     EventMember event_;
     std::vector<const record::Column*> columns_;
-    std::optional<SessionZone> zone_;
+    std::optional<record::SessionZone> zone_;
 };
 
 }  // namespace weir::statement

@@ -239,8 +239,8 @@ std::string future_message(const Column& column, std::int64_t time_ms, std::int6
 
 std::string wrong_type_message(const Column& column, const Token& token) {
     std::string message = where(column) + ": expected " + (column.is_untyped ? "JSON" : column.declared_type());
-    if (column.subtype == Subtype::date) message += " such as 2026-03-01";
-    if (column.subtype == Subtype::time) message += " such as 23:30:00";
+    if (column.subtype == Subtype::date && column.time_rule == nullptr) message += " such as 2026-03-01";
+    if (column.subtype == Subtype::time && column.time_rule == nullptr) message += " such as 23:30:00";
     if (column.type == ColumnType::blob) message += " (base64)";
     const bool has_format = column.time_rule != nullptr && !column.time_rule->format().empty();
     if (has_format) message += " FORMAT '" + column.time_rule->format() + "'";

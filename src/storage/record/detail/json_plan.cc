@@ -155,7 +155,8 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
         for (std::size_t earlier = 0; earlier < c && is_sliced(column.type) && planned.same_as < 0; ++earlier) {
             const PlannedColumn& other = columns_[earlier];
             if (other.node == planned.node && other.further_nodes == planned.further_nodes &&
-                other.type == planned.type && other.subtype == planned.subtype && other.match == nullptr)
+                other.type == planned.type && other.subtype == planned.subtype && other.match == nullptr &&
+                other.time_rule == planned.time_rule)
                 planned.same_as = static_cast<int>(earlier);
         }
     }

@@ -74,11 +74,14 @@ Read read_uuid(const Token& token, std::string& bytes, std::string& scratch, Cel
     return Read::value;
 }
 
-Read read_date_or_time(Subtype subtype, const Token& token, std::string& bytes, std::string& scratch, Cell& cell) {
-    if (token.kind != Kind::text) return Read::wrong_type;
+Read read_date_or_time(const PlannedColumn& column, const Token& token, std::string& bytes, std::string& scratch,
+                       Cell& cell) {
+    const TimeRule* const format = column.time_rule.get();
+    if (token.kind != Kind::text && (token.kind != Kind::integer || format == nullptr)) return Read::wrong_type;
     const std::string_view text = text_of(token, scratch);
     if (text.empty()) return Read::null;
-    const std::optional<std::string> read = subtype == Subtype::date ? date_of_text(text) : time_of_day_of_text(text);
+    const std::optional<std::string> read =
+        column.subtype == Subtype::date ? date_of_text(text, format) : time_of_day_of_text(text, format);
     if (read) cell.slice = append_slice(bytes, *read);
     return read ? Read::value : Read::wrong_type;
 }
@@ -249,7 +252,7 @@ Read read_value(const PlannedColumn& column, const Token& token, ReaderVersion r
             if (column.subtype == Subtype::none) return read_text(token, bytes, cell);
             if (column.subtype == Subtype::exact_decimal) return read_exact(column, token, bytes, scratch, cell);
             if (column.subtype == Subtype::uuid) return read_uuid(token, bytes, scratch, cell);
-            return read_date_or_time(column.subtype, token, bytes, scratch, cell);
+            return read_date_or_time(column, token, bytes, scratch, cell);
         case ColumnType::integer:
             if (column.subtype == Subtype::exact_microseconds)
                 return read_microseconds(column.time_rule.get(), token, reader, scratch, cell.number);

@@ -268,7 +268,7 @@ SampledValues sample_json(const Sample& sample, std::string_view text, Proposal&
     std::deque<MemberValues> open;
     std::ranges::move(members_within(events, sampled_members_max), std::back_inserter(open));
     SampledValues sampled;
-    if (sample.allows_match && open.size() == 1 && open[0].path[0].name == "message")
+    if (sample.has_format_6 && open.size() == 1 && open[0].path[0].name == "message")
         add_log_fields(open[0], sampled, proposal);
     while (!open.empty()) {
         const MemberValues member = std::move(open.front());

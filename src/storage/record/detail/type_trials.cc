@@ -326,6 +326,14 @@ std::string date_in_words(std::int64_t ms) {
 
 }  // namespace
 
+std::vector<std::string> present_texts(const SampledField& field, bool is_table) {
+    std::vector<std::string> texts;
+    for (const SampledField::Value& value : field.values)
+        if (std::string text = plain_text(value.text, is_table); !is_absent(text, is_table))
+            texts.push_back(std::move(text));
+    return texts;
+}
+
 std::string snake_name(std::string_view label) {
     constexpr std::size_t name_bytes = 60;
     std::string name;
@@ -419,6 +427,7 @@ void try_types(const SampledField& field, const SampledValues& sampled, const Ti
     if (!format.empty()) trials.choices[as_time].sql += " FORMAT '" + format + "'";
     column.choices = std::move(trials.choices);
     column.values = trials.rows;
+    column.time_format = format;
     if (trials.latest_ms > now_ms + usual_future_ms)
         column.future_days = (trials.latest_ms - now_ms) / whole_day_ms + 1;
     for (const std::string& value : field.first_rows) {

@@ -24,6 +24,9 @@ TimeFormats time_formats_of(const SampledField& field, bool is_table);
 void try_types(const SampledField& field, const SampledValues& sampled, const TimeFormats& formats, DateOrder order,
                std::int64_t now_ms, ProposedColumn& column, std::vector<std::string>& notes);
 
+// Returns the different values that a field has, without the quotes and escapes of JSON.
+std::vector<std::string> present_texts(const SampledField& field, bool is_table);
+
 // Returns the words of a name in lower case, with underscores between them: "order_id" for "Order ID" and "orderId".
 std::string snake_name(std::string_view label);
 

@@ -1,4 +1,4 @@
-// The time zone of a session, for the times of an INSERT that have no offset.
+// The time zone of a session or a query, for times that are written without an offset.
 #pragma once
 
 #include "base/result.h"
@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-namespace weir::statement {
+namespace weir::record {
 
 class SessionZone {
   public:
@@ -22,9 +22,9 @@ class SessionZone {
     std::optional<std::string> with_offset(std::string_view text) const;
 
   private:
-    std::optional<record::LocalClock> clock_;
-    std::int64_t offset_ms_ = 0;                         // if there is no clock
-    std::shared_ptr<const record::TimeRule> never_utc_;  // reads a text differently only if that has no offset
+    std::optional<LocalClock> clock_;
+    std::int64_t offset_ms_ = 0;                 // if there is no clock
+    std::shared_ptr<const TimeRule> never_utc_;  // reads a text differently only if that has no offset
 };
 
-}  // namespace weir::statement
+}  // namespace weir::record

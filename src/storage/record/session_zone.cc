@@ -1,26 +1,25 @@
-#include "statement/detail/session_zone.h"
+#include "record/session_zone.h"
 
 #include "record/calendar_interval.h"
 #include "record/time.h"
 
-namespace weir::statement {
+namespace weir::record {
 
 Result<SessionZone> SessionZone::of(const std::string& name) {
     SessionZone zone;
-    if (const std::optional<std::int64_t> midnight_ms = record::parse_rfc3339("1970-01-01T00:00:00" + name))
+    if (const std::optional<std::int64_t> midnight_ms = parse_rfc3339("1970-01-01T00:00:00" + name))
         zone.offset_ms_ = -*midnight_ms;
     else
-        zone.clock_ = TRY(record::LocalClock::of(name, record::sql_zone_table));
-    zone.never_utc_ = TRY(record::TimeRule::make({}, "Asia/Tokyo", {}));
+        zone.clock_ = TRY(LocalClock::of(name, sql_zone_table));
+    zone.never_utc_ = TRY(TimeRule::make({}, "Asia/Tokyo", {}));
     return zone;
 }
 
 std::optional<std::string> SessionZone::with_offset(std::string_view text) const {
-    const std::optional<std::int64_t> wall_ms = record::parse_time(text);
+    const std::optional<std::int64_t> wall_ms = parse_time(text);
     if (!wall_ms || never_utc_->read(text) == wall_ms) return std::nullopt;
     // Of an hour that the clock shows twice, PostgreSQL means the second.
-    std::string written =
-        record::format_rfc3339(clock_ ? record::last_time_showing(*clock_, *wall_ms) : *wall_ms - offset_ms_);
+    std::string written = format_rfc3339(clock_ ? last_time_showing(*clock_, *wall_ms) : *wall_ms - offset_ms_);
     // A TIMESTAMP(6) reads the microseconds too.
     const std::size_t point = text.find('.', text.rfind(':'));
     const std::string_view rest = point == std::string_view::npos ? std::string_view() : text.substr(point + 1);
@@ -29,4 +28,4 @@ std::optional<std::string> SessionZone::with_offset(std::string_view text) const
     return written;
 }
 
-}  // namespace weir::statement
+}  // namespace weir::record

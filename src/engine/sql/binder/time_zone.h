@@ -1,0 +1,21 @@
+// The time zone of a query, and the buckets of its result. Private to sql/.
+#pragma once
+
+#include "sql/binder/typed_tree.h"
+#include "sql/time_bucket.h"
+
+namespace weir::sql::binder {
+
+// Makes an expression follow TypedTree::zone(), between make_plain() and convert_operands(). A TIMESTAMP stays an
+// instant, and a local time (AT TIME ZONE) stays as it is.
+//
+//   ::date, ::time, extract(), to_char()     read what the zone's clock shows
+//   bucket(), generate_series()              get the zone as their last argument
+//   a date, or text without an offset        is a time of the zone's clock where it meets or becomes a TIMESTAMP
+//   INTERVAL '1 day', INTERVAL '1 month'     keep the local time of day
+void apply_time_zone(TypedTree& typed, Node& root);
+
+// For an expression that is bound.
+TimeBucket bucket_of(const Node& node);
+
+}  // namespace weir::sql::binder

@@ -1,0 +1,46 @@
+// Which columns of a materialized view have the starts of buckets (rewrite.h).
+#include "record/time.h"
+#include "sql/binder/binder.h"
+#include "sql/rewrite.h"
+#include "syntax/parser.h"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace weir::sql {
+namespace {
+
+std::vector<TimeBucket> buckets_of_query(const std::string& text, const FindShape& find) {
+    const auto parsed = syntax::read_query(text, syntax::Grammar::weir);
+    if (!parsed) return {};
+    return binder::query_buckets(parsed.value().tree, *parsed.value().root, find);
+}
+
+// The end of a month is in the next one, so it is only labelled as a day.
+TimeBucket bucket_of_window(const ViewWindow& window, bool is_start) {
+    constexpr std::int64_t calendar_day_ms = 86'400'000;
+    if (window.kind == WindowKind::session || window.slide <= 0) return {};
+    const std::string zone = window.zone.empty() ? "UTC" : window.zone;
+    if (is_start) return {window.in_months ? concat(window.slide, "mo") : record::format_duration(window.slide), zone};
+    return window.in_months || window.slide % calendar_day_ms == 0 ? TimeBucket{"1d", zone} : TimeBucket();
+}
+
+}  // namespace
+
+std::vector<TimeBucket> view_buckets(const CreateView& view, const FindShape& find) {
+    if (view.is_row_view) return buckets_of_query(view.query.sql, find);
+    std::vector<TimeBucket> buckets;
+    for (const ViewItem& item : view.items) {
+        TimeBucket& bucket = buckets.emplace_back();
+        if (item.is_aggregate || !item.computed.empty() || item.key < 0) continue;
+        const ViewKey& key = view.keys[static_cast<std::size_t>(item.key)];
+        if (key.kind != ViewKey::Kind::expression)
+            bucket = bucket_of_window(view.window, key.kind == ViewKey::Kind::window_start);
+        else if (const auto own = buckets_of_query("SELECT " + key.sql, find); !own.empty())
+            bucket = own[0];
+    }
+    return buckets;
+}
+
+}  // namespace weir::sql
