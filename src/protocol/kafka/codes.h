@@ -78,6 +78,7 @@ enum class Code : std::int16_t {
     unsupported_assignor = 112,
     stale_member_epoch = 113,
     unsupported_endpoint_type = 115,
+    transaction_abortable = 120,
     invalid_regular_expression = 128,
 };
 

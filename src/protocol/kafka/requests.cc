@@ -12,11 +12,10 @@ namespace {
 constexpr std::int16_t never_flexible = INT16_MAX;
 constexpr bool all_shards = true;  // Api::needs_survey
 
-// No version that finds topics by id is offered for Fetch and Produce, and none of the second protocol of transactions
-// (KIP-890).
+// No version that finds topics by id is offered for Produce, and none of the second protocol of transactions (KIP-890).
 constexpr auto api_table = std::to_array<Api>({
     {Key::produce, "Produce", 0, 9, 9, read_produce},
-    {Key{1}, "Fetch", 4, 12, 12, read_fetch},
+    {Key{1}, "Fetch", 4, 13, 12, read_fetch},
     {Key{2}, "ListOffsets", 1, 7, 6, read_list_offsets},
     {Key{3}, "Metadata", 0, 12, 9, read_metadata, all_shards},
     {Key{8}, "OffsetCommit", 2, 9, 8, read_offset_commit, all_shards},

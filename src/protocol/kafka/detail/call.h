@@ -53,7 +53,7 @@ struct Login {
     Step next = Step::none;
     std::optional<auth::ScramExchange> scram;  // nullopt: the mechanism is PLAIN
     bool is_done = false;
-    bool is_librdkafka = false;  // by the software name in its ApiVersions
+    bool is_librdkafka = false, is_java = false;  // by the software name in its ApiVersions
     std::shared_ptr<const Client> client;
 };
 

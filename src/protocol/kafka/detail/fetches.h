@@ -42,6 +42,7 @@ struct Fetch {
     CallPtr call;
     std::int32_t wait_ms = 0, bytes_min = 0, bytes_max = 0;
     std::vector<Topic<Partition>> topics;
+    std::vector<Uuid> topic_ids;    // from version 13 on, when `topics` have no names
     std::vector<ObjectId> streams;  // of each topic; null if it was refused
     Code beyond_end = Code::none;   // what an offset beyond the end gets; none: this node has to catch up first
 

@@ -97,6 +97,12 @@ Transactions::Then Transactions::for_claim(const ProducerClaim& claim, Code if_l
     };
 }
 
+// A request for a new epoch leaves the state `empty`, and another producer leaves no last epoch.
+bool Transactions::has_timed_out(const ProducerClaim& claim, const log::Transaction& now) {
+    return now.state == TransactionState::aborted && claim.producer == now.producer && claim.epoch >= 0 &&
+           claim.epoch == now.last_epoch;
+}
+
 // The coordinator of groups exists once this node shows all that earlier leaders have decided.
 void Transactions::begin(const TurnPtr& turn) {
     broker_.groups.coordinate([this, turn](Code code, Coordinator*) {
@@ -223,6 +229,7 @@ void Transactions::init(const ProducerClaim& claim, std::int32_t timeout_ms, Don
 }
 
 void Transactions::give_epoch(const TurnPtr& turn, std::int32_t timeout_ms) {
+    senders_.erase(turn->now.name);
     turn->now.state = TransactionState::empty;
     turn->now.timeout_ms = timeout_ms;
     if (turn->now.producer >= 0 && turn->now.epoch <= producer_epoch_max) return put(turn, nullptr);
@@ -264,7 +271,14 @@ void Transactions::add(const ProducerClaim& claim, std::vector<log::GroupPartiti
         });
     };
     // This code makes clients abort, and ask for the current epoch.
-    take_turn(claim.name, for_claim(claim, Code::unknown_producer_id, work), std::move(done));
+    const Then checked = for_claim(claim, Code::unknown_producer_id, work);
+    const auto unless_timed_out = [this, claim, checked](const TurnPtr& turn) {
+        // Only once, because a producer that knows of no open transaction aborts without telling the coordinator.
+        const bool must_abort = claim.keeps_epoch && has_timed_out(claim, turn->now) &&
+                                !std::exchange(senders_[claim.name].was_told_to_abort, true);
+        must_abort ? finish(turn, Code::transaction_abortable) : checked(turn);
+    };
+    take_turn(claim.name, unless_timed_out, std::move(done));
 }
 
 void Transactions::stage_offsets(const ProducerClaim& claim, MemberClaim member, std::vector<log::GroupOffset> offsets,
@@ -305,8 +319,14 @@ void Transactions::end(const ProducerClaim& claim, bool commits, Done done) {
         finish(turn, is_repeated ? Code::none : Code::invalid_txn_state);
     };
     // The last epoch's transaction was aborted when the epoch rose.
-    take_turn(claim.name, for_claim(claim, commits ? Code::producer_fenced : Code::none, work), std::move(done),
-              commits);
+    const Then checked = for_claim(claim, commits ? Code::producer_fenced : Code::none, work);
+    const auto unless_timed_out = [this, claim, commits, checked](const TurnPtr& turn) {
+        if (commits || !claim.keeps_epoch || !has_timed_out(claim, turn->now)) return checked(turn);
+        senders_.erase(claim.name);
+        turn->now.epoch = std::exchange(turn->now.last_epoch, std::int16_t{-1});
+        put(turn, nullptr);
+    };
+    take_turn(claim.name, unless_timed_out, std::move(done), commits);
 }
 
 void Transactions::tell_fate(const log::StagingStep& step, Participant::Done done) {

@@ -32,6 +32,9 @@ struct ProducerClaim {
     std::int64_t producer = -1;
     std::int16_t epoch = -1;
     std::uint64_t connection = 0;  // as Call has it
+    // Java's producer asks for a new epoch only after errors that applications treat as fatal. So it gets its old epoch
+    // back when it aborts a transaction that has timed out.
+    bool keeps_epoch = false;
 };
 
 class Transactions {
@@ -66,11 +69,13 @@ class Transactions {
     struct Senders {
         std::uint64_t newest_connection = 0;         // that added partitions or a group
         std::map<std::string, MemberClaim> members;  // by group: the member that sent all of its offsets
+        bool was_told_to_abort = false;              // after the timeout of its last transaction
     };
 
     void take_turn(const std::string& name, Then work, Done done, bool is_commit = false);
     // Runs `work` only for the current epoch. The epoch before it gets `if_last_epoch`.
     Then for_claim(const ProducerClaim& claim, Code if_last_epoch, Then work);
+    static bool has_timed_out(const ProducerClaim& claim, const log::Transaction& now);
     void begin(const TurnPtr& turn);
     void settle(const TurnPtr& turn);
     void finish(const TurnPtr& turn, Code code);

@@ -12,7 +12,7 @@
 namespace weir::kafka {
 namespace {
 
-constexpr std::int16_t first_fetch_with_zstd = 10;
+constexpr std::int16_t first_fetch_with_zstd = 10, first_fetch_by_id = 13;
 constexpr std::size_t copied_records_bytes_max = 64 * limits::kib;  // more get a write of their own
 
 // Earlier versions stored a whole HTTP request as one batch, which can be more than a client takes.
@@ -93,6 +93,21 @@ Result<std::size_t> read_batches(os::Disk& disk, const query::StoredPartition& s
     return into.records.size();
 }
 
+FoundTopic find_fetched_topic(const Call& call, const Uuid& id) {
+    Broker& broker = call.broker;
+    const auto present = call.names();
+    const ObjectId wanted = broker.stream_of(id);
+    for (const auto& stream : present->streams) {
+        if (stream.value->id != wanted || broker.topic_id(*stream.value) != id) continue;
+        FoundTopic found = call.find_topic(stream.name, Need::read);
+        if (found.code == Code::unknown_topic_or_partition) found.code = Code::unknown_topic_id;
+        return found;
+    }
+    if (cluster::is_sharded(broker.options.shards) && wanted.shard != broker.home().id())
+        return {Code::not_leader_or_follower};
+    return {broker.home().ready() ? Code::unknown_topic_id : Code::leader_not_available};
+}
+
 }  // namespace
 
 Fetch::Found Fetch::read(Tables& tables, std::size_t budget_bytes) {
@@ -149,7 +164,7 @@ void Fetch::answer() {
         out.code(Code::none);
         out.i32(0);  // session
     }
-    out.topics(topics, [&](Partition& partition) {
+    const auto write_partition = [&](Partition& partition) {
         out.i32(partition.number);
         out.code(partition.code);
         out.i64(partition.end_offset);  // the high watermark
@@ -161,6 +176,14 @@ void Fetch::answer() {
         out.count(partition.records.size());
         pieces.push_back(out.take());
         pieces.push_back(std::move(partition.records));
+    };
+    std::size_t number = 0;
+    out.structs(topics, [&](Topic<Partition>& topic) {
+        if (out.since(first_fetch_by_id))
+            out.uuid(topic_ids[number++]);
+        else
+            out.string(topic.name);
+        out.structs(topic.partitions, write_partition);
     });
     call->answer(std::move(out), Response::Then::go_on, std::move(pieces));
 }
@@ -174,12 +197,17 @@ Action read_fetch(Reader& in) {
     in.i8();                    // isolation: without transactions both levels see the same
     if (in.since(7)) in.i32();  // session
     const bool is_incremental = in.since(7) && in.i32() > 0;
-    fetch->topics = in.topics([&in] {
+    const auto read_partition = [&in] {
         Fetch::Partition partition{in.i32(), in.since(9) ? in.i32() : -1, in.i64()};
         if (in.since(12)) in.i32();  // last fetched epoch, and
         if (in.since(5)) in.i64();   // log start offset: of replicas
         partition.bytes_max = in.i32();
         return partition;
+    };
+    fetch->topics = in.structs([&] {
+        const bool is_by_id = in.since(first_fetch_by_id);
+        if (is_by_id) fetch->topic_ids.push_back(in.uuid());
+        return Topic<Fetch::Partition>{is_by_id ? std::string_view() : in.string(), in.structs(read_partition)};
     });
     return [fetch, is_incremental](const CallPtr& call) {
         if (is_incremental) {
@@ -191,8 +219,10 @@ Action read_fetch(Reader& in) {
         }
         fetch->call = call;
         for (Topic<Fetch::Partition>& topic : fetch->topics) {
-            const FoundTopic found = call->find_topic(topic.name, Need::read);
-            if (found.stream) call->broker.auth.activity().note_read(call->client->caller, "fetch", topic.name);
+            const FoundTopic found = fetch->topic_ids.empty()
+                                         ? call->find_topic(topic.name, Need::read)
+                                         : find_fetched_topic(*call, fetch->topic_ids[fetch->streams.size()]);
+            if (found.stream) call->broker.auth.activity().note_read(call->client->caller, "fetch", found.stream->name);
             fetch->streams.push_back(found.stream ? found.stream->id : ObjectId());
             for (Fetch::Partition& partition : topic.partitions)
                 partition.code = found.code_at(partition.number);

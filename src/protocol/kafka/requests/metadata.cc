@@ -167,7 +167,8 @@ Action read_api_versions(Reader& in) {
     // The bindings of librdkafka send names such as confluent-kafka-python and rust-rdkafka.
     const bool is_librdkafka =
         software.starts_with("confluent-kafka-") || software.find("rdkafka") != std::string_view::npos;
-    return [is_librdkafka](const CallPtr& call) {
+    return [is_librdkafka, is_java = software == "apache-kafka-java"](const CallPtr& call) {
+        call->login->is_java = is_java;
         call->login->is_librdkafka = is_librdkafka;
         Writer out = call->response(no_throttle);
         out.code(call->header.is_offered() ? Code::none : Code::unsupported_version);

@@ -36,6 +36,7 @@ ProducerClaim read_producer_claim(Reader& in) {
 
 ProducerClaim sent_by(const Call& call, ProducerClaim claim) {
     claim.connection = call.connection;
+    claim.keeps_epoch = call.login->is_java;
     return claim;
 }
 
