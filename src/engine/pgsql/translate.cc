@@ -71,14 +71,18 @@ Translation with_tree(std::string_view text, bool is_change, const auto& use) {
 Translation translate_text(std::string_view text, bool is_change, const Session& session,
                            std::span<const Parameter> parameters) {
     return with_tree(text, is_change, [&](const syntax::Tree& tree, const auto& root) {
-        Translation first = detail::Translator(tree, session, parameters).run(root);
+        // Some of the queries that tools ask about keys need what we lack. They then find no keys, and do not fail.
+        bool shows_keys = detail::asks_for_keys(tree);
+        Translation first = detail::Translator(tree, session, parameters, shows_keys).run(root);
+        if (first.error && std::exchange(shows_keys, false))
+            first = detail::Translator(tree, session, parameters).run(root);
         // In SELECT $1, n = $1 the first result learns its type only from the second.
         std::vector<Parameter> typed(parameters.begin(), parameters.end());
         typed.resize(first.parameters.size());
         bool has_learned = false;
         for (std::size_t i = 0; i < typed.size(); ++i)
             if (std::exchange(typed[i].type, first.parameters[i]) == Type::unknown) has_learned = true;
-        return has_learned ? detail::Translator(tree, session, typed).run(root) : first;
+        return has_learned ? detail::Translator(tree, session, typed, shows_keys).run(root) : first;
     });
 }
 
@@ -133,6 +137,7 @@ Translation Translator::finished(Translation out) {
         out.parameters.push_back(one.type == Type::unknown ? Type::text : one.type);
     out.settings = std::move(settings_);
     out.signals = std::move(signals_);
+    out.notices = std::move(notices_);
     out.reads_streams = reads_streams_;
     return out;
 }
@@ -156,6 +161,15 @@ Value Translator::fail(std::size_t token, Reason reason, std::string message) {
 Value Translator::lack(std::size_t token, Reason reason, std::string message) {
     if (!lack_) lack_ = problem_at(static_cast<std::int64_t>(tree_.tokens[token].position), reason, std::move(message));
     return {};
+}
+
+void Translator::notice(std::string_view text) {
+    if (std::ranges::count(notices_, text) == 0) notices_.emplace_back(text);
+}
+
+bool Translator::shows_uuids() const {
+    const std::string* value = setting("weir.uuid");
+    return value != nullptr && *value == "on";
 }
 
 bool Translator::is_within_limits(std::size_t token, std::size_t bytes) {
@@ -185,10 +199,10 @@ const Relation* Translator::find_relation(std::string_view name) {
 }  // namespace detail
 
 void add_column(std::vector<Relation>& relations, std::string_view table, std::string_view kind,
-                std::string_view column, std::string_view type) {
+                std::string_view column, std::string_view type, bool is_uuid) {
     if (relations.empty() || relations.back().name != table)
         relations.push_back({std::string(table), {}, kind == "stream"});
-    relations.back().columns.push_back({std::string(column), type_of_column(type), modifier_of_column(type)});
+    relations.back().columns.push_back({std::string(column), type_of_column(type), modifier_of_column(type), is_uuid});
 }
 
 Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters) {

@@ -21,6 +21,7 @@ struct Column {
     std::string name;
     Type type = Type::text;
     std::int32_t modifier = -1;  // as in pg_attribute.atttypmod
+    bool is_uuid = false;        // its type is text, unless the session has set weir.uuid
 };
 
 // A stream, table or view, or a table of `sys`.
@@ -30,11 +31,11 @@ struct Relation {
     bool has_hidden_columns = false;  // _offset and the others of a stream
 };
 
-// Run this with our own meaning and the caller's key, and give each row, four texts, to add_column() in order.
+// Run this with our own meaning and the caller's key, and give each row, to add_column() in order.
 inline constexpr std::string_view relations_query =
-    "SELECT \"table\", kind, \"column\", type FROM sys.columns ORDER BY \"table\", position";
+    "SELECT \"table\", kind, \"column\", type, is_uuid FROM sys.columns ORDER BY \"table\", position";
 void add_column(std::vector<Relation>& relations, std::string_view table, std::string_view kind,
-                std::string_view column, std::string_view type);
+                std::string_view column, std::string_view type, bool is_uuid = false);
 
 // pg_stat_activity reads this table. The caller brings it along with a query whose SQL names it.
 inline constexpr std::string_view activity_table = "sys.postgres_activity";

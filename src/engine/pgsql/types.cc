@@ -1,6 +1,7 @@
 #include "pgsql/types.h"
 
 #include "base/ascii.h"
+#include "base/encodings.h"
 #include "record/exact_number.h"
 
 namespace weir::pgsql {
@@ -94,6 +95,10 @@ std::string interval_in_words(std::string_view text) {
         }
     }
     return std::string(trimmed(words));
+}
+
+bool may_be_base64(std::string_view text) {
+    return !text.empty() && bytes_of_base64(text).has_value();
 }
 
 std::int16_t size_of(Type type) {

@@ -7,8 +7,10 @@
 #include "query/view_db.h"
 #include "sql/alter_view.h"
 #include "sql/exact_types.h"
+#include "sql/rewrite.h"
 #include "sql/tokens.h"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <utility>
@@ -22,16 +24,30 @@ bool is_never_null(const record::Schema& schema, std::size_t c) {
     return column.not_null && !(schema.may_have_tombstones() && column.needs_value());
 }
 
+// Returns the place of a column in its table's primary key, from 1 on.
+std::optional<std::int64_t> place_in_key(const record::Stream& table, std::size_t c) {
+    const auto at = std::ranges::find(table.primary_key, static_cast<int>(c));
+    return at == table.primary_key.end() ? std::nullopt : std::optional<std::int64_t>(at - table.primary_key.begin() + 1);
+}
+
+struct ColumnFacts {
+    bool is_not_null = false;
+    std::optional<std::int64_t> since_ms = {}, key_position = {};
+    std::string_view definition = {};  // a view's query; only the row of its first column shows it
+};
+
 void add_column_row(OwnedRows& rows, const std::string& table, const std::string& kind, const std::string& name,
-                    const std::string& type, bool is_not_null, std::optional<std::int64_t> since_ms = {}) {
+                    const std::string& type, const ColumnFacts& facts) {
     // Every shard must find the same number, also for what it does not have. PostgreSQL keeps the lower ones for
     // itself.
     constexpr std::uint32_t oid_min = 16'384;
     const std::uint32_t oid = oid_min + crc32c(0, lower_ascii(table)) % (INT32_MAX - oid_min);
     const std::int64_t position = !rows.empty() && rows.back()[0].text == table ? rows.back()[2].integer + 1 : 1;
     rows.push_back({text_or_null(table), text_or_null(name), number_or_null(position), text_or_null(exact_type(type)),
-                    number_or_null(is_not_null ? 1 : 0), text_or_null(kind), number_or_null(oid),
-                    number_or_null(since_ms)});
+                    number_or_null(facts.is_not_null ? 1 : 0), text_or_null(kind), number_or_null(oid),
+                    number_or_null(facts.since_ms), number_or_null(facts.key_position),
+                    number_or_null(type == sql::some_uuid ? 1 : 0),
+                    text_or_null(std::string(position == 1 ? facts.definition : ""))});
 }
 
 // Finds the types that the columns of plain views have now. Version 0.3 stored only those that results show.
@@ -101,14 +117,15 @@ Result<OwnedRows> CatalogReader::column_rows() {
             table.object.is_view ? TRY(sql::stored_view(table.object.statement)) : sql::CreateView();
         for (std::size_t i = 0; i < table.shape.columns.size() - table.shape.hidden; ++i)
             add_column_row(rows, name, kind, table.shape.columns[i].first, table.shape.columns[i].second,
-                           !table.object.is_view && is_never_null(table.stream->schema, i),
-                           sql::history_of(view, table.shape.columns[i].first).since_ms);
+                           {!table.object.is_view && is_never_null(table.stream->schema, i),
+                            sql::history_of(view, table.shape.columns[i].first).since_ms,
+                            table.object.is_view ? std::nullopt : place_in_key(*table.stream, i), view.query.sql});
     }
     const OwnedRows views = TRY(plain_views_in_scope(find_stored_table("sys.plain_views")->select));
     PlainShapes shapes(views, [this](std::string_view name) { return find(name); });
     for (const OwnedRow& view : views)
         for (const auto& [name, type] : shapes.find(view[0].text)->columns)
-            add_column_row(rows, view[0].text, "view", name, type, false);
+            add_column_row(rows, view[0].text, "view", name, type, {.definition = view[1].text});
     return rows;
 }
 

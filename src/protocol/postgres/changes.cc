@@ -79,7 +79,8 @@ Checked<std::vector<pgsql::Column>> Session::columns_of_items(const Command& com
         }
         for (const pgsql::Column& column : meant) {
             names.push_back(column.name);
-            columns.push_back({item.alias.empty() ? column.name : item.alias, column.type, column.modifier});
+            columns.push_back({item.alias.empty() ? column.name : item.alias, column.type, column.modifier, column.is_uuid});
+            if (column.is_uuid && variables_.value("weir.uuid") == "on") columns.back().type = pgsql::Type::uuid;
         }
         if (columns.size() > 2 * limits::columns_max) return Problem{"54011", "the statement lists too many columns"};
     }
@@ -203,6 +204,9 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
         command.kind == Command::Kind::own_change && tag != "CANCEL" && tag != "EXPLAIN" && rows.count == 0;
     if (has_changed && !savepoints_.empty())
         notify("NOTICE", "00000", command.tag + " takes effect at once, and ROLLBACK does not undo it");
+    if (command.declares_timestamp)
+        notify("NOTICE", "00000",
+               "a timestamp column is a timestamptz here: it reads and shows times in the session's time zone");
     if (command.has_subquery && !command.is_translated)
         notify("NOTICE", "00000", "the SELECT in this statement has Weirhouse's meaning, not PostgreSQL's");
     for (std::string& warning : answer.warnings)

@@ -218,12 +218,25 @@ class CommandParser {
         for (int depth = 0; !in_.at_end(); in_.next()) {
             if (verb == "insert" && depth == 0 && in_.is("returning")) break;
             command_.has_subquery |= in_.is("select") || (verb == "insert" && in_.is("table"));
+            if (command_.tag.ends_with(" TABLE") && !command_.has_subquery && is_at_plain_timestamp())
+                command_.declares_timestamp = true;
             depth += in_.is("(") ? 1 : in_.is(")") ? -1 : 0;
             has_values |= depth == 0 && in_.is("values");
             has_query |= depth == 0 && in_.is_any({"select", "table", "union", "except", "intersect"});
         }
         command_.has_values = verb == "insert" && has_values && !has_query;
         return in_.at_end() ? Checked<>() : returning();
+    }
+
+    // Returns whether the next words are the type TIMESTAMP, and not TIMESTAMP WITH TIME ZONE or a column of that name.
+    bool is_at_plain_timestamp() const {
+        Words words = in_;
+        if (!words.take("timestamp")) return false;
+        if (words.take("(")) {
+            words.next();
+            words.take(")");
+        }
+        return words.at_end() || words.is_any({",", ")", ";", "without", "not", "null", "default", "primary"});
     }
 
     // Puts spaces in the place of ONLY and `public.` before the statement's name. Returns whether the schema was there.

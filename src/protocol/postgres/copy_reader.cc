@@ -32,6 +32,8 @@ void pack_field(std::string& values, pgsql::Type type, std::string_view text) {
         if (word != words.end()) return pack_value(values, store::Value::of(std::int64_t{(word - words.begin()) % 2}));
     } else if (type == pgsql::Type::bytea && text.starts_with("\\x")) {
         if (const auto bytes = from_hex(text.substr(2))) return pack_value(values, store::Value::of_blob(*bytes));
+    } else if (type == pgsql::Type::bytea && !pgsql::may_be_base64(text) && text.find('\\') == std::string_view::npos) {
+        return pack_value(values, store::Value::of_blob(text));
     } else if (type == pgsql::Type::interval) {
         if (const auto span = record::parse_interval(pgsql::interval_in_words(text)); span && span->months == 0)
             return pack_value(values, store::Value::of(span->ms));
@@ -116,6 +118,7 @@ Checked<> CopyReader::read_line(std::string_view line, std::string& values) {
         if (is_header && !same_text(field.value_or(""), column.name))
             return fault("22P04", "the header has another name in the place of column \"" + column.name + '"');
         if (is_header) continue;
+        has_base64_ = has_base64_ || (column.type == pgsql::Type::bytea && field && pgsql::may_be_base64(*field));
         if (field)
             pack_field(values, column.type, *field);
         else
@@ -207,7 +210,10 @@ Checked<std::size_t> CopyReader::read_binary_rows(std::string& values) {
                 statement::pack_value(values, {});
                 continue;
             }
-            Checked<std::string> text = parameter_text(columns_[i].type, *field, true);
+            // No UUID has 16 bytes as text, so a client may send either type.
+            const bool is_uuid = columns_[i].is_uuid && field->size() == 16;
+            const pgsql::Type type = is_uuid ? pgsql::Type::uuid : columns_[i].is_uuid ? pgsql::Type::text : columns_[i].type;
+            Checked<std::string> text = parameter_text(type, *field, true);
             if (!text)
                 return fault(text.error().state.c_str(),
                              concat(text.error().message, " for column \"", columns_[i].name, '"'));

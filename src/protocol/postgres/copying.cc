@@ -97,6 +97,7 @@ Checked<> Session::store_copied(Copying& copying) {
     if (!copying.has_ended) return {};
     Result<std::vector<std::string>> warnings = copying.target->finish();
     if (!warnings) return problem_of(warnings.error());
+    if (copying.reader.has_base64()) warnings.value().emplace_back(pgsql::base64_warning);
     for (std::string& warning : warnings.value())
         notify("WARNING", "01000", std::move(warning));
     put_texts(output, 'C', {concat("COPY ", copying.target->stored())});

@@ -222,7 +222,7 @@ Checked<> Engine::read_relations(const Job& job, bool of_this_shard) {
     snapshot_.reset();
     relations_.clear();
     JobSink sink(job, [this](const JobSink::Row& row) {
-        pgsql::add_column(relations_, row[0].text, row[1].text, row[2].text, row[3].text);
+        pgsql::add_column(relations_, row[0].text, row[1].text, row[2].text, row[3].text, row[4].integer != 0);
         return Checked<>();
     });
     const bool is_current = TRY(look_up(context_, job, std::string(pgsql::relations_query), sink, of_this_shard));

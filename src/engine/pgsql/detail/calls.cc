@@ -93,7 +93,7 @@ constexpr Call calls[] = {
     {"pg_my_temp_schema", "", Type::oid, "0"},
     {"pg_has_role", "..|.", Type::boolean, "true"},
     {"pg_advisory_unlock_all", "", Type::nothing, "''"},
-    {"obj_description col_description shobj_description pg_get_viewdef pg_get_expr pg_get_serial_sequence "
+    {"obj_description col_description shobj_description pg_get_expr pg_get_serial_sequence "
      "pg_get_partkeydef pg_tablespace_location",
      ".*", Type::text, "NULL"},
     {"pg_table_size pg_relation_size pg_total_relation_size pg_indexes_size pg_database_size", ".*", Type::int8,
@@ -218,6 +218,7 @@ Value Translator::call(const Expr& expr, Values args, Scope& scope) {
     if (const auto named = std::ranges::find_if(args, [](const Value& arg) { return !arg.argument_name.empty(); });
         named != args.end() && name != "make_interval")
         return lack(named->token, "0A000", "named arguments are not supported for " + name + "()");
+    if (std::optional<Value> value = in_lockstep(expr, args, scope)) return std::move(*value);
     if (const std::string alias = new_alias();
         std::optional<Source> rows = function_source(name, args, alias, expr.token)) {
         if (!scope.takes_rows || !scope.returned.empty() || rows->fields.size() > 1)

@@ -1,5 +1,5 @@
 // pg_catalog and information_schema. A few relations are queries over sys.columns or constants, and the others are
-// empty. They report no keys, because a DEDUP KEY is unique only for a time.
+// empty. They report the primary keys of tables, and no DEDUP KEY, because that is unique only for a time.
 #include "base/number_text.h"
 #include "base/reason.h"
 #include "pgsql/detail/translator.h"
@@ -12,7 +12,7 @@
 namespace weir::pgsql::detail {
 namespace {
 
-// In `from`, $1 is type_table(), $2 `of_columns`, $3 the settings, $4 `activity_table` and $5 zone_table(). In
+// In `from`, $1 is type_table(), $2 `of_columns`, $3 the settings, $4 `activity_table`, $5 zone_table() and $6 `of_keys`. In
 // `columns`, $1 is the database and $2 the user. A column that it does not name is NULL, but in pg_catalog 0 or false
 // if its type has that.
 struct Filled {
@@ -23,9 +23,15 @@ struct Filled {
 
 constexpr std::string_view of_columns =
     "(SELECT oid, \"table\" AS rel, kind = 'view' AS is_view, \"column\" AS col, position, not_null, $1 AS typ, "
+    "key_position, definition, "
     "CASE WHEN type GLOB 'DECIMAL([0-9]*' THEN CAST(split_part(substr(type, 9), ',', 1) AS INTEGER) END AS digits, "
     "CASE WHEN type GLOB 'DECIMAL([0-9]*' THEN CAST(rtrim(split_part(type, ' ', 2), ')') AS INTEGER) END AS places "
     "FROM sys.columns) AS r";
+// The oids of relations are below 2^31, so the one of a table's key and its index is free.
+constexpr std::string_view of_keys =
+    "(SELECT oid, oid + 2147483648 AS key_oid, \"table\" AS rel, \"table\" || '_pkey' AS key_name, count(*) AS parts, "
+    "json_group_array(position ORDER BY key_position) AS places, json_group_array(0) AS zeros "
+    "FROM sys.columns WHERE key_position IS NOT NULL GROUP BY oid, \"table\") AS k";
 constexpr std::string_view of_namespaces =
     "(VALUES (11, 'pg_catalog'), (2200, 'public'), (2201, 'sys'), (2202, 'information_schema'))";
 
@@ -35,7 +41,7 @@ constexpr std::string_view newest_transaction = "(epoch_ms(now()) / 1000)";
 
 constexpr Filled filled_relations[] = {
     {"pg_class", "$2 GROUP BY rel, oid, is_view",
-     "oid=oid;relname=rel;relnamespace=2200;relowner=10;reltuples=-1;relpersistence='p';"
+     "oid=oid;relname=rel;relnamespace=2200;reltype=oid;relowner=10;reltuples=-1;relpersistence='p';"
      "relkind=iif(is_view, 'v', 'r');relnatts=count(*);relispopulated=true;relreplident=iif(is_view, 'n', 'd')"},
     {"pg_attribute", "$2 JOIN $1 ON column1 = typ",
      "attrelid=oid;attname=col;atttypid=typ;attstattarget=-1;attlen=column4;attnum=position;attcacheoff=-1;"
@@ -72,7 +78,7 @@ constexpr Filled filled_relations[] = {
      "weir_local(date_trunc('year', now()) + INTERVAL '181 days', column1) - "
      "(date_trunc('year', now()) + INTERVAL '181 days'))"},
     {"pg_tables", "$2 WHERE position = 1 AND NOT is_view", "schemaname='public';tablename=rel;tableowner=$2"},
-    {"pg_views", "$2 WHERE position = 1 AND is_view", "schemaname='public';viewname=rel;viewowner=$2"},
+    {"pg_views", "$2 WHERE position = 1 AND is_view", "schemaname='public';viewname=rel;viewowner=$2;definition=definition"},
     {"information_schema.character_sets", "(SELECT 1)",
      "character_set_name='UTF8';character_repertoire='UCS';form_of_use='UTF8';default_collate_catalog=$1"},
     {"information_schema.schemata", of_namespaces, "catalog_name=$1;schema_name=column2;schema_owner=$2"},
@@ -80,7 +86,7 @@ constexpr Filled filled_relations[] = {
      "table_catalog=$1;table_schema='public';table_name=rel;table_type=iif(is_view, 'VIEW', 'BASE TABLE');"
      "is_insertable_into='NO';is_typed='NO'"},
     {"information_schema.views", "$2 WHERE position = 1 AND is_view",
-     "table_catalog=$1;table_schema='public';table_name=rel;check_option='NONE';is_updatable='NO';"
+     "table_catalog=$1;table_schema='public';table_name=rel;view_definition=definition;check_option='NONE';is_updatable='NO';"
      "is_insertable_into='NO'"},
     {"information_schema.columns", "$2 JOIN $1 ON column1 = typ",
      "table_catalog=$1;table_schema='public';table_name=rel;column_name=col;ordinal_position=position;"
@@ -91,6 +97,42 @@ constexpr Filled filled_relations[] = {
      "datetime_precision=CASE typ WHEN 1184 THEN 6 END;udt_catalog=$1;udt_schema='pg_catalog';udt_name=column2;"
      "is_self_referencing='NO';is_identity='NO';identity_cycle='NO';is_generated='NEVER';is_updatable='NO'"},
 };
+
+// These are filled only for a query that asks for keys. Its pg_class also has their indexes.
+constexpr Filled key_relations[] = {
+    {"pg_class",
+     "(SELECT oid, rel, iif(is_view, 'v', 'r') AS kind, count(*) AS parts, max(key_position) IS NOT NULL AS has_key "
+     "FROM $2 GROUP BY rel, oid, is_view UNION ALL SELECT key_oid, key_name, 'i', parts, false FROM $6)",
+     "oid=oid;relname=rel;relnamespace=2200;reltype=iif(kind = 'i', 0, oid);relowner=10;relam=iif(kind = 'i', 403, 0);"
+     "reltuples=-1;relhasindex=has_key;relpersistence='p';relkind=kind;relnatts=parts;relispopulated=true;"
+     "relreplident=iif(kind = 'r', 'd', 'n')"},
+    {"pg_am", "(SELECT 1)", "oid=403;amname='btree';amtype='i'"},
+    {"pg_index", "$6",
+     "indexrelid=key_oid;indrelid=oid;indnatts=parts;indnkeyatts=parts;indisunique=true;indisprimary=true;"
+     "indimmediate=true;indisvalid=true;indisready=true;indislive=true;indkey=places;indcollation=zeros;"
+     "indclass=zeros;indoption=zeros"},
+    {"pg_constraint", "$6",
+     "oid=key_oid;conname=key_name;connamespace=2200;contype='p';convalidated=true;conrelid=oid;conindid=key_oid;"
+     "confupdtype=' ';confdeltype=' ';confmatchtype=' ';conislocal=true;connoinherit=true;conkey=places"},
+    {"information_schema.table_constraints", "$6",
+     "constraint_catalog=$1;constraint_schema='public';constraint_name=key_name;table_catalog=$1;"
+     "table_schema='public';table_name=rel;constraint_type='PRIMARY KEY';is_deferrable='NO';initially_deferred='NO';"
+     "enforced='YES'"},
+    {"information_schema.key_column_usage", "$2 WHERE key_position IS NOT NULL",
+     "constraint_catalog=$1;constraint_schema='public';constraint_name=rel || '_pkey';table_catalog=$1;"
+     "table_schema='public';table_name=rel;column_name=col;ordinal_position=key_position"},
+    {"information_schema.constraint_column_usage",
+     "(SELECT rel, col FROM $2 WHERE key_position IS NOT NULL ORDER BY rel, key_position)",
+     "constraint_catalog=$1;constraint_schema='public';constraint_name=rel || '_pkey';table_catalog=$1;"
+     "table_schema='public';table_name=rel;column_name=col"},
+};
+
+const Filled* find_filled(std::string_view name, bool shows_keys) {
+    const Filled* of_key = std::ranges::find(key_relations, name, &Filled::name);
+    if (shows_keys && of_key != std::end(key_relations)) return of_key;
+    const Filled* found = std::ranges::find(filled_relations, name, &Filled::name);
+    return found == std::end(filled_relations) ? nullptr : found;
+}
 
 std::string oid_text(Type type) {
     return std::to_string(static_cast<std::uint32_t>(type));
@@ -118,11 +160,11 @@ std::string zone_table() {
     return "(VALUES " + rows + ")";
 }
 
-std::string column_type_oid() {
+std::string column_type_oid(bool shows_uuids) {
     std::string sql = "CASE split_part(type, '(', 1)";
     for (const ColumnType& row : column_types())
         sql += fill(" WHEN '$1' THEN $2", {row.declared, oid_text(row.type)});
-    return sql + " ELSE 25 END";
+    return sql + (shows_uuids ? " ELSE iif(is_uuid, 2950, 25) END" : " ELSE 25 END");
 }
 
 const std::string_view* find_catalog_relation(std::string_view name) {
@@ -154,6 +196,14 @@ const std::string_view reserved_words =
     "references returning right row select session_user similar smallint some substring symmetric table tablesample "
     "then time timestamp to trailing trim true union unique user using values varchar variadic verbose when where "
     "window with";
+
+bool asks_for_keys(const syntax::Tree& tree) {
+    return std::ranges::any_of(tree.tokens, [](const syntax::Token& token) {
+        return token.is_name() &&
+               has_word("pg_index pg_constraint table_constraints key_column_usage constraint_column_usage",
+                        syntax::token_value(token));
+    });
+}
 
 std::string quoted_identifier(std::string_view name) {
     return fill(R"((CASE WHEN $1 ~ '^[a-z_][a-z0-9_]*$' AND instr(' $2 ', ' ' || $1 || ' ') = 0 THEN $1 )"
@@ -202,14 +252,14 @@ std::optional<Source> Translator::catalog_source(std::string_view name, const st
     if (line == nullptr) return std::nullopt;
     if (const std::size_t same = line->find('='); same != std::string_view::npos)
         line = find_catalog_relation(line->substr(same + 1));
-    const Filled* rows = std::ranges::find(filled_relations, name, &Filled::name);
+    const Filled* rows = find_filled(name, shows_keys_);
     // Drivers tell arrays from other types by the name of their receive function. Other queries about functions need
     // much that we lack, so they must find pg_proc empty. A function is its name here, also in the column oid.
     const auto is_receive = [](const syntax::Token& token) {
         return token.is_name() && syntax::token_value(token) == "typreceive";
     };
     const bool is_procs = name == "pg_proc", has_procs = is_procs && std::ranges::any_of(tree_.tokens, is_receive);
-    Source out{.is_empty = rows == std::end(filled_relations) || (is_procs && !has_procs)};
+    Source out{.is_empty = rows == nullptr || (is_procs && !has_procs)};
     const std::string database = syntax::quote_string(session_.database), user = syntax::quote_string(session_.user);
     for (std::string_view columns = line->substr(line->find(' ') + 1); !columns.empty();) {
         const std::string_view entry = types::take_word(columns);
@@ -221,6 +271,7 @@ std::optional<Source> Translator::catalog_source(std::string_view name, const st
             value = type == Type::boolean ? "false" : "0";
         const std::string printed = concat("c", out.fields.size());
         out.fields.push_back({"", column, value.empty() ? absent(type) : made(alias + "." + printed, type)});
+        out.fields.back().value.starts_at_zero = name == "pg_index";
         if (!value.empty())
             out.sql += concat(out.sql.empty() ? "(SELECT " : ", ", fill(value, {database, user}), " AS ", printed);
     }
@@ -231,9 +282,9 @@ std::optional<Source> Translator::catalog_source(std::string_view name, const st
     for (const auto& [key, value] : session_.settings)
         settings += concat(", (", syntax::quote_string(key), ", ", syntax::quote_string(value), ")");
     out.sql += " FROM " +
-               fill(rows->from, {type_table(), fill(of_columns, {column_type_oid()}),
+               fill(rows->from, {type_table(), fill(of_columns, {column_type_oid(shows_uuids())}),
                                  "(VALUES " + (settings.empty() ? "(NULL, NULL)" : settings.substr(2)) + ")",
-                                 activity_table, name == "pg_timezone_names" ? zone_table() : ""}) +
+                                 activity_table, name == "pg_timezone_names" ? zone_table() : "", of_keys}) +
                ")";
     return out;
 }
@@ -251,6 +302,11 @@ std::optional<Value> Translator::catalog_call(const Expr& expr, const Values& ar
     if (args.empty() && (name == "pg_postmaster_start_time" || name == "pg_conf_load_time"))
         return literal(record::format_rfc3339(session_.server_started_at_ms), Type::timestamptz, expr.token);
     if (name == "translate" && args.size() == 3) return translated_letters(expr, args);
+    if (name == "pg_get_viewdef" && !args.empty()) {
+        const Value view = category_of(args[0].type) == 'N' ? args[0] : convert(args[0], Type::regclass);
+        return made(fill("(SELECT r.definition FROM sys.columns AS r WHERE r.oid = $1 AND r.position = 1)", {view.sql}),
+                    Type::text);
+    }
     if (args.size() != 1) return std::nullopt;
     if (name == "age" && is_integer(args[0].type))
         return made(fill("($1 - $2)", {newest_transaction, args[0].sql}), Type::int8);

@@ -112,7 +112,7 @@ bool is_only_values(const syntax::Query& query) {
 bool is_spelling_of_postgres(std::string_view text, Type type) {
     if (type == Type::boolean) return true;
     if (type == Type::interval) return text.find_first_of(" :P") != std::string_view::npos;
-    if (type == Type::bytea) return text.starts_with("\\x");
+    if (type == Type::bytea) return !may_be_base64(text);
     const std::string_view last = text.substr(text.rfind(' ') + 1);
     if (!is_moment(type) || last.empty()) return false;
     if (text.find_first_of("0123456789") == std::string_view::npos) return true;            // now
@@ -237,6 +237,10 @@ std::string Translator::assigned(const Value& value, Type to) {
     if (value.type == Type::unknown) return convert(value, to).sql;  // a parameter learns its type
     if (value.type == Type::span) return convert(value, to == Type::interval ? to : Type::text).sql;
     if (!is_moment(value.type)) return value.sql;
+    if (value.type == Type::timestamp && to == Type::timestamptz && !local("").empty())
+        notice(concat("the column is a timestamptz, so a timestamp without a zone is read in the session's zone, ",
+                      session_.time_zone, ". If it is in UTC, as now() AT TIME ZONE 'utc' is, insert now() instead, or "
+                      "SET TIME ZONE 'UTC'"));
     if (to == Type::date || to == Type::time) return as_text(convert(value, to)).sql;
     if (value.type != Type::timestamptz) return category_of(to) == 'N' ? value.sql : as_text(value).sql;
     // Beside a TIMESTAMP, the text of another row would be read as a time in UTC.
@@ -247,6 +251,7 @@ std::string Translator::assigned_constant(const Value& value, Type to) {
     const std::string& text = *value.constant;
     const char category = category_of(value.type);
     if (category == 'X' || category == 'S') {
+        if (to == Type::bytea && may_be_base64(text)) notice(base64_warning);
         if (!is_spelling_of_postgres(text, to)) return syntax::quote_string(text);
         const std::optional<Problem> lack_before = lack_;
         const Value typed = literal(text, to, value.token);

@@ -165,7 +165,10 @@ Value Translator::operation(const Expr& expr, Values args, Scope& scope) {
         case Kind::is_null:
             return truth(args[0].sql + (expr.is_negated ? " IS NOT NULL" : " IS NULL"));
         case Kind::between:
-            make_comparable(args);
+            if (is_json(make_comparable(args)))
+                return truth(fill(expr.is_negated ? "NOT ($1 AND $2)" : "$1 AND $2",
+                                  {json_order(expr, Op::greater_equal, args[0], args[1]).sql,
+                                   json_order(expr, Op::less_equal, args[0], args[2]).sql}));
             return truth(fill(expr.is_negated ? "$1 NOT BETWEEN $2 AND $3" : "$1 BETWEEN $2 AND $3",
                               {args[0].sql, args[1].sql, args[2].sql}));
         case Kind::unary:
@@ -196,7 +199,7 @@ Value Translator::operation(const Expr& expr, Values args, Scope& scope) {
             if (args[0].is_absent) return absent(element_of(args[0].type));
             if (is_json(args[0].type)) return member(args[0], {args[1]}, false, false);
             if (!is_array(args[0].type)) return lack(expr.token, "42804", "only arrays and JSON have subscripts");
-            return element(args[0], coerce(args[1], Type::int4).sql);
+            return element(args[0], fill(args[0].starts_at_zero ? "($1 + 1)" : "$1", {coerce(args[1], Type::int4).sql}));
         default:
             return !args.empty() && args[0].is_absent ? absent()
                                                       : lack(expr.token, "0A000", std::string(no_rows_as_values));
@@ -473,12 +476,30 @@ Value Translator::comparison(const Expr& expr, Values args) {
     if (is_equality && !args[0].member.empty() && args[1].constant && !has_word("true false 1 0", *args[1].constant))
         args[0].sql = "CAST(" + args[0].member + " AS TEXT)";
     if (is_json(make_comparable(args))) {
-        if (!is_equality && expr.op != Op::is)
-            return lack(expr.token, "0A000", "an order of JSON values is not supported: cast them");
+        if (!is_equality && expr.op != Op::is) return json_order(expr, expr.op, args[0], args[1]);
         for (Value& arg : args)
             arg.sql = "json(" + arg.sql + ")";
     }
     return truth(joined(args, expr.op == Op::is && expr.is_negated ? " IS NOT " : sign_of(expr.op)));
+}
+
+// jsonb sorts by kind first: an empty array, null, strings, numbers, false, true, other arrays, objects.
+Value Translator::json_order(const Expr& expr, Op op, const Value& left, const Value& right) {
+    const auto is_scalar = [](const Value& value) {
+        if (!value.constant) return value.sql == "NULL";
+        return !trimmed(*value.constant).starts_with('[') && !trimmed(*value.constant).starts_with('{');
+    };
+    if (!is_scalar(left) && !is_scalar(right))
+        return lack(expr.token, "0A000",
+                    "JSON has an order only beside a constant that is no array or object: cast the values");
+    constexpr std::string_view rank =
+        "(CASE json_type($1) WHEN 'null' THEN 1 WHEN 'text' THEN 2 WHEN 'integer' THEN 3 WHEN 'real' THEN 3 "
+        "WHEN 'false' THEN 4 WHEN 'true' THEN 5 WHEN 'array' THEN 6 * (json_array_length($1) > 0) WHEN 'object' THEN 7 "
+        "END)";
+    return truth(fill("CASE WHEN $4 = 2 AND $5 = 2 THEN CAST($1 ->> '$' AS TEXT)$3CAST($2 ->> '$' AS TEXT) "
+                      "WHEN $4 = 3 AND $5 = 3 THEN CAST($1 ->> '$' AS NUMERIC)$3CAST($2 ->> '$' AS NUMERIC) "
+                      "ELSE $4$3$5 END",
+                      {left.sql, right.sql, sign_of(op), fill(rank, {left.sql}), fill(rank, {right.sql})}));
 }
 
 Value Translator::pattern(const Expr& expr, Values args) {

@@ -207,10 +207,12 @@ const Relation* Translator::stored_relation(const std::string& name, std::size_t
     return relation;
 }
 
-std::vector<Field> Translator::fields_of(const Relation& relation, const std::string& alias) {
+std::vector<Field> Translator::fields_of(const Relation& relation, const std::string& alias) const {
     std::vector<Field> fields;
-    for (const Column& column : relation.columns)
+    for (const Column& column : relation.columns) {
         fields.push_back({"", column.name, column_value(alias + "." + syntax::quoted_name(column.name), column)});
+        if (column.is_uuid && shows_uuids()) fields.back().value.type = Type::uuid;
+    }
     for (const auto& [name, type] : hidden_fields)
         if (relation.has_hidden_columns)
             fields.push_back({"", std::string(name), made(concat(alias, ".", name), type), false, true});
@@ -269,6 +271,25 @@ Source Translator::elements_source(const Values& arrays, const std::string& alia
     }
     out.sql = "generate_series(1, greatest(" + joined(lengths) + "))";
     return out;
+}
+
+// Tools list the columns of a key with unnest() and generate_subscripts() side by side among the results.
+// Nothing: it is no such call.
+std::optional<Value> Translator::in_lockstep(const Expr& expr, const Values& args, Scope& scope) {
+    constexpr std::string_view subscripts = "generate_subscripts";
+    const bool wants_places = expr.text == subscripts && args.size() == 2 && args[1].constant == "1";
+    if (!wants_places && (expr.text != "unnest" || args.size() != 1)) return std::nullopt;
+    const Value& array = args[0];
+    if (!scope.takes_rows || !is_array(array.type) || scope.returned.empty() != scope.counter.empty() ||
+        std::ranges::count(tree_.exprs, subscripts, &Expr::text) == 0)
+        return std::nullopt;
+    if (scope.counter.empty()) scope.counter = new_alias();
+    const std::string length = "coalesce(json_array_length(" + array.sql + "), 0)", place = scope.counter + ".value";
+    scope.lengths.push_back(made(length, Type::int4));
+    scope.returned = fill("generate_series(1, max(0, $1)) AS $2", {joined(scope.lengths), scope.counter});
+    if (!wants_places) return element(array, place);
+    return made(fill("(CASE WHEN $1 <= $2 THEN $1 - $3 END)", {place, length, array.starts_at_zero ? "1" : "0"}),
+                Type::int4);
 }
 
 // Nothing: it is no function that returns rows. A field without a name gets that of the table.

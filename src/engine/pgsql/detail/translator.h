@@ -52,6 +52,7 @@ struct Value {
     std::string member = {};                          // of x ->> y: what scans read fast, but true is 1 there
     std::string argument_name = {};                   // it is no value, but the x of x => y. The next argument is y
     std::int32_t modifier = -1;                       // of a numeric column or cast
+    bool starts_at_zero = false;                      // an array whose first subscript is 0, as those of pg_index are
 
     std::int32_t shown_modifier() const { return type == Type::numeric ? modifier : -1; }
 };
@@ -100,6 +101,9 @@ struct Scope {
     bool has_aggregate = false;
     bool takes_rows = false;    // its items are being read, so a function may return rows
     std::string returned = {};  // the entry of FROM that stands for such a function
+    // Beside generate_subscripts(), such functions share that entry, which counts up to the longest of their arrays.
+    std::string counter = {};
+    Values lengths = {};
 };
 
 // `form` with $1, $2 ... replaced.
@@ -140,8 +144,9 @@ std::optional<Problem> mistake_in_deletion(std::string_view text, const Session&
 
 class Translator {
   public:
-    Translator(const syntax::Tree& tree, const Session& session, std::span<const Parameter> parameters)
-        : tree_(tree), session_(session), parameters_(parameters.begin(), parameters.end()) {}
+    Translator(const syntax::Tree& tree, const Session& session, std::span<const Parameter> parameters,
+               bool shows_keys = false)
+        : tree_(tree), session_(session), shows_keys_(shows_keys), parameters_(parameters.begin(), parameters.end()) {}
     Translation run(const syntax::Query& root);
     Translation run(const Change& change);
     std::optional<Problem> mistake_in(const std::string& table, const Expr& whole);  // in mistakes.cc
@@ -156,6 +161,8 @@ class Translator {
     Value lack(std::size_t token, Reason reason, std::string message);
     // Whether the walk may go on. It counts the bytes that were printed.
     bool is_within_limits(std::size_t token, std::size_t bytes);
+    void notice(std::string_view text);
+    bool shows_uuids() const;
     const std::string* setting(std::string_view name) const;
     const Relation* find_relation(std::string_view name);
 
@@ -193,7 +200,8 @@ class Translator {
     Source elements_source(const Values& arrays, const std::string& alias);
     std::string without_database(const std::string& name) const;
     const Relation* stored_relation(const std::string& name, std::size_t token);  // null: it has failed
-    static std::vector<Field> fields_of(const Relation& relation, const std::string& alias);
+    std::vector<Field> fields_of(const Relation& relation, const std::string& alias) const;
+    std::optional<Value> in_lockstep(const Expr& expr, const Values& args, Scope& scope);
     std::string new_alias();
 
     // expressions.cc
@@ -213,6 +221,7 @@ class Translator {
     Value element(const Value& array, const std::string& place);
     Value binary(const Expr& expr, Values args);
     Value comparison(const Expr& expr, Values args);
+    Value json_order(const Expr& expr, syntax::Op op, const Value& left, const Value& right);
     Type make_comparable(Values& values);  // as unify(), and then they can be compared in our SQL
     Value regex(const Value& pattern, const Value& flags = {});
     Value pattern(const Expr& expr, Values args);
@@ -278,6 +287,7 @@ class Translator {
 
     const syntax::Tree& tree_;
     const Session& session_;
+    const bool shows_keys_;  // the catalog has the primary keys of tables
     std::vector<Parameter> parameters_;
     std::optional<std::span<const Relation>> relations_;
     std::deque<Relation> described_;
@@ -285,6 +295,7 @@ class Translator {
     std::vector<std::pair<std::string, std::string>> settings_;
     const syntax::Query* root_ = nullptr;  // null: the statement is a change
     std::vector<Signal> signals_;
+    std::vector<std::string> notices_;
     bool reads_streams_ = false;
     std::vector<std::string> arguments_;             // see Translation
     std::string kept_name_;                          // of the relation that is printed without an alias
@@ -292,7 +303,9 @@ class Translator {
     std::size_t aliases_ = 0, depth_ = 0, printed_bytes_ = 0;
 };
 
-// catalog.cc. Each takes SQL and gives SQL.
+// catalog.cc. Returns whether the statement names a relation of the catalog that lists keys.
+bool asks_for_keys(const syntax::Tree& tree);
+// Each of these takes SQL and gives SQL.
 std::string quoted_identifier(std::string_view name);
 std::string type_name(std::string_view oid);
 std::string relation_name(std::string_view oid);
