@@ -136,6 +136,19 @@ Subject Subject::of(const CatalogObject* object) {
     return subject;
 }
 
+// A record's name has no hyphen. Its package or its capital letter tells it from `value`, `key` and `eu`.
+std::string_view topic_of_record_subject(std::string_view subject) {
+    const std::size_t hyphen = subject.rfind('-');
+    if (hyphen == std::string_view::npos) return {};
+    const auto is_mark = [](char c) { return c == '.' || (c >= 'A' && c <= 'Z'); };
+    return std::ranges::any_of(subject.substr(hyphen), is_mark) ? subject.substr(0, hyphen) : std::string_view();
+}
+
+bool has_subject(const sql::StreamScope& scope, std::string_view subject) {
+    const std::string_view topic = topic_of_record_subject(subject);
+    return scope.has(stream_of_subject(subject)) || (!topic.empty() && scope.has(topic));
+}
+
 ObjectBody Subject::body() const {
     std::string list;
     for (const SubjectVersion& one : versions) {

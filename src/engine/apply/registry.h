@@ -15,6 +15,7 @@
 #include "base/result.h"
 #include "record/registered_schemas.h"
 #include "schemas/schema.h"
+#include "sql/stream_scope.h"
 #include "store/database.h"
 #include "store/value.h"
 
@@ -134,5 +135,9 @@ Result<std::shared_ptr<const record::RegisteredSchemas>> schemas_of_stream(const
 std::string subject_of(std::string_view stream, const record::Schema& schema);
 // The name that a key's scope must have for it to see the subject.
 std::string_view stream_of_subject(std::string_view subject);
+// Returns the topic of a subject such as `shop-com.acme.Order` (TopicRecordNameStrategy), or "" if it is none.
+std::string_view topic_of_record_subject(std::string_view subject);
+// Returns whether a key with this scope may use the subject.
+bool has_subject(const sql::StreamScope& scope, std::string_view subject);
 
 }  // namespace weir::apply

@@ -30,6 +30,21 @@ Status check_ids(const log::ObjectPut& put, const std::shared_ptr<const ObjectMa
     return {};
 }
 
+// Returns the ids in the subjects of the stream's record types. They decode its records, but add no columns, because
+// the types have different fields.
+std::set<std::int32_t> record_schema_ids(const ObjectMap& objects, const record::Stream& stream, Format in_force) {
+    std::set<std::int32_t> ids;
+    if (in_force < Format::v6 || !stream.schema.subject.empty()) return ids;
+    const std::string prefix = stream.name + '-';
+    for (auto at = objects.lower_bound({subject_kind_name, prefix});
+         at != objects.end() && at->first.first == subject_kind_name && at->first.second.starts_with(prefix); ++at) {
+        if (topic_of_record_subject(at->first.second) != stream.name) continue;
+        for (const SubjectVersion& version : Subject::of(at->second.get()).versions)
+            ids.insert(version.id);
+    }
+    return ids;
+}
+
 }  // namespace
 
 Status Applier::put_in_registry(const log::ObjectPut& put, std::int64_t append_ms) {
@@ -51,8 +66,11 @@ Status Applier::put_in_registry(const log::ObjectPut& put, std::int64_t append_m
     }
     TRY(change_objects(std::move(changed)));
     if (put.kind != subject_kind_name) return {};
-    for (auto& [id, stream] : streams_)
-        if (subject_of(stream->def->name, stream->def->schema) == put.name) TRY(bind_schemas(*stream, append_ms));
+    const std::string_view topic = format() >= Format::v6 ? topic_of_record_subject(put.name) : "";
+    for (auto& [id, stream] : streams_) {
+        const record::Stream& def = *stream->def;
+        if (subject_of(def.name, def.schema) == put.name || def.name == topic) TRY(bind_schemas(*stream, append_ms));
+    }
     return {};
 }
 
@@ -65,7 +83,8 @@ Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
     StreamBinding binding = StreamBinding::of(before.get());
     binding.subject = subject_of(def->name, def->schema);
     const Subject subject = Subject::of(TRY(find({subject_kind_name, binding.subject})).get());
-    if (before == nullptr && subject.versions.empty() && def->schema.subject.empty()) return {};
+    const std::set<std::int32_t> of_records = record_schema_ids(*objects_.snapshot(), *def, format());
+    if (before == nullptr && subject.versions.empty() && of_records.empty() && def->schema.subject.empty()) return {};
     const auto parsed = sql::parse(def->statement);
     if (!parsed || !std::holds_alternative<sql::CreateStream>(parsed.value())) return {};
 
@@ -98,6 +117,8 @@ Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
         if (def->schema.keeps_all()) add_field_columns(next, change, clauses);
         add_misfits(next.schema, change, {.since_ms = append_ms, .events = stream.events_ever()}, binding.misfits);
     }
+    for (const std::int32_t id : of_records)
+        if (listed.insert(id).second && !known.contains(id)) binding.versions.push_back({id, ends, false, newest});
     for (StreamBinding::Version& version : binding.versions)
         version.is_retired = !listed.contains(version.id);
     // No stored event can need a version that came and went while the stream got none.

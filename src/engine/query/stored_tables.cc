@@ -34,7 +34,7 @@ Result<OwnedRows> schema_rows(const StoredTable::Source& from) {
     for (const OwnedRow& listed :
          TRY(select_rows(from.reader, subjects, {store::Value::of(apply::subject_kind_name)}))) {
         const std::string& name = listed[0].text;
-        if (!from.scope.has(apply::stream_of_subject(name))) continue;
+        if (!apply::has_subject(from.scope, name)) continue;
         const apply::Subject subject = apply::Subject::of(TRY(find({apply::subject_kind_name, name})).get());
         for (const apply::SubjectVersion& one : subject.versions) {
             const apply::StoredSchema stored = TRY(apply::StoredSchema::load(find, one.id));
@@ -175,7 +175,7 @@ std::vector<StoredTable> make_stored_tables() {
         {"sys.columns", RowsFrom::every_shard, Access::by_reader,
          typed_columns(
              "table TEXT, column TEXT, position INTEGER, type TEXT, not_null BOOLEAN, kind TEXT, oid INTEGER, "
-             "since TIMESTAMP"),
+             "since TIMESTAMP, key_position INTEGER, is_uuid BOOLEAN, definition TEXT"),
          ""},  // CatalogReader::column_rows()
         {"sys.functions", RowsFrom::this_node, Access::by_reader,
          typed_columns("name TEXT, call TEXT, kind TEXT, returns TEXT, in_flows BOOLEAN, help TEXT"), "",

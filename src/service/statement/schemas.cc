@@ -103,6 +103,7 @@ Status spread_schemas(const Context& context, std::string_view subject) {
     const auto answers = cluster::ask_each(*context.shards, cluster::ShardCall::schemas, asked, spread_patience);
     const auto directory = context.shards->directory();
     const auto* owner = directory->owner(apply::stream_of_subject(subject));
+    if (owner == nullptr) owner = directory->owner(apply::topic_of_record_subject(subject));
     for (std::size_t i = 0; i < asked.size(); ++i) {
         if (answers[i] || owner == nullptr || owner->shard != asked[i].first) continue;
         return make_error(Errc::not_leader, "the registry has the change, but its stream in shard ", owner->shard.value,

@@ -58,7 +58,7 @@ Error Registry::refuse(RegistryCode code, std::string message) {
 }
 
 bool Registry::sees(std::string_view name) const {
-    return !scope_.is_limited() || scope_.has(apply::stream_of_subject(name));
+    return !scope_.is_limited() || apply::has_subject(scope_, name);
 }
 
 Subject Registry::stored_subject(const std::string& name) const {

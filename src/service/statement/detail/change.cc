@@ -181,7 +181,7 @@ Status check_subject(const Run& run, const std::string& name) {
     if (name.empty()) return {};
     if (!has_versions()) (void)catch_up_with_leader(run.context);  // another node may just have registered it
     if (!has_versions()) TRY(copy_schemas(run.context));
-    if (has_versions() && run.caller.streams.has(apply::stream_of_subject(name))) return {};
+    if (has_versions() && apply::has_subject(run.caller.streams, name)) return {};
     return make_error(Errc::not_found, "there is no subject '", name,
                       "'; register a schema first: weir schema register");
 }
