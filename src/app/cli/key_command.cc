@@ -102,6 +102,7 @@ Result<Exit> run_key_create(const Console& console, const std::string& name, con
     if (!scope) return make_error(Errc::invalid_argument, "--streams: ", scope.error().detail);
     const std::string key = os::random_secret();
     const std::string sha256 = os::hex_of(os::Sha256().of(key));
+    const std::string scram = TRY(auth::make_scram_verifier(key));
     const sql::StreamScope& within = scope.value();
     if (format != OutputFormat::table) {
         RowSet row{.names = {"name", "role", "key", "sha256"}};
@@ -110,11 +111,13 @@ Result<Exit> run_key_create(const Console& console, const std::string& name, con
             row.names.emplace_back("streams");
             row.rows[0].push_back(text_cell(within.text(",")));
         }
+        row.names.emplace_back("scram");
+        row.rows[0].push_back(text_cell(scram));
         return print_rows(console, row, format);
     }
     const std::string limit = within.is_limited() ? ", streams = [\"" + within.text("\", \"") + "\"]" : "";
     print_text(console, concat(key, "\n{ name = \"", name, "\", role = \"", role, "\", sha256 = \"", sha256, '"', limit,
-                               " },\n"));
+                               ", scram = \"", scram, "\" },\n"));
     console.say(
         "The first line is the key: keep it now, it is stored nowhere.\n"
         "The second line belongs in `keys` under [auth] in the configuration file. Then: weir config reload");
@@ -154,7 +157,7 @@ void declare_key(Command& weir) {
     add.option("--token-file", &said.token_file, "FILE", "for the first key: weir.token in the data directory");
     add.with_output().asks([&said](const Asking& ask) { return run_key_add(ask, said); });
     remove.asks([&said](const Asking& ask) { return run_key_remove(ask, said.name); });
-    create.with_output("table (default); json, ndjson, csv: name, role, key and sha256");
+    create.with_output("table (default); json, ndjson, csv: name, role, key, sha256 and scram");
     create.action = [&said](const Call& call) -> Result<Exit> {
         return run_key_create(call.console, said.name, said.role, TRY(call.format()), said.streams);
     };
