@@ -147,6 +147,7 @@ Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& 
     cluster::LinksOptions links;
     links.hello = hello_;
     links.secret = settings_.cluster_secret;
+    links.second_secret = settings_.cluster_second_secret;
     cluster::Peers::Events events{
         .raft =
             [this](consensus::NodeId from, consensus::NodeId to, std::string&& bytes) {

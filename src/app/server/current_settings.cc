@@ -27,6 +27,11 @@ bool is_same(const SettingRecord& record, const Settings& a, const Settings& b) 
     if (record.type == SettingType::keys) return a.auth_keys == b.auth_keys;
     if (record.type == SettingType::connections) return a.connections->all == b.connections->all;
     if (setting_name(record) == "auth.oidc.client_secret_file") return a.door.oidc.secret == b.door.oidc.secret;
+    if (setting_name(record) == (b.cluster_secret_file.empty() ? "cluster.secret" : "cluster.secret_file"))
+        return a.cluster_secret == b.cluster_secret;
+    if (setting_name(record) ==
+        (b.cluster_second_secret_file.empty() ? "cluster.second_secret" : "cluster.second_secret_file"))
+        return a.cluster_second_secret == b.cluster_second_secret;
     if (setting_name(record) == "tls.cert_file") return certificate_of(a) == certificate_of(b);
     return setting_name(record) != "auth.root_key_file" || root_key_of(a) == root_key_of(b);
 }

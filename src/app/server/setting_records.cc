@@ -234,8 +234,9 @@ Status apply_advertise(const SettingInput& input, Settings& settings) {
 }
 
 // Checked by load_settings(), whose message does not repeat the value.
+template <auto secret>
 Status apply_cluster_secret(const SettingInput& input, Settings& settings) {
-    settings.cluster_secret = trimmed(std::string_view(input.text).substr(0, input.text.find_last_not_of("\r\n") + 1));
+    settings.*secret = trimmed(std::string_view(input.text).substr(0, input.text.find_last_not_of("\r\n") + 1));
     return {};
 }
 
@@ -525,12 +526,21 @@ constexpr std::array records{
                   "an address that other nodes can reach, such as 10.0.0.4:7400", apply_advertise,
                   [](const Settings& s) { return s.cluster_advertise ? s.cluster_advertise->text() : std::string(); }},
     SettingRecord{"cluster", "secret", SettingType::text, "", "", "",
-                  "the secret that all nodes share, instead of a file", "at least 20 characters", apply_cluster_secret,
+                  "the secret that all nodes share, instead of a file", "at least 20 characters", apply_cluster_secret<&Settings::cluster_secret>,
                   [](const Settings& s) {
                       return std::string(s.cluster_secret.empty() || !s.cluster_secret_file.empty() ? "" : "(hidden)");
                   }},
     text_record<is_path, &Settings::cluster_secret_file>("cluster", "secret_file", "",
                                                          "file with the secret that all nodes share",
+                                                         "a file that only its owner can read"),
+    SettingRecord{"cluster", "second_secret", SettingType::text, "", "", "",
+                  "the second secret, instead of a file", "at least 20 characters",
+                  apply_cluster_secret<&Settings::cluster_second_secret>,
+                  [](const Settings& s) {
+                      return std::string(s.cluster_second_secret.empty() || !s.cluster_second_secret_file.empty() ? "" : "(hidden)");
+                  }},
+    text_record<is_path, &Settings::cluster_second_secret_file>("cluster", "second_secret_file", "",
+                                                         "file with a secret that other nodes may have, while it is replaced",
                                                          "a file that only its owner can read"),
     SettingRecord{"cluster", "compression", SettingType::choice, "", "", "lz4",
                   "how the leader compresses events that it sends to other machines", "lz4 or none", apply_compression,
@@ -586,6 +596,11 @@ constexpr std::array records{
         "keep", "7d", "how far back a restore from the archive can go", "a duration from 1s to 3650d"),
     archive_span_record<&Settings::Archive::every_ms, 100, 30'000>(
         "every", "2s", "the time between two uploads of the log", "a duration from 100ms to 30s"),
+    text_record<is_path, &Settings::archive, &Settings::Archive::restore>(
+        "archive", "restore", "", "the history from which a node with an empty data directory restores itself",
+        "the id of a history in `weir archive ls`"),
+    switch_record<&Settings::archive, &Settings::Archive::resumes>("archive", "resume", "", "false",
+        "a node that has restored itself does not wait on hold"),
     SettingRecord{"limits", "memory", SettingType::size, "", "", "512MiB", "memory budget for caches and queues",
                   "a size such as 512MiB, at least 64MiB", apply_memory,
                   [](const Settings& s) { return size_text(s.memory_bytes); }},

@@ -270,6 +270,8 @@ class Loader {
         check("alerts.to", check_http_connection(settings, settings.alerts.to));
         check("traces.to", check_http_connection(settings, settings.traces_to));
         check("archive.to", check_archive(settings));
+        if (!settings.archive.restore.empty() && (settings.archive.to.empty() || settings.is_clustered()))
+            add(place_of("archive.restore") + " is only for a single node that has archive.to");
         if (is_archive_in_data_dir(settings))
             loaded_.warnings.push_back(place_of("archive.to") +
                                        " names a folder inside node.data_dir, so the archive is lost together with the "
@@ -395,6 +397,22 @@ class Loader {
         }
     }
 
+    // Validates the setting `name`, or reads the secret from its file. Returns whether one of the two is set.
+    bool read_cluster_secret(const std::string& name, const std::string& file, std::string& secret) {
+        if (secret.empty() && file.empty()) return false;
+        if (!secret.empty() && !file.empty()) {
+            add(concat(place_of(name), " and ", place_of(name + "_file"), " are both set: remove one"));
+        } else if (file.empty()) {
+            if (secret.size() < secret_bytes_min)
+                add(place_of(name) + " can be guessed: use at least 20 characters (openssl rand -hex 32)");
+        } else if (Result<std::string> read = read_secret_file(file)) {
+            secret = std::move(read).value();
+        } else {
+            add(place_of(name + "_file") + ": " + read.error().detail);
+        }
+        return true;
+    }
+
     void settle_cluster() {
         Settings& settings = loaded_.settings;
         const cluster::Members& nodes = settings.cluster_nodes;
@@ -416,20 +434,10 @@ class Loader {
                               " nodes: a new cluster has three or five, and a single node needs no list", joins_later));
         if (settings.peer_listen.empty())
             settings.peer_listen = (settings.cluster_advertise ? *settings.cluster_advertise : self->address).text();
-        if (!settings.cluster_secret.empty()) {
-            if (!settings.cluster_secret_file.empty())
-                add(concat(place_of("cluster.secret"), " and ", place_of("cluster.secret_file"),
-                           " are both set: remove one"));
-            else if (settings.cluster_secret.size() < secret_bytes_min)
-                add(place_of("cluster.secret") + " can be guessed: use at least 20 characters (openssl rand -hex 32)");
-            return;
-        }
-        if (!settings.cluster_secret_file.empty()) {
-            Result<std::string> secret = read_secret_file(settings.cluster_secret_file);
-            if (!secret) return add(place_of("cluster.secret_file") + ": " + secret.error().detail);
-            settings.cluster_secret = std::move(secret).value();
-            return;
-        }
+        const bool has_second =
+            read_cluster_secret("cluster.second_secret", settings.cluster_second_secret_file, settings.cluster_second_secret);
+        if (read_cluster_secret("cluster.secret", settings.cluster_secret_file, settings.cluster_secret)) return;
+        if (has_second) return add("a second secret needs a first one: set cluster.secret_file");
         const Result<os::HostPort> listen = os::parse_host_port(settings.peer_listen);
         const bool is_local = listen && os::is_loopback(listen.value().host) &&
                               os::is_loopback(settings.cluster_advertise.value_or(listen.value()).host) &&

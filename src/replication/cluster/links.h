@@ -91,6 +91,8 @@ struct LinksOptions {
     std::int64_t keepalive_ms = 500;                  // interval between keepalive frames
     std::int64_t silence_ms = 3000;                   // a peer that sends nothing for this long is disconnected
     std::int64_t retry_ms_min = 20, retry_ms_max = 1000;  // delay between connection attempts; doubles each time
+    // A node accepts only `secret`, and also dials with this one. So it reaches peers that have either as their first.
+    std::string second_secret = {};
 };
 
 // A socket that is bound and listens, but does not accept yet. A node opens it first, so that it finds out about a port

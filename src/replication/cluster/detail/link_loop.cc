@@ -35,6 +35,7 @@ constexpr std::int64_t us(std::int64_t ms) {
 LinkLoop::LinkLoop(LinksOptions options, int listener, LinkEvents events, Clock& clock)
     : options_(std::move(options)),
       tls_(options_.secret.empty() ? nullptr : tls::Context::shared_secret(options_.secret)),
+      second_tls_(options_.second_secret.empty() ? nullptr : tls::Context::shared_secret(options_.second_secret)),
       events_(std::move(events)),
       clock_(clock),
       listener_(listener),
@@ -240,6 +241,10 @@ void LinkLoop::on_attempt_ready(Peer& peer) {
     Connection& attempt = *peer.attempt;
     const auto fails = [&](const Error& error) {
         if (error.code == Errc::io) return dial_later(peer, error.detail);
+        if (error.code == Errc::unauthorised && second_tls_ != nullptr && !peer.gets_second_secret) {
+            if (peer.next_address > 0) peer.next_address--;  // the same address again
+            return dial(peer, true);
+        }
         dial_later(peer, concat(peer.outlet->name, " (", attempt.address(), "): ", error.detail), nullptr, true);
     };
     if (attempt.is_connecting()) {
@@ -513,14 +518,16 @@ void LinkLoop::look_up(Peer& peer) {
     look_ups_->questions.post({static_cast<std::size_t>(&peer - peers_.data()), peer.address});
 }
 
-void LinkLoop::dial(Peer& peer) {
+void LinkLoop::dial(Peer& peer, bool with_second_secret) {
+    peer.attempt.reset();
+    peer.gets_second_secret = with_second_secret;
     if (peer.next_address == peer.addresses.size()) {  // all were tried; look the name up again
         peer.addresses.resize(1);
         peer.next_address = 0;
         if (!os::parse_literal(peer.address, peer.addresses.front())) return look_up(peer);
     }
     Result<std::unique_ptr<Connection>> attempt =
-        Connection::dial(peer.addresses[peer.next_address++], terms(peer.outlet->name));
+        Connection::dial(peer.addresses[peer.next_address++], terms(peer.outlet->name, with_second_secret));
     if (!attempt) return dial_later(peer, attempt.error().detail);
     peer.attempt = std::move(attempt).value();
     peer.attempt_until_us = now_us_ + us(connect_ms_max);

@@ -100,6 +100,7 @@ class LinkLoop {
         std::set<std::pair<std::int64_t, std::uint64_t>> deadlines;  // of calls
         FrameWriter::Weight held;                                    // taken out of the queues and not sent yet
         std::string trouble;                                         // last error in the log, so that it is logged once
+        bool gets_second_secret = false;                             // in this attempt
     };
     struct Guest {  // an accepted connection in its handshake
         std::unique_ptr<Connection> connection;
@@ -129,7 +130,7 @@ class LinkLoop {
     void finish_call(Peer& peer, std::uint64_t call, Result<std::string> result);
 
     void tend(Peer& peer);
-    void dial(Peer& peer);
+    void dial(Peer& peer, bool with_second_secret = false);
     void look_up(Peer& peer);
     void dial_later(Peer& peer, const std::string& why, std::shared_ptr<const Hello> hello = nullptr,
                     bool is_refused = false);
@@ -140,15 +141,16 @@ class LinkLoop {
     void watch(Connection& connection, bool is_new);
     void log_refusal(const Connection& connection, const std::string& why);
     void publish(Peer& peer, const std::string& error, std::shared_ptr<const Hello> hello, bool is_refused = false);
-    Connection::Terms terms(std::string_view wanted) const {
-        return {said_, wanted, options_.secret, options_.silence_ms, tls_};
+    Connection::Terms terms(std::string_view wanted, bool is_second = false) const {
+        return {said_, wanted, is_second ? options_.second_secret : options_.secret, options_.silence_ms,
+                is_second ? second_tls_ : tls_};
     }
     Peer* peer_of(std::string_view name);
     Peer* learn_of(const Member& member, bool is_advertised);
     void take_peers(const std::vector<Member>& wanted);
 
     const LinksOptions options_;
-    const tls::ContextPtr tls_;  // null without a secret
+    const tls::ContextPtr tls_, second_tls_;  // null without that secret
     const LinkEvents events_;
     Clock& clock_;
     const int listener_;
