@@ -346,14 +346,16 @@ Status Applier::apply_retain(const log::Retain& retain) {
     auto cut = [&](log::PartitionLog& log, PartitionNo p) {
         std::int64_t offset = log.offset_before(retain.appended_before_ms);
         if (retain.bytes_kept >= 0 && p != dead_letter_partition) {
-            // Each partition keeps its share; whole segments only, the last one stays.
+            // Each partition keeps its share; whole segments only. The last one stays unless the disk is full.
             const auto share = static_cast<std::uint64_t>(retain.bytes_kept) / stream.partitions.size();
             const std::vector<log::SegmentState> segments = log.state().stated_segments();
             std::uint64_t bytes = log::log_bytes_of(segments);
-            for (std::size_t i = 0; i + 1 < segments.size() && bytes > share; i++) {
+            const std::size_t kept = retain.cuts_last_segment ? 0 : 1;
+            for (std::size_t i = 0; i + kept < segments.size() && bytes > share; i++) {
                 bytes -= std::min(bytes, segments[i].log_bytes);
-                if (segments[i + 1].base_offset <= offset) continue;  // RETAIN takes it anyway
-                offset = segments[i + 1].base_offset;
+                const std::int64_t end = i + 1 < segments.size() ? segments[i + 1].base_offset : log.end_offset();
+                if (end <= offset) continue;  // RETAIN takes it anyway
+                offset = end;
                 stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, segments[i].last_append_ms);
             }
         }

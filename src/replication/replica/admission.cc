@@ -242,6 +242,7 @@ void Admission::on_message(AdmissionMessage&& any) {
             self.clock_.begin(m.last_append_ms, m.after_gap_ms, std::move(m.leaps));
             self.producers_ = std::move(m.producers);
             self.staging_ = std::move(m.staging);
+            self.restored_through_ = m.restored_through;
             self.recovered_ = true;
             // Apply may tell this before the raft loop tells of the commit. Its ids would look as if in flight.
             if (self.leading_) self.committed_ = std::max(self.committed_, LogIndex(self.next_index_.value - 1));
@@ -293,7 +294,11 @@ void Admission::on_message(AdmissionMessage&& any) {
                 if (state->index) state->index->begin_generation();
             }
         }
-        void operator()(message::DiskState&& m) const { self.board_->disk_full = m.full; }
+        void operator()(message::DiskState&& m) const {
+            if (self.board_->disk_full.exchange(m.full) || !m.full) return;
+            for (auto& [id, state] : self.streams_)
+                state->bytes_asked = false;
+        }
         void operator()(message::Stop&&) const { self.stopping_ = true; }
     };
     std::visit(Visitor{*this}, std::move(any));

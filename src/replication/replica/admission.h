@@ -10,6 +10,7 @@
 // thread.
 #pragma once
 
+#include "base/format.h"
 #include "base/clock.h"
 #include "base/ids.h"
 #include "base/result.h"
@@ -101,6 +102,7 @@ struct Recovered {   // apply: everything before this leadership is applied
     std::vector<log::Leap> leaps;           // of append time, oldest first
     log::Producers producers = log::Producers();
     log::Staging staging = {};
+    LogIndex restored_through = {};  // the last entry before the latest restore (base/logs.h); 0: there was none
 };
 struct StreamDefined {
     StreamAdmission stream;
@@ -166,6 +168,7 @@ struct AdmissionBoard {
     std::atomic<std::uint64_t> others_applied{UINT64_MAX};
     // Written from outside: the shard is on hold after a restore. It takes no events, and neither expires nor ticks.
     std::atomic<bool> is_held{false};
+    std::atomic<Format> format{Format::v2};  // written from outside: the one in force
     // What was appended before this is older than AdmissionOptions::archive_keep_ms. It stands still while expiry is
     // paused.
     std::atomic<std::int64_t> archive_expired_ms{INT64_MIN};
@@ -302,6 +305,7 @@ class Admission {
     std::unordered_map<ObjectId, std::unique_ptr<StreamState>> streams_;
     std::unique_ptr<Pending> pending_;
     std::vector<StreamState*> touched_;  // have records in the pending entry
+    LogIndex restored_through_;
     log::Producers producers_;           // what is pending and in flight counted
     log::Staging staging_;               // the same
 

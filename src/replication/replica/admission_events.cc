@@ -322,7 +322,9 @@ void Admission::admit_batch(StreamState& state, IngestRequest& request, IngestOu
 bool Admission::is_in_sequence(const log::Produced& produced, bool follows_unstored, IngestOutcome& outcome,
                                LogIndex& wait_on) {
     using Kind = log::Producers::Verdict::Kind;
-    const log::Producers::Verdict verdict = producers_.check(produced);
+    log::Producers::Verdict verdict = producers_.check(produced);
+    if (verdict.kind == Kind::out_of_order && producers_.follows_lost(produced, restored_through_))
+        verdict.kind = Kind::unknown;
     switch (verdict.kind) {
         case Kind::next:
             return true;

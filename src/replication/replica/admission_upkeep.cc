@@ -37,6 +37,8 @@ void Admission::expire() {
         if (!state->keep_log && state->stream->retain_bytes >= 0 && state->bytes > state->stream->retain_bytes &&
             !state->bytes_asked) {
             retain.bytes_kept = state->stream->retain_bytes;
+            // The next event would end the last segment, but a full disk takes no event.
+            retain.cuts_last_segment = board_->disk_full && board_->format >= Format::v6;
             state->bytes_asked = any = true;
         }
         if (state->index) {

@@ -481,6 +481,7 @@ apply::Applier::Outputs Shard::applier_outputs(
     out.definitions = [this, pass_on = std::move(on_definitions)](std::shared_ptr<const apply::Definitions> present) {
         const Format now = present->format;
         definitions_.set(present);
+        admission_->note_format(now);
         admission_->hold(apply::is_held(*present->objects));
         pass_on(std::move(present));
         if (format_.exchange(now) < now) obs::log(obs::Level::info, "format_raised", {{"to", format_text(now)}});
@@ -494,6 +495,7 @@ apply::Applier::Outputs Shard::applier_outputs(
         recovered.leaps = applier_->leaps();
         recovered.producers = applier_->producers().untracked();
         recovered.staging = applier_->staging();
+        if (!logs_.empty()) recovered.restored_through = logs_.back().after;
         for (auto& stream : facts)
             recovered.streams.push_back(admission_of(std::move(stream)));
         is_raising_format_ = options_.raises_format && applier_->format() < format_newest;

@@ -198,7 +198,12 @@ struct SectionFields {
         wire(s.id);
         author(s.author);
     }
-    void operator()(Of<Retain>& s) { wire(s.stream, s.appended_before_ms, s.bytes_kept, s.dedup_bucket, s.version); }
+    void operator()(Of<Retain>& s) {
+        wire(s.stream, s.appended_before_ms, s.bytes_kept, s.dedup_bucket, s.version);
+        if (!follows(s.cuts_last_segment)) return;
+        wire(s.cuts_last_segment);
+        refuse_if(!s.cuts_last_segment, "an entry of retention has a flag that is not set");
+    }
     void operator()(Of<Tick>& s) { wire(s.stream); }
     void operator()(Of<Flush>& s) { wire(s.view); }
     void operator()(Of<ViewLive>& s) { wire(s.view); }

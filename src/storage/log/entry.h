@@ -170,6 +170,7 @@ struct Retain {
     std::int64_t dedup_bucket = INT64_MIN;  // this bucket and older ones are forgotten
     // Behind an ALTER the entry does nothing: RETAIN or the buckets' width may be others. The leader decides again.
     std::uint32_t version = 1;
+    bool cuts_last_segment = false;  // if that alone has more than `bytes_kept`. For a full disk; needs format 6
 };
 
 struct Tick {

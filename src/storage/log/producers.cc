@@ -41,6 +41,14 @@ Producers::Verdict Producers::check(const Produced& batch) const {
     return {batch.first_sequence == expected ? Kind::next : Kind::out_of_order, {}, expected};
 }
 
+bool Producers::follows_lost(const Produced& batch, LogIndex restored_through) const {
+    const auto pair = pairs_.find({batch.stream, batch.partition, batch.producer});
+    if (pair == pairs_.end() || pair->second.last().index > restored_through) return false;
+    if (batch.epoch != pair->second.epoch) return batch.epoch > pair->second.epoch;
+    const std::int32_t ahead = sequence_after(batch.first_sequence, -pair->second.last().last_sequence);
+    return ahead > 1 && ahead < INT32_MAX / 2;
+}
+
 void Producers::note(const Produced& batch, LogIndex index) {
     const Key key{batch.stream, batch.partition, batch.producer};
     Recent& recent = pairs_[key];

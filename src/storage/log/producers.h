@@ -57,6 +57,9 @@ class Producers {
     explicit Producers(std::size_t pairs_max = producers_max) : pairs_max_(pairs_max) {}
 
     Verdict check(const Produced& batch) const;
+    // Returns whether the batch comes after batches that a restore has lost: the producer has stored nothing in this
+    // partition since the entry `restored_through`, and is ahead of what the log has.
+    bool follows_lost(const Produced& batch, LogIndex restored_through) const;
     void note(const Produced& batch, LogIndex index);
     void forget(ObjectId stream);
     std::size_t size() const { return pairs_.size(); }
