@@ -5,6 +5,7 @@
 #include "cli/client/client.h"
 #include "cli/console.h"
 #include "cli/exit_code.h"
+#include "cli/offline/restore.h"
 #include "cli/port_holder.h"
 #include "log/wal.h"
 #include "net/socket.h"
@@ -265,6 +266,11 @@ int serve(const server::LoadedSettings& loaded, const server::ReadSettings& read
     if (obs::logs_json())  // otherwise the caller has printed them
         for (const std::string& warning : loaded.warnings)
             obs::log(obs::Level::warning, "settings", {{"warning", warning}});
+    // A signal ends this at once, and the next start begins it again.
+    if (const Status restored = restore_if_empty({.clock = &clock}, loaded.settings); !restored) {
+        say_or_log(obs::Level::error, "failed", "archive.restore: " + printable(restored.error().detail));
+        return code_of(Exit::failed);
+    }
     auto signals = os::StopSignals::take({SIGHUP});  // before any thread: they inherit the mask
     if (!signals) {
         say_or_log(obs::Level::error, "failed", signals.error().detail);

@@ -450,7 +450,7 @@ Status Node::open_doors(Opening& opening) {
     http.scrub = [this](shard::ScrubAsk why) { shard_->scrub(why); };
     http.reload = [this] { return reloader_->reload(); };
     http.load_table = std::bind_front(&connect::Connectors::load_table, connectors_.get());
-    http.resume = std::bind_front(resume, std::cref(*statements_));
+    http.resume = std::bind_front(resume, std::cref(*statements_), std::ref(*connectors_));
     http.test_connection = [this](const std::string& name) { return connectors_->test(name); };
     if (tracer_) {
         http.on_trace = [this](http::IngestTrace&& trace) { tracer_->add(std::move(trace)); };

@@ -56,10 +56,23 @@ void add_expiring_streams(const statement::Context& context, const auth::Caller&
     }
 }
 
+Status silence_alerts(const statement::Context& context, const auth::Caller& caller,
+                      const catalog::CatalogSnapshot& present) {
+    constexpr std::int64_t ten_years_ms = 3'650 * std::int64_t{86'400'000};
+    sql::ChangeAlert silence;
+    silence.verb = sql::ChangeAlert::Verb::silence;
+    silence.for_ms = ten_years_ms;
+    for (const auto& [name, object] : apply::objects_of(*present.objects, *apply::find_catalog_kind("alert"))) {
+        silence.name = name;
+        TRY(context.change_alert(silence, caller));
+    }
+    return {};
+}
+
 }  // namespace
 
-Result<std::vector<http::HeldBack>> resume(const statement::Context& context, const auth::Caller& caller,
-                                           bool is_confirmed) {
+Result<std::vector<http::HeldBack>> resume(const statement::Context& context, connect::Connectors& connectors,
+                                           const auth::Caller& caller, bool is_confirmed, bool detaches) {
     shard::Handle& home = context.catalog.home();
     if (!home.ready()) return home.not_ready();
     if (!TRY(home.catch_up(resume_catch_up_max)))
@@ -74,12 +87,18 @@ Result<std::vector<http::HeldBack>> resume(const statement::Context& context, co
             held.push_back({std::string(kind), std::string(name), effect});
     };
     add_objects(login::key_kind, "is accepted again");
+    add_objects(apply::dashboard_link_kind, "opens its dashboard again");
     const auto sources = TRY(own_rows(context, caller, "SELECT name, connection FROM sys.sources ORDER BY name"));
     for (const std::vector<std::string>& source : sources)
-        held.push_back({"source", source[0], "connects to " + source[1]});
-    add_objects("alert", "is checked, and sends its messages");
+        held.push_back({"source", source[0],
+                        detaches ? "is paused, and gives up its slot if it has one" : "connects to " + source[1]});
+    add_objects("alert", detaches ? "is silenced" : "is checked, and sends its messages");
     add_expiring_streams(context, caller, *present, held);
     if (!is_confirmed) return held;
+    if (detaches) {
+        TRY(connectors.detach_all());
+        TRY(silence_alerts(context, caller, *present));
+    }
     TRY(context.catalog.drop_object(*apply::find_catalog_kind(apply::archive_kind_name), apply::archive_hold_name));
     obs::log(obs::Level::warning, "hold_ended", {{"key", caller.name}});
     return held;

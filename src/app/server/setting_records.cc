@@ -526,22 +526,23 @@ constexpr std::array records{
                   "an address that other nodes can reach, such as 10.0.0.4:7400", apply_advertise,
                   [](const Settings& s) { return s.cluster_advertise ? s.cluster_advertise->text() : std::string(); }},
     SettingRecord{"cluster", "secret", SettingType::text, "", "", "",
-                  "the secret that all nodes share, instead of a file", "at least 20 characters", apply_cluster_secret<&Settings::cluster_secret>,
+                  "the secret that all nodes share, instead of a file", "at least 20 characters",
+                  apply_cluster_secret<&Settings::cluster_secret>,
                   [](const Settings& s) {
                       return std::string(s.cluster_secret.empty() || !s.cluster_secret_file.empty() ? "" : "(hidden)");
                   }},
     text_record<is_path, &Settings::cluster_secret_file>("cluster", "secret_file", "",
                                                          "file with the secret that all nodes share",
                                                          "a file that only its owner can read"),
-    SettingRecord{"cluster", "second_secret", SettingType::text, "", "", "",
-                  "the second secret, instead of a file", "at least 20 characters",
-                  apply_cluster_secret<&Settings::cluster_second_secret>,
+    SettingRecord{"cluster", "second_secret", SettingType::text, "", "", "", "the second secret, instead of a file",
+                  "at least 20 characters", apply_cluster_secret<&Settings::cluster_second_secret>,
                   [](const Settings& s) {
-                      return std::string(s.cluster_second_secret.empty() || !s.cluster_second_secret_file.empty() ? "" : "(hidden)");
+                      return std::string(
+                          s.cluster_second_secret.empty() || !s.cluster_second_secret_file.empty() ? "" : "(hidden)");
                   }},
-    text_record<is_path, &Settings::cluster_second_secret_file>("cluster", "second_secret_file", "",
-                                                         "file with a secret that other nodes may have, while it is replaced",
-                                                         "a file that only its owner can read"),
+    text_record<is_path, &Settings::cluster_second_secret_file>(
+        "cluster", "second_secret_file", "", "file with a secret that other nodes may have, while it is replaced",
+        "a file that only its owner can read"),
     SettingRecord{"cluster", "compression", SettingType::choice, "", "", "lz4",
                   "how the leader compresses events that it sends to other machines", "lz4 or none", apply_compression,
                   [](const Settings& s) { return std::string(s.cluster_compresses ? "lz4" : "none"); }},
@@ -599,8 +600,8 @@ constexpr std::array records{
     text_record<is_path, &Settings::archive, &Settings::Archive::restore>(
         "archive", "restore", "", "the history from which a node with an empty data directory restores itself",
         "the id of a history in `weir archive ls`"),
-    switch_record<&Settings::archive, &Settings::Archive::resumes>("archive", "resume", "", "false",
-        "a node that has restored itself does not wait on hold"),
+    switch_record<&Settings::archive, &Settings::Archive::resumes>(
+        "archive", "resume", "", "false", "a node that has restored itself does not wait on hold"),
     SettingRecord{"limits", "memory", SettingType::size, "", "", "512MiB", "memory budget for caches and queues",
                   "a size such as 512MiB, at least 64MiB", apply_memory,
                   [](const Settings& s) { return size_text(s.memory_bytes); }},

@@ -434,8 +434,8 @@ class Loader {
                               " nodes: a new cluster has three or five, and a single node needs no list", joins_later));
         if (settings.peer_listen.empty())
             settings.peer_listen = (settings.cluster_advertise ? *settings.cluster_advertise : self->address).text();
-        const bool has_second =
-            read_cluster_secret("cluster.second_secret", settings.cluster_second_secret_file, settings.cluster_second_secret);
+        const bool has_second = read_cluster_secret("cluster.second_secret", settings.cluster_second_secret_file,
+                                                    settings.cluster_second_secret);
         if (read_cluster_secret("cluster.secret", settings.cluster_secret_file, settings.cluster_secret)) return;
         if (has_second) return add("a second secret needs a first one: set cluster.secret_file");
         const Result<os::HostPort> listen = os::parse_host_port(settings.peer_listen);

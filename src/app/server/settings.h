@@ -45,7 +45,8 @@ struct Settings {
     std::string peer_listen;          // host:port; by default this node's address in cluster_nodes
     std::string cluster_secret_file;  // "" none
     std::string cluster_secret;       // cluster.secret, or the content of that file
-    std::string cluster_second_secret_file, cluster_second_secret;  // the same, for cluster::LinksOptions::second_secret
+    std::string cluster_second_secret_file,
+        cluster_second_secret;  // the same, for cluster::LinksOptions::second_secret
     std::optional<os::HostPort> cluster_advertise;
     bool cluster_compresses = true;
     std::uint64_t copy_bytes_per_second = 0;  // 0: no limit
@@ -66,7 +67,7 @@ struct Settings {
     struct Archive {
         std::string to;  // a connection; "": there is no archive
         std::int64_t keep_ms = 0, every_ms = 0;
-        std::string restore;  // the history that an empty data directory is restored from; "": none
+        std::string restore;   // the history that an empty data directory is restored from; "": none
         bool resumes = false;  // such a restore leaves no hold
     } archive;
     std::uint64_t memory_bytes = 0;

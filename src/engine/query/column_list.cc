@@ -27,7 +27,8 @@ bool is_never_null(const record::Schema& schema, std::size_t c) {
 // Returns the place of a column in its table's primary key, from 1 on.
 std::optional<std::int64_t> place_in_key(const record::Stream& table, std::size_t c) {
     const auto at = std::ranges::find(table.primary_key, static_cast<int>(c));
-    return at == table.primary_key.end() ? std::nullopt : std::optional<std::int64_t>(at - table.primary_key.begin() + 1);
+    return at == table.primary_key.end() ? std::nullopt
+                                         : std::optional<std::int64_t>(at - table.primary_key.begin() + 1);
 }
 
 struct ColumnFacts {

@@ -73,7 +73,8 @@ struct ServerOptions {
     // Says what the end of a restored shard's hold would start, and ends the hold if `is_confirmed`. It runs on a
     // thread of the pool; empty: this server has no archive. Errors: conflict (there is no hold), and those of the
     // catalog.
-    std::function<Result<std::vector<HeldBack>>(const auth::Caller& caller, bool is_confirmed)> resume = {};
+    std::function<Result<std::vector<HeldBack>>(const auth::Caller& caller, bool is_confirmed, bool detaches)> resume =
+        {};
     // Returns what it found out, on a thread of the pool; empty: this server has no connectors.
     std::function<Result<std::string>(const std::string& name)> test_connection = {};
     // The same; it returns the sink's Iceberg table for the catalog (connect::Connectors::load_table()).

@@ -79,7 +79,8 @@ Checked<std::vector<pgsql::Column>> Session::columns_of_items(const Command& com
         }
         for (const pgsql::Column& column : meant) {
             names.push_back(column.name);
-            columns.push_back({item.alias.empty() ? column.name : item.alias, column.type, column.modifier, column.is_uuid});
+            columns.push_back(
+                {item.alias.empty() ? column.name : item.alias, column.type, column.modifier, column.is_uuid});
             if (column.is_uuid && variables_.value("weir.uuid") == "on") columns.back().type = pgsql::Type::uuid;
         }
         if (columns.size() > 2 * limits::columns_max) return Problem{"54011", "the statement lists too many columns"};

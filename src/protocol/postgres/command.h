@@ -53,13 +53,13 @@ struct Command {
     std::string tag = {};                            // of CommandComplete, without a count
     std::optional<std::string> name = std::nullopt;  // of a cursor, savepoint, statement or variable. nullopt: ALL
 
-    std::string text = {};           // the query, or our own statement
-    std::int64_t text_position = 0;  // -1: the client has not written `text`
-    bool has_subquery = false;       // our own statement contains a query
+    std::string text = {};            // the query, or our own statement
+    std::int64_t text_position = 0;   // -1: the client has not written `text`
+    bool has_subquery = false;        // our own statement contains a query
     bool declares_timestamp = false;  // CREATE or ALTER TABLE with a column that has no time zone in PostgreSQL
-    bool is_destructive = false;     // a ROLLBACK would be expected to bring something back
-    bool is_translated = false;      // INSERT, DELETE and EXPLAIN DELETE
-    bool has_values = false;         // INSERT ... VALUES, whose rows can be held
+    bool is_destructive = false;      // a ROLLBACK would be expected to bring something back
+    bool is_translated = false;       // INSERT, DELETE and EXPLAIN DELETE
+    bool has_values = false;          // INSERT ... VALUES, whose rows can be held
     std::optional<CopyOptions> copy = std::nullopt;
 
     struct Item {

@@ -212,7 +212,9 @@ Checked<std::size_t> CopyReader::read_binary_rows(std::string& values) {
             }
             // No UUID has 16 bytes as text, so a client may send either type.
             const bool is_uuid = columns_[i].is_uuid && field->size() == 16;
-            const pgsql::Type type = is_uuid ? pgsql::Type::uuid : columns_[i].is_uuid ? pgsql::Type::text : columns_[i].type;
+            const pgsql::Type type = is_uuid               ? pgsql::Type::uuid
+                                     : columns_[i].is_uuid ? pgsql::Type::text
+                                                           : columns_[i].type;
             Checked<std::string> text = parameter_text(type, *field, true);
             if (!text)
                 return fault(text.error().state.c_str(),

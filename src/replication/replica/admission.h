@@ -10,8 +10,8 @@
 // thread.
 #pragma once
 
-#include "base/format.h"
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "dedup/index.h"
@@ -306,8 +306,8 @@ class Admission {
     std::unique_ptr<Pending> pending_;
     std::vector<StreamState*> touched_;  // have records in the pending entry
     LogIndex restored_through_;
-    log::Producers producers_;           // what is pending and in flight counted
-    log::Staging staging_;               // the same
+    log::Producers producers_;  // what is pending and in flight counted
+    log::Staging staging_;      // the same
 
     bool leading_ = false, recovered_ = false, stopping_ = false;
     Term term_;

@@ -20,6 +20,9 @@ void LogWalk::skip_to(LogIndex after) {
 
 Status LogWalk::add(const LogName& name, const LogObject& object,
                     const std::function<Result<bool>(const LogEntry&)>& take) {
+    if (std::exchange(history_, object.head.history).differs_from(object.head.history))
+        return make_error(Errc::corrupt, name.path, " does not continue the object before it",
+                          ": two copies of a data directory have written to this history");
     while (!hashes_.empty() && last_.value + 1 - hashes_.size() < name.first.value)
         hashes_.pop_front();
     return object.for_each([&](const LogEntry& entry) -> Status {

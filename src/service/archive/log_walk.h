@@ -8,12 +8,14 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <utility>
 
 namespace weir::archive {
 
 class LogWalk {
   public:
-    explicit LogWalk(LogIndex after) : last_(after) {}
+    // `before`: that of the base which the walk begins from.
+    explicit LogWalk(LogIndex after, log::History before = {}) : last_(after), history_(std::move(before)) {}
 
     LogIndex last() const { return last_; }  // that was taken or skipped
     // Checks that no entry is missing before an object.
@@ -28,6 +30,7 @@ class LogWalk {
 
   private:
     LogIndex last_;
+    log::History history_;              // of the object before
     std::deque<std::uint64_t> hashes_;  // of the entries up to last_ that a later object can have too
     bool has_stopped_ = false;
 };

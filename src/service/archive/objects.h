@@ -4,6 +4,7 @@
 //   HISTORY/bases/INDEX           Base; it is written after its pieces
 //   HISTORY/pieces/BASE/SHA256    up to 4 MiB of a file. BASE is the base that uploaded it; later ones may list it too
 //   HISTORY/marks/INDEX           the Marks of the entry after INDEX
+//   HISTORY/follows/ANCESTOR      see lineage.h
 //
 //   each object: "weirarch" | version u8 | size u32 | a zstd frame | crc32c u32 of its path and of all before
 //

@@ -131,7 +131,7 @@ Result<apply::CopyPoint> Reader::read_log(const Listing& history, const Base& ba
         paths.push_back(name.path);
     }
     Objects objects(*this, std::move(paths));
-    LogWalk walk(base.head.index);
+    LogWalk walk(base.head.index, base.head.history);
     const auto is_done = [&] { return walk.has_stopped() || walk.last() >= wanted; };
     const auto add = [&](std::size_t number) -> Status {
         const LogObject object = TRY(log_object_of(*names[number], TRY(objects.get(number))));

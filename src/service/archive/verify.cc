@@ -4,6 +4,8 @@
 #include "os/digest.h"
 
 #include <algorithm>
+#include <iterator>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -52,6 +54,7 @@ class Verifier {
 
     Status check_base(LogIndex index) {
         const Base base = TRY(read_base(reader_.store(), history_.id, index));
+        base_histories_.emplace(index, base.head.history);
         for (const std::vector<Piece>& file : base.pieces) {
             for (const Piece& piece : file)
                 if (const std::string path = piece_path(history_.id, piece); !pieces_.contains(path))
@@ -93,6 +96,16 @@ class Verifier {
             found_.gaps.push_back(joined.error().detail);
     }
 
+    void check_bases_against(const LogName& name, const LogHead& head) {
+        for (auto base = base_histories_.begin(); base != base_histories_.end();) {
+            const bool differs = base->second.differs_from(head.history);
+            if (differs)
+                found_.damage.push_back(concat("the base at ", base->first.value, " and ", name.path,
+                                               " differ: two copies of a data directory have written to this history"));
+            base = differs ? base_histories_.erase(base) : std::next(base);
+        }
+    }
+
     Status check_log() {
         if (history_.log.empty()) return {};
         std::vector<std::string> paths;
@@ -109,6 +122,7 @@ class Verifier {
             const LogObject object = TRY(log_object_of(name, TRY(objects.get(number))));
             named_bases.insert(object.head.base);
             check_joins(walk, object.head);
+            check_bases_against(name, object.head);
             walk.skip_to(LogIndex(name.first.value - 1));
             return walk.add(name, object, [this](const LogEntry& entry) { return check_entry(entry); });
         };
@@ -125,6 +139,7 @@ class Verifier {
     Reader& reader_;
     const Listing& history_;
     std::set<std::string> pieces_;  // the paths of those that are there
+    std::map<LogIndex, log::History> base_histories_;
     Verified found_;
 };
 

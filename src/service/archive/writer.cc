@@ -1,6 +1,9 @@
 #include "archive/writer.h"
 
+#include "archive/lineage.h"
+
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
 #include <system_error>
 
@@ -42,6 +45,33 @@ Status Writer::put(const std::string& path, std::string_view content) {
     return {};
 }
 
+// Some stores, and file systems without hard links, cannot do this. There check_is_next() has to be enough.
+Status Writer::put_new(const std::string& path, std::string_view content) {
+    if (!can_put_if_absent_) return put(path, content);
+    std::string object = seal(path, content);
+    const std::size_t bytes = object.size();
+    Status done = store_.put(path, std::move(object), target::FileStore::Put::if_absent);
+    if (done) uploaded_bytes_ += bytes;
+    can_put_if_absent_ = done || (done.error().code != Errc::unsupported && done.error().os_errno != EPERM &&
+                                  done.error().os_errno != EOPNOTSUPP);
+    return can_put_if_absent_ ? done : put(path, content);
+}
+
+// Two writers go on from the same end, but their objects may have other last entries, and so other names.
+Status Writer::check_is_next(const LogHead& head) {
+    std::set<std::string> prefixes;
+    LogHead rival = head;
+    for (const std::int64_t time_ms : {head.time_ms, last_log_.last.value == 0 ? head.time_ms : last_log_.time_ms}) {
+        rival.time_ms = time_ms;
+        const std::string path = log_path(history_, rival);
+        prefixes.insert(path.substr(0, path.rfind('-') + 1));
+    }
+    for (const std::string& prefix : prefixes)
+        if (!TRY(list_histories(store_, prefix)).empty())
+            return make_error(Errc::already_exists, "another writer has uploaded ", prefix, '*');
+    return {};
+}
+
 // Append times never go back, so the latest hour that has objects has the end.
 Status Writer::find_log_end(std::int64_t now_ms) {
     std::vector<std::string> spans{hour_of(now_ms + hour_ms), hour_of(now_ms), hour_of(now_ms - hour_ms)};
@@ -77,13 +107,18 @@ Result<End> Writer::find_end(std::int64_t now_ms) {
     return end;
 }
 
+Status Writer::put_lineage(const std::string& parent, std::int64_t now_ms) {
+    return archive::put_lineage(store_, history_, parent, now_ms);
+}
+
 Status Writer::put_log(const LogObject& object) {
+    TRY(check_is_next(object.head));
     TRY(object.for_each([this](const LogEntry& entry) -> Status {
         if (!entry.is_command) return {};
         const std::vector<Mark> marks = marks_in(TRY(log::decode_entry(entry.payload)), entry.index);
         return marks.empty() ? Status() : put(marks_path(history_, marks.front().index), encode_marks(marks));
     }));
-    TRY(put(log_path(history_, object.head), object.encode()));
+    TRY(put_new(log_path(history_, object.head), object.encode()));
     last_log_ = object.head;
     return {};
 }

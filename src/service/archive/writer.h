@@ -30,7 +30,9 @@ class Writer {
     // It also looks for two pieces of the newest base, other ones each minute. If one is missing, the end has no base.
     // Errors: also corrupt, unsupported.
     Result<End> find_end(std::int64_t now_ms);
-    // Uploads the entries and their marks.
+    Status put_lineage(const std::string& parent, std::int64_t now_ms);  // see lineage.h
+    // Uploads the entries and their marks. Errors: also already_exists, if an object begins with the same entry. An
+    // earlier leader or another copy of the data directory has written that, and find_end() tells which.
     Status put_log(const LogObject& object);
 
     // Begins a base, and returns the numbers of the files that put_piece() needs. The others have not changed.
@@ -48,6 +50,8 @@ class Writer {
 
   private:
     Status put(const std::string& path, std::string_view content);
+    Status check_is_next(const LogHead& head);
+    Status put_new(const std::string& path, std::string_view content);
     Status remove(const std::vector<std::string>& paths);
     Status find_log_end(std::int64_t now_ms);
     Result<BaseHead> base_head(LogIndex index);
@@ -56,6 +60,7 @@ class Writer {
     target::FileStore& store_;
     const std::string history_;
     std::uint64_t uploaded_bytes_ = 0;
+    bool can_put_if_absent_ = true;
     LogHead last_log_;  // as it was last written or found
     std::map<LogIndex, BaseHead> base_heads_;
     Base base_;                                 // that is being written

@@ -31,7 +31,8 @@ constexpr std::int64_t history_check_every_us = 60'000'000;
 constexpr std::int64_t last_upload_us_max = 10'000'000, last_failing_upload_us_max = 2'000'000;
 constexpr std::int64_t log_pause_us_min = 250'000, log_pause_us_max = 10'000'000;
 constexpr std::int64_t task_pause_us_min = 2'000'000, task_pause_us_max = 600'000'000;  // a copy is costly
-constexpr std::int64_t find_end_patience_us = 5'000'000;  // then the lag is estimated from the write-ahead log
+constexpr std::int64_t find_end_patience_us = 5'000'000;       // then the lag is estimated from the write-ahead log
+constexpr std::int64_t other_writer_shown_us = 3'600'000'000;  // so that its alert fires, and somebody sees it
 // A base is due after this much time, or log. The last two bound the replay after a restore.
 constexpr std::int64_t base_every_ms = 86'400'000;
 constexpr std::uint64_t base_every_entries = 2'000'000, base_every_bytes_min = 1ull << 30;
@@ -128,6 +129,8 @@ class Archiver::Leader {
         if (led) return;
         process_.reset();
         if (led.error().code == Errc::cancelled || led.error().code == Errc::not_leader) return;
+        // The next step finds the end again, and whether it is this log's.
+        if (led.error().code == Errc::already_exists && !std::exchange(has_met_object_, true)) return;
         failures_.add();
         log_failure_.note(led.error(), now_us(), log_pause_us_min, log_pause_us_max);
     }
@@ -199,13 +202,16 @@ class Archiver::Leader {
     Status begin_history(const connection::Connection& connection, const std::string& why) {
         task_.reset();
         const apply::ArchiveHistory history{catalog::random_id(), current_log(shard_.logs())};
+        TRY(start_process(connection, history.id));
+        // This comes first, because nobody would repeat it after a crash.
+        if (const auto parent = apply::archive_history(*parts_.catalog.snapshot()->objects))
+            TRY(process_->put_lineage(parent->id, shard_.append_clock_ms()));
         const auto promise = std::make_shared<std::promise<Status>>();
         const auto applied = [promise](LogIndex, const Status& status) { promise->set_value(status); };
         if (!shard_.propose({log::encode_section(history.section()), applied}))
             return Error{Errc::cancelled, "the server is stopping"};
         TRY(TRY(await(promise->get_future())));
         obs::log(obs::Level::info, "archive_history_begun", {{"history", history.id}, {"why", why}});
-        TRY(start_process(connection, history.id));
         base_ = {};
         second_base_ms_ = INT64_MAX;
         history_began_ms_ = shard_.append_clock_ms();
@@ -228,8 +234,11 @@ class Archiver::Leader {
         if (!end) return task_ ? end.error() : begin_history(connection, end.error().detail);
         // Only a ready leader knows all that is committed.
         if (!shard_.ready()) return Error{Errc::not_leader, "this node no longer leads"};
-        if (!end.value().belongs_to(shard_.history(), shard_.committed()))
+        if (!end.value().belongs_to(shard_.history(), shard_.committed())) {
+            shared_history_ = history->id;
+            shows_shared_until_us_ = now_us() + other_writer_shown_us;
             return begin_history(connection, "the archive has entries that this log does not have");
+        }
         history_began_ms_ = history->began_ms;
         if (base_.index.value != 0 && end.value().base.index.value == 0)
             obs::log(obs::Level::warning, "archive_base_lost", {{"index", std::to_string(base_.index.value)}});
@@ -331,6 +340,7 @@ class Archiver::Leader {
         TRY(process_->put_log(next_.head, std::exchange(next_.entries, {})));
         uploaded_ = read_;
         lacks_since_ms_ = 0;
+        has_met_object_ = false;
         return {};
     }
 
@@ -434,6 +444,9 @@ class Archiver::Leader {
         state.error = log_failure_.why.empty() ? task_failure_.why : log_failure_.why;
         if (!state.error.empty()) state.phase = ArchivePhase::retrying;
         if (state.error.empty()) state.error = folder_check_.warning();
+        if (state.error.empty() && now_us() < shows_shared_until_us_)
+            state.error = concat("another copy of this data directory has written to history ", shared_history_,
+                                 ", so this server has begun its own. If that copy is a clone, stop it");
         if (is_held_) state.phase = ArchivePhase::held;
         lag_seconds_.set(static_cast<double>(state.lag_ms) / 1000);
         shard_.set_archive_state(std::move(state));
@@ -462,6 +475,9 @@ class Archiver::Leader {
     std::int64_t estimate_at_us_ = 0;  // 0: no estimate is needed
     bool knows_end_ = false;           // of the history, since this node leads
     bool lacks_uploader_ = false;      // another node leads, and its settings have no archive
+    bool has_met_object_ = false;      // the last upload has found one in its place
+    std::string shared_history_;       // that this node has left to another writer
+    std::int64_t shows_shared_until_us_ = INT64_MIN;
     ArchiveFolderCheck folder_check_{parts_, base_bytes_, bell_};
     std::jthread thread_;
 };

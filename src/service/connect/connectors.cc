@@ -3,6 +3,7 @@
 #include "apply/archive_objects.h"
 #include "connect/detail/dead_letter.h"
 #include "connect/detail/recent_tables.h"
+#include "connect/detail/restored.h"
 #include "connect/detail/runner.h"
 #include "connect/detail/statements.h"
 #include "os/thread.h"
@@ -181,6 +182,10 @@ Result<catalog::Changed> Connectors::change(const sql::ChangeConnector& statemen
     using enum sql::ChangeConnector::Verb;
     if (changed && (statement.verb == pause || statement.verb == drop)) supervisor_->await_outdated_runners();
     return changed;
+}
+
+Status Connectors::detach_all() {
+    return detach_connectors(supervisor_->parts);
 }
 
 Result<std::string> Connectors::test(const std::string& connection) {

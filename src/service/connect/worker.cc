@@ -34,7 +34,8 @@ Result<std::string> work(const Channel& channel, const FileReaders& readers) {
     if (order.kind == Message::Kind::archive) return run_archive_job(channel, connection, order.text(3));
     if (order.kind == Message::Kind::describe)
         return describe_postgres_source(connection, order.text(3), !order.text(4).empty());
-    if (order.kind == Message::Kind::drop_slot) return drop_postgres_slot(connection, order.text(3));
+    if (order.kind == Message::Kind::drop_slot)
+        return drop_postgres_slot(connection, order.text(3), static_cast<std::uint32_t>(order.number(4)));
     if (order.kind == Message::Kind::table) {
         connection.reader_key_id = order.text(4);
         connection.reader_secret = order.text(5);

@@ -107,8 +107,18 @@ Result<PostgresSlot> PostgresReader::slot() {
 }
 
 Status PostgresReader::end_earlier_runs() {
+    // A name ends with 5 hex digits for the log, and 11 for the run's index.
+    const auto others = TRY(sql_->run(
+        "SELECT pid FROM pg_replication_slots JOIN pg_stat_activity ON pid = active_pid WHERE slot_name = $2 AND "
+        "left(application_name, -16) = left($1, -16) AND left(application_name, -11) <> left($1, -11)",
+        {application_, slot_}));
+    if (!others.empty())
+        return make_error(Errc::conflict,
+                          "the server that this one was restored from, or another copy of it, is reading "
+                          "the replication slot ",
+                          slot_, " (PostgreSQL's process ", others[0], "). Stop it first");
     const std::string earlier =
-        " FROM pg_stat_activity WHERE left(application_name, -16) = left($1, -16) AND "
+        " FROM pg_stat_activity WHERE left(application_name, -11) = left($1, -11) AND "
         "application_name COLLATE \"C\" < $1";
     // Their slot is free only when they have ended.
     for (int tries = 0; tries < polls_max; tries++) {

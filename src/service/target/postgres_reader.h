@@ -85,6 +85,14 @@ struct PostgresPiece {
     std::uint64_t lsn = 0;  // the WAL that was flushed when they had been read
 };
 
+// Returns the run that a PostgresReader takes. It has some bits of the log's number above the run's index, so that a
+// restored copy can tell the original's connections from its own earlier ones.
+constexpr int slot_run_index_bits = 44;
+constexpr std::uint64_t last_slot_run = (std::uint64_t{1} << slot_run_index_bits) - 1;
+constexpr std::uint64_t slot_run(std::uint32_t log, std::uint64_t index) {
+    return (log == 0 ? 0 : std::uint64_t{log} % 0x7ffffU + 1) << slot_run_index_bits | index;
+}
+
 class PostgresReader {
   public:
     // `publication` empty: the source has its own. `run` rises with each process that reads this slot.
@@ -114,8 +122,9 @@ class PostgresReader {
     Status refresh_publication();
 
     Result<PostgresSlot> slot();
-    Status end_earlier_runs();  // closes their connections
-    Status drop_slot();         // these two do nothing if there is none
+    // Closes their connections. Errors: also conflict, if a run of another log is reading the slot.
+    Status end_earlier_runs();
+    Status drop_slot();  // these two do nothing if there is none
     Status drop_publication();
     Result<int> backend();                // the process of this SQL connection
     Status end_if_blocking(int backend);  // closes its connection if another session waits for its lock

@@ -115,6 +115,10 @@ Result<shard::CopyManifest> verify_backup(const Console& console, const std::str
 
 void tell_backup_access(const Console& console, const BackupAccess& access) {
     if (!access.logins.empty()) console.say("The logins in the backup have ended, so users must log in again.");
+    if (!access.links.empty())
+        console.say("warning: the backup has links to these dashboards: ",
+                    printable(join_with({access.links.begin(), access.links.end()}, ", ")),
+                    ". A link that was revoked or replaced after the backup works again: revoke it once more");
     if (access.keys.empty()) return;
     console.say("warning: the backup has these stored API keys: ",
                 printable(join_with({access.keys.begin(), access.keys.end()}, ", ")),

@@ -1,6 +1,7 @@
 // `weir archive ls | verify | restore | resume`. Only `resume` asks a server; the others read the archive itself.
 #include "apply/archive_objects.h"
 #include "apply/parts.h"
+#include "archive/lineage.h"
 #include "archive/reader.h"
 #include "archive/verify.h"
 #include "base/number_text.h"
@@ -30,7 +31,7 @@ constexpr std::uint64_t later_log_bytes_max = 1ull << 30;
 struct ArchiveOptions {
     std::string connection, config, history, to;
     std::int64_t shard = -1;  // not said
-    bool rejoins = false, is_confirmed = false;
+    bool rejoins = false, is_confirmed = false, detaches = false;
 };
 
 // The damage is the archive's, so the exit code is not that of a failed disk.
@@ -44,16 +45,20 @@ std::string shard_index_text(ShardId shard, LogIndex index) {
     return concat(shard.value, ':', index.value);
 }
 
+archive::Reader patient_reader(const connection::Connection& to) {
+    return {to, [](const connection::Retry& retry) {
+                os::Bell().wait_for(std::chrono::milliseconds(retry.pause_ms));
+                return true;
+            }};
+}
+
 // Errors: invalid_argument, not_found.
 Result<archive::Reader> open_archive(const Call& call, const ArchiveOptions& options) {
     const std::string path = options.config.empty() ? call.variable("WEIR_CONFIG") : options.config;
     const server::ConfigFile file = path.empty() ? server::ConfigFile() : TRY(server::read_config(path));
     const connection::Connection to = TRY(server::load_connection(call.environment, file, options.connection));
     TRY(server::check_archive_connection(to));
-    return archive::Reader(to, [](const connection::Retry& retry) {
-        os::Bell().wait_for(std::chrono::milliseconds(retry.pause_ms));
-        return true;
-    });
+    return patient_reader(to);
 }
 
 Result<std::vector<archive::Listing>> find_histories(archive::Reader& reader, const ArchiveOptions& options) {
@@ -212,7 +217,17 @@ struct LaterMarks {
     std::vector<archive::Mark> marks;         // in the order of their indexes
     std::set<LogIndex> missing = {};          // those that only the log has
     std::vector<std::string> unchecked = {};  // for each part of the log that was not read, the reason
+    std::set<std::string> links = {};         // the dashboards whose links were revoked or replaced
 };
+
+void add_changed_links(const log::Entry& entry, std::set<std::string>& links) {
+    for (const log::Section& section : entry.sections) {
+        const auto* put = std::get_if<log::ObjectPut>(&section);
+        const auto* drop = std::get_if<log::ObjectDrop>(&section);
+        if (put != nullptr && put->kind == apply::dashboard_link_kind) links.insert(put->name);
+        if (drop != nullptr && drop->kind == apply::dashboard_link_kind) links.insert(drop->name);
+    }
+}
 
 // Reads the marks after `after`, and the log too, because nothing else tells that a mark is missing. A hole in that
 // log is no error, since the moment before a hole must stay restorable.
@@ -227,7 +242,9 @@ Result<LaterMarks> read_later_marks(archive::Reader& reader, const archive::List
     }
     const auto add_missing = [&](const archive::LogEntry& entry) -> Status {
         if (!entry.is_command || entry.index <= after) return {};
-        const std::vector<archive::Mark> marks = archive::marks_in(TRY(log::decode_entry(entry.payload)), entry.index);
+        const log::Entry decoded = TRY(log::decode_entry(entry.payload));
+        add_changed_links(decoded, later.links);
+        const std::vector<archive::Mark> marks = archive::marks_in(decoded, entry.index);
         if (!marks.empty() && !std::ranges::binary_search(history.marks, marks.front().index) &&
             later.missing.insert(marks.front().index).second)
             later.marks.insert(later.marks.end(), marks.begin(), marks.end());
@@ -260,7 +277,7 @@ Result<LaterMarks> read_later_marks(archive::Reader& reader, const archive::List
 }
 
 Status restore_history(const Console& console, archive::Reader& reader, const archive::Listing& history,
-                       const archive::Point& point, const std::string& data_dir, bool rejoins) {
+                       const archive::Point& point, const std::string& data_dir, bool rejoins, bool holds = true) {
     const auto disk = os::make_real_disk();
     const archive::Base base = TRY(reader.base_before(history, point));
     Restore restore = TRY(Restore::begin(*disk, data_dir, base.manifest, format_newest, rejoins));
@@ -273,7 +290,14 @@ Status restore_history(const Console& console, archive::Reader& reader, const ar
     copy.files.push_back({apply::restored_file, checkpoint.size(), shard::add_to_checksum(0, checkpoint)});
 
     BackupAccess access = TRY(restore.read_access(copy));
-    std::vector<std::string> sections{log::encode_section(apply::hold_section(history.id))}, removed;
+    std::vector<std::string> sections, removed, revoked;
+    if (holds) sections.push_back(log::encode_section(apply::hold_section(history.id)));
+    for (const std::string& name : access.links) {
+        // No mark records a link, so a part of the log that was not read may have revoked any of them.
+        if (!later.links.contains(name) && later.unchecked.empty()) continue;
+        sections.push_back(log::encode_section(log::ObjectDrop{apply::dashboard_link_kind, name}));
+        revoked.push_back(name);
+    }
     for (const archive::Mark& mark : later.marks) {
         if (mark.kind != archive::Mark::Kind::key || access.keys.erase(mark.what) == 0) continue;
         sections.push_back(log::encode_section(log::ObjectDrop{std::string(login::key_kind), mark.what}));
@@ -287,6 +311,9 @@ Status restore_history(const Console& console, archive::Reader& reader, const ar
         console.say("warning: that is the end of the history, and it is before the time of --to");
     if (!removed.empty())
         console.say("These keys were removed later, and stay removed: ", printable(join_with(removed, ", ")));
+    if (!revoked.empty())
+        console.say("The links to these dashboards were or may have been revoked later, so they no longer work: ",
+                    printable(join_with(revoked, ", ")));
     for (const LogIndex index : later.missing)
         console.say("warning: ", printable(archive::marks_path(history.id, index)),
                     " is missing, so the restore has read it from the log");
@@ -300,7 +327,8 @@ Status restore_history(const Console& console, archive::Reader& reader, const ar
             console.say("warning: the copy still has what was deleted at ", record::format_rfc3339(mark.time_ms),
                         ". If that was an erasure, repeat it: ", printable(mark.what));
     }
-    console.say("The copy is on hold: start a server on it, check the data, and then run `weir archive resume`.");
+    if (holds)
+        console.say("The copy is on hold: start a server on it, check the data, and then run `weir archive resume`.");
     return {};
 }
 
@@ -337,9 +365,10 @@ void say_held_shards(const Asking& ask) {
                         " is still on hold: run `weir archive resume` against one of its nodes.");
 }
 
-Exit run_archive_resume(const Asking& ask, bool is_confirmed) {
-    const Client::Outcome answer =
-        ask.client.post(is_confirmed ? "/v1/archive/resume?yes=true" : "/v1/archive/resume", "application/json", "");
+Exit run_archive_resume(const Asking& ask, bool is_confirmed, bool detaches) {
+    std::string path = is_confirmed ? "/v1/archive/resume?yes=true" : "/v1/archive/resume";
+    if (detaches) path += is_confirmed ? "&detach=true" : "?detach=true";
+    const Client::Outcome answer = ask.client.post(path, "application/json", "");
     if (!answer.ok()) {
         const Exit exit = report(ask.console, answer.problem);
         if (answer.answer.status == 409) say_held_shards(ask);  // this shard is not on hold
@@ -353,15 +382,26 @@ Exit run_archive_resume(const Asking& ask, bool is_confirmed) {
     }
     if (!rows.rows.empty() || ask.format != OutputFormat::table) print_rows(ask.console, rows, ask.format);
     if (!is_confirmed) {
-        ask.console.say("The shard is still on hold. Make sure that the original no longer runs, and add --yes.");
+        ask.console.say(detaches
+                            ? "The shard is still on hold. To end that, add --yes."
+                            : "The shard is still on hold. Make sure that the original no longer runs, and add --yes.");
         return Exit::conflict;
     }
-    ask.console.say("The hold of this shard has ended. Each sink still waits for RESUME SINK ... FROM.");
+    ask.console.say("The hold of this shard has ended. Each sink still waits for RESUME SINK.");
     say_held_shards(ask);
     return Exit::ok;
 }
 
 }  // namespace
+
+Status restore_if_empty(const Console& console, const server::Settings& settings) {
+    if (settings.archive.restore.empty()) return {};
+    const auto disk = os::make_real_disk();
+    if (!TRY(Restore::may_begin(*disk, settings.data_dir))) return {};
+    archive::Reader reader = patient_reader(TRY(settings.connections->named(settings.archive.to)));
+    const archive::Listing history = TRY(archive::newest_successor(reader, settings.archive.restore));
+    return restore_history(console, reader, history, {}, settings.data_dir, false, !settings.archive.resumes);
+}
 
 void declare_archive(Command& weir) {
     Command& command = weir.add("archive", "list, verify and restore the continuous backup");
@@ -397,7 +437,9 @@ void declare_archive(Command& weir) {
     restore.action = [&](const Call& call) { return run_archive_restore(call, options); };
     Command& resume = command.add("resume", "end the hold of a restored server", Effect::destroy);
     resume.flag("--yes", &options.is_confirmed, "do it; without this, only list what would start");
-    resume.with_output().asks([&](const Asking& ask) { return run_archive_resume(ask, options.is_confirmed); });
+    resume.flag("--detach", &options.detaches, "for a copy beside the original: pause connectors, silence alerts");
+    resume.with_output().asks(
+        [&](const Asking& ask) { return run_archive_resume(ask, options.is_confirmed, options.detaches); });
 }
 
 }  // namespace weir::cli

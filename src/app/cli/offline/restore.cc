@@ -1,5 +1,6 @@
 #include "cli/offline/restore.h"
 
+#include "apply/archive_objects.h"
 #include "apply/look.h"
 #include "apply/object_store.h"
 #include "cli/offline/offline.h"
@@ -46,8 +47,8 @@ Result<shard::CopyManifest> fetch_copy(const Console& console, os::Disk& disk, c
 }
 
 void BackupAccess::set(const std::string& kind, const std::string& name, bool is_present) {
-    if (kind != login::key_kind && kind != login::login_kind) return;
-    std::set<std::string>& names = kind == login::key_kind ? keys : logins;
+    if (kind != login::key_kind && kind != login::login_kind && kind != apply::dashboard_link_kind) return;
+    std::set<std::string>& names = kind == login::key_kind ? keys : kind == login::login_kind ? logins : links;
     if (is_present)
         names.insert(name);
     else
@@ -57,14 +58,18 @@ void BackupAccess::set(const std::string& kind, const std::string& name, bool is
 Restore::Restore(os::Disk& disk, std::string data_dir, os::DirLock lock, server::Identity identity)
     : disk_(&disk), data_dir_(std::move(data_dir)), lock_(std::move(lock)), identity_(std::move(identity)) {}
 
+Result<bool> Restore::may_begin(os::Disk& disk, const std::string& data_dir) {
+    const bool has_data = TRY(disk.exists(data_dir + "/wal")) || TRY(disk.exists(data_dir + "/shards"));
+    return !has_data || TRY(server::is_half_restored(disk, data_dir));
+}
+
 Result<Restore> Restore::begin(os::Disk& disk, const std::string& data_dir, const shard::CopyManifest& copy,
                                Format format, bool rejoins) {
     if (rejoins && (copy.home_id.empty() || copy.shard != ShardId()))
         return Error{Errc::invalid_argument, "--rejoin is only for shard 0 of a cluster with several shards"};
     TRY(disk.make_dirs(data_dir));
     os::DirLock lock = TRY(os::DirLock::take(data_dir));
-    const bool has_data = TRY(disk.exists(data_dir + "/wal")) || TRY(disk.exists(data_dir + "/shards"));
-    if (has_data && !TRY(server::is_half_restored(disk, data_dir))) {
+    if (!TRY(may_begin(disk, data_dir))) {
         return make_error(Errc::conflict, data_dir,
                           " holds the data of a node: move it away, or choose another folder with --data");
     }

@@ -7,6 +7,7 @@
 #include "os/disk.h"
 #include "os/real_disk.h"
 #include "server/identity.h"
+#include "server/settings.h"
 #include "shard/copy.h"
 
 #include <cstdint>
@@ -36,9 +37,9 @@ class ProgressBar {
 Result<shard::CopyManifest> fetch_copy(const Console& console, os::Disk& disk, const std::string& dir,
                                        const shard::AskSender& ask);
 
-// The names of the keys and logins that a copy has.
+// The names of the keys, logins and dashboard links that a copy has.
 struct BackupAccess {
-    std::set<std::string> keys, logins;
+    std::set<std::string> keys, logins, links;
     std::int64_t last_append_ms = 0;
 
     void set(const std::string& kind, const std::string& name, bool is_present);
@@ -48,6 +49,8 @@ struct BackupAccess {
 // run again.
 class Restore {
   public:
+    // Returns whether the directory is missing, has no node's data, or has only an interrupted restore.
+    static Result<bool> may_begin(os::Disk& disk, const std::string& data_dir);
     // Locks the directory and gives it an identity. `rejoins`: it replaces shard 0 of a cluster that still runs.
     // Errors: invalid_argument, conflict (it holds a node's data), io, disk_full.
     static Result<Restore> begin(os::Disk& disk, const std::string& data_dir, const shard::CopyManifest& copy,
@@ -70,5 +73,8 @@ class Restore {
     server::Identity identity_;
     Format format_ = format_newest;
 };
+
+// In archive_command.cc. Restores the data directory as archive.restore says, unless it has data.
+Status restore_if_empty(const Console& console, const server::Settings& settings);
 
 }  // namespace weir::cli

@@ -196,8 +196,9 @@ Value Translator::cast(const Expr& expr, Scope& scope) {
     const Type type = written_type(tree_, *expr.type);
     if (given.is_absent) return absent(type);
     if (expr.type->word == "regnamespace" && shows_keys_ && category_of(given.type) != 'N')
-        return made(fill("(CASE $1 WHEN 'public' THEN 2200 WHEN 'pg_catalog' THEN 11 END)", {coerce(given, Type::text).sql}),
-                    Type::oid);
+        return made(
+            fill("(CASE $1 WHEN 'public' THEN 2200 WHEN 'pg_catalog' THEN 11 END)", {coerce(given, Type::text).sql}),
+            Type::oid);
     if (type == Type::unknown)
         return lack(expr.type->span.first, "42704", "type \"" + expr.type->word + "\" does not exist here");
     Value value = given.type == Type::span && type == Type::interval ? given : convert(given, type);

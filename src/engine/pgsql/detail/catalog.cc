@@ -12,9 +12,9 @@
 namespace weir::pgsql::detail {
 namespace {
 
-// In `from`, $1 is type_table(), $2 `of_columns`, $3 the settings, $4 `activity_table`, $5 zone_table() and $6 `of_keys`. In
-// `columns`, $1 is the database and $2 the user. A column that it does not name is NULL, but in pg_catalog 0 or false
-// if its type has that.
+// In `from`, $1 is type_table(), $2 `of_columns`, $3 the settings, $4 `activity_table`, $5 zone_table() and $6
+// `of_keys`. In `columns`, $1 is the database and $2 the user. A column that it does not name is NULL, but in
+// pg_catalog 0 or false if its type has that.
 struct Filled {
     std::string_view name;
     std::string_view from;
@@ -78,7 +78,8 @@ constexpr Filled filled_relations[] = {
      "weir_local(date_trunc('year', now()) + INTERVAL '181 days', column1) - "
      "(date_trunc('year', now()) + INTERVAL '181 days'))"},
     {"pg_tables", "$2 WHERE position = 1 AND NOT is_view", "schemaname='public';tablename=rel;tableowner=$2"},
-    {"pg_views", "$2 WHERE position = 1 AND is_view", "schemaname='public';viewname=rel;viewowner=$2;definition=definition"},
+    {"pg_views", "$2 WHERE position = 1 AND is_view",
+     "schemaname='public';viewname=rel;viewowner=$2;definition=definition"},
     {"information_schema.character_sets", "(SELECT 1)",
      "character_set_name='UTF8';character_repertoire='UCS';form_of_use='UTF8';default_collate_catalog=$1"},
     {"information_schema.schemata", of_namespaces, "catalog_name=$1;schema_name=column2;schema_owner=$2"},
@@ -86,7 +87,8 @@ constexpr Filled filled_relations[] = {
      "table_catalog=$1;table_schema='public';table_name=rel;table_type=iif(is_view, 'VIEW', 'BASE TABLE');"
      "is_insertable_into='NO';is_typed='NO'"},
     {"information_schema.views", "$2 WHERE position = 1 AND is_view",
-     "table_catalog=$1;table_schema='public';table_name=rel;view_definition=definition;check_option='NONE';is_updatable='NO';"
+     "table_catalog=$1;table_schema='public';table_name=rel;view_definition=definition;check_option='NONE';is_"
+     "updatable='NO';"
      "is_insertable_into='NO'"},
     {"information_schema.columns", "$2 JOIN $1 ON column1 = typ",
      "table_catalog=$1;table_schema='public';table_name=rel;column_name=col;ordinal_position=position;"

@@ -239,7 +239,8 @@ std::string Translator::assigned(const Value& value, Type to) {
     if (!is_moment(value.type)) return value.sql;
     if (value.type == Type::timestamp && to == Type::timestamptz && !local("").empty())
         notice(concat("the column is a timestamptz, so a timestamp without a zone is read in the session's zone, ",
-                      session_.time_zone, ". If it is in UTC, as now() AT TIME ZONE 'utc' is, insert now() instead, or "
+                      session_.time_zone,
+                      ". If it is in UTC, as now() AT TIME ZONE 'utc' is, insert now() instead, or "
                       "SET TIME ZONE 'UTC'"));
     if (to == Type::date || to == Type::time) return as_text(convert(value, to)).sql;
     if (value.type != Type::timestamptz) return category_of(to) == 'N' ? value.sql : as_text(value).sql;

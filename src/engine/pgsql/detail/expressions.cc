@@ -199,7 +199,8 @@ Value Translator::operation(const Expr& expr, Values args, Scope& scope) {
             if (args[0].is_absent) return absent(element_of(args[0].type));
             if (is_json(args[0].type)) return member(args[0], {args[1]}, false, false);
             if (!is_array(args[0].type)) return lack(expr.token, "42804", "only arrays and JSON have subscripts");
-            return element(args[0], fill(args[0].starts_at_zero ? "($1 + 1)" : "$1", {coerce(args[1], Type::int4).sql}));
+            return element(args[0],
+                           fill(args[0].starts_at_zero ? "($1 + 1)" : "$1", {coerce(args[1], Type::int4).sql}));
         default:
             return !args.empty() && args[0].is_absent ? absent()
                                                       : lack(expr.token, "0A000", std::string(no_rows_as_values));
@@ -496,10 +497,11 @@ Value Translator::json_order(const Expr& expr, Op op, const Value& left, const V
         "(CASE json_type($1) WHEN 'null' THEN 1 WHEN 'text' THEN 2 WHEN 'integer' THEN 3 WHEN 'real' THEN 3 "
         "WHEN 'false' THEN 4 WHEN 'true' THEN 5 WHEN 'array' THEN 6 * (json_array_length($1) > 0) WHEN 'object' THEN 7 "
         "END)";
-    return truth(fill("CASE WHEN $4 = 2 AND $5 = 2 THEN CAST($1 ->> '$' AS TEXT)$3CAST($2 ->> '$' AS TEXT) "
-                      "WHEN $4 = 3 AND $5 = 3 THEN CAST($1 ->> '$' AS NUMERIC)$3CAST($2 ->> '$' AS NUMERIC) "
-                      "ELSE $4$3$5 END",
-                      {left.sql, right.sql, sign_of(op), fill(rank, {left.sql}), fill(rank, {right.sql})}));
+    return truth(
+        fill("CASE WHEN $4 = 2 AND $5 = 2 THEN CAST($1 ->> '$' AS TEXT)$3CAST($2 ->> '$' AS TEXT) "
+             "WHEN $4 = 3 AND $5 = 3 THEN CAST($1 ->> '$' AS NUMERIC)$3CAST($2 ->> '$' AS NUMERIC) "
+             "ELSE $4$3$5 END",
+             {left.sql, right.sql, sign_of(op), fill(rank, {left.sql}), fill(rank, {right.sql})}));
 }
 
 Value Translator::pattern(const Expr& expr, Values args) {

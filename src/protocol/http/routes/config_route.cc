@@ -21,11 +21,12 @@ Result<Answer> handle_test_connection(const RouteContext& context, const Call& c
 }
 
 Result<Answer> handle_resume(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    TRY(check_known(parameters, {"yes"}));
+    TRY(check_known(parameters, {"yes", "detach"}));
     const bool is_confirmed = TRY(flag_parameter(parameters, "yes"));
     if (!context.options.resume) return Error{Errc::conflict, "this server is not on hold"};
     std::string starts = "[";
-    const std::vector<HeldBack> held = TRY(context.options.resume(call.caller, is_confirmed));
+    const std::vector<HeldBack> held =
+        TRY(context.options.resume(call.caller, is_confirmed, TRY(flag_parameter(parameters, "detach"))));
     for (const HeldBack& one : held)
         append_object(starts, {{"kind", one.kind}, {"name", one.name}, {"effect", one.effect}});
     starts += ']';

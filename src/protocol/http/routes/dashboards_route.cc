@@ -1,5 +1,6 @@
 // What /v1/dashboards has beyond other catalog objects (objects_route.cc): the views that tiles read, and the links
 // that open a dashboard without a key.
+#include "apply/archive_objects.h"
 #include "base/json.h"
 #include "cluster/shard_calls.h"
 #include "http/detail/call.h"
@@ -24,7 +25,7 @@ const apply::CatalogKind& kind_of_dashboards() {
     return *apply::find_catalog_kind("dashboard");
 }
 const apply::CatalogKind& kind_of_links() {
-    return *apply::find_catalog_kind("dashboard_link");
+    return *apply::find_catalog_kind(apply::dashboard_link_kind);
 }
 
 struct StoredDashboard {
@@ -178,7 +179,7 @@ Result<Answer> handle_shared_dashboard(const RouteContext& context, const Call& 
     const auto known = stored && stored.value().link != nullptr ? os::parse_digest(stored.value().link->body[0])
                                                                 : std::optional<os::Digest>();
     // The same answer whether or not the dashboard exists.
-    if (!known || !os::same_digest(*known, presented))
+    if (!known || !os::same_digest(*known, presented) || apply::is_held(*stored.value().snapshot->objects))
         return Error{Errc::not_found, "this link opens no dashboard; it may have been revoked or replaced"};
     const auto number = parameter(parameters, "tile");
     if (!number) return whole_dashboard(context, call.parameter, stored.value());

@@ -338,6 +338,8 @@ Findings check_transactions(const Health& health, const State&) {
 Findings check_archive(const Health& health, const State&) {
     const shard::ArchiveState archive = health.cluster.archive.value_or(shard::ArchiveState());
     if (archive.error.empty() && archive.lag_ms < archive_lag_ms_max) return Found();
+    if (archive.phase == shard::ArchiveState::Phase::running && archive.lag_ms < archive_lag_ms_max)
+        return Found{{"archive", concat("The archive needs attention: ", foreign(archive.error), ".")}};
     const std::string problem = archive.error.empty()
                                     ? concat("The archive is ", duration_words(archive.lag_ms), " behind.")
                                     : concat("Uploads to the archive fail: ", foreign(archive.error), ".");

@@ -43,6 +43,10 @@ Result<archive::End> ArchiveProcess::find_end(std::int64_t now_ms) {
     return archive::End::decode(TRY(ask({Message::Kind::find_end, {std::to_string(now_ms)}})));
 }
 
+Status ArchiveProcess::put_lineage(const std::string& parent, std::int64_t now_ms) {
+    return have_done(Message::Kind::put_lineage, std::to_string(now_ms), parent);
+}
+
 Status ArchiveProcess::put_log(const archive::LogHead& head, std::string entries) {
     return have_done(Message::Kind::put_log, head.encode(), std::move(entries));
 }

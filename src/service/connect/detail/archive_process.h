@@ -32,6 +32,7 @@ class ArchiveProcess {
 
     const Options& options() const { return options_; }
     Result<archive::End> find_end(std::int64_t now_ms);
+    Status put_lineage(const std::string& parent, std::int64_t now_ms);
     Status put_log(const archive::LogHead& head, std::string entries);
     Result<std::vector<std::uint32_t>> begin_base(const archive::Base& base);
     Status put_piece(std::uint32_t file, std::string bytes);

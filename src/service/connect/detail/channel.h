@@ -84,7 +84,8 @@ struct Message {
         begin_base,
         put_piece,
         end_base,
-        expire
+        expire,
+        put_lineage
     } kind = Kind::answer;
     std::vector<std::string> texts = {};
 

@@ -190,7 +190,9 @@ Result<std::vector<std::string>> prepare_postgres_source(const Parts& parts, con
 Status release_slot(const Parts& parts, const AskPostgres& ask, const Definition& source) {
     const std::string& slot = source.slot;
     if (std::ranges::count(definitions_in(*parts.catalog.snapshot()->objects), slot, &Definition::slot) > 0) return {};
-    const Result<std::string> dropped = ask(source.said.connection, {Message::Kind::drop_slot, {slot}});
+    const Result<std::string> dropped =
+        ask(source.said.connection,
+            {Message::Kind::drop_slot, {slot, std::to_string(current_log(parts.catalog.home().logs()))}});
     if (dropped) return {};
     return make_error(Errc::conflict, "source ", source.said.name,
                       " was dropped, but its replication slot was not: ", dropped.error().detail,

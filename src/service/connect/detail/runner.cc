@@ -11,6 +11,7 @@
 #include "obs/log.h"
 #include "os/inbox.h"
 #include "os/thread.h"
+#include "target/postgres_reader.h"
 
 #include <algorithm>
 #include <chrono>
@@ -173,10 +174,10 @@ Error Runner::run_once() {
     TRY(check_not_archive(parts_, definition_.said.connection));
     if (definition_.said.is_source) return serve(*std::make_unique<News>());
     if (definition_.log != current_log(shard_.logs()))
-        return make_error(
-            Errc::unsupported,
-            "the data was restored, so the target may have rows that no longer exist. Say where to go on: RESUME SINK ",
-            definition_.said.name, " FROM NOW, FROM BEGINNING or FROM 'time'");
+        return make_error(Errc::unsupported,
+                          "the data was restored, so the target may have rows that no longer exist. To go on without a "
+                          "gap: RESUME SINK ",
+                          definition_.said.name, ". Or add FROM NOW, FROM BEGINNING or FROM 'time'");
     // A view is followed by its name, through CREATE OR REPLACE.
     const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
     if (definition_.is_keyed && !view)
@@ -245,9 +246,11 @@ Error Runner::serve(News& news) {
         const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
         return is_stopping_ || (definition_.is_keyed && (!view || view->id != news.relation));
     });
+    const std::uint64_t run =
+        definition_.slot.empty() ? run_.value : target::slot_run(current_log(shard_.logs()), run_.value);
     Message reply{Message::Kind::run,
                   {connection_->url, connection_->secret, connection_->options(), encode_definition(definition_),
-                   shard_.data_dir(), std::to_string(run_.value), std::to_string(static_cast<int>(format))}};
+                   shard_.data_dir(), std::to_string(run), std::to_string(static_cast<int>(format))}};
     if (!definition_.slot.empty())
         reply.texts.insert(reply.texts.end(), {concat(delay_ms_), concat(shard_.fingerprint_key().seed)});
     for (const Definition& other : std::span(definitions_).subspan(1))

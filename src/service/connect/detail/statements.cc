@@ -6,6 +6,7 @@
 #include "connect/detail/dead_letter.h"
 #include "connect/detail/mirrors.h"
 #include "connect/detail/model.h"
+#include "connect/detail/restored.h"
 #include "connect/detail/runner.h"
 #include "os/bell.h"
 #include "record/exact_number.h"
@@ -127,6 +128,7 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
     shard::Handle& home = parts.catalog.home();
     definition.index = TRY(home.read_index(leader_patience)).value;
     definition.log = current_log(home.logs());
+    definition.log_ends.clear();
     definition.epoch = catalog::random_id();
     if (!definition.has_into()) return {};
     std::vector<std::string> columns;
@@ -338,6 +340,8 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         definition.said.from = statement.from;
         definition.said.from_ms = statement.from_ms;
         TRY(bind_relation(parts, ask, TRY(kind_of_endpoint(parts, definition.said)), definition, warnings));
+    } else if (statement.verb == Change::Verb::resume && waits_after_restore(parts, definition)) {
+        warnings = TRY(continue_after_restore(parts, TRY(kind_of_endpoint(parts, definition.said)), definition));
     }
     if (statement.verb == Change::Verb::pause) definition.is_paused = true;
     if (statement.verb == Change::Verb::resume) definition.is_paused = false;

@@ -27,6 +27,8 @@ Result<std::string> follow_archive_order(archive::Writer& writer, Message order)
         TRY(writer.put_piece(static_cast<std::uint32_t>(order.number(0)), order.texts[1]));
     } else if (order.kind == Message::Kind::end_base) {
         TRY(writer.end_base());
+    } else if (order.kind == Message::Kind::put_lineage) {
+        TRY(writer.put_lineage(order.texts[1], order.number(0)));
     } else if (order.kind == Message::Kind::expire) {
         TRY(writer.expire(order.number(0)));
     }

@@ -42,6 +42,11 @@ class RowReader {
     virtual ~RowReader() = default;
     virtual const target::Relation& relation() const = 0;
     virtual Result<target::Position> start() = 0;  // the first row from the definition's FROM on that is still there
+    // Returns where to go on, given the position that the target has stored and the one that the log has. They can
+    // belong to different logs after a restore.
+    virtual Result<target::Position> continuation(const target::Position& stored, const target::Position& /*logged*/) {
+        return stored;
+    }
     virtual Status seek(const target::Position& position) = 0;
     // Goes on where the last call ended. Takes fewer than `rows_max` only at the end, or once it has `bytes_max`.
     // Errors: unsupported (rows were missed, or the relation is gone), recovering (its columns have changed), io.

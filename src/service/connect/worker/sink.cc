@@ -112,7 +112,8 @@ class SinkRun {
                  .on_retry = [this](const connection::Retry& retry) { return pause_request(retry); }};
         target_ = target::make_target(sink_);
         const std::optional<Position> stored = TRY(target_->begin());
-        if (traits_.stores_position) progress_.position = stored.value_or(*progress_.start);
+        if (traits_.stores_position)
+            progress_.position = stored ? TRY(reader_->continuation(*stored, progress_.position)) : *progress_.start;
         position_ = progress_.position;
         may_lack_tombstones_ = progress_.warning.starts_with(tombstones_warning);
         show_warning();
@@ -311,8 +312,11 @@ class SinkRun {
             TRY(write_changes(view, TRY(job_.wait(0))));
         }
         for (std::uint64_t number = 1;; number++) {
-            pass_ = {
-                .name = concat(job_.run, '-', number), .first_letter = letters_.next_number(), .shape = pass_.shape};
+            // After a restore, the target may have rows of a lost run with the same number.
+            const std::string log = sink_.log == 0 ? "" : concat('-', sink_.log);
+            pass_ = {.name = concat(job_.run, '-', number, log),
+                     .first_letter = letters_.next_number(),
+                     .shape = pass_.shape};
             pass_.cursor = progress_.start->cursor;
             progress_.refused_in_a_row = 0;
             TRY(note_changes({}));  // the pass writes them all

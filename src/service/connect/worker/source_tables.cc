@@ -117,8 +117,10 @@ Result<std::string> describe_postgres_source(const connection::Connection& conne
     return encode_found_tables(tables);
 }
 
-Result<std::string> drop_postgres_slot(const connection::Connection& connection, const std::string& slot) {
-    const auto reader = TRY(target::PostgresReader::open(connection, slot, "", UINT64_MAX));
+Result<std::string> drop_postgres_slot(const connection::Connection& connection, const std::string& slot,
+                                       std::uint32_t log) {
+    const auto reader =
+        TRY(target::PostgresReader::open(connection, slot, "", target::slot_run(log, target::last_slot_run)));
     TRY(reader->end_earlier_runs());
     TRY(reader->drop_slot());
     TRY(reader->drop_publication());

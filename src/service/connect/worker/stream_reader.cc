@@ -170,8 +170,29 @@ class StreamReader final : public RowReader {
         return target::Position{cursor.text(), TRY(count_before(cursor))};
     }
 
+    // A target that was ahead of the restored moment has all events that the two logs share.
+    Result<target::Position> continuation(const target::Position& stored, const target::Position& logged) override {
+        const Definition& definition = job_.definition;
+        Cursor cursor = TRY(Cursor::parse(stored.cursor));
+        if (cursor.log == definition.log) return stored;
+        const auto end = definition.log_ends.find(cursor.log);
+        if (end == definition.log_ends.end()) return logged;  // another restored copy has written there
+        target::Position position = stored;
+        position.resent = std::min(stored.resent, logged.resent);  // the numbers of dead letters are indexes too
+        if (cursor.index.value <= end->second) return position;
+        EventQuery first = next_;
+        first.cursor = cursor = {cursor.shard, LogIndex(end->second + 1), 0, definition.log};
+        first.limit = 1;
+        // The count would hide events that have expired since. From the logged position, the read reports them.
+        if (TRY(events_->plan(first)).page.skipped.any()) return logged;
+        position.cursor = cursor.text();
+        position.passed = TRY(count_before(cursor));
+        return position;
+    }
+
     Status seek(const target::Position& position) override {
         next_.cursor = TRY(Cursor::parse(position.cursor));
+        next_.cursor.log = job_.definition.log;
         next_.at = {};
         passed_ = position.passed;
         counted_in_.reset();

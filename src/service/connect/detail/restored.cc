@@ -1,0 +1,58 @@
+#include "connect/detail/restored.h"
+
+#include "base/logs.h"
+#include "base/text.h"
+
+#include <map>
+
+namespace weir::connect {
+namespace {
+
+std::string repeats_after_restore(const Definition& sink, const target::Traits& traits, std::int64_t written) {
+    if (sink.is_keyed && !traits.collects_files)
+        return traits.stores_position ? "It writes all rows again, and deletes those that the copy lacks"
+                                      : "It sends all rows again, but no deletion of those that the copy lacks";
+    if (traits.stores_position)
+        return "It goes on after the last row that both have. MongoDB may get its last batch again, and a target that "
+               "no longer has the sink's position gets all rows again";
+    return concat("It goes on after the ", people_count_of(written, "row"),
+                  " that it had written at the restored moment. The copy's later rows may repeat, with new ids");
+}
+
+}  // namespace
+
+bool waits_after_restore(const Parts& parts, const Definition& definition) {
+    return !definition.said.is_source && definition.log != current_log(parts.catalog.home().logs());
+}
+
+Result<std::vector<std::string>> continue_after_restore(const Parts& parts, connection::Kind kind, Definition& sink) {
+    const auto present = parts.catalog.snapshot();
+    TRY(require_format(present->format, Format::v6, "after a restore, RESUME SINK without FROM"));
+    const Logs logs = parts.catalog.home().logs();
+    sink.log_ends.clear();
+    std::uint32_t earlier = 0;
+    for (const LogStart& start : logs)
+        sink.log_ends[std::exchange(earlier, start.number)] = start.after.value;
+    sink.log = current_log(logs);
+    const Progress progress = decode_progress(find_state(*present->objects, sink.id, progress_part).text);
+    const std::int64_t written = progress.epoch == sink.epoch ? progress.position.written : 0;
+    return std::vector{concat("the target of sink ", sink.said.name,
+                              " may have rows that were written after the restored moment, and that the copy lacks. ",
+                              repeats_after_restore(sink, sink.traits(kind), written))};
+}
+
+Status detach_connectors(const Parts& parts) {
+    std::map<std::string, std::string> new_slots;  // sources that shared a slot still do
+    for (Definition& one : definitions_in(*parts.catalog.snapshot()->objects)) {
+        one.is_paused = true;
+        one.revision++;
+        if (!one.slot.empty()) {
+            const std::string stem = one.slot.substr(0, one.slot.rfind('_') + 1);
+            one.slot = new_slots.try_emplace(one.slot, stem + catalog::random_id()).first->second;
+        }
+        TRY(put_revised(parts.catalog, definition_kind, one.said.name, {one.revision, one.id, encode_definition(one)}));
+    }
+    return {};
+}
+
+}  // namespace weir::connect
