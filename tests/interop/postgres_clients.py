@@ -5,8 +5,9 @@ one through that port, the Kafka port and the Iceberg catalog.
 usage: postgres_clients.py path/to/weir [name-part ...]
 
 It needs from PyPI sqlalchemy, psycopg[binary], psycopg2-binary, pandas, pyarrow, polars, adbc-driver-postgresql,
-connectorx, asyncpg, chdb and boto3; from npm sequelize and pg, in NODE_PATH; Debian's ruby-activerecord and ruby-pg;
-and SeaweedFS's `weed`. What is missing is skipped. All servers are started here, on loopback.
+connectorx, asyncpg, chdb and boto3; from npm sequelize, pg, drizzle-kit, drizzle-orm, prisma@6 and
+@prisma/adapter-pg@6, in NODE_PATH; Debian's ruby-activerecord and ruby-pg; and SeaweedFS's `weed`.
+What is missing is skipped. All servers are started here, on loopback.
 """
 import asyncio
 import atexit
@@ -16,6 +17,7 @@ import decimal
 import functools
 import io
 import os
+import pathlib
 import subprocess
 import sys
 import tempfile
@@ -46,6 +48,20 @@ const assert = require("node:assert/strict"), { Sequelize, DataTypes: T } = requ
   assert.equal(await Order.count({ where: { paid: true, at: row.at } }), 4);
   await db.close();
 })();
+"""
+
+# The engine in WebAssembly comes with the npm package. Its adapter cannot read the types name and "char" of any server.
+PRISMA_CONFIG = """
+import { PrismaPg } from "@prisma/adapter-pg";
+import pg from "pg";
+const pool = new pg.Pool({ connectionString: "ADDRESS", allowExitOnIdle: true }), query = pool.query.bind(pool);
+pool.query = async (...words) => {
+  const result = await query(...words);
+  for (const field of result.fields) if ([18, 19].includes(field.dataTypeID)) field.dataTypeID = 25;
+  return result;
+};
+export default { experimental: { adapter: true }, engine: "js", schema: "schema.prisma",
+                 adapter: async () => new PrismaPg(pool) };
 """
 
 RAILS = """
@@ -88,6 +104,44 @@ def run_script(command, needs):
 def test_sequelize():
     with orders(4) as (_, url):
         run_script([program("node", "nodejs"), "-e", SEQUELIZE, url], "sequelize and pg")
+
+
+@contextlib.contextmanager
+def project(tool):
+    """Gives a folder with the npm packages, an address, and a function that runs the tool there and returns a file."""
+    modules = os.environ.get("NODE_PATH", "")
+    if not os.path.exists(f"{modules}/.bin/{tool}"):
+        raise harness.Skip(f"{tool} is not installed")
+    with orders(1) as (server, url), tempfile.TemporaryDirectory() as folder:
+        server.sql("CREATE TABLE prices (cents DECIMAL(10, 2), sku TEXT, shop INTEGER, PRIMARY KEY (shop, sku))")
+        server.sql("CREATE TABLE names (id UUID PRIMARY KEY, name TEXT NOT NULL, meta JSON)")
+        server.sql("CREATE MATERIALIZED VIEW totals AS SELECT name, count(*) AS n FROM orders GROUP BY name")
+        os.symlink(modules, folder + "/node_modules")
+
+        def run(words, made):
+            # Prisma then neither downloads its native engine, nor looks for updates.
+            env = os.environ | {"CHECKPOINT_DISABLE": "1", "PRISMA_SCHEMA_ENGINE_BINARY": "/bin/false"}
+            done = subprocess.run([f"{modules}/.bin/{tool}", *words], cwd=folder, env=env, capture_output=True, text=True,
+                                  timeout=300)
+            assert done.returncode == 0, done.stdout + done.stderr
+            return " ".join(pathlib.Path(folder, made).read_text().split())
+        yield pathlib.Path(folder), url, run
+
+
+def test_prisma_pulls_the_models():
+    with project("prisma") as (folder, url, run):
+        (folder / "schema.prisma").write_text(f'datasource db {{\n provider = "postgresql"\n url = "{url}"\n}}\n')
+        (folder / "prisma.config.mjs").write_text(PRISMA_CONFIG.replace("ADDRESS", url))
+        models = run(["db", "pull"], "schema.prisma")
+        for part in "model names { id String @id name String meta Json? }", "@@id([shop, sku])", "@db.Decimal(10, 2)":
+            assert part in models, models
+
+
+def test_drizzle_pulls_the_models():
+    with project("drizzle-kit") as (_, url, run):
+        models = run(["pull", "--dialect", "postgresql", "--url", url], "drizzle/schema.ts")
+        for part in "id: text().primaryKey()", "columns: [table.shop, table.sku]", 'pgView("totals"', "GROUP BY name":
+            assert part in models, models
 
 
 def test_rails():

@@ -144,18 +144,34 @@ def new_schema(p):
 
 
 def restore(p):
-    """All disks are lost."""
+    """All disks are lost, with receipts that a sink has written. New ones get their offsets, and each arrives once."""
+    def add_receipts(*numbers):
+        p.sql("INSERT INTO receipts VALUES " + ", ".join(f"({number})" for number in numbers))
+
+    def check_receipts(*numbers):
+        becomes(lambda: p.postgres.table("SELECT n FROM reports.receipts ORDER BY n"), [[n] for n in numbers], "receipts")
+
+    p.sql("CREATE STREAM receipts (n INTEGER)")
+    p.sql("CREATE SINK receipts_out FROM receipts INTO pg('reports.receipts')")
     with p.till.paused():
+        add_receipts(1, 2)
         p.vault.wait_for(p.cluster.leader())
+        moment = p.vault.rows("end")[0]["index"]
+        add_receipts(3, 4)
+        check_receipts(1, 2, 3, 4)
         for node in p.cluster.nodes:
             node.wipe()
-        p.vault.run("restore", "--data", p.cluster.nodes[0].dir)
+        p.vault.run("restore", "--data", p.cluster.nodes[0].dir, "--to", moment)
         p.cluster.start()
         wait_for_state(p.node(), "held")
         new_prices(p)
         assert p.node().cli("archive", "resume", "--yes").returncode == 0
+    add_receipts(5, 6, 7)
     for sink in p.sql("SELECT name FROM sys.sinks")["rows"]:
-        p.sql(f"RESUME SINK {sink[0]} FROM BEGINNING")
+        assert "that the copy lacks" in p.sql(f"RESUME SINK {sink[0]}")["warnings"][0]
+    check_receipts(*range(1, 8))
+    p.sql("DROP SINK receipts_out")
+    p.sql("DROP STREAM receipts")
     p.sql("RESUME SOURCE shop FROM BEGINNING")
 
 

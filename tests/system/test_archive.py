@@ -261,7 +261,8 @@ def test_archive_begins_a_new_history_when_an_old_disk_is_put_back():
             server.start()
             for number in range(100, 110):
                 send(server, [number])
-        vault.wait_for(server)
+        becomes(lambda: server.sql("SELECT state, error LIKE 'another copy of this data directory%' FROM sys.archive"),
+                [["running", 1]], "the new history")
         (second,), = server.sql("SELECT history FROM sys.archive")
         assert second != first["history"] and first in vault.rows("end")
         said = vault.restore(code=2)[1]

@@ -241,3 +241,15 @@ def test_cluster_a_node_on_all_addresses_accepts_the_host_that_its_status_shows(
         node.start()
         wait_for(node.is_ready, "the cluster of one", PATIENCE)
         check(node, "n1..invalid")
+
+
+def test_cluster_replaces_its_secret_node_by_node():
+    old, new = "0123456789abcdef0123456789", "abcdefghijklmnopqrstuvwxyz"
+    with Cluster({"WEIR_CLUSTER_SECRET": old}) as cluster:
+        cluster.start()
+        for first, second in (old, new), (new, old), (new, ""):
+            for node in cluster.nodes[1], cluster.nodes[0], cluster.nodes[2]:
+                node.kill()
+                node.env |= {"WEIR_CLUSTER_SECRET": first, "WEIR_CLUSTER_SECOND_SECRET": second}
+                cluster.start()  # waits until each node reaches all others
+            assert not second or second not in json.dumps(cluster.leader().sql("SELECT * FROM sys.config"))

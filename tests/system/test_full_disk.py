@@ -38,6 +38,20 @@ def test_full_disk_drop_and_retain_work_while_others_take_every_free_byte() -> N
         assert server.sql("SELECT count(text) FROM kept UNION ALL SELECT count(*) FROM short") == [[128], [0]]
 
 
+def test_full_disk_max_frees_the_open_segment() -> None:
+    with small_disk("320m") as point, Server(data=point) as server:
+        prepare(server, point, "before", "after", "kept")
+        server.sql("ALTER STREAM before SET RETAIN 30d MAX 1MB")
+        assert server.sql("SELECT count(*) FROM before") == [[128]]
+        fill(point)
+        wait_for(lambda: turned_away(server, "kept"), "503 disk_full")
+        server.sql("ALTER STREAM after SET RETAIN 30d MAX 1MB")
+        wait_for(lambda: free_bytes(point) >= 14 * MIB, "the room that it makes", 60)
+        server.kill()
+        server.start()
+        assert server.sql("SELECT name, events FROM sys.streams WHERE events > 0") == [["kept", 128]]
+
+
 def test_full_disk_refuses_to_write_the_rows_of_a_table_again() -> None:
     with small_disk("320m") as point, Server(data=point) as server:
         prepare(server, point, "kept")

@@ -155,3 +155,18 @@ def test_schemas_a_field_that_would_break_a_join_is_decoded_without_a_column():
         assert server.sql("SELECT n, payload->>'$.name' FROM t") == [[7, "a"]]
         assert server.sql("SELECT n, name FROM named") == [[7, None]]
         assert server.sql("SELECT count(*) FROM sys.changes WHERE statement LIKE '%got no columns%'") == [[1]]
+
+
+def test_schemas_decode_by_the_subjects_of_record_types():
+    with KafkaServer() as server:
+        order = register(server, "shop-com.acme.Order", avro(("n", "long")))
+        Wire(server.kafka).create("shop")
+        refund = register(server, "shop-Refund", avro(("why", "string"), name="Refund"))
+        other = register(server, "shop-eu-com.acme.Order", avro(("m", "long")))
+        send(server.kafka, "shop", [framed(order, varint(7)), framed(refund, string("late")), framed(other, varint(1))])
+        assert server.post("shop", '{"plain":1}')[0] == 200
+        for _ in range(2):
+            rows = server.sql("SELECT payload ->> 'n', payload ->> 'why', payload IS NULL FROM shop ORDER BY _offset")
+            assert rows == [[7, None, 0], [None, "late", 0], [None, None, 1], [None, None, 0]], rows
+            server.kill()
+            server.start()

@@ -43,7 +43,7 @@ export const serverPaths: Paths = {
       summary: "End the hold of a shard that was restored from the archive",
       about: "It lists the keys, sources and alerts that start, and the streams that lose events to RETAIN.",
       role: "admin",
-      parameters: [query("yes", "Ends the hold. Without it, nothing changes.", flag())],
+      parameters: [query("yes", "Ends the hold. Without it, nothing changes.", flag()), query("detach", "Pauses all connectors, and silences alerts.", flag())],
       responses: ok(object({ resumed: flag(), starts: list(object({ kind: text(), name: text(), effect: text() })) })),
       fails: [409, 504],
     }),

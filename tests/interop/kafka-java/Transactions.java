@@ -4,6 +4,7 @@ import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.*;
+import org.apache.kafka.common.errors.*;
 import org.apache.kafka.common.serialization.*;
 
 /** A producer goes on after its transaction has timed out, and one that hangs does not hide later records. */
@@ -15,8 +16,9 @@ public class Transactions {
         address = words[0];
         try (var created = Admin.create(Map.of("bootstrap.servers", address))) {
             admin = created;
-            goesOnAfterTimeout("sends-again", true);
-            goesOnAfterTimeout("only-aborts", false);
+            goesOnAfterTimeout("sends-again", "sends-again");
+            goesOnAfterTimeout("sends-elsewhere", "sends-again");
+            goesOnAfterTimeout("only-aborts", null);
             newGroupStartsBesideOpenTransaction();
         }
         System.out.println("transactions hold");
@@ -41,8 +43,8 @@ public class Transactions {
         return values;
     }
 
-    /** The topic's name is also the transactional id. */
-    static void goesOnAfterTimeout(String topic, boolean sendsAgain) throws Exception {
+    /** The topic's name is also the transactional id. `lateTopic` gets a record after the timeout. */
+    static void goesOnAfterTimeout(String topic, String lateTopic) throws Exception {
         admin.createTopics(List.of(new NewTopic(topic, 1, (short) 1))).all().get();
         try (var producer = producer(Map.of("transactional.id", topic, "transaction.timeout.ms", 4000))) {
             producer.initTransactions();
@@ -50,22 +52,21 @@ public class Transactions {
             producer.send(new ProducerRecord<>(topic, "timed out")).get();
             while (admin.describeTransactions(List.of(topic)).description(topic).get().state() != TransactionState.COMPLETE_ABORT)
                 Thread.sleep(200);
-            if (sendsAgain) {
-                producer.send(new ProducerRecord<>(topic, "too late"));
-                producer.flush();
-            }
-            producer.abortTransaction();
-            for (int aborts = 1;; aborts++) {
+            if (lateTopic != null) {
                 try {
-                    producer.beginTransaction();
-                    producer.send(new ProducerRecord<>(topic, "committed"));
+                    producer.send(new ProducerRecord<>(lateTopic, "too late"));
                     producer.commitTransaction();
-                    break;
-                } catch (KafkaException failure) {
-                    if (aborts == 2) throw failure;
-                    producer.abortTransaction();
+                    throw new AssertionError("it was committed");
+                } catch (ProducerFencedException | OutOfOrderSequenceException fatal) {
+                    throw fatal;
+                } catch (KafkaException abortable) {
+                    System.err.println(topic + ": " + abortable);
                 }
             }
+            producer.abortTransaction();
+            producer.beginTransaction();
+            producer.send(new ProducerRecord<>(topic, "committed"));
+            producer.commitTransaction();
         }
         try (var consumer = consumer(topic, "earliest")) {
             List<String> values = read(consumer, 1);

@@ -139,6 +139,24 @@ TEST_CASE("overlaps of two leaders are skipped, and fail if they differ") {
     CHECK(vault.verified().damage.size() == 1);
 }
 
+TEST_CASE("a second writer uploads nothing, and objects of two logs are damage") {
+    Vault vault;
+    vault.put_base(1, {"a"});
+    LogObject first = log_object(2, 4), of_clone = log_object(5, 6);
+    for (std::uint64_t index = 1; index <= 4; index++) {
+        first.head.history.add(LogIndex(index), Term(1), 1);
+        of_clone.head.history.add(LogIndex(index), Term(1), 2);
+    }
+    REQUIRE(vault.writer.put_log(first));
+    for (const std::uint64_t last : {3U, 4U, 5U})
+        CHECK(vault.writer.put_log(log_object(2, last, log::Mark{})).error().code == Errc::already_exists);
+    CHECK(vault.listing().marks.empty());
+    REQUIRE(vault.writer.put_log(of_clone));
+    CHECK(vault.restore() == "corrupt");
+    CHECK(vault.restore(at_index(4)) == "1-4");
+    CHECK(vault.verified().damage.size() == 1);
+}
+
 TEST_CASE("a gap is not found, and a missing object is damage") {
     Vault vault;
     vault.put_base(1, {"a"});

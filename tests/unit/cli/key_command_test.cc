@@ -27,8 +27,9 @@ TEST_CASE("a server accepts the created key with the line that was printed") {
     REQUIRE(file);
     const auto loaded = server::load_settings({}, {}, file.value());
     REQUIRE(loaded);
-    CHECK(loaded.value().settings.door.keys ==
-          std::vector<auth::ApiKey>{{"ops", os::Sha256().of(key), auth::Role::admin}});
+    std::vector<auth::ApiKey> keys = loaded.value().settings.door.keys;
+    CHECK_FALSE(std::exchange(keys.at(0).scram, "").empty());  // the settings have checked it against the digest
+    CHECK(keys == std::vector<auth::ApiKey>{{"ops", os::Sha256().of(key), auth::Role::admin}});
 }
 
 TEST_CASE("a created key as JSON") {

@@ -24,7 +24,7 @@ void members_of_definition(auto& d, const auto& visit) {
     visit("key", d.said.key), visit("max_length", d.said.max_length), visit("ttl_ms", d.said.ttl_ms);
     visit("patterns", d.said.tables), visit("excepted", d.said.excepted), visit("prefix", d.said.prefix);
     visit("publication", d.said.publication), visit("continues_on_error", d.said.continues_on_error);
-    visit("shares_slot", d.shares_slot), visit("log_ends", d.log_ends);
+    visit("shares_slot", d.shares_slot), visit("log_ends", d.log_ends), visit("run_base", d.run_base);
     visit("deletes_on_tombstone", d.said.deletes_on_tombstone), visit("replaces_files", d.replaces_files);
 }
 

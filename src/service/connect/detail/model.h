@@ -81,6 +81,9 @@ struct Definition {
     std::uint64_t index = 0;        // the last entry that was committed then
     // Of a sink that has kept its epoch through a restore: the last entry that `log` shares with each earlier log.
     std::map<std::uint32_t, std::uint64_t> log_ends;
+    // A sink's runs have this plus their index as their number. So after a restore, its passes and dead letters still
+    // have higher numbers than those that were lost.
+    std::uint64_t run_base = 0;
     bool checks_target = false;  // for rows of others. Sinks that version 0.2 created do not, nor those with OVERWRITE
     std::int64_t skip_revision = 0;                    // of the last RESUME ... SKIP
     std::int64_t resend_until = 0, discard_until = 0;  // the number of the last dead letter at these statements

@@ -4,6 +4,7 @@
 #include "base/text.h"
 
 #include <map>
+#include <utility>
 
 namespace weir::connect {
 namespace {
@@ -25,6 +26,12 @@ bool waits_after_restore(const Parts& parts, const Definition& definition) {
     return !definition.said.is_source && definition.log != current_log(parts.catalog.home().logs());
 }
 
+// No log gets an entry each microsecond. Version 0.4 would forget the base.
+std::uint64_t run_base_after_restore(const Parts& parts) {
+    if (parts.catalog.snapshot()->format < Format::v6) return 0;
+    return static_cast<std::uint64_t>(parts.catalog.home().append_clock_ms()) * 1000;
+}
+
 Result<std::vector<std::string>> continue_after_restore(const Parts& parts, connection::Kind kind, Definition& sink) {
     const auto present = parts.catalog.snapshot();
     TRY(require_format(present->format, Format::v6, "after a restore, RESUME SINK without FROM"));
@@ -34,6 +41,7 @@ Result<std::vector<std::string>> continue_after_restore(const Parts& parts, conn
     for (const LogStart& start : logs)
         sink.log_ends[std::exchange(earlier, start.number)] = start.after.value;
     sink.log = current_log(logs);
+    sink.run_base = run_base_after_restore(parts);
     const Progress progress = decode_progress(find_state(*present->objects, sink.id, progress_part).text);
     const std::int64_t written = progress.epoch == sink.epoch ? progress.position.written : 0;
     return std::vector{concat("the target of sink ", sink.said.name,

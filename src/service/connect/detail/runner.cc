@@ -246,8 +246,8 @@ Error Runner::serve(News& news) {
         const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
         return is_stopping_ || (definition_.is_keyed && (!view || view->id != news.relation));
     });
-    const std::uint64_t run =
-        definition_.slot.empty() ? run_.value : target::slot_run(current_log(shard_.logs()), run_.value);
+    const std::uint64_t run = definition_.slot.empty() ? definition_.run_base + run_.value
+                                                       : target::slot_run(current_log(shard_.logs()), run_.value);
     Message reply{Message::Kind::run,
                   {connection_->url, connection_->secret, connection_->options(), encode_definition(definition_),
                    shard_.data_dir(), std::to_string(run), std::to_string(static_cast<int>(format))}};

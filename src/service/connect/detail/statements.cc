@@ -337,6 +337,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         (statement.verb == Change::Verb::resend ? definition.resend_until : definition.discard_until) =
             letters.back().number;
     } else if (statement.from != Change::From::unsaid) {
+        if (waits_after_restore(parts, definition)) definition.run_base = run_base_after_restore(parts);
         definition.said.from = statement.from;
         definition.said.from_ms = statement.from_ms;
         TRY(bind_relation(parts, ask, TRY(kind_of_endpoint(parts, definition.said)), definition, warnings));

@@ -312,11 +312,8 @@ class SinkRun {
             TRY(write_changes(view, TRY(job_.wait(0))));
         }
         for (std::uint64_t number = 1;; number++) {
-            // After a restore, the target may have rows of a lost run with the same number.
-            const std::string log = sink_.log == 0 ? "" : concat('-', sink_.log);
-            pass_ = {.name = concat(job_.run, '-', number, log),
-                     .first_letter = letters_.next_number(),
-                     .shape = pass_.shape};
+            pass_ = {
+                .name = concat(job_.run, '-', number), .first_letter = letters_.next_number(), .shape = pass_.shape};
             pass_.cursor = progress_.start->cursor;
             progress_.refused_in_a_row = 0;
             TRY(note_changes({}));  // the pass writes them all

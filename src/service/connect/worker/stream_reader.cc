@@ -177,14 +177,13 @@ class StreamReader final : public RowReader {
         if (cursor.log == definition.log) return stored;
         const auto end = definition.log_ends.find(cursor.log);
         if (end == definition.log_ends.end()) return logged;  // another restored copy has written there
-        target::Position position = stored;
-        position.resent = std::min(stored.resent, logged.resent);  // the numbers of dead letters are indexes too
-        if (cursor.index.value <= end->second) return position;
+        if (cursor.index.value <= end->second) return stored;
         EventQuery first = next_;
         first.cursor = cursor = {cursor.shard, LogIndex(end->second + 1), 0, definition.log};
         first.limit = 1;
         // The count would hide events that have expired since. From the logged position, the read reports them.
         if (TRY(events_->plan(first)).page.skipped.any()) return logged;
+        target::Position position = stored;
         position.cursor = cursor.text();
         position.passed = TRY(count_before(cursor));
         return position;

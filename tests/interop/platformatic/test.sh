@@ -1,0 +1,2 @@
+#!/usr/bin/env bash
+exec timeout 180 node client.mjs "$2"

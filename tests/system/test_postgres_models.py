@@ -1,0 +1,93 @@
+"""What ORMs need of the PostgreSQL port: keys and views in the catalog, and their ways to write some types."""
+import uuid
+from typing import Any
+
+from test_postgres_port import PostgresServer, connect, state
+from test_postgres_tools import rows
+
+
+def notices_of(session: Any, statement: str) -> str:
+    heard: list[str] = []
+
+    def hear(notice: Any) -> None:
+        heard.append(notice.message_primary)
+    session.add_notice_handler(hear)
+    session.execute(statement)
+    session.remove_notice_handler(hear)
+    return " ".join(heard)
+
+
+def test_postgres_models_find_primary_keys_and_definitions() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        for statement in ("CREATE TABLE t (n INTEGER, b TEXT, a TEXT, PRIMARY KEY (a, b))",
+                          "CREATE STREAM s (id TEXT, DEDUP KEY (id) WITHIN 1h)", "CREATE VIEW p AS SELECT n FROM t",
+                          "CREATE MATERIALIZED VIEW m AS SELECT id, count(*) AS n FROM s GROUP BY id"):
+            server.sql(statement)
+        for statement, want in (
+                ("SELECT relname FROM pg_class WHERE reltype > 0 ORDER BY 1", [("m",), ("p",), ("s",), ("t",)]),
+                ("SELECT c.relname, a.attname, k.place FROM (SELECT indrelid, indexrelid, unnest(indkey) AS number, "
+                 "generate_subscripts(indkey, 1) AS place FROM pg_index WHERE indisprimary) k "
+                 "JOIN pg_class c ON c.oid = k.indexrelid JOIN pg_am ON pg_am.oid = c.relam "
+                 "JOIN pg_attribute a ON a.attrelid = k.indrelid AND a.attnum = k.number ORDER BY 3",
+                 [("t_pkey", "a", 0), ("t_pkey", "b", 1)]),
+                ("SELECT conname, conkey, indkey[0] FROM pg_constraint JOIN pg_index ON indexrelid = conindid "
+                 "WHERE connamespace = 'public'::regnamespace", [("t_pkey", [3, 2], 3)]),
+                ("SELECT c.table_name, constraint_type, column_name FROM information_schema.table_constraints c JOIN "
+                 "information_schema.key_column_usage USING (constraint_name) ORDER BY ordinal_position",
+                 [("t", "PRIMARY KEY", "a"), ("t", "PRIMARY KEY", "b")]),
+                ("SELECT pg_get_indexdef(indexrelid) FROM pg_index", []),
+                ("SELECT unnest(ARRAY[7]), generate_subscripts(ARRAY['a', 'b'], 1)", [(7, 1), (None, 2)]),
+                ("SELECT pg_get_viewdef('p'), pg_get_viewdef('t'::regclass, true)", [("SELECT n FROM t", None)]),
+                ("SELECT viewname, definition ILIKE 'select%from s%group by%' FROM pg_views JOIN information_schema.views "
+                 "ON view_definition = definition ORDER BY 1", [("m", True), ("p", False)])):
+            assert rows(session, statement) == want, (statement, rows(session, statement))
+
+
+def test_postgres_models_get_uuids_when_they_ask() -> None:
+    one, other = uuid.UUID(int=1), uuid.UUID(int=2 << 100)
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE TABLE t (id UUID PRIMARY KEY)")
+        for value, kind in (one, "uuid"), (str(other), "text"):
+            with session.cursor().copy("COPY t FROM STDIN (FORMAT BINARY)") as copy:
+                copy.set_types([kind])
+                copy.write_row([value])
+        described = "SELECT data_type FROM information_schema.columns"
+        assert rows(session, "SELECT id FROM t ORDER BY id") == [(str(one),), (str(other),)]
+        assert rows(session, described) == [("text",)]
+        session.execute("SET weir.uuid = on")
+        assert session.execute("SELECT * FROM t WHERE id = %b", [other], binary=True).fetchall() == [(other,)]
+        assert rows(session, described) == [("uuid",)]
+        assert rows(session, f"INSERT INTO t VALUES ('{one}') RETURNING id") == [(one,)]
+
+
+def test_postgres_models_compare_json_in_the_order_of_jsonb() -> None:
+    ordered = ["[]", "null", '"10"', '"9"', "-1", "2", "2.5", "10", "false", "true", "[0]", "{}"]
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE STREAM s (place INTEGER, meta JSON)")
+        server.post("s", "\n".join(f'{{"place":{place},"meta":{{"n":{text}}}}}' for place, text in enumerate(ordered)))
+        server.post("s", '{"place":99,"meta":{}}')
+
+        def places(condition: str, *values: str) -> list[int]:
+            return [row[0] for row in session.execute(f"SELECT place FROM s WHERE {condition} ORDER BY 1", values)]
+        for place in range(1, 10):
+            assert places(f"meta -> 'n' > '{ordered[place]}'") == list(range(place + 1, 12))
+            assert places("%s::jsonb >= meta -> 'n'", ordered[place]) == list(range(place + 1))
+        assert places("meta -> 'n' BETWEEN '2.0' AND '10'") == [5, 6, 7]
+        assert state(session, "SELECT meta > '[1]' FROM s") == "0A000"
+
+
+def test_postgres_models_are_told_how_bytes_and_times_are_read() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        assert "is a timestamptz" in notices_of(session, "CREATE TABLE t (id int PRIMARY KEY, b bytea, at timestamp)")
+        assert notices_of(session, "ALTER TABLE t ADD COLUMN later timestamp(3) with time zone") == ""
+        assert "base64" in notices_of(session, "INSERT INTO t (id, b) VALUES (1, 'abcd')")
+        assert notices_of(session, r"INSERT INTO t (id, b) VALUES (2, 'a b!'), (3, 'abcd'::bytea), (4, 'a\000')") == ""
+        with session.cursor().copy("COPY t (id, b) FROM STDIN") as copy:
+            copy.write("5\ta b!\n")
+        assert rows(session, "SELECT b FROM t ORDER BY id") == [(b"i\xb7\x1d",), (b"a b!",), (b"abcd",), (b"a\0",),
+                                                                (b"a b!",)]
+        in_utc = "INSERT INTO t (id, at) VALUES (6, now() at time zone 'utc')"
+        assert notices_of(session, in_utc) == ""
+        session.execute("SET TIME ZONE 'Europe/Berlin'")
+        assert "session's zone, Europe/Berlin" in notices_of(session, in_utc)
+        assert notices_of(session, "INSERT INTO t (id, at) VALUES (6, now()), (7, '2026-01-01 10:00')") == ""
