@@ -84,6 +84,11 @@ std::string health_fields(const catalog::Fault& fault) {
     return fields;
 }
 
+// On a node that has to ask a leader, catch_up_with_leader() has said it already.
+std::string wait_and_say_if_behind(const RouteContext& context, const Call& call, shard::Handle& shard) {
+    return freshness_fields({.is_behind = !wait_for_own_writes(context, call, shard) && shard.knows_read_index()});
+}
+
 std::string catch_up_with_leader(const RouteContext& context) {
     return freshness_fields(statement::catch_up_with_leader(context.statements));
 }

@@ -130,8 +130,6 @@ statement::Request request_for(const statement::Context& context, const Job& job
 Checked<std::vector<std::string>> run_request(const statement::Context& context, const Job& job,
                                               statement::Request request, JobSink& sink, bool is_translated,
                                               bool must_hold = false) {
-    bool is_behind = false;
-    request.on_read = [&](const statement::Freshness& freshness, std::int64_t) { is_behind = !freshness.is_current(); };
     statement::Outcome outcome = statement::execute(context, job.caller, request, sink);
     if (outcome.elsewhere && must_hold) {
         const Status can_hold =
@@ -157,7 +155,6 @@ Checked<std::vector<std::string>> run_request(const statement::Context& context,
     if (summary.truncated) return Problem{"54000", "the result has too many rows; add a condition or a LIMIT"};
     std::erase(summary.warnings, outcome.notice);
     if (!outcome.notice.empty()) summary.warnings.push_back(std::move(outcome.notice));
-    if (is_behind) summary.warnings.emplace_back("this node is behind, so the result may lack the newest events");
     return std::move(summary.warnings);
 }
 

@@ -258,11 +258,15 @@ void Admission::on_message(AdmissionMessage&& any) {
             self.streams_.erase(it);
             self.producers_.forget(m.id);
         }
-        void operator()(message::CommittedUpTo&& m) const { self.committed_ = std::max(self.committed_, m.index); }
+        void operator()(message::CommittedUpTo&& m) const {
+            if (self.committed_ <= self.applied_) self.throttle_.on_work_begins(self.raw_clock_.monotonic_us());
+            self.committed_ = std::max(self.committed_, m.index);
+        }
         void operator()(message::AppliedUpTo&& m) const {
             self.applied_ = std::max(self.applied_, m.index);
             self.unapplied_.reach(m.index);
             self.unwritten_.reach(m.index);
+            self.throttle_.on_applied(m.index, self.raw_clock_.monotonic_us());
             self.next_disk_look_us_ = 0;
         }
         void operator()(message::RunsAdopted&& m) const {
@@ -392,9 +396,10 @@ std::int64_t Admission::step() {
         next_share_us_ = now_us + share_every_us;
         share_dedup_memory();
     }
-    board_->idle = !pending_ && counts_since_us_ < 0 && requests_.empty() && controls_.empty() &&
+    const std::int64_t release_us = release_answers(now_us);
+    board_->idle = !throttle_.is_delaying() && !pending_ && counts_since_us_ < 0 && requests_.empty() && controls_.empty() &&
                    next_index_.value == committed_.value + 1;
-    std::int64_t wait_us = counts_since_us_ >= 0 ? 200'000 : 1'000'000;
+    std::int64_t wait_us = std::clamp<std::int64_t>(release_us, 1'000, counts_since_us_ >= 0 ? 200'000 : 1'000'000);
     // What is pending goes with the next commit, and a tick after it.
     if (next_tick_ms_ != INT64_MAX && !pending_ && !board_->is_held)
         wait_us = std::clamp<std::int64_t>(std::min<std::int64_t>(next_tick_ms_ - clock_.published_ms(), 1'000) * 1000,
@@ -409,6 +414,8 @@ void Admission::resign() {
         refuse(std::move(requests_.front()), not_leader);
     for (; !controls_.empty(); controls_.pop_front())
         controls_.front().applied(LogIndex(0), not_leader);
+    throttle_.release_all();
+    counters_.backlog_us = 0;
     if (const auto pending = std::exchange(pending_, nullptr)) fail(std::move(pending->followed), not_leader);
     board_->idle = true;
 }
@@ -517,6 +524,21 @@ bool Admission::waits_for_disk(const IngestRequest& request, std::int64_t now_us
     return before > 0 && before + writes_for(request, true) > disk_room_;
 }
 
+// What a request may write also stands for its work, because both grow with its bytes and with the flows that read it.
+void Admission::throttle(const IngestRequest& request, std::uint64_t bytes, std::uint64_t writes, Waiter& waiter) {
+    const bool feeds_backlog = throttle_.add({next_index_, request.stream->id, bytes, writes + 1});
+    // The commit of a Kafka transaction waits for one request after the other, so their delays would add up.
+    if (!feeds_backlog || is_released(request)) return;
+    waiter.done = throttle_.delay(std::move(waiter.done), request.arrived_us);
+    counters_.delayed.fetch_add(1, std::memory_order_relaxed);
+}
+
+std::int64_t Admission::release_answers(std::int64_t now_us) {
+    if (stopping_) throttle_.release_all();
+    counters_.backlog_us.store(static_cast<std::uint64_t>(throttle_.backlog_us()), std::memory_order_relaxed);
+    return std::min(throttle_.release(now_us), now_us + Throttle::delay_us_max) - now_us;
+}
+
 void Admission::admit(IngestRequest&& request) {
     // Another leader may have moved a source's position since.
     if (is_of_another_term(request.relay) || (request.source && request.source->run < first_index_))
@@ -580,6 +602,7 @@ void Admission::admit(IngestRequest&& request) {
         if (request.relay)
             add_control(
                 control_of(log::Relayed{request.relay->start, request.relay->number, encode_outcome(waiter.outcome)}));
+        if (stored) throttle(request, entry_bytes, writes, waiter);
         pending_->followed.waiters.push_back(std::move(waiter));
     } else if (wait_on > committed_) {
         // Only duplicates, and the first of one of them is still in flight: its fate is theirs.

@@ -23,6 +23,7 @@
 #include "replica/append_clock.h"
 #include "replica/former_ids.h"
 #include "replica/ingest.h"
+#include "replica/throttle.h"
 
 #include <atomic>
 #include <cstdint>
@@ -152,6 +153,7 @@ message::Control control_of(const log::Section& section, bool alone = false);
 struct AdmissionCounters {  // read by metrics, written here
     std::atomic<std::uint64_t> entries{0}, entry_bytes{0}, accepted{0}, duplicates{0}, dead_lettered{0}, refused{0},
         bad_times{0}, answered_again{0}, busy{0};
+    std::atomic<std::uint64_t> delayed{0}, backlog_us{0};  // throttle.h
     std::atomic<std::uint64_t> dedup_memory_bytes{0}, dedup_table_ids{0};
     std::atomic<std::uint64_t> dedup_memory_needed_bytes{0};  // the dedup_memory that would hold all filters
 };
@@ -243,6 +245,8 @@ class Admission {
     bool needs_new_entry(const IngestRequest& request);
     Status check_streams(const IngestRequest& request);
     void admit(IngestRequest&& request);
+    void throttle(const IngestRequest& request, std::uint64_t bytes, std::uint64_t writes, Waiter& waiter);
+    std::int64_t release_answers(std::int64_t now_us);  // returns the microseconds until the next one is due
     void admit_rest_of_source(SourcePosition& source, IngestOutcome& outcome, LogIndex& wait_on);
     void note_counts(const StreamState& state);
     void try_out(StreamState& state, IngestRequest&& request);
@@ -319,6 +323,7 @@ class Admission {
     Backlog unfollowed_;    // bytes that no other voter has applied
     Backlog unsealed_ids_;  // dedup ids that no run holds yet
     Backlog unwritten_;     // bytes that this node may still write for its entries
+    Throttle throttle_;
     std::uint64_t pending_ids_ = 0, pending_writes_ = 0;
     std::uint64_t disk_room_ = UINT64_MAX;
     std::int64_t next_disk_look_us_ = 0;

@@ -179,6 +179,7 @@ struct IngestRequest {
     std::optional<Relay> relay = std::nullopt;         // of another node
     std::function<void(IngestOutcome&&)> done;         // exactly once, on a thread of the shard: must only hand over
     std::unique_ptr<ClientBatch> batch = nullptr;
+    std::int64_t arrived_us = 0;  // at the shard; monotonic
 };
 
 }  // namespace weir::replica

@@ -135,6 +135,7 @@ class Shard final : public LocalShard {
         if (request.source)
             for (const replica::IngestRequest& other : request.source->others)
                 bytes += other.body.capacity() + other.events->memory_bytes();
+        request.arrived_us = clock_.monotonic_us();
         if (request_inbox_.post(std::move(request), bytes)) return true;
         turned_away_.fetch_add(1, std::memory_order_relaxed);
         return false;
@@ -418,6 +419,12 @@ Status Shard::open(obs::Metrics& metrics,
     apply.dedup_memory = options_.dedup_memory;
     apply.fingerprint_key = options_.fingerprint_key;
     apply.views_cache_bytes = options_.views_cache_bytes;
+    // More memory than the default means fewer checkpoints and fewer reads of view.db. Beyond eight times as much, a
+    // checkpoint and the replay after a crash would take too long.
+    const std::uint64_t times_memory =
+        std::clamp<std::uint64_t>(options_.views_cache_bytes / limits::views_cache_bytes, 1, 8);
+    apply.checkpoint_dirty_bytes *= times_memory;
+    apply.database.cache_kib *= static_cast<int>(times_memory);
     apply.memory_bytes = options_.memory_bytes;
     apply.last_at_start = raft_->last_at_start();
     apply.readable_from = raft_->readable_from();

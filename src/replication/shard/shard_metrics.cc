@@ -81,6 +81,11 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
         const std::uint64_t visible = of.visible.value(), committed = of.raft.committed().value;
         return committed > visible ? committed - visible : 0;
     });
+    one("weir_apply_backlog_seconds", "Estimated time until the stored events are queryable; leader only.", false,
+        [&admission] { return static_cast<double>(admission.backlog_us.load()) / 1e6; });
+    counter("weir_delayed_acknowledgements_total",
+            "Ingest requests that were acknowledged later, to slow a sender that feeds a long backlog.",
+            admission.delayed);
     one("weir_append_clock_alert",
         "1 while the wall clock is an hour away from the append clock, or after a gap of 30 days.", false,
         [of] { return of.admission.append_clock.alert() ? 1 : 0; });

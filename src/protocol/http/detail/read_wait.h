@@ -31,6 +31,8 @@ inline bool wait_for_own_writes(const RouteContext& context, const Call& call, s
 }
 // Header lines for the answer; "" if the read is current.
 std::string freshness_fields(const statement::Freshness& freshness);
+// As wait_for_own_writes(). Returns the header line that says that the wait was too short, or nothing.
+std::string wait_and_say_if_behind(const RouteContext& context, const Call& call, shard::Handle& shard);
 std::string health_fields(const catalog::Fault& fault);         // the same for Weir-Health and Weir-Health-Since
 std::string catch_up_with_leader(const RouteContext& context);  // returns such lines
 

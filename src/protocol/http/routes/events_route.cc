@@ -117,7 +117,7 @@ Result<Answer> handle_events(const RouteContext& context, const Call& call, cons
     if (last && !limit) query.limit = static_cast<std::uint32_t>(query.last);
     const auto where = filled_parameter(parameters, "where");
     if (where && last) return bad_input("last counts all events: it does not go with where; give a from");
-    wait_for_own_writes(context, call, shard);
+    const std::string behind = wait_and_say_if_behind(context, call, shard);
     query::EventPage page;
     if (where) {
         query::WhereQuery filter;
@@ -137,6 +137,7 @@ Result<Answer> handle_events(const RouteContext& context, const Call& call, cons
     if (const catalog::Fault fault = context.parts.catalog.health()->worst_of(stream->name);
         fault.health != catalog::Health::current)
         answer.headers = health_fields(fault) + warning_fields({fault.message_for(call.caller.streams)});
+    answer.headers += behind;
     std::string& out = answer.body;
     out.reserve(answer_head_bytes + room_for(page.events));
     out += "{\"events\":[";
@@ -202,11 +203,13 @@ Result<Answer> handle_histogram(const RouteContext& context, const Call& call, c
     if (query.from_ms && query.to_ms && *query.from_ms >= *query.to_ms) return bad_input("from must be before to");
     if (const auto text = filled_parameter(parameters, "buckets"))
         query.buckets = static_cast<std::uint32_t>(TRY(parse_count("buckets", *text, buckets_max)));
-    wait_for_own_writes(context, call, shard);
+    const std::string behind = wait_and_say_if_behind(context, call, shard);
     auto read = query::read_histogram(context.parts.disk, query);
     // Retention may unlink a file under a reader; the next snapshot does not name it.
     if (!read && read.error().code == Errc::not_found) read = query::read_histogram(context.parts.disk, query);
-    return histogram_answer(*stream, TRY(std::move(read)));
+    Answer answer = histogram_answer(*stream, TRY(std::move(read)));
+    answer.headers += behind;
+    return answer;
 }
 
 }  // namespace weir::http

@@ -82,6 +82,8 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
         query.timeout_ms = std::max<std::int64_t>(1, (deadline_us - clock.monotonic_us()) / 1000);
     }
     TRY(check_health(run, query, freshness));
+    if (!freshness.is_current() && (run.checks_health || run.shows))
+        freshness.warnings.emplace_back("this node is behind, so the result may lack the newest events");
     if (run.request.on_read) run.request.on_read(freshness, deadline_us);
     auto summary = result ? query::replay_rows(*result, sink) : pool.run(query, sink);
     // To the pool, a client that is not waited for any longer looks like one that has gone.
