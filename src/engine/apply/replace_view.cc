@@ -43,7 +43,8 @@ bool same_aggregate(const sql::RowAggregate& a, const sql::RowAggregate& b) {
 }
 
 bool same_window_call(const sql::RowWindowCall& a, const sql::RowWindowCall& b) {
-    return a.value == b.value && a.fallback == b.fallback && same_aggregate(a.aggregate, b.aggregate);
+    return a.value == b.value && a.fallback == b.fallback && a.measured == b.measured &&
+           same_aggregate(a.aggregate, b.aggregate);
 }
 
 // Whether one step can go on with the state of the other. The two come from one text, so only what follows from the
@@ -56,7 +57,8 @@ bool same_step(const sql::RowStep& a, const sql::RowStep& b) {
            a.where_sql == b.where_sql && a.terms == b.terms && a.keys == b.keys && same_order(a.order, b.order) &&
            std::ranges::equal(a.aggregates, b.aggregates, same_aggregate) && a.right_keys == b.right_keys &&
            std::ranges::all_of(a.right_keys, has_same_type) && a.join.kind == b.join.kind &&
-           a.join.can_be_alone == b.join.can_be_alone && a.join.key_parts == b.join.key_parts && a.bounds == b.bounds &&
+           a.join.can_be_alone == b.join.can_be_alone && a.join.key_parts == b.join.key_parts &&
+           a.join.ranges == b.join.ranges && a.join.as_of == b.join.as_of && a.bounds == b.bounds &&
            std::ranges::equal(a.calls, b.calls, same_window_call) && a.key_parts == b.key_parts;
 }
 

@@ -147,16 +147,23 @@ std::string step_text(const sql::RowPlan& plan, const sql::RowStep& step) {
         }
         case Kind::each:
             return concat("one row for each element of ", keys, " in ", from(0));
+        case Kind::window:
+            return concat("puts the rows of ", from(0), " into windows of ", record::format_duration(step.window.size),
+                          " by ", keys);
         case Kind::join:
             break;
     }
     const sql::RowJoin& join = step.join;
-    return concat(
-        "joins ", from(0), " with ", from(1), keys.empty() ? "" : " on " + keys, ", and follows both",
-        join.kind == sql::RowJoin::Kind::look_up  ? ""
-        : join.kind == sql::RowJoin::Kind::exists ? "; it counts the partners of each row"
-                                                  : "; a row can have many partners",
-        join.kind != sql::RowJoin::Kind::look_up && keys.empty() ? ", and it compares all rows with all" : "");
+    const char* const search = join.as_of    ? "; the partner is the nearest in time"
+                               : join.ranges ? ", and it finds them by a range"
+                               : join.kind != sql::RowJoin::Kind::look_up && keys.empty()
+                                   ? ", and it compares all rows with all"
+                                   : "";
+    return concat("joins ", from(0), " with ", from(1), keys.empty() ? "" : " on " + keys, ", and follows both",
+                  join.kind == sql::RowJoin::Kind::look_up  ? ""
+                  : join.kind == sql::RowJoin::Kind::exists ? "; it counts the partners of each row"
+                                                            : "; a row can have many partners",
+                  search);
 }
 
 // "totals: building (40 %)"

@@ -5,7 +5,7 @@ set(sql_sources
     alter.cc alter_columns.cc column_paths.cc masks.cc detail/cursor.cc detail/parse_alert.cc detail/parse_connector.cc detail/edits.cc detail/parse_stream.cc detail/parse_view.cc detail/parse_window.cc detail/parse_having.cc
     detail/view_aggregates.cc detail/row_scope.cc row_plan.cc on_conflict.cc over.cc parse.cc canonical.cc
     definition_text.cc difference.cc same_definition.cc same_sql.cc
-    rows/conditions.cc rows/from.cc rows/joins.cc rows/key_joins.cc rows/subqueries.cc
+    rows/conditions.cc rows/from.cc rows/joins.cc rows/key_joins.cc rows/ranges.cc rows/subqueries.cc
     rows/planner.cc rows/select.cc
     alter_view.cc detail/parse_alter_view.cc
     rows/groups.cc rows/query.cc rows/ranks.cc rows/sources.cc

@@ -49,6 +49,20 @@ struct RowAggregate {
     bool is_exact = false;     // a sum or an average of DECIMALs
 };
 
+struct RowRangeEnd {
+    int column = -1;       // -1: the range has no such end
+    bool is_open = false;  // NULL means that it has no such end. Otherwise a row with NULL there has no partner
+    bool operator==(const RowRangeEnd&) const = default;
+};
+using RowRange = std::array<RowRangeEnd, 2>;  // the low and the high end
+
+struct RowAsOf {
+    std::array<std::size_t, 2> times = {};  // the columns of the left and the right side
+    bool looks_back = true;  // the partner is the last row up to the left time, or else the first from it
+    bool is_strict = false;  // the times must differ
+    bool operator==(const RowAsOf&) const = default;
+};
+
 struct RowJoin {
     enum class Kind : std::uint8_t {
         look_up,  // each left row with its first partner, or with NULLs. It keeps its key
@@ -60,6 +74,12 @@ struct RowJoin {
     std::array<bool, 2> can_be_alone = {};
     std::array<std::size_t, 2> key_parts = {};
     std::string name = {};  // for messages: "the join with orders"
+    // Its limits count the pairs that pass its condition, and not all pairs with equal join keys.
+    bool counts_passing = false;
+    // For the left and the right side. Rows can pass the condition only if neither one's low end is above the other's
+    // high end.
+    std::optional<std::array<RowRange, 2>> ranges = {};
+    std::optional<RowAsOf> as_of = {};  // of a look-up
 };
 
 // One comparison of a time with now() plus an offset.
@@ -83,6 +103,10 @@ struct RowWindowCall {
     std::size_t value = 0;
     std::optional<std::size_t> fallback = {};  // the default of lag and lead
     RowAggregate aggregate = {};
+    // RANGE with a distance. An end of the frame that is not unbounded lies so far from the row's number in the column
+    // `measured`, in the direction of the order.
+    std::optional<std::size_t> measured = {};
+    std::array<double, 2> distances = {};
 };
 
 // The KEEP of a view that groups the windows of another by a bucket.
@@ -104,6 +128,7 @@ struct RowStep {
         over,    // the row, then `calls` over the partition with its `keys`, in `order`
         unite,   // the rows of all inputs. The input's number begins their keys
         each,    // for each element of the column keys[0]: the `used` columns, then its key, value and type
+        window,  // for each `window` that holds the time in keys[0]: the row, then the window's start and end
     };
     Kind kind = Kind::map;
     std::vector<std::size_t> inputs = {};  // earlier steps

@@ -397,8 +397,8 @@ std::int64_t Admission::step() {
         share_dedup_memory();
     }
     const std::int64_t release_us = release_answers(now_us);
-    board_->idle = !throttle_.is_delaying() && !pending_ && counts_since_us_ < 0 && requests_.empty() && controls_.empty() &&
-                   next_index_.value == committed_.value + 1;
+    board_->idle = !throttle_.is_delaying() && !pending_ && counts_since_us_ < 0 && requests_.empty() &&
+                   controls_.empty() && next_index_.value == committed_.value + 1;
     std::int64_t wait_us = std::clamp<std::int64_t>(release_us, 1'000, counts_since_us_ >= 0 ? 200'000 : 1'000'000);
     // What is pending goes with the next commit, and a tick after it.
     if (next_tick_ms_ != INT64_MAX && !pending_ && !board_->is_held)

@@ -67,9 +67,9 @@ std::int64_t Throttle::backlog_us_through(Totals through) const {
 }
 
 std::int64_t Throttle::release(std::int64_t now_us) {
-    while (!delayed_.empty() && (delayed_.front().until_us <= now_us || delayed_.size() > delayed_max ||
-                                 delayed_bytes_ > delayed_bytes_max ||
-                                 backlog_us_through(delayed_.front().through) <= backlog_us_max))
+    while (!delayed_.empty() &&
+           (delayed_.front().until_us <= now_us || delayed_.size() > delayed_max ||
+            delayed_bytes_ > delayed_bytes_max || backlog_us_through(delayed_.front().through) <= backlog_us_max))
         release_first();
     return delayed_.empty() ? INT64_MAX : delayed_.front().until_us;
 }

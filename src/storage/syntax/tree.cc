@@ -117,6 +117,13 @@ std::vector<const Table*> tables_of(const std::vector<Table>& from) {
     return out;
 }
 
+const Expr* window_time_column(const Table& table) {
+    if (table.args.size() < 3 || (!same_word(table.name, "tumble") && !same_word(table.name, "hop"))) return nullptr;
+    const Expr* const time = table.args[1];
+    const Expr* const name = time->is_call("descriptor") && time->args.size() == 1 ? time->args[0] : time;
+    return name->path.size() == 1 ? name : nullptr;
+}
+
 std::vector<SelectedName> names_selected_for_in(const Tree& tree) {
     std::vector<SelectedName> names;
     for (const Expr& expr : tree.exprs) {

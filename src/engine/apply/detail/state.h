@@ -5,6 +5,7 @@
 #include "apply/detail/ticks.h"
 #include "apply/detail/view_database.h"
 #include "apply/detail/waiting_rows.h"
+#include "apply/flows/deferred_rows.h"
 #include "apply/flows/deriver.h"
 #include "apply/flows/joined_views.h"
 #include "apply/flows/joins.h"
@@ -172,6 +173,7 @@ struct Applier::View {
     std::unique_ptr<Deriver> deriver;                // null for a view and a declared table
     std::unique_ptr<Table> table;
     std::unique_ptr<RowFlow> rows;              // of a row view, which has no `op`
+    std::unique_ptr<DeferredRows> deferred;     // of a row view, while it is built
     std::unique_ptr<JoinedViews> joined_views;  // of a stream's flow; null: it joins no view
     std::vector<View*> followed, readers;  // flows/readers.cc: whose rows it is told of, and who is told of its own
     record::StreamPtr as_table;            // of a view

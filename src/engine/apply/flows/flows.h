@@ -199,6 +199,8 @@ class Applier::Flows {
     Status check_followed(const View& view, const FlowPlan& plan) const;
     Status open_follower(View& view, FlowPlan& plan);
     Status after_telling(View& reader, Status told);
+    bool defers_for(const View& reader) const;
+    static Status tell_deferred(View& reader);
     Status publish(View& source);
     using OnSeedRow = std::function<Status(std::string_view key, const std::vector<store::Value>& row)>;
     Status make_seed(const std::string& name, View& source);

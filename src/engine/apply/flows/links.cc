@@ -14,6 +14,7 @@ namespace {
 // In the state store, behind the prefix of their flow. Operators use other letters.
 constexpr const char* table_letter = "T";
 constexpr const char* overlay_letter = "O";
+constexpr const char* deferred_letter = "W";
 
 }  // namespace
 
@@ -183,6 +184,11 @@ void Applier::Flows::unlink(View& view) {
 Status Applier::Flows::begin_build(View& view, LogIndex cursor) {
     view.build = std::make_shared<Build>(self_, view, cursor);
     if (view.rows) view.rows->hold();
+    if (view.rows && !view.followed.empty()) {
+        view.deferred = std::make_unique<DeferredRows>(
+            TRY(stream::Timeline::open(timeline_options(view, deferred_letter), self_.drafts_)), self_.drafts_);
+        view.timelines.push_back(&view.deferred->state());
+    }
     for (const Stream* table : view.tables) {
         const ObjectId id = table->def->id;
         auto& overlay = view.overlays[id];
@@ -203,6 +209,10 @@ void Applier::Flows::end_build(View& view) {
     if (!view.overlays.empty())
         self_.removed_.push_back({object_key('o', view.id) + overlay_letter, std::nullopt, true});
     view.overlays.clear();
+    if (const std::unique_ptr<DeferredRows> deferred = std::move(view.deferred)) {
+        std::erase(view.timelines, &deferred->state());
+        self_.removed_.push_back({object_key('o', view.id) + deferred_letter, std::nullopt, true});
+    }
     for (Stream* stream : view.sources())
         self_.touch(*stream);
     if (view.output != nullptr) self_.touch(*view.output);

@@ -76,6 +76,23 @@ Status Applier::Flows::after_telling(View& reader, Status told) {
     return {};
 }
 
+// Version 0.4 would not find waiting changes in a checkpoint.
+bool Applier::Flows::defers_for(const View& reader) const {
+    return reader.deferred && seeded_ != &reader && self_.format() >= Format::v6;
+}
+
+Status Applier::Flows::tell_deferred(View& reader) {
+    for (const View* source : reader.followed) {
+        TRY(reader.deferred->for_each_change(source->id,
+                                             [&](std::string_view key, DeferredRows::Row, DeferredRows::Row after) {
+                                                 return reader.rows->put(source->id, key, after);
+                                             }));
+        const std::string first_key = TRY(reader.deferred->removed_before(source->id));
+        if (!first_key.empty()) TRY(reader.rows->remove_before(source->id, first_key));
+    }
+    return reader.rows->drain();
+}
+
 Status Applier::Flows::tell_readers(View& source, std::string_view key, const std::vector<store::Value>* row) {
     std::vector<store::Value> shown;
     shown.reserve(source.plan.columns.size());
@@ -83,8 +100,10 @@ Status Applier::Flows::tell_readers(View& source, std::string_view key, const st
         if (row != nullptr) shown.push_back(as_stored(row->at(column.slot), column.type));
     for (View* reader : source.readers) {
         const record::OverflowScope counting(reader->overflow_count(self_.writes_rows()));
-        if (!reader->stopped())
-            TRY(after_telling(*reader, reader->follower().put(source.id, key, row != nullptr ? &shown : nullptr)));
+        if (reader->stopped()) continue;
+        const std::vector<store::Value>* const after = row != nullptr ? &shown : nullptr;
+        TRY(after_telling(*reader, defers_for(*reader) ? reader->deferred->add(source.id, key, nullptr, after)
+                                                       : reader->follower().put(source.id, key, after)));
     }
     return {};
 }
@@ -95,8 +114,11 @@ Status Applier::Flows::drain_readers(View& source) {
     for (View* reader : source.readers) {
         const record::OverflowScope counting(reader->overflow_count(self_.writes_rows()));
         make_due(*reader);
-        if (!reader->stopped() && removed_ms != INT64_MIN)
-            TRY(after_telling(*reader, reader->follower().remove_before(source.id, stream::row_key_from(removed_ms))));
+        if (!reader->stopped() && removed_ms != INT64_MIN) {
+            const std::string key = stream::row_key_from(removed_ms);
+            TRY(after_telling(*reader, defers_for(*reader) ? reader->deferred->remove_before(source.id, key)
+                                                           : reader->follower().remove_before(source.id, key)));
+        }
         if (!reader->stopped()) TRY(after_telling(*reader, reader->follower().drain()));
     }
     return {};
@@ -157,12 +179,16 @@ Status Applier::Flows::seed(View& view) {
     if (!view.rows && !view.joined_views) return {};
     seeded_ = &view;
     Status seeded = view.rows ? after_telling(view, view.rows->start(view.created_at_ms)) : Status();
-    for (View* source : view.followed) {
+    // With the right side of a join first, a left row finds its partner at once and passes the later steps only once.
+    std::vector<View*> sources = view.followed;
+    if (self_.format() >= Format::v6) std::ranges::reverse(sources);
+    for (View* source : sources) {
         const std::string name = seed_name(view) + view_table(source->id);
         if (seeded) seeded = make_seed(name, *source);
         if (seeded) seeded = tell_seed(view, *source, name, false);
+        if (seeded && !view.stopped() && (self_.format() >= Format::v6 || source == sources.back()))
+            seeded = after_telling(view, view.follower().drain());
     }
-    if (seeded && !view.stopped()) seeded = after_telling(view, view.follower().drain());
     seeded_ = nullptr;
     make_due(view);
     // The flow exists by now, so a failure cannot be the statement's answer.

@@ -272,7 +272,8 @@ Result<RecomputedView> recompute_rows(os::Disk& disk, store::Database& view_db, 
     const auto flow = TRY(RowFlow::open(*plan.rows, {"r", 16 * limits::mib}, drafts, UINT64_MAX, compare));
     flow->hold();
     TRY(flow->start(clock_ms));
-    for (const record::StreamPtr& source : plan.followed) {
+    const std::vector<record::StreamPtr> sources(plan.followed.rbegin(), plan.followed.rend());  // as seed() does
+    for (const record::StreamPtr& source : sources) {
         const auto rows = TRY(view_db.prepare("SELECT * FROM " + store::quote_name(view_table(source->id))));
         std::vector<store::Value> row(static_cast<std::size_t>(rows->columns() - 1));
         for (; TRY(rows->step()); ++found.events) {
@@ -280,6 +281,7 @@ Result<RecomputedView> recompute_rows(os::Disk& disk, store::Database& view_db, 
                 row[c] = rows->column(static_cast<int>(c) + 1);
             TRY(flow->put(source->id, rows->column(0).text, &row));
         }
+        TRY(flow->drain());
     }
     for (const record::StreamPtr& source : plan.inputs) {
         const OnRows add = [&](const stream::PartitionRows& rows, auto) {

@@ -101,6 +101,8 @@ Status RowFlow::give_to(Step& reader, std::size_t input, std::span<RowChange> ch
             return unite(reader, input, changes);
         case Kind::each:
             return expand(reader, changes);
+        case Kind::window:
+            return add_windows(reader, changes);
         case Kind::source:
             break;
     }

@@ -164,6 +164,7 @@ class RowFlow final : public Follower {
     Status pass_top(Step& step, const std::string& partition, const StateItems& before, const StateItems& after);
     Status unite(Step& step, std::size_t input, std::span<RowChange> changes);
     Status expand(Step& step, std::span<const RowChange> changes);
+    Status add_windows(Step& step, std::span<const RowChange> changes);
 
     // ---- row_over.cc
 

@@ -1,11 +1,13 @@
-// The steps of a row view that have no state, and add a part to the key: `unite` and `each`.
+// The steps of a row view that have no state, and add a part to the key: `unite`, `each` and `window`.
 #include "apply/flows/event_json.h"
 #include "apply/flows/json_elements.h"
 #include "apply/flows/row_flow.h"
 #include "stream/row_key.h"
+#include "stream/windows.h"
 
 #include <algorithm>
 #include <cmath>
+#include <map>
 #include <utility>
 
 namespace weir::apply {
@@ -41,6 +43,24 @@ Result<std::vector<std::string>> element_rows(const sql::RowStep& step, std::str
     return rows;
 }
 
+// Returns the start and the end of each window that a row is in. A row without a time has one pair of NULLs.
+Result<std::vector<std::pair<store::Value, store::Value>>> windows_of_row(const sql::RowStep& step,
+                                                                          std::string_view row) {
+    std::vector<std::pair<store::Value, store::Value>> all;
+    if (row.empty()) return all;
+    std::vector<store::Value> values;
+    TRY(read_row(row, values));
+    const store::Value& time = values.at(step.keys[0]);
+    stream::Pane pane;
+    if (time.type == store::ValueType::integer)
+        stream::Windows{step.window.size, step.window.slide, step.window.offset_ms.value_or(0)}.find_pane(time.integer,
+                                                                                                          pane);
+    for (const stream::WindowBounds& bounds : pane.windows)
+        all.emplace_back(store::Value::of(bounds.start_ms), store::Value::of(bounds.end_ms));
+    if (all.empty()) all.emplace_back();
+    return all;
+}
+
 }  // namespace
 
 Status RowFlow::unite(Step& step, std::size_t input, std::span<RowChange> changes) {
@@ -68,6 +88,25 @@ Status RowFlow::expand(Step& step, std::span<const RowChange> changes) {
             stream::append_key_value(element.key, store::Value::of(static_cast<std::int64_t>(i)));
             TRY(emit(step, std::move(element)));
         }
+    }
+    return {};
+}
+
+// With TUMBLE a row is in one window, and keeps its key.
+Status RowFlow::add_windows(Step& step, std::span<const RowChange> changes) {
+    for (const RowChange& change : changes) {
+        std::map<std::string, RowChange> windowed;
+        for (const auto version : {&RowChange::before, &RowChange::after}) {
+            for (const auto& [start, end] : TRY(windows_of_row(step.plan, change.*version))) {
+                std::string key = change.key;
+                if (step.plan.window.kind == sql::WindowKind::hop) stream::append_key_value(key, start);
+                std::string& row = windowed[key].*version = change.*version;
+                append_row_value(row, start);
+                append_row_value(row, end);
+            }
+        }
+        for (auto& [key, one] : windowed)
+            TRY(emit(step, {key, std::move(one.before), std::move(one.after)}));
     }
     return {};
 }

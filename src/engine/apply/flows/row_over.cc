@@ -12,6 +12,9 @@
 #include "stream/row_key.h"
 
 #include <algorithm>
+#include <cmath>
+#include <compare>
+#include <span>
 #include <utility>
 
 namespace weir::apply {
@@ -39,6 +42,21 @@ struct OverRow {
     }
 };
 
+bool is_measurable(const store::Value& value) {
+    return value.type == store::ValueType::integer || value.type == store::ValueType::real;
+}
+
+// Compares a + distance with b, as SQLite does for a frame: exactly if all three are whole, and otherwise as doubles.
+std::partial_ordering compare_moved(const store::Value& a, double distance, const store::Value& b) {
+    const store::Value by = whole_if_possible(store::Value::of(distance));
+    const auto is_whole = [](const store::Value& value) { return value.type == store::ValueType::integer; };
+    if (is_whole(a) && is_whole(by) && is_whole(b)) return __int128_t{a.integer} + by.integer <=> __int128_t{b.integer};
+    const auto real = [&](const store::Value& value) {
+        return is_whole(value) ? static_cast<double>(value.integer) : value.real;
+    };
+    return real(a) + distance <=> real(b);
+}
+
 // Computes the calls for the rows of one partition.
 class PartitionResults {
   public:
@@ -58,6 +76,7 @@ class PartitionResults {
     // Aggregates keep their values behind `prefix` meanwhile.
     Result<std::vector<std::string>> compute(stream::Timeline& state, const std::string& prefix) {
         for (const sql::RowWindowCall& call : step_.calls) {
+            if (call.measured) TRY(measure(*call.measured));
             const auto frame = [&](std::size_t row) { return frame_of(call, row); };
             if (call.function == sql::RowWindowCall::Function::aggregate) {
                 TRY(aggregate_frames(call, prefix, state, rows_, frame,
@@ -81,7 +100,40 @@ class PartitionResults {
         return Error{Errc::too_large, "its window functions give more than 64 MiB for one partition"};
     }
 
+    // The order keeps the rows with numbers together.
+    Status measure(std::size_t column) {
+        measures_.clear();
+        measured_ = {rows_.size(), 0};
+        for (std::size_t row = 0; row < rows_.size(); ++row) {
+            if (!is_measurable(measures_.emplace_back(TRY(cell(row, column))))) continue;
+            measured_ = {std::min(measured_.begin, row), row + 1};
+        }
+        return {};
+    }
+
+    // Returns the first row that lies more than the distance after this one, or with `is_start` at least so far.
+    std::size_t row_at(std::size_t row, double distance, bool is_start) const {
+        const bool is_descending = step_.order[0].is_descending;
+        const double by = is_descending ? -std::abs(distance) : std::abs(distance);
+        const auto is_before = [&](const store::Value& other) {
+            // SQLite moves the one that comes first in the order, which matters for the rounding of REALs.
+            const std::partial_ordering limit = distance < 0 ? 0 <=> compare_moved(other, by, measures_[row])
+                                                             : compare_moved(measures_[row], by, other);
+            return std::is_eq(limit) ? !is_start : std::is_gt(limit) != is_descending;
+        };
+        const std::span<const store::Value> numbers =
+            std::span(measures_).subspan(measured_.begin, measured_.end - measured_.begin);
+        return measured_.begin +
+               static_cast<std::size_t>(std::ranges::partition_point(numbers, is_before) - numbers.begin());
+    }
+
+    // Without a number, a row's frame has its peers.
     RowFrame frame_of(const sql::RowWindowCall& call, std::size_t row) const {
+        if (call.measured && is_measurable(measures_[row])) {
+            const std::size_t end =
+                call.last == sql::unbounded_rows ? rows_.size() : row_at(row, call.distances[1], false);
+            return {std::min(call.first == -sql::unbounded_rows ? 0 : row_at(row, call.distances[0], true), end), end};
+        }
         const auto moved = [this](std::size_t from, std::int64_t by) {
             return static_cast<std::size_t>(
                 std::clamp<std::int64_t>(static_cast<std::int64_t>(from) + by, 0, std::ssize(rows_)));
@@ -116,6 +168,8 @@ class PartitionResults {
     std::vector<std::string_view> rows_;
     std::vector<std::size_t> peers_of_;     // for each row: which run of rows with an equal order it is in
     std::vector<std::size_t> first_peers_;  // for each run: its first row; then the number of rows
+    std::vector<store::Value> measures_;    // for each row, of the current call
+    RowFrame measured_;                     // the rows whose measures are numbers
     std::vector<std::string> results_;
     std::size_t bytes_ = 0;
     std::vector<store::Value> values_;

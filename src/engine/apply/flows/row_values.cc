@@ -59,8 +59,7 @@ Result<StateItems> read_items(stream::Timeline& state, const std::string& key, s
 }
 
 Status for_each_item(stream::Timeline& state, stream::StateDrafts& drafts, const std::string& key,
-                     const std::function<Result<bool>(StateItems::value_type&)>& on_item) {
-    std::string from;
+                     const std::function<Result<bool>(StateItems::value_type&)>& on_item, std::string from) {
     for (std::size_t count = 2;; count = std::min(4 * count, slice_rows_max)) {
         StateItems items = TRY(read_items(state, key, from, count, slice_bytes_max));
         if (items.empty()) return {};

@@ -43,9 +43,9 @@ constexpr std::size_t slice_bytes_max = limits::mib;
 using StateItems = std::vector<std::pair<std::string, std::string>>;  // names and values
 Result<StateItems> read_items(stream::Timeline& state, const std::string& key, std::string_view from,
                               std::size_t count_max, std::size_t bytes_max);
-// Reads the items of the key in slices, so on_item may use the state. It answers whether to go on.
+// Reads the items of the key from a name on, in slices, so on_item may use the state. It answers whether to go on.
 Status for_each_item(stream::Timeline& state, stream::StateDrafts& drafts, const std::string& key,
-                     const std::function<Result<bool>(StateItems::value_type&)>& on_item);
+                     const std::function<Result<bool>(StateItems::value_type&)>& on_item, std::string from = {});
 
 // 2.0 as 2, so that numbers which are equal in SQL have equal keys.
 store::Value whole_if_possible(const store::Value& value);

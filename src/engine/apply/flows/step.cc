@@ -389,6 +389,7 @@ Status Applier::Flows::make_live(View& view) {
     while (!TRY(feed_build(view, INT64_MAX))) {
     }
     if (view.op) view.op->release_rows();  // what it was made from is shown at once
+    if (view.deferred && !view.stopped()) TRY(after_telling(view, tell_deferred(view)));
     if (view.rows && !view.stopped()) TRY(after_telling(view, view.rows->release()));
     if (view.joined_views) TRY(view.joined_views->catch_up(self_.applied_));
     if (view.rows || !view.followed.empty()) make_due(view);

@@ -182,6 +182,14 @@ Result<bool> parse_row_view_clauses(Cursor& cursor, TokenSpan query, CreateView&
     return true;
 }
 
+// Whether FROM begins with a window that names its time, as one over a table does, and the error is not about that.
+bool has_window_with_time(const syntax::Tree& tree, const syntax::Query& query, const Error& error) {
+    const std::vector<syntax::Table>& from = query.selects[0]->from;
+    if (from.empty() || syntax::window_time_column(from[0]) == nullptr) return false;
+    return std::cmp_less(error.position, tree.begin(from[0].span)) ||
+           std::cmp_greater_equal(error.position, tree.end(from[0].span));
+}
+
 // The view's query begins at token `first`. `named` has only the view's name. `grouping`: the statement read as a view
 // that groups a stream; it is the answer unless only a row view can say the query. `is_ungrouped`: that reading has
 // failed only because the query has no aggregate and no GROUP BY, which is fine over a table.
@@ -215,7 +223,11 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     syntax::Tree tree(tokens);
     const auto query = parse_query(tree, syntax::Grammar::weir, span.first);
     traits.add(tree, bounds);
-    if (traits.is_plain() && traits.has_window && !traits.reads_clock) return grouping;
+    const Token& after = cursor.token(bounds.end);
+    const bool may_be_over_table = query &&
+                                   (after.kind == TokenKind::end || after.is(";") || after.is_word("SEMANTICS")) &&
+                                   has_window_with_time(tree, *query.value(), grouping.error());
+    if (traits.is_plain() && traits.has_window && !traits.reads_clock && !may_be_over_table) return grouping;
     if (bounds.inner_clause != 0) return refuse_view_clause(cursor, cursor.token(bounds.inner_clause));
     if (!query) return traits.is_plain() && !is_ungrouped ? grouping.error() : query.error();
     list_sources(tree, *query.value(), {}, named);

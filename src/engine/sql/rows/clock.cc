@@ -15,18 +15,6 @@ bool is_clock_call(const syntax::Expr& expr) {
     return expr.is_call("now") || expr.is_call("ago") || expr.kind == syntax::Kind::clock;
 }
 
-// Returns the milliseconds of a literal that is a length of time. Months have none.
-std::optional<std::int64_t> fixed_length_of(const syntax::Expr& written) {
-    using syntax::Kind;
-    const syntax::Expr& expr = written.bare();
-    std::optional<record::Interval> length;
-    if (expr.kind == Kind::duration || expr.kind == Kind::string) length = record::parse_interval(expr.text);
-    if (expr.kind == Kind::interval && (expr.args[0]->kind == Kind::string || expr.args[0]->kind == Kind::number))
-        length = record::parse_interval(expr.args[0]->text + (expr.text.empty() ? "" : " " + expr.text));
-    if (!length || length->months != 0 || std::abs(length->ms) > duration_ms_max) return std::nullopt;
-    return length->ms;
-}
-
 // Returns how long after now() the expression is, if it is now() plus or minus fixed lengths.
 std::optional<std::int64_t> clock_offset_of(const syntax::Expr& written) {
     const syntax::Expr& expr = written.bare();
@@ -61,6 +49,17 @@ std::vector<OrderedPair> ordered_pairs_of(const syntax::Expr& test) {
 }
 
 }  // namespace
+
+std::optional<std::int64_t> fixed_length_of(const syntax::Expr& written) {
+    using syntax::Kind;
+    const syntax::Expr& expr = written.bare();
+    std::optional<record::Interval> length;
+    if (expr.kind == Kind::duration || expr.kind == Kind::string) length = record::parse_interval(expr.text);
+    if (expr.kind == Kind::interval && (expr.args[0]->kind == Kind::string || expr.args[0]->kind == Kind::number))
+        length = record::parse_interval(expr.args[0]->text + (expr.text.empty() ? "" : " " + expr.text));
+    if (!length || length->months != 0 || std::abs(length->ms) > duration_ms_max) return std::nullopt;
+    return length->ms;
+}
 
 bool reads_clock(const syntax::Expr* condition) {
     return condition != nullptr && contains(*condition, is_clock_call);

@@ -19,9 +19,12 @@ void RowViewPlanner::warn_of_costly_joins() {
         const bool follows_one =
             std::ranges::all_of(step.inputs, [&](std::size_t input) { return has_one_row[input]; });
         const bool makes_one = step.keys.empty() && (step.kind == Kind::group || step.count == 1);
-        has_one_row.push_back(step.kind == Kind::source ? step.source->view && step.source->primary_key.empty()
-                                                        : makes_one || (follows_one && step.kind != Kind::each));
+        has_one_row.push_back(step.kind == Kind::source
+                                  ? step.source->view && step.source->primary_key.empty()
+                                  : makes_one || (follows_one && step.kind != Kind::each && step.kind != Kind::window));
         if (step.kind != Kind::join || !step.keys.empty() || follows_one) continue;
+        const auto has_high_end = [](const RowRange& range) { return range[1].column >= 0; };
+        if (step.join.as_of || (step.join.ranges && std::ranges::all_of(*step.join.ranges, has_high_end))) continue;
         // What EXISTS or IN joins without an equality is often only whether there are rows, which rarely changes.
         const RowStep& right = plan_.steps[step.inputs[1]];
         if (step.join.kind == RowJoin::Kind::exists

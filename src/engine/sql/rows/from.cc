@@ -1,7 +1,7 @@
 // FROM and WHERE of a row view: the order of its joins, and the step at which each condition is tested.
 //
-// Outer joins, SEMI JOIN, ANTI JOIN and json_each keep their places. Between them, the inner joins are one block, whose
-// first input is all that came before. A block takes its inputs in any order.
+// Outer joins, ASOF JOIN, SEMI JOIN, ANTI JOIN and json_each keep their places. Between them, the inner joins are one
+// block, whose first input is all that came before. A block takes its inputs in any order.
 #include "sql/rows/planner.h"
 
 #include <algorithm>
@@ -19,7 +19,13 @@ bool can_fill_left_side(const syntax::Table& table) {
 
 bool keeps_its_place(const syntax::Table& table) {
     return table.join == syntax::Join::left || can_fill_left_side(table) || table.keeps != syntax::Keeps::pairs ||
-           is_json_each(table);
+           table.is_asof || is_json_each(table);
+}
+
+JoinType type_of_join_in_place(const syntax::Table& table) {
+    if (table.is_asof) return table.join == syntax::Join::left ? JoinType::left_asof : JoinType::asof;
+    if (table.join == syntax::Join::left) return JoinType::left;
+    return table.join == syntax::Join::right ? JoinType::right : JoinType::full;
 }
 
 // Such a condition needs steps of its own, so no join can test it.
@@ -68,8 +74,9 @@ class RowViewPlanner::From {
 
   private:
     Status plan_entry(const syntax::Table& table) {
-        if (table.is_asof)
-            return planner_.refuse(table.join_span.first, "only a flow over a stream can have ASOF JOIN");
+        if (table.is_asof) TRY(planner_.require_seventh(table.join_span.first, "ASOF JOIN in such a view"));
+        if (table.is_asof && (can_fill_left_side(table) || table.keeps != syntax::Keeps::pairs))
+            return planner_.refuse(table.join_span.first, "ASOF can only be a JOIN or a LEFT JOIN");
         RowRelation& rows = entries_.emplace_back();
         if (entries_.size() > 1 && is_json_each(table)) {  // until it is planned, these only occupy its names
             for (const char* name : {"key", "value", "type", "atom", "id", "parent", "fullkey", "path"})
@@ -78,6 +85,7 @@ class RowViewPlanner::From {
         }
         Exprs bounds = table.keeps == syntax::Keeps::pairs ? where_ : Exprs();
         if (!can_fill_left_side(table)) std::ranges::copy(syntax::conjuncts(table.on), std::back_inserter(bounds));
+        if (table.is_asof) bounds.clear();  // a row that fails them can still be the last one
         rows = TRY(planner_.plan_table(table, with_, std::move(bounds)));
         return {};
     }
@@ -257,7 +265,8 @@ class RowViewPlanner::From {
         };
         for (const Expr* expr : syntax::conjuncts(table.on)) {
             RowCondition& condition = conditions.emplace_back(TRY(write_condition(visible, *expr)));
-            if (has_subquery(*expr))
+            // ASOF chooses among the rows that pass its equalities, so it cannot test anything else early.
+            if (has_subquery(*expr) || (table.is_asof && !condition.side_of(right)))
                 condition.expr = nullptr;
             else
                 TRY(add_common_conditions(visible, *expr, conditions));
@@ -304,10 +313,7 @@ class RowViewPlanner::From {
         if (!can_fill_left_side(table)) TRY(filter_early(right, conditions));
         if (table.join == syntax::Join::right) TRY(filter_early(rows, conditions));
         if (table.keeps == syntax::Keeps::pairs) {
-            const JoinType type = table.join == syntax::Join::left    ? JoinType::left
-                                  : table.join == syntax::Join::right ? JoinType::right
-                                                                      : JoinType::full;
-            TRY(planner_.add_join(rows, std::move(right), type, conditions, where));
+            TRY(planner_.add_join(rows, std::move(right), type_of_join_in_place(table), conditions, where));
             if (can_fill_left_side(table)) TRY(merge_columns(shared));
         } else {
             if (table.on == nullptr && shared.empty())

@@ -82,20 +82,26 @@ Status RowViewPlanner::add_join(RowRelation& rows, RowRelation right, JoinType t
     if (type == JoinType::right || (type == JoinType::inner && !find_whole_key(right, rows, conditions) &&
                                     find_whole_key(rows, right, conditions)))
         std::swap(rows, right);
-    const bool is_outer = type != JoinType::inner && type != JoinType::exists;
+    const bool is_asof = type == JoinType::asof || type == JoinType::left_asof;
+    const bool is_inner = type == JoinType::inner || type == JoinType::asof;
+    const bool is_outer = !is_inner && type != JoinType::exists;
     // EXISTS needs no whole key, so it also finds the partners that a conversion to the key's type would miss.
-    const bool can_look_up = type != JoinType::full && type != JoinType::exists;
+    const bool can_look_up = type != JoinType::full && type != JoinType::exists && !is_asof;
     const auto whole_key = can_look_up ? find_whole_key(right, rows, conditions) : std::nullopt;
     JoinSides sides{{rows, right}, {all_of(rows), all_of(right)}, {.kind = RowStep::Kind::join}};
-    const RowConditions rest = TRY(add_join_keys(sides, conditions, whole_key));
+    RowConditions rest = TRY(add_join_keys(sides, conditions, whole_key));
     RowJoin join{.name = where.name};
-    if (type == JoinType::exists) {
+    if (is_asof) {
+        join.as_of = TRY(take_as_of(sides, rest, where.token));
+    } else if (type == JoinType::exists) {
         if (!rest.empty()) join.kind = RowJoin::Kind::exists;
     } else if (!whole_key) {
         join.kind = RowJoin::Kind::pairs;
         join.can_be_alone = {is_outer, type == JoinType::full};
         join.key_parts = {rows.key.size(), right.key.size()};
     }
+    join.counts_passing = expressions_.semantics() >= 7 && join.kind != RowJoin::Kind::look_up && !rest.empty();
+    if (join.counts_passing) TRY(add_ranges(sides, rest, join));
     add_map(right, {}, std::move(sides.maps[1]));
     add_map(rows, {}, std::move(sides.maps[0]));
     sides.step.inputs = {right.step};
@@ -115,7 +121,7 @@ Status RowViewPlanner::add_join(RowRelation& rows, RowRelation right, JoinType t
     for (std::size_t c = first; is_outer && !test.empty() && c < kept.terms.size(); ++c)
         kept.terms[c] = {-1, concat("CASE WHEN ", test, " THEN ", quoted_name(rows.columns[c].id), " END")};
     const std::string has_partner = quoted_name(rows.columns.back().id) + (test.empty() ? "" : " AND " + test);
-    add_map(rows, type == JoinType::inner ? has_partner : "", std::move(kept));
+    add_map(rows, is_inner ? has_partner : "", std::move(kept));
     return {};
 }
 

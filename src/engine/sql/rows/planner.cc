@@ -156,4 +156,9 @@ Status RowViewPlanner::require_sixth(std::size_t token, std::string_view what) c
     return refuse(token, concat(what, " needs SEMANTICS 6, which new views get from storage format 5 on"));
 }
 
+Status RowViewPlanner::require_seventh(std::size_t token, std::string_view what) const {
+    if (expressions_.semantics() >= 7) return {};
+    return refuse(token, concat(what, " needs SEMANTICS 7, which new views get from storage format 6 on"));
+}
+
 }  // namespace weir::sql

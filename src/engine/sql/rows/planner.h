@@ -53,7 +53,7 @@ struct Subquery {
     std::vector<std::pair<std::string, std::string>> empty_values = {};  // of aggregates that are not NULL without rows
 };
 
-enum class JoinType : std::uint8_t { inner, left, right, full, exists };
+enum class JoinType : std::uint8_t { inner, left, right, full, exists, asof, left_asof };
 
 // Where a join stands in the statement, and what messages call it.
 struct JoinPlace {
@@ -70,6 +70,8 @@ struct OuterConditions {
 
 bool reads_clock(const syntax::Expr* condition);  // clock.cc; false for null
 bool is_json_each(const syntax::Table& table);    // elements.cc
+// Returns the milliseconds of a literal that is a length of time. Months have none.
+std::optional<std::int64_t> fixed_length_of(const syntax::Expr& written);  // clock.cc
 
 class RowViewPlanner {
   public:
@@ -110,6 +112,7 @@ class RowViewPlanner {
     void add_map(RowRelation& rows, const std::string& where, Mapping map);
     Result<std::vector<RowSort>> sorts_of(RowScope& scope, const std::vector<syntax::Sort>& sorts, Mapping& map);
     Status require_sixth(std::size_t token, std::string_view what) const;
+    Status require_seventh(std::size_t token, std::string_view what) const;
 
     // ---- query.cc
 
@@ -132,6 +135,8 @@ class RowViewPlanner {
     // Also moves `name` to the stream in TUMBLE(stream, size).
     Result<ViewWindow> window_of(const syntax::Table& table, std::string& name);
     std::vector<std::uint32_t> numbers_of(const record::Stream& source);
+    // Adds the bounds of the windows that the rows of a table or view are in.
+    Status add_windows(RowRelation& rows, const ViewWindow& window, const std::string& name, std::size_t token);
     Result<RowRelation> plan_source(const syntax::Table& table, std::string& name);
     Result<RowRelation> plan_table(const syntax::Table& table, const WithNames& with, Exprs conditions);
 
@@ -163,6 +168,12 @@ class RowViewPlanner {
     Result<bool> add_join_key(JoinSides& sides, const Placed& left, const Placed& right, bool is_whole_key);
     Result<std::string> test_of(const RowRelation& rows, const RowConditions& conditions);
     Error refuse_joined_events(std::size_t token) const;
+
+    // ---- ranges.cc
+
+    Status add_ranges(JoinSides& sides, const RowConditions& conditions, RowJoin& join);  // if the conditions make any
+    // Takes the comparison of times out of the conditions.
+    Result<RowAsOf> take_as_of(JoinSides& sides, RowConditions& conditions, std::size_t token);
 
     // ---- subqueries.cc
 
@@ -235,6 +246,9 @@ class RowViewPlanner {
 
     Result<syntax::Window> whole_window(const syntax::Select& select, const Expr& call) const;
     Status plan_frame(const Expr& call, const syntax::Window& window, RowWindowCall& made) const;
+    // RANGE with a distance, after plan_frame().
+    Status plan_distances(RowScope& scope, const Expr& call, const syntax::Window& window, Mapping& map,
+                          RowWindowCall& made);
     // These two return the type of the result.
     Result<std::string> plan_window_aggregate(RowScope& scope, const Expr& call, bool is_ordered, Mapping& map,
                                               RowWindowCall& made);

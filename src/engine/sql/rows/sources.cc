@@ -1,6 +1,8 @@
 // One entry of FROM in a row view: a table, a view, a stream, a window or a subquery.
+#include "base/reason.h"
 #include "sql/detail/parsers.h"
 #include "sql/rows/planner.h"
+#include "types/type.h"
 
 #include <algorithm>
 #include <utility>
@@ -45,6 +47,42 @@ std::vector<std::uint32_t> RowViewPlanner::numbers_of(const record::Stream& sour
     return numbers;
 }
 
+Status RowViewPlanner::add_windows(RowRelation& rows, const ViewWindow& window, const std::string& name,
+                                   std::size_t token) {
+    using types::Type;
+    TRY(require_seventh(token, "a window over a table or a view"));
+    if (window.time_column.empty())
+        return refuse(
+            token, concat(name, " has no event time, so its window must name a column: TUMBLE(", quoted_if_needed(name),
+                          ", ts, 1h) or HOP(", quoted_if_needed(name), ", ts, 10m, 1h)"));
+    const RowColumn* const column = find_named(rows.columns, window.time_column, &RowColumn::name);
+    if (column == nullptr)
+        return with_reason(Reason::no_such_column, cursor_.error(token, "no such column: " + window.time_column),
+                           window.time_column);
+    const Type type = types::type_of(column_of_type({}, column->type));
+    if (type != Type::timestamp && type != Type::microseconds && type != Type::date && type != Type::text &&
+        type != Type::any)
+        return refuse(
+            token, concat("a window needs a time, and ", column->name, " is ", types::name_of(type),
+                          ": GROUP BY bucket(CAST(", quoted_if_needed(column->name), " AS TIMESTAMP), '1h') instead"));
+    plan_.steps[rows.step].used[column->source_column] = true;
+    const std::string id = quoted_name(column->id);
+    Mapping map = all_of(rows);
+    const TypedTerm time = TRY(bind(rows, {type == Type::timestamp ? id : concat("TRY_CAST(", id, " AS TIMESTAMP)")}));
+    RowStep step{.kind = RowStep::Kind::window, .window = window, .keys = {place(map, time)}};
+    add_map(rows, {}, std::move(map));
+    add_step(std::move(step), rows);
+    for (const char* bound : {"window_start", "window_end"}) {
+        for (RowColumn& own : rows.columns)
+            if (same_word(own.name, bound)) own.name.clear();  // of a view that has windows itself
+        rows.columns.push_back(new_column(bound, "TIMESTAMP"));
+    }
+    if (window.kind != WindowKind::hop) return {};
+    rows.columns[rows.columns.size() - 2].part = static_cast<int>(rows.key.size());
+    rows.key.emplace_back("window_start");
+    return {};
+}
+
 Result<RowRelation> RowViewPlanner::plan_source(const syntax::Table& table, std::string& name) {
     RowStep step{.kind = RowStep::Kind::source, .window = TRY(window_of(table, name))};
     // A key's scope was checked for these names.
@@ -53,12 +91,8 @@ Result<RowRelation> RowViewPlanner::plan_source(const syntax::Table& table, std:
         return error_at(cursor_.token(table.span.first).position, "there is no stream, table or view named " + name,
                         Errc::not_found);
     const record::Stream& source = *step.source;
+    const ViewWindow later_window = source.is_table() ? std::exchange(step.window, {}) : ViewWindow();
     const bool has_window = step.window.kind != WindowKind::none;
-    if (has_window && source.is_table()) {
-        return refuse(table.span.first,
-                      concat("the rows of ", name, " can change, and windows need a stream: read FROM ", name,
-                             ", and GROUP BY bucket(its time, '1h')"));
-    }
     if (view_.printed.empty()) TRY(check_time_column(source, step.window));  // later, the column may be renamed
     RowRelation rows{.step = plan_.steps.size(), .is_events = !source.is_table()};
     const TableShape shape = stream_shape(name, source.schema);
@@ -93,6 +127,7 @@ Result<RowRelation> RowViewPlanner::plan_source(const syntax::Table& table, std:
         rows.columns.push_back(new_column("window_end", "TIMESTAMP"));
     }
     plan_.steps.push_back(std::move(step));
+    if (later_window.kind != WindowKind::none) TRY(add_windows(rows, later_window, name, table.span.first));
     return rows;
 }
 

@@ -2,6 +2,7 @@
 #include "base/number_text.h"
 #include "sql/detail/view_aggregates.h"
 #include "sql/rows/planner.h"
+#include "types/type.h"
 
 #include <algorithm>
 #include <array>
@@ -27,6 +28,13 @@ std::optional<std::int64_t> row_count_of(const syntax::Expr& expr) {
     if (expr.bare().kind != syntax::Kind::number) return std::nullopt;
     const std::optional<std::int64_t> count = number_from<std::int64_t>(expr.bare().text);
     return count && *count <= INT32_MAX ? count : std::nullopt;
+}
+
+// A length of time gives its milliseconds.
+std::optional<double> frame_distance_of(const syntax::Expr& expr, bool may_be_number) {
+    if (expr.kind == syntax::Kind::number) return may_be_number ? number_from<double>(expr.text) : std::nullopt;
+    const std::optional<std::int64_t> ms = fixed_length_of(expr);
+    return ms && *ms >= 0 ? std::optional(static_cast<double>(*ms)) : std::nullopt;
 }
 
 // Returns a text that is equal for windows with the same partitions and order.
@@ -68,7 +76,7 @@ Result<syntax::Window> RowViewPlanner::whole_window(const syntax::Select& select
 Status RowViewPlanner::plan_frame(const Expr& call, const syntax::Window& window, RowWindowCall& made) const {
     if (window.unit.empty()) return {};
     Error other = refuse(call.token,
-                         "in a view, a frame is ROWS with whole numbers, or RANGE without a distance, and has no "
+                         "in a view, a frame is ROWS with whole numbers, or RANGE, and has no "
                          "EXCLUDE: use other frames when you query the view");
     made.has_peers = same_word(window.unit, "RANGE");
     if (same_word(window.unit, "GROUPS") || (!window.exclude.empty() && !same_word(window.exclude, "NO OTHERS")))
@@ -78,15 +86,45 @@ Status RowViewPlanner::plan_frame(const Expr& call, const syntax::Window& window
         const syntax::Window::Bound& bound = window.bounds[i];
         if (same_word(bound.words, "UNBOUNDED PRECEDING")) ends.at(i) = -unbounded_rows;
         if (same_word(bound.words, "UNBOUNDED FOLLOWING")) ends.at(i) = unbounded_rows;
-        if (bound.distance == nullptr) continue;
+        if (bound.distance == nullptr || made.has_peers) continue;
         const std::optional<std::int64_t> count = row_count_of(*bound.distance);
-        if (!count || made.has_peers) return other;
+        if (!count) return other;
         ends.at(i) = same_word(bound.words, "PRECEDING") ? -*count : *count;
     }
     if (ends[0] == unbounded_rows || ends[1] == -unbounded_rows)
         return cursor_.error(call.token, "a frame cannot begin at UNBOUNDED FOLLOWING or end at UNBOUNDED PRECEDING");
     made.first = ends[0];
     made.last = ends[1];
+    return {};
+}
+
+Status RowViewPlanner::plan_distances(RowScope& scope, const Expr& call, const syntax::Window& window, Mapping& map,
+                                      RowWindowCall& made) {
+    using types::Type;
+    if (!made.has_peers || std::ranges::none_of(window.bounds, &syntax::Window::Bound::distance)) return {};
+    TRY(require_seventh(call.token, "RANGE with a distance"));
+    if (window.order_by.size() != 1)
+        return cursor_.error(call.token, "RANGE with a distance needs ORDER BY with exactly one expression");
+    const Expr& sorted = *window.order_by[0].value;
+    TypedTerm value = TRY(term_of(scope, sorted));
+    const Type type = types::type_of(column_of_type({}, value.type));
+    if (type == Type::date || type == Type::microseconds || type == Type::decimal)
+        value = TRY(bind(scope.rows, {concat("CAST(", TRY(scope.write(sorted)).sql,
+                                             type == Type::decimal ? "\n AS REAL)" : "\n AS TIMESTAMP)")}));
+    else if (type != Type::integer && type != Type::real && type != Type::timestamp && type != Type::interval &&
+             value.type != some_number)
+        return refuse(sorted.span.first, "RANGE with a distance must sort by a number or a time: CAST this to one");
+    made.measured = place(map, value);
+    for (std::size_t i = 0; i < window.bounds.size(); ++i) {
+        const Expr* const written = window.bounds[i].distance;
+        if (written == nullptr) continue;
+        const std::optional<double> distance = frame_distance_of(written->bare(), type != Type::date);
+        if (!distance)
+            return refuse(written->span.first,
+                          "in a view, this distance is a number, or a fixed length such as INTERVAL '7 days' for a "
+                          "date or a time: use months and expressions when you query the view");
+        made.distances.at(i) = same_word(window.bounds[i].words, "PRECEDING") ? -*distance : *distance;
+    }
     return {};
 }
 
@@ -104,7 +142,7 @@ Result<std::string> RowViewPlanner::plan_window_aggregate(RowScope& scope, const
     const bool rereads = !known || kind == AggregateKind::approx_quantile || kind >= AggregateKind::percentile_cont;
     const bool has_one_frame =
         (made.has_peers && !is_ordered) || (made.first == -unbounded_rows && made.last == unbounded_rows);
-    if (rereads && !has_one_frame && made.last - made.first >= reread_frame_rows_max)
+    if (rereads && !has_one_frame && (made.measured || made.last - made.first >= reread_frame_rows_max))
         return refuse(call.token, concat("in a view, the frame of ", call.text,
                                          "() is the whole partition, or at most ", reread_frame_rows_max, " ROWS"));
     return plan_filtered_aggregate(scope, call, map, made.aggregate);
@@ -115,7 +153,10 @@ Result<std::string> RowViewPlanner::plan_window_call(RowScope& scope, const Expr
     if (call.ignores_nulls) return refuse(call.nulls_token, "use IGNORE NULLS when you query the view");
     const auto* known = std::ranges::find(row_window_functions, call.text, [](const auto& one) { return one.first; });
     made.function = known == row_window_functions.end() ? WindowFunction::aggregate : known->second;
-    if (made.function > WindowFunction::shifted) TRY(plan_frame(call, window, made));
+    if (made.function > WindowFunction::shifted) {
+        TRY(plan_frame(call, window, made));
+        TRY(plan_distances(scope, call, window, map, made));
+    }
     if (made.function == WindowFunction::aggregate)
         return plan_window_aggregate(scope, call, !window.order_by.empty(), map, made);
     const bool is_rank = made.function < WindowFunction::shifted, shifts = made.function == WindowFunction::shifted;
