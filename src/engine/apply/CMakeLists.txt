@@ -11,6 +11,7 @@ room(apply LEVEL 5
           flows/json_elements.cc flows/row_clock.cc flows/row_keys.cc flows/row_over.cc flows/row_rollup.cc flows/row_times.cc
           flows/replace.cc flows/replay.cc flows/step.cc flows/stored_events.cc flows/table.cc flows/view.cc
           flows/widen.cc widening.cc flows/gained_paths.cc flows/follow_source.cc schema_columns.cc
+          flows/migrate.cc migration.cc
           flows/limit_use.cc flows/revive.cc flows/view_columns.cc view_inputs.cc
   DECODERS checkpoint.cc group_store.cc object_store.cc
   USES types base record schemas obs os log dedup store sql stream

@@ -257,7 +257,8 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
     }
     auto create = TRY(stored_stream(define.name, define.statement));
     create.schema.registered = TRY(schemas_of_stream(find_in(objects_.snapshot()), old.id));
-    TRY(sql::check_change(TRY(stored_stream(old.name, old.statement)), create, format() >= Format::v4));
+    if (!define.migrates)
+        TRY(sql::check_change(TRY(stored_stream(old.name, old.statement)), create, format() >= Format::v4));
     const bool has_new_key = sql::has_new_dedup_key(old.schema, create.schema);
     if (has_new_key != (define.key != log::DefineStream::Key::same))
         return make_error(Errc::conflict, "only SET DEDUP KEY changes the key of ", old.name);
@@ -283,7 +284,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
     TRY(check_definition_bytes(define.statement.size(), old.statement.size()));
     const record::StreamPtr def = stream_of(define, create, old.created_at_ms);
     TRY(flush_logs());  // segment boundaries depend on the definition in force at append time
-    TRY(flows_->alter(stream, def, create, define.readers));
+    TRY(flows_->alter(stream, def, create, define.readers, define.migrates));
     TRY(add_partitions(stream, *def));
     stream.past_max_future_ms = std::max(stream.past_max_future_ms, old.schema.max_future_ms);
     const std::int64_t old_within_ms = old.schema.dedup_within_ms;
@@ -455,15 +456,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
         present.op->release_rows();
         present.changed = present.touched = true;
     }
-    // Pages by key (WHERE window_start = x AND user > y ORDER BY user LIMIT 100) must not read every row. The first
-    // term of GROUP BY leads: mostly the window.
-    std::vector<std::size_t> by_key;
-    for (std::size_t key = 0; key < create.keys.size(); key++) {
-        const auto shown = std::ranges::find(create.items, static_cast<int>(key), &sql::ViewItem::key);
-        if (shown != create.items.end()) by_key.push_back(static_cast<std::size_t>(shown - create.items.begin()));
-    }
-    exec_later(concat(rows_table_ddl(define.id, present.plan.columns, by_key), " ", late_table_ddl(define.id, true)));
-    if (!present.plan.row_per_group) exec_later(row_count_triggers(define.id));
+    exec_later(concat(Flows::view_rows_ddl(present, create), " ", late_table_ddl(define.id, true)));
     if (const sql::WindowKind window = create.window.kind; window != sql::WindowKind::tumble) {
         exec_later(concat("INSERT OR REPLACE INTO _view_windows VALUES (", define.id.packed(),
                           window == sql::WindowKind::hop       ? ", 'hop')"

@@ -2,6 +2,7 @@
 
 #include "apply/detail/state.h"
 #include "apply/flow_plan.h"
+#include "apply/migration.h"
 #include "apply/plain_view.h"
 #include "apply/tables.h"
 #include "apply/widening.h"
@@ -159,12 +160,13 @@ bool reads_renamed_column(const Definitions& present, const std::string& query, 
 }
 
 Result<std::vector<log::Restated>> restated_readers(const Definitions& present, const record::Stream& from,
-                                                    const record::StreamPtr& to) {
+                                                    const record::StreamPtr& to, bool migrates) {
     std::vector<log::Restated> readers;
+    if (migrates) readers = TRY(migrated_flows(present, from, to));
     const auto widen = [&present](const ViewDefinition& flow, const sql::FindStream& after) {
         return widened_statement(present, flow, after);
     };
-    for (WidenedFlow& widened : TRY(widened_flows(present, from, to, widen))) {
+    for (WidenedFlow& widened : migrates ? std::vector<WidenedFlow>() : TRY(widened_flows(present, from, to, widen))) {
         const record::StreamPtr own = present.stream(widened.flow->name);
         const std::uint64_t version = own == nullptr ? crc32c(0, widened.flow->statement) : own->version;
         readers.push_back({widened.flow->id, widened.flow->name, version, std::move(widened.statement)});
@@ -180,7 +182,9 @@ Result<std::vector<log::Restated>> restated_readers(const Definitions& present, 
     };
     for (const auto& named : present.views) {
         const ViewDefinition& flow = *named.value;
-        if (flow.id == from.id || std::ranges::count(flow.sources, from.id) == 0) continue;
+        if (flow.id == from.id || std::ranges::count(flow.sources, from.id) == 0 ||
+            std::ranges::count(readers, flow.id, &log::Restated::flow) > 0)
+            continue;
         const record::StreamPtr own = present.stream(flow.name);
         add({flow.id, flow.name, own == nullptr ? crc32c(0, flow.statement) : own->version, {}}, flow.statement,
             restater.statement_of(flow));

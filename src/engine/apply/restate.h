@@ -14,10 +14,10 @@
 namespace weir::apply {
 
 // Returns the readers of `from` whose text changes if it gets the definition `to`. Their own columns keep their names.
-// After a wider type, they are those of widened_flows(). Errors: conflict, which names all that cannot follow;
-// building; too_large.
+// They include those of widened_flows(), or of migrated_flows() if it `migrates`. Errors: conflict, which names all
+// that cannot follow; building; too_large.
 Result<std::vector<log::Restated>> restated_readers(const Definitions& present, const record::Stream& from,
-                                                    const record::StreamPtr& to);
+                                                    const record::StreamPtr& to, bool migrates = false);
 
 // Finds the tables of a query. Plain views, system tables and the tables of other shards stay unknown. `shape` holds
 // the last one that was found. Both arguments outlive the result.

@@ -98,6 +98,10 @@ class AlterParser {
             alter_.masks = cursor_.accept({"NONE"}) ? std::vector<record::Mask>() : TRY(parse_masks(cursor_));
             return {};
         }
+        if (alter_.is_table && TRY(cursor_.accept_once({"FOLLOW", "MIGRATIONS"}))) {
+            alter_.follows_migrations = TRY(parse_on_or_off(cursor_));
+            return {};
+        }
         if (cursor_.accept({"ZONE", "VERSION"})) {
             alter_.zone_table = record::TimeRule::newest_table();
             if (cursor_.accept({"LATEST"})) return {};
@@ -329,6 +333,8 @@ Status settle_uuid(record::Column& column, const record::Column* before, Format 
 Status check_format_6_parts(const record::Column& column, Format in_force) {
     if (!column.further_paths.empty()) TRY(require_format(in_force, Format::v6, "a column with several paths"));
     if (column.source == record::ColumnSource::match) TRY(require_format(in_force, Format::v6, "MATCH"));
+    if (column.source == record::ColumnSource::key && !column.header.empty())
+        TRY(require_format(in_force, Format::v6, "FROM KEY with a path"));
     return column.default_keeps_null ? require_format(in_force, Format::v6, "IF ABSENT") : Status();
 }
 
@@ -365,6 +371,7 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
         TRY(require_format(in_force, Format::v6, "a DATE or two columns as the EVENT TIME"));
     if (statement.query && !statement.query->event_time.sql.empty())
         TRY(require_format(in_force, Format::v6, "EVENT TIME behind a SELECT"));
+    if (statement.follows_migrations) TRY(require_format(in_force, Format::v6, "FOLLOW MIGRATIONS"));
     number_columns(statement.schema, present, statement.is_table);
     if (present != nullptr) TRY(keep_gained_paths(statement.schema, *present));
     statement.schema.revision = present != nullptr ? present->revision : 0;
@@ -409,6 +416,7 @@ Status settle_stream(AlterStream& statement, Format in_force) {
         TRY(require_format(in_force, Format::v6, "the topic config explicit.defaults"));
     statement.keeps_numbers = in_force >= Format::v5;
     if (statement.is_table) TRY(require_format(in_force, Format::v5, "ALTER TABLE"));
+    if (statement.follows_migrations) TRY(require_format(in_force, Format::v6, "FOLLOW MIGRATIONS"));
     if (statement.compacts) TRY(require_format(in_force, Format::v4, "COMPACT"));
     if (statement.masks) TRY(require_format(in_force, Format::v4, "MASK"));
     if (statement.dedup_key) TRY(require_format(in_force, Format::v5, "SET DEDUP KEY"));
@@ -465,15 +473,20 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
     stream.written_check_places.clear();
     stream.default_places.assign(columns_before, {});
     const record::Schema before = changes_columns || statement.dedup_key ? schema : record::Schema();
+    const bool has_new_key = statement.migration && !statement.migration->key.empty();
+    if (has_new_key) remove_primary_key(stream);
     for (const auto& change : statement.changes)
-        TRY(change_column(stream, change));
+        TRY(change_column(stream, change, statement.migration.has_value()));
     for (const auto& added : statement.columns)
         TRY(add(stream, added));
+    if (has_new_key) TRY(set_primary_key(stream, statement.migration->key));
+    if (statement.follows_migrations) stream.follows_migrations = statement.follows_migrations;
     if (changes_columns && !statement.keeps_numbers) number_columns(schema, nullptr, stream.is_table);
     const auto stays = [](const record::Column& a, const record::Column& b) {
         return a.name == b.name && reads_alike(a, b) && !gains_paths(a, b);
     };
-    if (std::ranges::mismatch(before.columns, schema.columns, stays).in1 != before.columns.end()) ++schema.revision;
+    if (std::ranges::mismatch(before.columns, schema.columns, stays).in1 != before.columns.end() || has_new_key)
+        ++schema.revision;
     TRY(extend_masks(schema));
     if (statement.masks) TRY(set_masks(stream, *statement.masks));
     TRY(check_masks(stream));

@@ -104,9 +104,9 @@ bool holds_all_values(const record::Column& from, const record::Column& to) {
 }
 
 // Returns why a table cannot have the change. Empty: it can.
-std::string table_change_fault(const record::Column& column, const AlterStream::ColumnChange& change) {
+std::string table_change_fault(const record::Column& column, const AlterStream::ColumnChange& change, bool migrates) {
     if (column.name == deleted_column) return "_deleted marks a row's deletion, and cannot be changed";
-    if (change.kind == ChangeKind::type && !holds_all_values(column, change.to.column))
+    if (change.kind == ChangeKind::type && !migrates && !holds_all_values(column, change.to.column))
         return concat("column ", column.name, " is ", column.declared_type(),
                       ", and a table's column can only become TEXT, REAL for INTEGER, or a DECIMAL with more digits "
                       "and the same scale. For another type, add a column and send the rows again");
@@ -307,7 +307,38 @@ Result<AlterStream::ColumnChange> parse_column_change(Cursor& cursor) {
     return change;
 }
 
-Status change_column(CreateStream& stream, const AlterStream::ColumnChange& change) {
+void remove_primary_key(CreateStream& table) {
+    for (const int key : std::exchange(table.primary_key, {})) {
+        record::Column& column = table.schema.columns[static_cast<std::size_t>(key)];
+        column.not_null = column.keeps_places = false;
+    }
+}
+
+Status set_primary_key(CreateStream& table, const std::vector<std::string>& names) {
+    for (const std::string& name : names) {
+        const int index = table.schema.column(name);
+        if (index < 0)
+            return with_reason(Reason::no_such_column, error_at(-1, table.name + " has no column " + name), name);
+        table.primary_key.push_back(index);
+        record::Column& column = table.schema.columns[static_cast<std::size_t>(index)];
+        column.not_null = column.keeps_places = true;
+    }
+    return {};
+}
+
+bool has_new_primary_key(const record::Stream& from, const record::Stream& to) {
+    return !std::ranges::equal(from.primary_key, to.primary_key, [&](int a, int b) {
+        const record::Column& old = from.schema.columns[static_cast<std::size_t>(a)];
+        const record::Column& now = to.schema.columns[static_cast<std::size_t>(b)];
+        return old.number == now.number && old.stored_type() == now.stored_type();
+    });
+}
+
+std::string follow_migrations_text(bool follows) {
+    return follows ? " FOLLOW MIGRATIONS ON" : " FOLLOW MIGRATIONS OFF";
+}
+
+Status change_column(CreateStream& stream, const AlterStream::ColumnChange& change, bool migrates) {
     record::Schema& schema = stream.schema;
     const int index = schema.column(change.name);
     if (index < 0 && change.if_exists) return {};
@@ -318,7 +349,7 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
     record::Column& column = schema.columns[c];
     const record::Column before = column;
     const record::Column& to = change.to.column;
-    if (const std::string why = stream.is_table ? table_change_fault(column, change) : ""; !why.empty())
+    if (const std::string why = stream.is_table ? table_change_fault(column, change, migrates) : ""; !why.empty())
         return error_at(change.to.position, why, Errc::conflict);
     switch (change.kind) {
         case ChangeKind::type:

@@ -51,4 +51,10 @@ bool has_earlier_defaults(const record::Schema& schema);
 // must refuse the same changes, so this must never change.
 bool may_read_before_format_5(const Statement& flow, std::string_view statement, std::string_view column);
 
+// For a migration that changes the key. Between these two calls, the key's columns can change as any others.
+void remove_primary_key(CreateStream& table);
+Status set_primary_key(CreateStream& table, const std::vector<std::string>& names);
+bool has_new_primary_key(const record::Stream& from, const record::Stream& to);
+std::string follow_migrations_text(bool follows);  // the clause, with a space in front
+
 }  // namespace weir::sql

@@ -1,5 +1,6 @@
 #include "record/time.h"
 #include "record/time_rule.h"
+#include "sql/alter_columns.h"
 #include "sql/column_paths.h"
 #include "sql/detail/parsers.h"
 #include "sql/detail/view_aggregates.h"
@@ -154,6 +155,7 @@ std::string canonical(const CreateStream& statement) {
     if (!schema.topic_configs.empty()) out += ")";
     out += masks_text(schema.masks);
     if (schema.lenient) out += " LENIENT";
+    if (statement.follows_migrations) out += follow_migrations_text(*statement.follows_migrations);
     if (schema.revision > 0) out += concat(" REVISION ", schema.revision);
     if (schema.last_number > std::ranges::max(schema.columns, {}, &record::Column::number).number)
         out += concat(" LAST NUMBER ", schema.last_number);

@@ -261,6 +261,8 @@ class StreamComparison {
         if (!stored_.query && stored_indexes(after.dedup_key) == before.dedup_key &&
             after.dedup_within_ms != before.dedup_within_ms)
             clauses.push_back("SET DEDUP WITHIN " + record::format_duration(after.dedup_within_ms));
+        if (wanted_.follows_migrations && wanted_.follows_migrations != stored_.follows_migrations)
+            clauses.push_back("SET" + follow_migrations_text(*wanted_.follows_migrations));
         std::string loss = loss_text(stored_, wanted_);
         if (loss.empty() && after.needs_keys() && !before.needs_keys())
             loss = "compaction would remove all events but the last of each key";

@@ -48,6 +48,8 @@ struct CreateStream {
     std::int32_t shard = -1;  // -1: not said
     std::string shard_of = {};
     bool states_retain = false;  // the parsed text has RETAIN or 'retention.ms' behind its list of columns
+    // FOLLOW MIGRATIONS: a source may alter this table. If it is not said, only the source that has created it may.
+    std::optional<bool> follows_migrations = {};
 };
 
 // The stream that a stored definition makes, without its id, version and time.
@@ -305,6 +307,13 @@ struct AlterStream {
         bool from_now = false;  // the ids of stored events are not read
     };
     std::optional<DedupKey> dedup_key = {};
+    std::optional<bool> follows_migrations = {};
+    // A source sets this for its mirror, whose columns can then get any type (apply/migration.h).
+    struct Migration {
+        std::vector<std::string> key = {};  // the new PRIMARY KEY; empty: it stays
+        bool is_dry_run = false;
+    };
+    std::optional<Migration> migration = {};
 };
 
 struct Insert {
@@ -331,7 +340,7 @@ struct DeleteRows {
 
 // CREATE, DROP, PAUSE or RESUME of a sink or a source; ALTER, to verify it or for a sink's dead letters.
 struct ChangeConnector {
-    enum class Verb : std::uint8_t { create, drop, pause, resume, resend, discard, verify } verb = Verb::create;
+    enum class Verb : std::uint8_t { create, drop, pause, resume, resend, discard, verify, alter } verb = Verb::create;
     bool is_source = false;
     bool is_optional = false;  // IF EXISTS, IF NOT EXISTS
     std::string name;
@@ -352,8 +361,11 @@ struct ChangeConnector {
     std::string prefix;
     std::int32_t shard = -1;  // as in CreateStream
     std::string shard_of;
-    std::string publication;          // empty: the source has its own
-    bool continues_on_error = false;  // ON ERROR CONTINUE
+    std::string publication;                   // empty: the source has its own
+    bool continues_on_error = false;           // ON ERROR CONTINUE
+    std::optional<bool> copies_replaced = {};  // ON REPLACE COPY or STOP
+    // ALTER SOURCE removes these from its two lists, and then adds `tables` and `excepted`.
+    std::vector<std::string> dropped_tables = {}, dropped_exceptions = {};
 };
 
 // CREATE, DROP or SILENCE of an alert, or TEST of a connection for alerts.

@@ -575,7 +575,7 @@ Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
 
 // The stream by another definition. Errors: conflict, also where another statement changed it first; invalid_argument.
 Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent,
-                                       bool ids_from_now) {
+                                       bool ids_from_now, const sql::AlterStream::Migration* migration) {
     // Without such a column SQLite reads these as something else, and so do the views and CHECKs that are there.
     constexpr std::array<std::string_view, 5> known = {"true", "false", "rowid", "oid", "_rowid_"};
     for (const record::Column& column : next.schema.columns) {
@@ -597,9 +597,12 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
         later.statement = statement;
         later = sql::stream_of(TRY(stream_of(later)), statement);
         later.id = stream.id;
-        define.readers =
-            TRY(apply::restated_readers(*present, stream, std::make_shared<record::Stream>(std::move(later))));
+        define.migrates = migration != nullptr;
+        define.readers = TRY(apply::restated_readers(
+            *present, stream, std::make_shared<record::Stream>(std::move(later)), define.migrates));
     }
+    if (define.migrates) TRY(require_format(snapshot()->format, Format::v6, "following this migration"));
+    if (migration != nullptr && migration->is_dry_run) return Changed{false, stream.id, shard_->visible()};
     return change(define, stream.id);
 }
 
@@ -613,7 +616,9 @@ Result<Changed> LocalCatalog::replace(const record::Stream& stream, const sql::C
         return make_error(Errc::conflict, "OR REPLACE never removes events, but ", loss,
                           ". If that is intended, use ALTER STREAM ", stream.name, " SET ...");
     TRY(check_checks(statement));
-    return redefine(stream, statement, statement.sent);
+    sql::CreateStream next = statement;
+    if (!next.follows_migrations) next.follows_migrations = present.follows_migrations;
+    return redefine(stream, std::move(next), statement.sent);
 }
 
 Result<Changed> LocalCatalog::rename(const record::Stream& stream, const sql::AlterStream& statement) {
@@ -665,7 +670,8 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
     unrevised.schema.revision = stream->schema.revision;
     if (sql::definition(std::move(unrevised)) == definition_of(stream->statement))
         return Changed{false, stream->id, shard_->visible()};
-    return redefine(*stream, std::move(next), as_written.sent, as_written.dedup_key && as_written.dedup_key->from_now);
+    return redefine(*stream, std::move(next), as_written.sent, as_written.dedup_key && as_written.dedup_key->from_now,
+                    as_written.migration ? &*as_written.migration : nullptr);
 }
 
 Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {

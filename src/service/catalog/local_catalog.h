@@ -69,7 +69,7 @@ class LocalCatalog final : public Catalog {
                            const std::string& mark = {});
     Result<Changed> replace(const record::Stream& stream, const sql::CreateStream& statement);
     Result<Changed> redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent,
-                             bool ids_from_now = false);
+                             bool ids_from_now = false, const sql::AlterStream::Migration* migration = nullptr);
     Result<Changed> rename(const record::Stream& stream, const sql::AlterStream& statement);
     Result<Changed> rename(const CatalogSnapshot& present, const ViewDefinition& view, sql::CreateView next,
                            const sql::Sent& sent);

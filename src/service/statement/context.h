@@ -44,8 +44,9 @@ struct ConnectorCopies {
 struct Declared {
     std::string statement;                         // its CREATE
     std::vector<std::string> created_tables = {};  // by a source, which also keeps their columns current
-    // Says whether another CREATE of a sink or source defines the same, wherever it starts. An alert has none.
-    std::function<bool(const sql::ChangeConnector&)> is_same = {};
+    // Returns the ALTER that makes a sink or source as another CREATE defines it, wherever that starts: "" if it needs
+    // none, and nothing if none can. An alert has no such function.
+    std::function<std::optional<std::string>(const sql::ChangeConnector&)> alteration = {};
 };
 
 struct Context {

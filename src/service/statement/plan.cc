@@ -344,7 +344,8 @@ class Planner {
         if (connector == nullptr)
             return make_error(Errc::conflict, "the server has a ", stored->second->kind(),
                               " of this name: choose another name, or drop that first");
-        if (stored->second->declared.is_same(*connector)) return std::vector<Proposal>();
+        if (std::optional<std::string> alter = stored->second->declared.alteration(*connector))
+            return alter->empty() ? std::vector<Proposal>() : std::vector<Proposal>{{"alter", std::move(*alter)}};
         return make_error(Errc::conflict, "a ", object.kind(),
                           " cannot be changed, because it would lose its position. Give the new one another name, or "
                           "drop the old one first. The server has: ",

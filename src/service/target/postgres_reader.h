@@ -37,6 +37,7 @@ struct ListedTable {
     std::string published;    // its entry in the publication; empty: not all of its changes are published
     std::string publication_fault;
     std::int64_t rows = 0, bytes = 0;  // estimates
+    std::string column_list = {};      // of the publication: numbers, as in {1,3}; empty: it has all columns
 
     std::string target() const { return table_target(schema, name); }
     bool matches(const TablePattern& pattern) const;
@@ -62,6 +63,8 @@ struct PostgresTable {
     // The system's identifier and the database's OID, after connect_replication(). The table's OID and the numbers of
     // its columns have a meaning only there.
     std::string database;
+    bool has_column_list = false;               // in its publication. `columns` has only those
+    std::vector<std::string> compared_as_text;  // the columns that are citext or enums
 };
 
 struct PostgresSlot {
@@ -133,6 +136,7 @@ class PostgresReader {
     Result<std::uint64_t> wal_mark();
     // Returns the open transactions that have written or altered the table, for have_ended(); empty: there are none.
     Result<std::string> writers_of(const PostgresTable& table);
+    Result<std::string> open_transactions();  // the same, of all tables
     Result<bool> have_ended(const std::string& writers);
     // Holds the table's lock only while it reads. Also overloaded: the table has another version by now.
     Result<PostgresPiece> read_piece(const PostgresTable& table, const PieceRequest& request);
@@ -175,7 +179,8 @@ class PostgresReader {
     Result<std::unique_ptr<PostgresClient>> connect(bool replicates) const;
     Error statement_error(Error failure);
     Result<Texts> try_script(const std::string& statements);
-    Status describe_in_snapshot(PostgresTable& table);
+    Status describe_in_snapshot(PostgresTable& table, const std::string& column_list);
+    Result<std::string> lacks_replicated_key(const std::string& table);
     Result<Texts> harmed_tables();
     Status lock_version(const PostgresTable& table);
     Status check_files(const PostgresTable& table);

@@ -59,30 +59,33 @@ concat_ws(' ', c.xmin, c.relfilenode, c.relnamespace::regnamespace, has_table_pr
 // The tables of the publication $3. pg_publication_tables would wait for their locks.
 constexpr const char* with_members = R"sql(
 WITH pub AS (SELECT * FROM pg_publication WHERE pubname = $3),
-members(id, entry, is_partial) AS (
-  SELECT prrelid, r.oid, coalesce(to_jsonb(r) ->> 'prqual', to_jsonb(r) ->> 'prattrs') IS NOT NULL
+members(id, entry, is_partial, column_list) AS (
+  SELECT prrelid, r.oid, to_jsonb(r) ->> 'prqual' IS NOT NULL, translate(to_jsonb(r) ->> 'prattrs', '[]" ', '{}')
   FROM pg_publication_rel r JOIN pub ON prpubid = pub.oid UNION ALL
-  SELECT c.oid, pub.oid, false FROM pub, pg_class c WHERE puballtables AND relkind IN ('r', 'p') )sql";
+  SELECT c.oid, pub.oid, false, NULL FROM pub, pg_class c WHERE puballtables AND relkind IN ('r', 'p') )sql";
 constexpr const char* members_by_schema = R"sql(UNION ALL
-  SELECT c.oid, n.oid, false FROM pub JOIN pg_publication_namespace n ON pnpubid = pub.oid
+  SELECT c.oid, n.oid, false, NULL FROM pub JOIN pg_publication_namespace n ON pnpubid = pub.oid
   JOIN pg_class c ON relnamespace = pnnspid AND relkind IN ('r', 'p'))sql";
 constexpr const char* listed_columns = R"sql(,
   c.oid, nspname, relname, pg_table_is_visible(c.oid), relkind IN ('r', 'p') AND NOT relispartition,
   CASE WHEN pubinsert AND pubupdate AND pubdelete AND pubtruncate THEN entry END,
-  CASE WHEN is_partial THEN 'has a row filter or a column list for it'
+  CASE WHEN is_partial THEN 'has a row filter for it'
        WHEN entry IS NOT NULL AND relkind = 'p' AND NOT pubviaroot THEN 'needs publish_via_partition_root for it'
        WHEN relispartition AND pubviaroot AND EXISTS (
          SELECT FROM pg_partition_ancestors(c.oid) JOIN members ON members.id = relid WHERE relid <> c.oid)
        THEN 'has its changes only as those of its partitioned table' END,
-  greatest(reltuples, 0)::bigint, relpages::bigint * current_setting('block_size')::bigint
+  greatest(reltuples, 0)::bigint, relpages::bigint * current_setting('block_size')::bigint, column_list
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pub ON true
-LEFT JOIN (SELECT id, min(entry::bigint) AS entry, bool_or(is_partial) AS is_partial FROM members GROUP BY id) m ON m.id = c.oid
+LEFT JOIN (SELECT id, min(entry::bigint) AS entry, bool_or(is_partial) AS is_partial, min(column_list) AS column_list
+           FROM members GROUP BY id) m ON m.id = c.oid
 WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND (relname = ANY ($1::name[]) OR nspname = ANY ($2::name[]))
 ORDER BY nspname, relname)sql";
 
 constexpr const char* select_table = R"sql(,
   relkind, relreplident, relpersistence, relfilenode,
-  has_table_privilege(c.oid, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE') AND NOT row_security_active(c.oid),
+  CASE $2 WHEN '' THEN has_table_privilege(c.oid, 'SELECT') ELSE (
+    SELECT bool_and(has_column_privilege(c.oid, number, 'SELECT')) FROM unnest(nullif($2, '')::int2[]) number) END
+    AND has_schema_privilege(relnamespace, 'USAGE') AND NOT row_security_active(c.oid),
   pg_has_role(relowner, 'USAGE'), (SELECT count(*) FROM pg_attribute WHERE attrelid = c.oid AND attisdropped)
 FROM pg_class c WHERE oid = $1)sql";
 
@@ -131,7 +134,10 @@ SELECT attname, atttypid, atttypmod, attnum, attgenerated <> '', (
     SELECT atttypid UNION SELECT CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END FROM types JOIN pg_type ON oid = id)
   SELECT (a.xmin::text::bigint + coalesce(sum(e.xmin::text::bigint), 0)) % 4294967296
   FROM types JOIN pg_enum e ON enumtypid = id),
-  EXISTS (SELECT FROM leaves JOIN pg_attribute m ON m.attrelid = leaves.oid WHERE m.attname = a.attname AND m.atthasmissing)
+  EXISTS (SELECT FROM leaves JOIN pg_attribute m ON m.attrelid = leaves.oid WHERE m.attname = a.attname AND m.atthasmissing),
+  $3 = '' OR attnum = ANY (nullif($3, '')::int2[]), (
+  WITH RECURSIVE types(id) AS (SELECT atttypid UNION SELECT typbasetype FROM types JOIN pg_type ON oid = id)
+  SELECT bool_or(typtype = 'e' OR typname = 'citext') FROM types JOIN pg_type ON oid = id)
 FROM pg_attribute a WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum)sql";
 
 // The type below domains; of an array, "_" and that of its elements. An array of boxes has no commas, and stays text.
@@ -152,11 +158,15 @@ WHERE locktype = 'transactionid' AND mode = 'ExclusiveLock' AND virtualtransacti
   WHERE mode NOT IN ('AccessShareLock', 'RowShareLock', 'ShareUpdateExclusiveLock')
     AND database = (SELECT oid FROM pg_database WHERE datname = current_database())))sql";
 
-std::string lacks_replicated_key(const std::string& table) {
-    return table +
-           " has no key that PostgreSQL replicates, so publishing it would make its UPDATEs fail. Add a primary key "
-           "that is not DEFERRABLE, or set its REPLICA IDENTITY to an index or to FULL";
-}
+// An index that the table $1 could use as its REPLICA IDENTITY. The name is compared as text, because looking it up
+// would need a right on its schema.
+constexpr const char* select_identity_index = R"sql(
+SELECT quote_ident(i.relname) FROM pg_index JOIN pg_class i ON i.oid = indexrelid JOIN pg_class c ON c.oid = indrelid
+JOIN pg_namespace n ON n.oid = c.relnamespace
+WHERE $1 IN (c.oid::regclass::text, concat('"', replace(nspname, '"', '""'), '"."', replace(c.relname, '"', '""'), '"'))
+  AND indisunique AND indimmediate AND indisvalid AND indpred IS NULL AND indexprs IS NULL AND NOT EXISTS (
+    SELECT FROM pg_attribute WHERE attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1]) AND NOT attnotnull)
+ORDER BY indnkeyatts, 1 LIMIT 1)sql";
 
 std::string name_array(const std::vector<TablePattern>& patterns, bool of_schemas) {
     std::string text;
@@ -187,11 +197,11 @@ Result<std::vector<ListedTable>> PostgresReader::list(const std::vector<TablePat
                                              ") SELECT ", table_version_sql, listed_columns),
                                       {name_array(patterns, false), name_array(patterns, true), publication_}));
     std::vector<ListedTable> tables;
-    for (std::size_t at = 0; at + 10 <= cells.size(); at += 10) {
+    for (std::size_t at = 0; at + 11 <= cells.size(); at += 11) {
         const std::string* const row = &cells[at];
         tables.push_back({leading_number<std::uint32_t>(row[1]), row[2], row[3], row[4] == "t", row[5] == "t", row[0],
                           row[6], row[7].empty() ? "" : concat("publication ", publication_, ' ', row[7]),
-                          leading_number<std::int64_t>(row[8]), leading_number<std::int64_t>(row[9])});
+                          leading_number<std::int64_t>(row[8]), leading_number<std::int64_t>(row[9]), row[10]});
     }
     return tables;
 }
@@ -203,18 +213,20 @@ Result<PostgresTable> PostgresReader::describe(const ListedTable& listed) {
     table.database = database_;
     table.name = in_sql_quotes(listed.schema, '"') + '.' + in_sql_quotes(listed.name, '"');
     TRY(sql_->execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
-    if (const Status described = describe_in_snapshot(table); !described) return statement_error(described.error());
+    if (const Status described = describe_in_snapshot(table, listed.column_list); !described)
+        return statement_error(described.error());
     TRY(sql_->execute("ROLLBACK"));
     if (table.fault.empty()) table.fault = listed.publication_fault;
     return table;
 }
 
-Status PostgresReader::describe_in_snapshot(PostgresTable& table) {
+Status PostgresReader::describe_in_snapshot(PostgresTable& table, const std::string& column_list) {
     const std::string id = std::to_string(table.id);
-    const Texts found = TRY(sql_->run(concat("SELECT ", table_version_sql, select_table), {id}));
+    const Texts found = TRY(sql_->run(concat("SELECT ", table_version_sql, select_table), {id, column_list}));
     if (found.empty()) return make_error(Errc::not_found, "PostgreSQL has no table ", table.name);
     const std::string& identity = found[2];
     table.version = found[0];
+    table.has_column_list = !column_list.empty();
     table.is_partitioned = found[1] == "p";
     table.file = leading_number<std::uint32_t>(found[4]);
     table.may_read = found[5] == "t";
@@ -225,12 +237,17 @@ Status PostgresReader::describe_in_snapshot(PostgresTable& table) {
                              found[3] == "u" ? "unlogged" : "not an ordinary table");
         return {};
     }
-    const Texts cells = TRY(sql_->run(concat(with_leaves, select_source_columns), {id, identity}));
+    const Texts cells = TRY(sql_->run(concat(with_leaves, select_source_columns), {id, identity, column_list}));
     std::map<int, std::size_t> key;  // by place
-    for (std::size_t at = 0; at + 8 <= cells.size(); at += 8) {
+    for (std::size_t at = 0; at + 10 <= cells.size(); at += 10) {
         const std::string* const row = &cells[at];
         const auto type_id = leading_number<std::uint32_t>(row[1]);
         const bool is_generated = row[4] == "t", is_key = !row[5].empty();
+        if (row[8] != "t" && (is_key || identity == "f"))
+            table.fault = concat("the publication's column list for ", table.name, " lacks ", row[0],
+                                 ", which is part of its REPLICA IDENTITY, so its UPDATEs fail. Add that column");
+        if (row[8] != "t") continue;
+        if (row[9] == "t" && !is_generated) table.compared_as_text.push_back(row[0]);
         if (is_generated && is_key)
             table.fault = concat("PostgreSQL does not replicate the generated key column ", row[0],
                                  ": choose another key with REPLICA IDENTITY USING INDEX");
@@ -251,7 +268,7 @@ Status PostgresReader::describe_in_snapshot(PostgresTable& table) {
     const Texts harmed =
         TRY(sql_->run(concat(with_leaves, "SELECT l.oid::regclass, attname FROM leaves l", where_harmed), {id}));
     if (!unsafe.empty() || (!harmed.empty() && harmed[1].empty()))
-        table.fault = lacks_replicated_key(unsafe.empty() ? harmed[0] : unsafe[0]);
+        table.fault = TRY(lacks_replicated_key(unsafe.empty() ? harmed[0] : unsafe[0]));
     else if (!harmed.empty())
         table.fault = concat(harmed[0], " has REPLICA IDENTITY FULL and the virtual column ", harmed[1],
                              ", so publishing it would make its UPDATEs fail. Set its REPLICA IDENTITY to a key");
@@ -265,6 +282,14 @@ Status PostgresReader::describe_in_snapshot(PostgresTable& table) {
     table.partition_files =
         TRY(sql_->run(concat(with_leaves, "SELECT array_agg(relfilenode ORDER BY oid) FROM leaves"), {id}))[0];
     return {};
+}
+
+Result<std::string> PostgresReader::lacks_replicated_key(const std::string& table) {
+    const Texts index = TRY(sql_->run(select_identity_index, {table}));
+    return concat(table, " has no key that PostgreSQL replicates, so publishing it would make its UPDATEs fail. ",
+                  index.empty()
+                      ? "Add a primary key that is not DEFERRABLE, or set its REPLICA IDENTITY to an index or to FULL"
+                      : concat("Run there: ALTER TABLE ", table, " REPLICA IDENTITY USING INDEX ", index[0]));
 }
 
 Result<bool> PostgresReader::was_attached_empty(const PostgresTable& table, const std::string& partition) {
@@ -347,11 +372,21 @@ Result<std::string> PostgresReader::writers_of(const PostgresTable& table) {
     return TRY(sql_->run(concat(with_leaves, select_writers), {std::to_string(table.id)}))[0];
 }
 
+Result<std::string> PostgresReader::open_transactions() {
+    return TRY(
+        sql_->run("SELECT string_agg(transactionid::text, ',') FROM pg_locks WHERE locktype = 'transactionid' AND "
+                  "mode = 'ExclusiveLock' AND granted"))[0];
+}
+
 // The lock comes first, because an earlier snapshot would see a rewritten table as empty.
 Status PostgresReader::lock_version(const PostgresTable& table) {
-    const Texts version = TRY(sql_->run_script(
-        concat("BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; LOCK ", table.is_partitioned ? "" : "ONLY ", table.name,
-               " IN ACCESS SHARE MODE; SELECT ", table_version_sql, " FROM pg_class c WHERE oid = ", table.id)));
+    const std::string name = concat(table.is_partitioned ? "" : "ONLY ", table.name);
+    // LOCK needs the right to read all columns.
+    const std::string lock = table.has_column_list ? concat("SELECT FROM ", name, " LIMIT 0")
+                                                   : concat("LOCK ", name, " IN ACCESS SHARE MODE");
+    const Texts version =
+        TRY(sql_->run_script(concat("BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; ", lock, "; SELECT ",
+                                    table_version_sql, " FROM pg_class c WHERE oid = ", table.id)));
     if (version.empty() || version[0] != table.version) return Error{Errc::conflict, table.name + " is being altered"};
     return {};
 }

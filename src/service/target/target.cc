@@ -27,11 +27,12 @@ System system_of(Kind kind, FileFormat format, bool replaces_files = false) {
                      .reads_columns = true,
                      .widens_decimals = true,
                      .widens_integers = true,
+                     .retypes_keyed = true,
                      .reads_events = false,
                      .rows_max = 50'000,
                      .bytes_max = 16 << 20}};
         case Kind::mongodb:
-            return {mongo_target, test_mongo, {.stores_position = true, .reads_columns = true}};
+            return {mongo_target, test_mongo, {.stores_position = true, .reads_columns = true, .retypes_keyed = true}};
         case Kind::redis:  // a script holds up all other clients
             return {redis_target, test_redis, {.stores_position = true, .rows_max = 1'000, .bytes_max = 1 << 20}};
         case Kind::webhook:

@@ -47,8 +47,10 @@ struct Column {
     // Of a column of a stream or a table: its record::Column::number, and what it is called now if that is not `name`.
     std::uint32_t number = 0;
     std::string new_name = {};
-    bool is_widened = false;  // the sink has written it with a narrower type, and nobody has used RESUME since
+    bool is_widened =
+        false;  // the sink has written it with another type that may not fit, and nobody has used RESUME since
     std::vector<record::ColumnPath> further_paths = {};  // as in record::Column
+    std::string new_type = {};  // of keyed rows: its declared type, if the sink has written it with another one
 };
 
 struct Relation {
@@ -131,6 +133,7 @@ struct Traits {
     bool notes_keys = false;       // sweep() knows only the keys that this run has written or recalled
     bool reads_columns = false;
     bool widens_decimals = false, widens_integers = false;  // begin() follows Column::is_widened, or fails
+    bool retypes_keyed = false;                             // and Column::new_type
     bool reads_events = true;                               // Row::json, value and headers of events
     std::size_t rows_max = 10'000, bytes_max = 4 << 20;     // of a batch
 };

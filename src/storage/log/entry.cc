@@ -22,6 +22,7 @@ constexpr std::uint8_t batch_type = 1, staging_step_type = 64, mark_type = 72;
 constexpr std::uint8_t save_query_type = 13, drop_query_type = 14, claimed_object_put_type = 20;
 // The forms of DefineStream and Remove that change dedup ids. Each body begins with its stream.
 constexpr std::uint8_t new_key_type = 35, new_key_from_now_type = 36, forgetting_remove_type = 68;
+constexpr std::uint8_t migration_type = 91;  // a DefineStream that `migrates`
 
 struct SectionType {
     std::uint8_t number;
@@ -83,6 +84,7 @@ std::uint8_t type_of(const Section& section) {
     if (drop != nullptr && drop->kind == saved_query_kind_name) return drop_query_type;
     if (const auto* define = std::get_if<DefineStream>(&section); define && define->key != DefineStream::Key::same)
         return define->key == DefineStream::Key::changed ? new_key_type : new_key_from_now_type;
+    if (const auto* define = std::get_if<DefineStream>(&section); define && define->migrates) return migration_type;
     if (const auto* remove = std::get_if<Remove>(&section); remove && remove->forgets_ids)
         return forgetting_remove_type;
     return std::ranges::find_if(section_types, [&](const SectionType& type) { return type.is_of(section); })->number;
@@ -94,6 +96,11 @@ Result<Section> blank_section(std::uint8_t type) {
     if (type == save_query_type) return Section(ObjectPut{saved_query_kind_name, "", {"", ""}});
     if (type == drop_query_type) return Section(ObjectDrop{saved_query_kind_name, ""});
     if (type == forgetting_remove_type) return Section(Remove{{}, 0, {}, true});
+    if (type == migration_type) {
+        DefineStream define;
+        define.migrates = true;
+        return Section(std::move(define));
+    }
     if (type == new_key_type || type == new_key_from_now_type) {
         DefineStream define;
         define.key = type == new_key_type ? DefineStream::Key::changed : DefineStream::Key::from_now;

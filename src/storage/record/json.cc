@@ -14,6 +14,7 @@
 #include "record/exact_number.h"
 #include "record/identity.h"
 #include "record/json_string.h"
+#include "record/path.h"
 #include "record/registered_schemas.h"
 #include "record/subtypes.h"
 #include "record/text_pattern.h"
@@ -26,6 +27,7 @@
 #include <array>
 #include <charconv>
 #include <cstring>
+#include <map>
 
 namespace weir::record {
 namespace {
@@ -208,6 +210,7 @@ class RecordParts {
         std::string_view part = part_of(column, event);
         token_ = {};
         if (part.data() == nullptr) return token_;
+        if (reads_key_member(column)) return key_member(column.header, part);
         is_text_ = is_utf8(part);
         if (!is_text_) part = "bytes that are not UTF-8";
         quoted_.assign(1, '"').append(part).append(1, '"').append(JsonDecoder::padding_bytes, '\0');
@@ -224,6 +227,10 @@ class RecordParts {
         }
         const std::string_view part = part_of(column, event);
         if (part.data() == nullptr) return Read::null;
+        if (reads_key_member(column)) {
+            const Token& member = key_member(column.header, part);
+            return is_text_ ? read_value(planned, member, event.reader, bytes, scratch_, cell) : Read::wrong_type;
+        }
         if (column.type != ColumnType::blob) {
             const Token& text = token(column, event);
             if (!is_text_) return Read::wrong_type;
@@ -239,8 +246,30 @@ class RecordParts {
         return column.source == ColumnSource::key ? event.key : find_header(event.headers, column.header);
     }
 
+    static bool reads_key_member(const Column& column) {
+        return column.source == ColumnSource::key && !column.header.empty();
+    }
+
+    const Token& key_member(const std::string& path, std::string_view key) {
+        if (key_scanners_.size() > limits::columns_max) key_scanners_.clear();
+        const auto [at, is_new] = key_scanners_.try_emplace(path);
+        detail::Scanner& scanner = at->second;
+        if (is_new) {
+            Schema alone;
+            alone.columns.emplace_back().path = parse_path(path).value();  // the parser of definitions has checked it
+            scanner.use(alone);
+        }
+        quoted_.assign(key).append(JsonDecoder::padding_bytes, '\0');
+        is_text_ = scanner.walk_whole({quoted_.data(), key.size()}, is_utf8(key));
+        constexpr std::string_view other = "\"a key that is not JSON\"";
+        token_ = is_text_ ? scanner.token(scanner.plan().column(0))
+                          : Token{.begin = other.data() + 1, .size = size32(other.size() - 2), .kind = Kind::text};
+        return token_;
+    }
+
     Token token_;
-    bool is_text_ = false;  // of token_: it is UTF-8
+    bool is_text_ = false;                                 // of token_: it is UTF-8, and a key with a path is JSON
+    std::map<std::string, detail::Scanner> key_scanners_;  // by path
     std::string quoted_, scratch_;
     detail::Scanner scanner_{Schema{}};
 };

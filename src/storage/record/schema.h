@@ -93,7 +93,8 @@ struct Column {
     std::string default_sql;                         // expression text of DEFAULT, empty where there is none
     std::shared_ptr<const TimeRule> time_rule = {};  // of FORMAT and ZONE, null where neither stands
     ColumnSource source = ColumnSource::value;       // the others have no `path`
-    std::string header = {};  // tells two of a source apart: a header's name, or `path_text` of a MATCH
+    // Tells two of a source apart: a header's name, the path after FROM KEY, or `path_text` of a MATCH.
+    std::string header = {};
     std::shared_ptr<const MemberMatch> match = {};  // if that is the source
     // ANY, in a derived stream or a topic: it is read as JSON is, and SQL sees numbers and text (store/untyped.h).
     bool is_untyped = false;

@@ -93,6 +93,7 @@ struct Applier::Flows::Alteration {
     Fates fates;
     sql::FindStream find;  // with the new definition
     bool rewrites_rows = false;
+    std::vector<ObjectId> migrated = {};  // the readers that a migration opens again
 };
 
 // Returns why the flow cannot follow. Empty: it can. Errors: building, conflict.
@@ -148,7 +149,7 @@ Status Applier::Flows::check_readers(const Alteration& change) const {
         readers.emplace(reader->id, reader);
     std::vector<std::string> obstacles;
     for (const auto& [id, reader] : readers) {
-        if (!is_revised && reader->is_plain_view()) continue;
+        if ((!is_revised && reader->is_plain_view()) || std::ranges::count(change.migrated, id) > 0) continue;
         if (std::string why = is_revised ? TRY(obstacle_in(*reader, change)) : ""; !why.empty()) {
             obstacles.push_back(std::move(why));
             continue;
@@ -242,7 +243,7 @@ Result<std::optional<FlowPlan>> Applier::Flows::plan_other_select(const Alterati
 }
 
 Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const sql::CreateStream& create,
-                             const std::vector<log::Restated>& restated) {
+                             const std::vector<log::Restated>& restated, bool migrates) {
     View* const own = stream.flow;
     const record::Schema& old = stream.def->schema;
     if (own != nullptr && own->build) return is_being_built(def->name);
@@ -253,11 +254,12 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
         return is_it ? def : find_by_name()(name);
     };
     Alteration change{stream, def, restated, sql::column_fates(old, def->schema, self_.format()), find};
-    change.rewrites_rows = own != nullptr && own->table && !keeps_places(change.fates);
+    change.rewrites_rows = own != nullptr && own->table && (migrates || !keeps_places(change.fates));
+    if (migrates) change.migrated = TRY(plan_migration(stream, def, restated));
     std::vector<WidenedFlow> widened;
     if (!is_widening_) {
         TRY(check_readers(change));
-        widened = TRY(plan_widening(stream, def, restated));
+        if (!migrates) widened = TRY(plan_widening(stream, def, restated));
     }
     TRY(check_restated(restated, def->statement.size(), stream.def->statement.size()));
     TRY(check_gained_paths(stream, def->schema));
@@ -268,6 +270,7 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
         TRY(self_.write_dirty_rows(*own));  // while its rows and its SQL table still have the old columns
     }
     if (!widened.empty()) TRY(begin_widening(std::move(widened)));
+    if (migrates) TRY(begin_migration(std::move(change.migrated)));
     if (plan) {
         TRY(open(*own, std::move(*plan)));
         TRY(link(*own));
@@ -320,6 +323,7 @@ Status Applier::Flows::rewrite_rows(View& table, const record::StreamPtr& def) {
 
 Status Applier::Flows::restate(const std::vector<log::Restated>& readers, std::int64_t append_ms) {
     if (!widened_.empty()) return finish_widening();
+    const std::vector<ObjectId> migrated = std::exchange(migrated_, {});
     for (const log::Restated& reader : readers) {
         if (reader.flow.is_null()) {
             ObjectBody body = self_.objects_.all().find({plain_view_kind_name, reader.name})->second->body;
@@ -343,7 +347,7 @@ Status Applier::Flows::restate(const std::vector<log::Restated>& readers, std::i
         });
         self_.tell_view(flow);
     }
-    return {};
+    return finish_migration(migrated);
 }
 
 }  // namespace weir::apply

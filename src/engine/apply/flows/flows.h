@@ -10,6 +10,7 @@
 //   revive.cc       readers that had stopped with it
 //   alter.cc        another definition of what flows read
 //   widen.cc        a wider type in what they read
+//   migrate.cc      any other columns, or another key, of a table that they read
 //   gained_paths.cc a further path of a column that derived streams copy
 //   follow_source.cc what streams take over from their schemas, and tables from their topics
 //   step.cc         the step, and the turns of builds
@@ -70,6 +71,7 @@ class Applier::Flows {
     static bool has_events_to_read(const View& view);
     Result<View*> add(std::unique_ptr<View> view, bool is_built);
     void add_stream_rows(View& view);
+    static std::string view_rows_ddl(const View& view, const sql::CreateView& create);  // with index and triggers
     void remove(View& view);
     Status recover(ObjectId id, const ViewRecord& record);
     static ViewRecord record_of(const View& view);
@@ -81,7 +83,7 @@ class Applier::Flows {
     // Before the stream's definition changes: its own flow takes the new SELECT or the new columns, and those that read
     // it must still fit, some of them as `restated`.
     Status alter(Stream& stream, const record::StreamPtr& def, const sql::CreateStream& create,
-                 const std::vector<log::Restated>& restated);
+                 const std::vector<log::Restated>& restated, bool migrates);
     // After that, and once the stream has its definition.
     Status restate(const std::vector<log::Restated>& readers, std::int64_t append_ms);
 
@@ -167,7 +169,16 @@ class Applier::Flows {
 
     static std::string stopped_source_reason(const View& source);
     Status revive_readers(View& source);
+    Status remove_all_rows(View& view);
     Status seed_again(View& view);
+
+    // migrate.cc: the checks, the step before the table changes, and the step after it.
+    Result<std::vector<ObjectId>> plan_migration(const Stream& stream, const record::StreamPtr& def,
+                                                 const std::vector<log::Restated>& restated) const;
+    Status begin_migration(std::vector<ObjectId> flows);
+    Status finish_migration(const std::vector<ObjectId>& flows);
+    Status join_again(View& flow);
+    Status rebuild_view(View& view);
 
     Past past_of(ObjectId id) const;
     FindPast find_past() const;
@@ -239,6 +250,7 @@ class Applier::Flows {
     const View* seeded_ = nullptr;         // by seed(), right now
     std::set<std::string> seeds_;          // tables of view.db
     std::vector<WidenedFlow> widened_;     // between alter() and restate()
+    std::vector<ObjectId> migrated_;       // the same
     bool is_widening_ = false;             // a derived stream or a table is altered for that, and was checked before
     std::set<ObjectId> widened_in_entry_;  // by follow_schema()
     std::int64_t next_build_us_ = 0;       // when flows that are being built may go on

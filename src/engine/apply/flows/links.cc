@@ -245,6 +245,18 @@ void Applier::Flows::add_stream_rows(View& view) {
     self_.exec_later(rows_table_ddl(view.id, view.plan.columns, key));
 }
 
+std::string Applier::Flows::view_rows_ddl(const View& view, const sql::CreateView& create) {
+    // Pages by key (WHERE window_start = x AND user > y ORDER BY user LIMIT 100) must not read every row. The first
+    // term of GROUP BY leads: mostly the window.
+    std::vector<std::size_t> by_key;
+    for (std::size_t key = 0; key < create.keys.size(); key++) {
+        const auto shown = std::ranges::find(create.items, static_cast<int>(key), &sql::ViewItem::key);
+        if (shown != create.items.end()) by_key.push_back(static_cast<std::size_t>(shown - create.items.begin()));
+    }
+    return concat(rows_table_ddl(view.id, view.plan.columns, by_key), " ",
+                  view.plan.row_per_group ? "" : row_count_triggers(view.id));
+}
+
 void Applier::Flows::remove(View& view) {
     timed_.erase(view.id);
     unlink(view);

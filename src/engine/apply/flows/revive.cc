@@ -42,10 +42,14 @@ Status Applier::Flows::revive_readers(View& source) {
     return {};
 }
 
-Status Applier::Flows::seed_again(View& view) {
+Status Applier::Flows::remove_all_rows(View& view) {
     const std::string old_rows = seed_name(view) + "_stale";
     TRY(make_seed(old_rows, view));
-    TRY(read_seed(old_rows, [&](std::string_view key, const auto&) { return self_.write_row(view, key, nullptr); }));
+    return read_seed(old_rows, [&](std::string_view key, const auto&) { return self_.write_row(view, key, nullptr); });
+}
+
+Status Applier::Flows::seed_again(View& view) {
+    TRY(remove_all_rows(view));
     TRY(put_in_drafts(view));
     TRY(erase_follower(view));
     TRY(open_in_place(view, TRY(plan_again(view))));

@@ -45,6 +45,12 @@ Status parse_on_error(Cursor& cursor, ChangeConnector& change) {
     return change.stops_on_error || change.continues_on_error ? Status() : cursor.unexpected({"STOP", "CONTINUE"});
 }
 
+// Behind ON REPLACE.
+Status parse_on_replace(Cursor& cursor, ChangeConnector& change) {
+    change.copies_replaced = cursor.accept({"COPY"});
+    return *change.copies_replaced || cursor.accept({"STOP"}) ? Status() : cursor.unexpected({"COPY", "STOP"});
+}
+
 // Returns false if the cursor is at no clause that only a source has.
 Result<bool> parse_source_clause(Cursor& cursor, ChangeConnector& change) {
     if (TRY(cursor.accept_once({"INTO"}))) {
@@ -61,6 +67,8 @@ Result<bool> parse_source_clause(Cursor& cursor, ChangeConnector& change) {
             change.shard = static_cast<std::int32_t>(TRY(cursor.integer("SHARD", 0, UINT16_MAX)));
     } else if (TRY(cursor.accept_once({"PUBLICATION"}))) {
         change.publication = TRY(cursor.filled_string("the name of a publication in single quotes"));
+    } else if (TRY(cursor.accept_once({"ON", "REPLACE"}))) {
+        TRY(parse_on_replace(cursor, change));
     } else if (TRY(cursor.accept_once({"ON"}))) {
         TRY(parse_on_error(cursor, change));
     } else {
@@ -156,6 +164,26 @@ Status parse_resume_clauses(Cursor& cursor, ChangeConnector& change) {
     }
 }
 
+// Appends one target, or a list of them in parentheses.
+Status parse_more_targets(Cursor& cursor, std::vector<std::string>& targets) {
+    if (!cursor.accept_op("(")) {
+        targets.push_back(TRY(parse_target(cursor)));
+        return {};
+    }
+    for (std::string& target : TRY(parse_targets(cursor)))
+        targets.push_back(std::move(target));
+    return {};
+}
+
+Status parse_source_action(Cursor& cursor, ChangeConnector& change) {
+    if (TRY(cursor.accept_once({"ON", "REPLACE"}))) return parse_on_replace(cursor, change);
+    const bool adds = cursor.accept({"ADD"});
+    if (!adds && !cursor.accept({"DROP"})) return cursor.unexpected({"ADD", "DROP", "ON REPLACE", "VERIFY"});
+    if (cursor.accept({"TABLE"})) return parse_more_targets(cursor, adds ? change.tables : change.dropped_tables);
+    if (!cursor.accept({"EXCEPT"})) return cursor.unexpected({"TABLE", "EXCEPT"});
+    return parse_more_targets(cursor, adds ? change.excepted : change.dropped_exceptions);
+}
+
 // Behind ALTER.
 Result<ChangeConnector> parse_alter_connector(Cursor& cursor) {
     ChangeConnector change;
@@ -163,7 +191,14 @@ Result<ChangeConnector> parse_alter_connector(Cursor& cursor) {
     change.name = TRY(cursor.name("a name"));
     change.verb = ChangeConnector::Verb::verify;
     if (cursor.accept({"VERIFY"})) return change;
-    if (change.is_source) return cursor.unexpected({"VERIFY"});
+    if (change.is_source) {
+        change.verb = ChangeConnector::Verb::alter;
+        do {
+            TRY(parse_source_action(cursor, change));
+        } while (cursor.accept_op(","));
+        change.overwrites = cursor.accept({"OVERWRITE"});
+        return change;
+    }
     const bool resends = cursor.accept({"RESEND"});
     if (!resends && !cursor.accept({"DISCARD"})) return cursor.unexpected({"RESEND", "DISCARD", "VERIFY"});
     change.verb = resends ? ChangeConnector::Verb::resend : ChangeConnector::Verb::discard;

@@ -326,6 +326,9 @@ class StreamParser {
         if (cursor_.accept({"KEY"})) {
             column.source = record::ColumnSource::key;
             column.path_text = "KEY";
+            if (cursor_.peek().kind != TokenKind::string) return {};
+            column.header = TRY(path(column)).text;
+            column.path_text += ' ' + quote_string(column.header);
         } else if (cursor_.accept({"HEADER"})) {
             column.source = record::ColumnSource::header;
             column.header = TRY(text_behind("HEADER", "'trace_id'"));
@@ -414,6 +417,8 @@ class StreamParser {
             schema().subject = TRY(text_behind("SCHEMA", "'orders-value'"));
         } else if (TRY(cursor_.accept_once({"MASK"}))) {
             schema().masks = TRY(parse_masks(cursor_));
+        } else if (stream_.is_table && TRY(cursor_.accept_once({"FOLLOW", "MIGRATIONS"}))) {
+            stream_.follows_migrations = TRY(parse_on_or_off(cursor_));
         } else if (cursor_.accept({"REVISION"})) {
             schema().revision = static_cast<std::uint32_t>(TRY(cursor_.integer("REVISION", 1, UINT32_MAX)));
         } else if (cursor_.accept({"LAST", "NUMBER"})) {
@@ -685,6 +690,12 @@ record::Column member_column(const std::string& name, std::optional<record::Colu
     column.is_untyped = !type;
     set_default_path(column);
     return column;
+}
+
+Result<bool> parse_on_or_off(Cursor& cursor) {
+    if (cursor.accept({"ON"})) return true;
+    if (cursor.accept({"OFF"})) return false;
+    return cursor.unexpected({"ON", "OFF"});
 }
 
 Result<AlterStream::NewColumn> parse_column(Cursor& cursor) {

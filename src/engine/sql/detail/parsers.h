@@ -27,6 +27,7 @@ Status rewrite_checks(CreateStream& stream, std::size_t first, bool is_settled);
 // parse_stream.cc. The cursor stands behind STREAM or TABLE. Leaves it at what follows the statement.
 Result<CreateStream> parse_create_stream(Cursor& cursor, bool is_table, bool or_replace);
 // A column as CREATE STREAM has it; `if_not_exists` and `position` are the caller's.
+Result<bool> parse_on_or_off(Cursor& cursor);
 Result<AlterStream::NewColumn> parse_column(Cursor& cursor);
 // The cursor stands behind the words that say `kind`, one that has a value.
 Result<AlterStream::NewColumn> parse_column_part(Cursor& cursor, AlterStream::ColumnChange::Kind kind,
@@ -50,7 +51,7 @@ std::string column_history_text(const record::Schema& schema, std::size_t column
 Result<AlterStream::ColumnChange> parse_column_change(Cursor& cursor);
 // Checks what only ALTER TABLE asks of a statement, and gives it what that implies.
 Result<AlterStream> table_alteration(const CreateStream& table, AlterStream statement);
-Status change_column(CreateStream& stream, const AlterStream::ColumnChange& change);
+Status change_column(CreateStream& stream, const AlterStream::ColumnChange& change, bool migrates);
 // Whatever their names and CHECKs are. `b` may have gained paths.
 bool reads_alike(const record::Column& a, const record::Column& b);
 // masks.cc. ('$.path' AS HASH, ...)

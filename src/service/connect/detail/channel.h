@@ -28,10 +28,10 @@
 //
 //   tables        id of a source                                      each SourceTable
 //   store_tables  n; n texts: id, part, text, ...; then for each      how many of each batch were rejected
-//                 batch: relation, its id, NDJSON, hashes of keys
+//                 batch: relation, its id, NDJSON, change_keys.h
 //   open_mirror   id of a source, relation, columns, target           why not, "passing" or "", the mirror's id
-//   alter_mirror  ALTER TABLE                                         why not, "passing" or ""
-//   move_readers  mirror, column, the column that replaces it         why not, "passing" or ""
+//   alter_mirror  ALTER TABLE, "dry" or "", the columns of a new key  why not, "passing" or ""
+//   read_columns  mirror                                              its columns that flows read
 //   copying       "yes" while it copies into a stream, or ""          -
 //
 // The process of the archive gets `archive` (url, secret, options, history), and then answers the server. The kinds
@@ -76,7 +76,7 @@ struct Message {
         store_tables,
         open_mirror,
         alter_mirror,
-        move_readers,
+        read_columns,
         copying,
         archive,
         find_end,

@@ -2,8 +2,10 @@
 #include "base/ascii.h"
 #include "connect/connectors.h"
 #include "connect/detail/model.h"
+#include "connect/detail/source_lists.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace weir::connect {
@@ -26,16 +28,18 @@ std::vector<std::string> created_tables_of(const catalog::CatalogSnapshot& prese
     const auto add_created = [&](const auto& tables) {
         for (const auto& table : tables) {
             const record::StreamPtr mirror = present.stream(present.declared_name(table.relation));
-            if (table.is_created && mirror != nullptr && mirror->id.packed() == table.relation_id)
+            if (table.is_created && mirror != nullptr && mirror->id.packed() == table.relation_id &&
+                follows_migrations(*mirror, true))
                 names.push_back(mirror->name);
         }
     };
     add_created(source.tables);
+    add_created(source.added_tables);
     if (!source.slot.empty()) add_created(tables_of(*present.objects, source));
     return names;
 }
 
-// Returns the CREATE without its defaults, and without the clauses that only concern its start.
+// Returns the CREATE without its defaults, and without the clauses that only concern its start or can be altered.
 std::string comparable_statement(sql::ChangeConnector said) {
     said.from = sql::ChangeConnector::From::unsaid;
     said.overwrites = false;
@@ -43,8 +47,9 @@ std::string comparable_statement(sql::ChangeConnector said) {
     if (!said.is_source && said.format == "parquet") said.format.clear();
     if (said.is_source && said.tables.empty()) said.stops_on_error = false;
     if (!said.tables.empty()) said.continues_on_error = false;
-    std::ranges::sort(said.tables);
-    std::ranges::sort(said.excepted);
+    if (!said.tables.empty()) said.tables = {"*"};  // ALTER SOURCE changes these three
+    said.excepted.clear();
+    said.copies_replaced.reset();
     said.relation = lower_ascii(said.relation);
     for (std::string& name : said.key)
         name = lower_ascii(name);
@@ -59,10 +64,12 @@ std::vector<statement::Declared> declared_connectors(const catalog::CatalogSnaps
     std::vector<statement::Declared> all;
     for (Definition& definition : definitions_in(*present.objects)) {
         rename_sink_key(present, definition);
-        const auto is_same = [stored = comparable_statement(definition.said)](const sql::ChangeConnector& other) {
-            return comparable_statement(other) == stored;
+        const auto alteration = [stored = definition.said](const sql::ChangeConnector& other) {
+            return comparable_statement(other) == comparable_statement(stored)
+                       ? std::optional(list_alteration(stored, other))
+                       : std::nullopt;
         };
-        all.push_back({definition.statement(), created_tables_of(present, definition), is_same});
+        all.push_back({definition.statement(), created_tables_of(present, definition), alteration});
     }
     return all;
 }

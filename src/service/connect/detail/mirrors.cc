@@ -1,8 +1,10 @@
 #include "connect/detail/mirrors.h"
 
+#include "apply/widening.h"
 #include "base/ascii.h"
 #include "base/text.h"
 #include "query/view_rows.h"
+#include "sql/reads.h"
 #include "sql/settle_stream.h"
 #include "sql/tokens.h"
 
@@ -123,13 +125,45 @@ Status open_first_mirrors(const Parts& parts, const Definition& source, std::vec
     return {};
 }
 
+Error cannot_read(const Definition& source, Errc code, const std::string& target, const std::string& why) {
+    return make_error(code, "source ", source.said.name, " cannot read ", target, ": ", why);
+}
+
+Result<std::vector<FoundTable>> describe_tables(const AskPostgres& ask, const Definition& source, bool mirrors) {
+    const sql::ChangeConnector& said = source.said;
+    const Result<std::string> described =
+        ask(said.connection, {Message::Kind::describe, {encode_definition(source), mirrors ? "table" : ""}});
+    if (described) return decode_found_tables(described.value());
+    return cannot_read(source, described.error().code == Errc::unsupported ? Errc::invalid_argument : Errc::conflict,
+                       source.has_into() ? said.target : join_with(said.tables, ", "), described.error().detail);
+}
+
+// Returns warnings.
+Result<std::vector<std::string>> open_tables(const Parts& parts, const Definition& source,
+                                             std::vector<FoundTable>& tables) {
+    for (const FoundTable& table : tables)
+        if (table.is_named && !table.error.empty())
+            return cannot_read(source, Errc::invalid_argument, table.target, table.error);
+    TRY(open_first_mirrors(parts, source, tables));
+    std::vector<std::string> warnings;
+    for (FoundTable& table : tables) {
+        if (!table.error.empty()) warnings.push_back(concat(table.target, " is skipped: ", table.error));
+        if (table.error.empty() && !table.warning.empty()) warnings.push_back(table.warning);
+        if (!table.is_created) table.first_numbers.clear();
+    }
+    return warnings;
+}
+
+bool can_share_slot(const Definition& a, const Definition& b) {
+    return a.shares_slot && b.shares_slot && a.said.connection == b.said.connection &&
+           a.said.publication == b.said.publication;
+}
+
 // Returns the slot that a new source would share, or "", and adds the number of its tables to `tables`.
 std::string slot_to_share(const apply::ObjectMap& objects, const Definition& source, std::size_t& tables) {
     std::string slot;
     for (const Definition& other : definitions_in(objects)) {
-        if (!other.shares_slot || other.said.connection != source.said.connection ||
-            other.said.publication != source.said.publication || (!slot.empty() && other.slot != slot))
-            continue;
+        if (!can_share_slot(source, other) || (!slot.empty() && other.slot != slot)) continue;
         slot = other.slot;
         tables += tables_of(objects, other).size();
     }
@@ -162,29 +196,55 @@ Result<std::vector<std::string>> prepare_postgres_source(const Parts& parts, con
                      "a PostgreSQL source starts FROM BEGINNING, which copies all rows; into a stream also FROM NOW"};
     std::vector<std::string> warnings;
     if (!source.slot.empty() && !source.has_into()) return warnings;  // its run finds the tables
-    const auto cannot_read = [&said](Errc code, const std::string& target, const std::string& why) {
-        return make_error(code, "source ", said.name, " cannot read ", target, ": ", why);
-    };
-    const Result<std::string> described =
-        ask(said.connection, {Message::Kind::describe, {encode_definition(source), mirrors ? "table" : ""}});
-    if (!described)
-        return cannot_read(described.error().code == Errc::unsupported ? Errc::invalid_argument : Errc::conflict,
-                           source.has_into() ? said.target : join_with(said.tables, ", "), described.error().detail);
-    std::vector<FoundTable> tables = decode_found_tables(described.value());
-    for (const FoundTable& table : tables)
-        if (table.is_named && !table.error.empty())
-            return cannot_read(Errc::invalid_argument, table.target, table.error);
-    TRY(open_first_mirrors(parts, source, tables));
-    for (FoundTable& table : tables) {
-        if (!table.error.empty()) warnings.push_back(concat(table.target, " is skipped: ", table.error));
-        if (table.error.empty() && !table.warning.empty()) warnings.push_back(table.warning);
-        if (!table.is_created) table.first_numbers.clear();
+    std::vector<FoundTable> tables = TRY(describe_tables(ask, source, mirrors));
+    warnings = TRY(open_tables(parts, source, tables));
+    for (FoundTable& table : tables)
         if (!source.tables.empty() && source.tables[0].relation_id == table.relation_id) table = source.tables[0];
-    }
     if (tables.empty()) warnings.push_back("no table matches " + join_with(said.tables, ", ") + " yet");
     source.tables = std::move(tables);
     if (source.slot.empty()) name_slot(parts, source);
     return warnings;
+}
+
+Result<std::vector<std::string>> prepare_added_tables(const Parts& parts, const AskPostgres& ask,
+                                                      const Definition& probe, Definition& source) {
+    const std::vector<SourceTable> known = tables_of(*parts.catalog.snapshot()->objects, source);
+    const auto is_in = [](const auto& tables) {
+        return [&tables](const FoundTable& table) {
+            return std::ranges::any_of(tables, [&table](const auto& one) { return one.target == table.target; });
+        };
+    };
+    std::erase_if(source.added_tables, is_in(known));
+    std::vector<FoundTable> tables = TRY(describe_tables(ask, probe, true));
+    std::erase_if(tables, is_in(known));
+    std::erase_if(tables, is_in(source.added_tables));
+    for (const FoundTable& table : tables)
+        for (const SourceTable& other : known)
+            if (table.is_named && other.relation_id != 0 && same_text(other.relation, table.relation))
+                return make_error(Errc::conflict, other.target, " has the mirror ", other.relation, " already. Give ",
+                                  table.target, " a source with another PREFIX");
+    std::erase_if(tables, [&known](const FoundTable& table) {  // the run skips it, and says why
+        return std::ranges::any_of(known,
+                                   [&table](const auto& one) { return same_text(one.relation, table.relation); });
+    });
+    std::vector<std::string> warnings = TRY(open_tables(parts, probe, tables));
+    for (FoundTable& table : tables)
+        if (table.error.empty()) source.added_tables.push_back(std::move(table));
+    return warnings;
+}
+
+std::string slot_of_earlier_source(const apply::ObjectMap& objects, const Definition& source) {
+    const auto rank = [&objects](const Definition& one) {
+        return std::pair(objects.find({definition_kind, one.said.name})->second->created_at_ms, one.id);
+    };
+    std::vector<Definition> others = definitions_in(objects);
+    std::erase_if(others, [&source](const Definition& other) { return !can_share_slot(source, other); });
+    if (std::ranges::count(others, source.slot, &Definition::slot) != 1) return {};
+    const std::string slot = std::ranges::min(others, {}, rank).slot;
+    std::size_t tables = source.tables.size();
+    for (const Definition& other : others)
+        tables += other.slot == slot ? tables_of(objects, other).size() : 0;
+    return slot == source.slot || tables > slot_tables_max ? "" : slot;
 }
 
 Status release_slot(const Parts& parts, const AskPostgres& ask, const Definition& source) {
@@ -193,7 +253,11 @@ Status release_slot(const Parts& parts, const AskPostgres& ask, const Definition
     const Result<std::string> dropped =
         ask(source.said.connection,
             {Message::Kind::drop_slot, {slot, std::to_string(current_log(parts.catalog.home().logs()))}});
-    if (dropped) return {};
+    if (dropped && dropped.value().empty()) return {};
+    if (dropped)
+        return make_error(Errc::conflict, "source ", source.said.name,
+                          " and its replication slot were dropped, but its publication was not: ", dropped.value(),
+                          ". Run there: DROP PUBLICATION ", slot);
     return make_error(Errc::conflict, "source ", source.said.name,
                       " was dropped, but its replication slot was not: ", dropped.error().detail,
                       ". PostgreSQL keeps its WAL until you run there: ", "SELECT pg_drop_replication_slot('", slot,
@@ -211,7 +275,7 @@ Result<ObjectId> open_later_mirror(const Parts& parts, const Definition& source,
     return ObjectId::from_packed(opened.relation_id);
 }
 
-Status alter_mirror(const Parts& parts, const std::string& statement) {
+Status alter_mirror(const Parts& parts, const std::string& statement, sql::AlterStream::Migration migration) {
     sql::Statement parsed = TRY(sql::parse(statement));
     auto* const alter = std::get_if<sql::AlterStream>(&parsed);
     if (alter == nullptr) return Error{Errc::invalid_argument, "a source can only alter a table"};
@@ -219,8 +283,47 @@ Status alter_mirror(const Parts& parts, const std::string& statement) {
         return Error{Errc::disk_full, "the disk is full, so a mirror cannot be altered"};
     alter->sent.text = statement;
     TRY(sql::settle_stream(*alter, parts.catalog.snapshot()->format));
-    TRY(parts.catalog.alter(*alter));
-    return {};
+    // An ordinary ALTER comes first, because all kinds of flows keep their state through a wider type.
+    if (migration.key.empty() && !migration.is_dry_run) {
+        const Result<catalog::Changed> altered = parts.catalog.alter(*alter);
+        if (altered || altered.error().code != Errc::conflict) return altered ? Status() : altered.error();
+    }
+    alter->migration = std::move(migration);
+    const Result<catalog::Changed> migrated = parts.catalog.alter(*alter);
+    if (migrated) return {};
+    // The error of a format that is too old is one that passes.
+    const bool needs_format =
+        parts.catalog.snapshot()->format < Format::v6 && migrated.error().code == Errc::recovering;
+    return needs_format ? Error{Errc::conflict, migrated.error().detail} : migrated.error();
+}
+
+std::vector<std::string> columns_read_by_flows(const catalog::CatalogSnapshot& present, const std::string& mirror) {
+    std::vector<std::string> names;
+    const record::StreamPtr table = present.stream(mirror);
+    for (const auto& flow : present.views) {
+        if (table == nullptr || flow.value->id == table->id || std::ranges::count(flow.value->sources, table->id) == 0)
+            continue;
+        auto reads = apply::reads_of(*flow.value, [&present](std::string_view name) { return present.source(name); });
+        for (const sql::ColumnRead& read : reads ? reads.value() : std::vector<sql::ColumnRead>())
+            if (same_text(catalog::relation_of_table(read.table), mirror) &&
+                std::ranges::count(names, read.column) == 0)
+                names.push_back(read.column);
+    }
+    return names;
+}
+
+void mark_created_mirrors(const Parts& parts, const Definition& source) {
+    const auto present = parts.catalog.snapshot();
+    if (present->format < Format::v6) return;
+    for (const SourceTable& table : tables_of(*present->objects, source)) {
+        const record::StreamPtr mirror = present->stream(table.relation);
+        if (!table.is_created || mirror == nullptr || mirror->id.packed() != table.relation_id ||
+            !follows_migrations(*mirror, true))
+            continue;
+        // A full disk must not keep DROP from releasing the slot.
+        (void)alter_mirror(parts, concat("ALTER TABLE ", sql::quoted_name(mirror->name), " SET FOLLOW MIGRATIONS ON"),
+                           {});
+    }
 }
 
 bool fills_relation(const apply::ObjectMap& objects, const Definition& source, ObjectId relation) {

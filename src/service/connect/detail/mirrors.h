@@ -14,6 +14,10 @@ namespace weir::connect {
 Result<std::vector<std::string>> prepare_postgres_source(const Parts& parts, const AskPostgres& ask,
                                                          Definition& source);
 
+// For ALTER SOURCE: does the same for the tables that `probe` matches and `source` does not have yet.
+Result<std::vector<std::string>> prepare_added_tables(const Parts& parts, const AskPostgres& ask,
+                                                      const Definition& probe, Definition& source);
+
 // After DROP: drops the slot unless another source has it. Errors: conflict, which says how to drop it by hand.
 Status release_slot(const Parts& parts, const AskPostgres& ask, const Definition& source);
 
@@ -22,7 +26,14 @@ Status release_slot(const Parts& parts, const AskPostgres& ask, const Definition
 Result<ObjectId> open_later_mirror(const Parts& parts, const Definition& source, const FoundTable& table);
 
 // Runs the ALTER TABLE by which a source follows a migration. Errors: those of Catalog::alter().
-Status alter_mirror(const Parts& parts, const std::string& statement);
+Status alter_mirror(const Parts& parts, const std::string& statement, sql::AlterStream::Migration migration);
+std::vector<std::string> columns_read_by_flows(const catalog::CatalogSnapshot& present, const std::string& mirror);
+
+// Before DROP: notes in the mirrors that the source has created that they follow migrations, for their next source.
+void mark_created_mirrors(const Parts& parts, const Definition& source);
+
+// After CREATE: returns the slot of a source that was created at the same time and has priority. Empty: there is none.
+std::string slot_of_earlier_source(const apply::ObjectMap& objects, const Definition& source);
 
 // Whether any of the source's tables goes into that relation.
 bool fills_relation(const apply::ObjectMap& objects, const Definition& source, ObjectId relation);

@@ -6,6 +6,8 @@
 #include "record/time.h"
 #include "sql/tokens.h"
 
+#include <variant>
+
 namespace weir::connect {
 namespace {
 
@@ -48,6 +50,7 @@ void members_of_source_table(auto& t, const auto& visit) {
     visit("generated_columns", t.generated_columns), visit("fault_ms", t.fault_ms);
     visit("dropped_lsn", t.dropped_lsn), visit("file", t.file), visit("altered", t.altered);
     visit("partitions", t.partitions), visit("enum_labels", t.enum_labels);
+    visit("waits_for", t.waits_for), visit("stopped_version", t.stopped_version);
 }
 
 void members_of_mirrored_column(auto& c, const auto& visit) {
@@ -163,6 +166,7 @@ std::string Definition::statement() const {
     if (!said.publication.empty()) text += " PUBLICATION " + sql::quote_string(said.publication);
     if (said.stops_on_error) text += " ON ERROR STOP";
     if (said.continues_on_error) text += " ON ERROR CONTINUE";
+    if (said.copies_replaced.value_or(false)) text += " ON REPLACE COPY";
     return text;
 }
 
@@ -184,6 +188,9 @@ std::string encode_definition(const Definition& definition) {
     members_of_definition(definition, PutMember{json});
     for (const FoundTable& table : definition.tables)
         members_of_first_table(table, PutMember{json["tables"].emplace_back()});
+    for (const FoundTable& table : definition.added_tables)
+        members_of_first_table(table, PutMember{json["added_tables"].emplace_back()});
+    if (definition.said.copies_replaced.value_or(false)) json["copies_replaced"] = true;
     return json_text(json);
 }
 
@@ -193,6 +200,9 @@ Definition decode_definition(std::string_view text) {
     members_of_definition(definition, GetMember{json});
     for (const Json& table : list_member(json, "tables"))
         members_of_first_table(definition.tables.emplace_back(), GetMember{table});
+    for (const Json& table : list_member(json, "added_tables"))
+        members_of_first_table(definition.added_tables.emplace_back(), GetMember{table});
+    if (json.contains("copies_replaced")) definition.said.copies_replaced = true;
     return definition;
 }
 
@@ -209,6 +219,22 @@ std::vector<FoundTable> decode_found_tables(std::string_view text) {
     for (const Json& table : list_member(json, "tables"))
         members_of_found_table(tables.emplace_back(), GetMember{table});
     return tables;
+}
+
+SourceTable first_state_of(const FoundTable& table) {
+    SourceTable state{table.target, table.relation, table.relation_id, table.is_created};
+    state.error = table.error;
+    state.id = table.id;
+    state.database = table.database;
+    state.first_numbers = table.first_numbers;
+    if (!state.error.empty()) state.state = MirrorState::skipped;
+    return state;
+}
+
+bool follows_migrations(const record::Stream& mirror, bool is_created) {
+    const Result<sql::Statement> parsed = sql::parse(mirror.statement);
+    const auto* const create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
+    return create != nullptr && create->follows_migrations.value_or(is_created);
 }
 
 std::string encode_source_table(const SourceTable& table) {
@@ -238,20 +264,8 @@ std::optional<SourceTable> table_at(const apply::ObjectMap& objects, const Defin
     if (stored.revision == 0 && index >= (has_only_into ? 1 : source.tables.size())) return std::nullopt;
     SourceTable table = decode_source_table(stored.text);
     if (stored.revision == 0 || (source.has_into() && table.relation_id != source.relation_id)) {
-        const FoundTable first = has_only_into
-                                     ? FoundTable{source.said.target, source.said.relation, source.relation_id}
-                                     : source.tables[index];
-        table = {};
-        table.target = first.target;
-        table.relation = first.relation;
-        table.relation_id = first.relation_id;
-        table.is_created = first.is_created;
-        table.error = first.error;
-        table.id = first.id;
-        table.database = first.database;
-        table.first_numbers = first.first_numbers;
-        if (!table.error.empty()) table.state = MirrorState::skipped;
-        return table;
+        return first_state_of(has_only_into ? FoundTable{source.said.target, source.said.relation, source.relation_id}
+                                            : source.tables[index]);
     }
     if (table.epoch != source.epoch) table.is_dropped = false;
     const bool is_resumed =

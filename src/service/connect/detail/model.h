@@ -74,6 +74,7 @@ struct Definition {
     std::string slot;                    // of a PostgreSQL source: the name of its replication slot and publication
     bool shares_slot = false;            // later sources may use that slot too
     std::vector<FoundTable> tables;
+    std::vector<FoundTable> added_tables;  // by ALTER SOURCE, for the run that gives them their places
     // As of the last FROM. It begins an epoch, in which earlier positions do not count.
     std::string epoch;
     std::uint64_t relation_id = 0;  // packed
@@ -119,11 +120,12 @@ struct MirroredColumn {
     std::int32_t number = 0;  // attnum; 0: PostgreSQL's table has no such column
     std::string name;
     std::uint32_t type_id = 0;
-    std::string type;              // as target::mirrored_type() gives it
+    std::string type;              // as target::mirrored_type() gives it; empty: the mirror does not have it yet
     std::string path;              // of the mirror's column that it fills; empty: it is left out
     std::uint32_t own_number = 0;  // of that column, from format 5 on
     bool is_dropped = false;       // and the mirror's column keeps its values
     std::int64_t dropped_ms = 0;   // when the source noticed that; 0: unknown
+    bool is_staged() const { return type.empty(); }
     bool operator==(const MirroredColumn&) const = default;
 };
 
@@ -138,6 +140,9 @@ struct SourceTable {
     std::int64_t revision = 0;  // of the definition under which it was last inspected
     MirrorState state = MirrorState::copying;
     std::string error = {}, warning = {};
+    std::string waits_for = {};  // the transactions of PostgreSQL that hold its copy up
+    // If it has stopped for a reason in PostgreSQL: the table's version then. Another version resumes it.
+    std::string stopped_version = {};
     std::int64_t fault_ms = 0;  // as in Progress
     bool is_filled = false;     // a copy has ended, in any epoch
     std::int64_t copies = 0, copied_rows = 0, estimated_rows = 0;
@@ -154,6 +159,8 @@ struct SourceTable {
     std::uint32_t altered = 0, partitions = 0, enum_labels = 0;  // checksums
     bool operator==(const SourceTable&) const = default;
 };
+SourceTable first_state_of(const FoundTable& table);
+bool follows_migrations(const record::Stream& mirror, bool is_created);
 std::string encode_source_table(const SourceTable& table);
 SourceTable decode_source_table(std::string_view text);
 std::string table_part(std::size_t index);

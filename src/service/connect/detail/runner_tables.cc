@@ -1,6 +1,5 @@
 // What a runner does for the process of PostgreSQL sources, which has several tables.
-#include "base/wire.h"
-#include "connect/detail/column_readers.h"
+#include "connect/detail/change_keys.h"
 #include "connect/detail/mirrors.h"
 #include "connect/detail/runner.h"
 #include "intake/lines.h"
@@ -20,17 +19,6 @@ Message refusal_of(const Error& why) {
     return {Message::Kind::answer, {why.detail, lasts ? "" : "passing"}};
 }
 
-// `hashes` has one for each line.
-void partition_by_hashes(replica::IngestRequest& request, std::string_view hashes) {
-    record::DecodedEvents& events = *request.events;
-    const auto partitions = static_cast<std::uint32_t>(request.stream->schema.partitions);
-    for (std::size_t row = 0; row < events.raw.size(); row++) {
-        const std::size_t at = events.index[row] * sizeof(le32);
-        if (events.partition[row] < 0 && at < hashes.size())
-            events.partition[row] = static_cast<std::int32_t>(WireReader(hashes.substr(at)).u32() % partitions);
-    }
-}
-
 }  // namespace
 
 Result<Message> Runner::answer_about_tables(Message& question) {
@@ -40,10 +28,15 @@ Result<Message> Runner::answer_about_tables(Message& question) {
         is_copying_stream_ = !question.text(0).empty();
         return reply;
     }
-    if (question.kind == Message::Kind::alter_mirror || question.kind == Message::Kind::move_readers) {
-        const Status changed = question.kind == Message::Kind::alter_mirror
-                                   ? alter_mirror(parts_, question.text(0))
-                                   : move_readers(parts_.catalog, question.text(0), question.text(1), question.text(2));
+    if (question.kind == Message::Kind::read_columns) {
+        reply.texts = columns_read_by_flows(*parts_.catalog.snapshot(), question.text(0));
+        return reply;
+    }
+    if (question.kind == Message::Kind::alter_mirror) {
+        sql::AlterStream::Migration migration{.is_dry_run = !question.text(1).empty()};
+        for (std::size_t at = 2; at < question.texts.size(); at++)
+            migration.key.push_back(question.texts[at]);
+        const Status changed = alter_mirror(parts_, question.text(0), std::move(migration));
         if (!changed) return refusal_of(changed.error());
         TRY(settle());
         return reply;
@@ -89,7 +82,7 @@ Result<Message> Runner::store_tables(Message& question) {
         auto request = std::move(decoded).value();
         reply.texts.push_back(std::to_string(request ? request->events->rejected.size() : 0));
         if (!request) continue;
-        partition_by_hashes(*request, texts[at + 3]);
+        set_change_keys(*request, texts[at + 3], definition_.shares_slot);
         requests.push_back(std::move(*request));
     }
     std::stable_partition(requests.begin(), requests.end(),

@@ -8,6 +8,7 @@
 #include "connect/detail/model.h"
 #include "connect/detail/restored.h"
 #include "connect/detail/runner.h"
+#include "connect/detail/source_lists.h"
 #include "os/bell.h"
 #include "record/exact_number.h"
 #include "record/json.h"
@@ -48,8 +49,8 @@ Status check_endpoint(const Change& said, Kind kind) {
     if (said.is_source && kind != Kind::postgresql && !said.tables.empty())
         return invalid_connector("a source of " + of_kind + " reads one target, and needs INTO and a stream");
     if (said.is_source && kind != Kind::postgresql &&
-        (!said.publication.empty() || said.stops_on_error || said.continues_on_error))
-        return invalid_connector("only a source of PostgreSQL has PUBLICATION and ON ERROR");
+        (!said.publication.empty() || said.stops_on_error || said.continues_on_error || said.copies_replaced))
+        return invalid_connector("only a source of PostgreSQL has PUBLICATION and ON ERROR or ON REPLACE");
     if (said.follows && kind != Kind::folder)
         return invalid_connector("FOLLOW is only for files in a folder, and " + of_kind + " has none");
     if (kind == Kind::webhook && !said.target.empty())
@@ -237,6 +238,8 @@ std::vector<std::string> warnings_of_rounding(const Parts& parts, const Definiti
 }
 
 Status check_format(const Change& statement, Format in_force) {
+    if (statement.copies_replaced || statement.verb == Change::Verb::alter)
+        return require_format(in_force, Format::v6, "ON REPLACE, or a change of a source's tables,");
     if (statement.deletes_on_tombstone) return require_format(in_force, Format::v5, "DELETE ON TOMBSTONE");
     if (statement.is_source && (!statement.tables.empty() || !statement.publication.empty()))
         return require_format(in_force, Format::v5, "a source without INTO, or with PUBLICATION");
@@ -264,6 +267,42 @@ Result<catalog::Changed> request_verification(const Parts& parts, const Definiti
     const std::string name = state_name(definition.id, request_part);
     const std::int64_t number = find_object(*parts.catalog.snapshot()->objects, state_kind, name).revision + 1;
     return put_revised(parts.catalog, state_kind, name, {number, definition.id, std::to_string(number)});
+}
+
+// Returns warnings.
+Result<std::vector<std::string>> alter_source(const Parts& parts, const AskPostgres& ask, const Change& statement,
+                                              Definition& source) {
+    const bool changes_lists = !statement.tables.empty() || !statement.excepted.empty() ||
+                               !statement.dropped_tables.empty() || !statement.dropped_exceptions.empty();
+    if (source.slot.empty() || (changes_lists && source.has_into()))
+        return invalid_connector(
+            "only a source of PostgreSQL without INTO has a list of tables: create another source");
+    if (statement.copies_replaced) source.said.copies_replaced = statement.copies_replaced;
+    if (!changes_lists) return std::vector<std::string>();
+    std::vector<std::string> gained = TRY(alter_lists(source.said, statement));
+    TRY(kind_of_endpoint(parts, source.said));
+    std::erase_if(source.added_tables, [&source](const FoundTable& table) {
+        return !covers_table(source.said.tables, table.target) || covers_table(source.said.excepted, table.target);
+    });
+    if (gained.empty()) return std::vector<std::string>();
+    Definition probe = source;
+    probe.said.tables = std::move(gained);
+    probe.said.overwrites = statement.overwrites;
+    return prepare_added_tables(parts, ask, probe, source);
+}
+
+// Two first sources that are created at once both name a slot of their own, so the later one moves to the other's.
+Status join_earlier_slot(const Parts& parts, const AskPostgres& ask, Definition& source) {
+    const auto present = parts.catalog.snapshot();
+    const std::string slot = source.shares_slot ? slot_of_earlier_source(*present->objects, source) : "";
+    if (slot.empty() || parts.is_trial) return {};
+    const Definition first = source;
+    source.slot = slot;
+    source.epoch = catalog::random_id();
+    source.revision++;
+    TRY(put_revised(parts.catalog, definition_kind, source.said.name,
+                    {source.revision, source.id, encode_definition(source)}));
+    return release_slot(parts, ask, first);
 }
 
 // FROM NOW means the moment of the answer, so that waits until the source's first run has stored its position.
@@ -323,7 +362,10 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         if (statement.is_optional) return catalog::Changed{};
         return make_error(Errc::not_found, "there is no ", statement.is_source ? "source" : "sink", " named ",
                           statement.name);
+    } else if (statement.verb == Change::Verb::alter) {
+        warnings = TRY(alter_source(parts, ask, statement, definition));
     } else if (statement.verb == Change::Verb::drop) {
+        mark_created_mirrors(parts, definition);
         const catalog::Changed dropped =
             TRY(parts.catalog.drop_object(*apply::find_catalog_kind(definition_kind), statement.name));
         // The slot of a restored copy's source may still be production's.
@@ -353,7 +395,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         definition.said.continues_on_error = statement.continues_on_error;
     }
     if (statement.skips) definition.skip_revision = definition.revision;
-    if (statement.overwrites) {
+    if (statement.overwrites && statement.verb != Change::Verb::alter) {
         definition.said.overwrites = true;
         definition.checks_target = false;
     }
@@ -361,6 +403,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
                                                {definition.revision, definition.id, encode_definition(definition)}));
     changed.warnings = std::move(warnings);
     if (statement.verb == Change::Verb::create) {
+        TRY(join_earlier_slot(parts, ask, definition));
         std::ranges::move(warnings_of_tombstones(parts, statement), std::back_inserter(changed.warnings));
         std::ranges::move(warnings_of_rounding(parts, definition), std::back_inserter(changed.warnings));
     }

@@ -81,6 +81,8 @@ std::vector<SourceTable> shown_tables(const apply::ObjectMap& objects, const Def
     if (progress.epoch != source.epoch) progress = {};
     for (SourceTable& table : tables) {
         if (was_copied_before_tables(source, progress, table)) table.state = MirrorState::running;
+        if (table.state == MirrorState::copying && !table.waits_for.empty())
+            append_all(table.warning, table.warning.empty() ? "" : "; ", table.waits_for);
         if (progress.state != ConnectorState::stopped || progress.revision != source.revision ||
             table.state == MirrorState::skipped)
             continue;
@@ -251,23 +253,29 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
 
 query::ServerTable source_tables_table(const Parts& parts) {
     const auto rows_now = [parts] {
-        const auto objects = parts.catalog.snapshot()->objects;
+        const auto present = parts.catalog.snapshot();
+        const auto follows = [&present](const SourceTable& table) {
+            const record::StreamPtr mirror = present->stream(table.relation);
+            return mirror != nullptr && mirror->id.packed() == table.relation_id &&
+                   follows_migrations(*mirror, table.is_created);
+        };
         query::OwnedRows rows;
-        for (const Definition& source : definitions_in(*objects)) {
-            for (const SourceTable& table : shown_tables(*objects, source))
+        for (const Definition& source : definitions_in(*present->objects)) {
+            for (const SourceTable& table : shown_tables(*present->objects, source))
                 rows.push_back({text_or_null(source.said.name), text_or_null(table.target),
                                 text_or_null(table.relation), text_or_null(enum_name(table.state)),
                                 text_or_null(table.error), text_or_null(table.warning),
                                 number_or_null(table.is_created ? 1 : 0), number_or_null(table.copies),
                                 number_or_null(table.copied_rows), number_or_null(table.estimated_rows),
-                                number_or_null(table.refused)});
+                                number_or_null(table.refused), number_or_null(follows(table) ? 1 : 0)});
         }
         return rows;
     };
     return {
         "sys.source_tables", query::RowsFrom::every_shard,
         query::typed_columns("source TEXT, target TEXT, relation TEXT, state TEXT, error TEXT, warning TEXT, created "
-                             "BOOLEAN, copies INTEGER, copied_rows INTEGER, estimated_rows INTEGER, refused INTEGER"),
+                             "BOOLEAN, copies INTEGER, copied_rows INTEGER, estimated_rows INTEGER, refused INTEGER, "
+                             "follows_migrations BOOLEAN"),
         rows_now};
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "base/text.h"
+#include "connect/detail/change_keys.h"
 #include "connect/worker/mirror.h"
 #include "record/json_string.h"
 
@@ -78,6 +79,7 @@ Status ChangeEvents::copy(target::PostgresReader& copier, const target::Postgres
 // From version 18 on, changes may also have the generated columns.
 Status ChangeEvents::use_columns(const std::vector<target::PostgresColumn>& columns) {
     fields_.clear();
+    key_columns_.clear();
     cell_count_ = columns.size();
     const std::vector<target::PostgresColumn>& known = table_.source.columns;
     for (std::size_t cell = 0; cell < columns.size(); cell++) {
@@ -86,6 +88,7 @@ Status ChangeEvents::use_columns(const std::vector<target::PostgresColumn>& colu
         const auto same = std::ranges::find(known, column.name, &target::PostgresColumn::name);
         Field field{cell, "", target::PostgresType::named(TRY(parts_.reader.type_name(column.type_id))),
                     same != known.end() && same->is_key};
+        if (field.is_key) key_columns_.push_back(column.name);
         record::append_json_string(column.name, field.label);
         field.label += ':';
         fields_.push_back(std::move(field));
@@ -152,7 +155,7 @@ Status ChangeEvents::write(char op, const Members* before, const Members* after,
         return make_error(Errc::unsupported, "a row of ", table_.source.name,
                           " has more than 32 MiB as JSON. Read it into a table without its large columns");
     const std::string key = after != nullptr ? key_of(*after) : before != nullptr ? key_of(*before) : "";
-    parts_.store.write(table_, line_, partitions_by_key() ? &key : nullptr);
+    parts_.store.write(table_, line_, encode_change_key(key, key_columns_));
     return {};
 }
 

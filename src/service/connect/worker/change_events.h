@@ -49,6 +49,7 @@ class ChangeEvents {
     SlotTable& table_;
     const SlotParts& parts_;
     std::vector<Field> fields_;
+    std::vector<std::string> key_columns_;
     std::size_t cell_count_ = 0;
     bool has_fields_ = false;
     Members before_, after_;

@@ -103,6 +103,7 @@ Error run_postgres_sources(std::span<Job* const> jobs);  // all of one slot
 // Returns the tables that a source would read, as encode_found_tables() writes them.
 Result<std::string> describe_postgres_source(const connection::Connection& connection, const std::string& definition,
                                              bool needs_key);
+// Returns why its publication could not be dropped with it, or "".
 Result<std::string> drop_postgres_slot(const connection::Connection& connection, const std::string& slot,
                                        std::uint32_t log);
 

@@ -62,7 +62,12 @@ Status Mirror::inspect(target::PostgresTable now, bool is_published) {
     is_bound_ = has_cells_ = false;
     table_.must_save = true;
     // While a migration waits, as for a view that is being built, the mirror gets no changes and is not `running`.
-    Result<bool> lacks_values = follow_columns(table_, now);
+    const bool has_unsent_values = !is_published || now.file != state.file ||
+                                   now.dropped_columns != state.dropped_columns ||
+                                   std::ssize(now.generated) < state.generated_columns;
+    if (!is_published && now.has_column_list) state.dropped_lsn = TRY(parts_.reader.wal_mark());
+    Result<bool> lacks_values =
+        follow_columns(table_, now, has_unsent_values, [this] { return delete_rows_for_new_key(); });
     if (!lacks_values && lacks_values.error().code == Errc::overloaded) need_copy();
     if (TRY(std::move(lacks_values)) || is_first) need_copy();
     table_.source = std::move(now);
@@ -82,6 +87,15 @@ Status Mirror::inspect(target::PostgresTable now, bool is_published) {
     is_bound_ = has_inspected_ = true;
     set_state(state.state == MirrorState::running ? MirrorState::running : MirrorState::copying);
     return {};
+}
+
+Status Mirror::delete_rows_for_new_key() {
+    need_copy();
+    table_.state.is_filled = false;
+    TRY(parts_.store.flush());
+    TRY(rows_.bind_key());
+    TRY(truncate());
+    return parts_.store.flush();
 }
 
 // Needs a copy if rows may have changed without a message, and notes what it has seen.
@@ -135,6 +149,7 @@ void Mirror::set_state(MirrorState state) {
 void Mirror::need_copy() {
     copy_.reset();
     new_partitions_.clear();
+    table_.state.waits_for.clear();
     set_state(MirrorState::copying);
 }
 
@@ -205,6 +220,11 @@ Status Mirror::write_change(const target::WalMessage& change, std::uint32_t tran
     for (std::size_t f = 0; f < after_.size(); f++)
         if (after_[f].empty()) after_[f] = before_[f];
     const std::string key = rows_.key_of(after_), old_key = change.before.empty() ? key : rows_.key_of(before_);
+    if (!rows_.takes_new_rows() &&
+        (change.kind != target::WalMessage::Kind::update || TRY(stored_row(old_key)).empty())) {
+        rows_.skip_new_row();
+        return key != old_key ? remove(old_key) : Status();
+    }
     // An UPDATE omits the large values that it has not changed. The mirror's row may be outdated before a copy, and a
     // copied row of another key may be newer than this change.
     const std::size_t sent = rows_.source_columns().size();
@@ -306,6 +326,19 @@ void Mirror::verify() {
     verification_ = {};
 }
 
+Status Mirror::end_copy() {
+    const bool is_whole = !rows_.has_skipped_rows();
+    if (!table_.staged.empty()) {
+        TRY(parts_.store.flush());
+        TRY(switch_staged_columns(table_));
+        TRY(rows_.bind());
+    }
+    table_.state.is_filled = true;
+    new_partitions_.clear();
+    set_state(is_whole ? MirrorState::running : MirrorState::copying);
+    return {};
+}
+
 Result<bool> Mirror::step(bool has_turn) {
     if (!copy_)
         copy_ = std::make_unique<MirrorCopy>(table_, parts_, rows_, table_.state.state == MirrorState::copying,
@@ -313,9 +346,7 @@ Result<bool> Mirror::step(bool has_turn) {
     const MirrorCopy::Step done = TRY(copy_->step(has_turn));
     if (done != MirrorCopy::Step::ended) return done == MirrorCopy::Step::worked;
     if (copy_->writes()) {
-        table_.state.is_filled = true;
-        new_partitions_.clear();
-        set_state(MirrorState::running);
+        TRY(end_copy());
     } else {
         verification_ = copy_->verification();
         for (const std::string& name : misnamed_columns(table_))

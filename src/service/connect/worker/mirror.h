@@ -59,6 +59,8 @@ class Mirror {
     void write(const std::string& key, const MirrorRows::Fitted& row, const Members& members);
     std::unordered_map<std::string, Members>& unflushed();
     Status truncate();
+    Status delete_rows_for_new_key();
+    Status end_copy();
 
     SlotTable& table_;
     const SlotParts& parts_;

@@ -1,26 +1,26 @@
-// Decides which column of PostgreSQL fills which column of a mirror, and follows migrations. A column of PostgreSQL is
-// known by its number, and a column of the mirror by its path, so either side can be renamed. A column of
-// PostgreSQL that takes the name of a dropped one also takes its readers.
+// Follows migrations: carries out the plans of migration_plan.h, and describes how the two sides differ.
 //
 // The mirror is altered before the table's state is stored, so each step can be repeated. Owner: the process's main
 // thread.
 #pragma once
 
-#include "connect/worker/slot_store.h"
+#include "connect/worker/migration_plan.h"
 
-#include <span>
+#include <functional>
 #include <string>
+#include <vector>
 
 namespace weir::connect {
 
-// The columns of a mirror's rows, without _deleted.
-std::span<const record::Column> row_columns(const record::Stream& mirror);
-const record::Column* column_at(const record::Stream& mirror, const std::string& path);  // null: there is none
-
-// Brings the columns of `table.state` up to those of `now`, and alters `table.stream` if the source has created it.
+// Brings the columns of `table.state` up to those of `now`, and alters `table.stream` if that follows migrations. If a
+// plan is refused, it tries one that does less. `delete_rows` empties the mirror for a new key.
 // Returns whether a column now lacks values that only a copy brings.
 // Errors: unsupported (the mirror does not fit), overloaded (it cannot be altered now), and those of Job.
-Result<bool> follow_columns(SlotTable& table, const target::PostgresTable& now);
+Result<bool> follow_columns(SlotTable& table, const target::PostgresTable& now, bool stages_new_columns,
+                            const std::function<Status()>& delete_rows);
+
+// After a copy has filled the staged columns: gives them their names and their readers, in one step. Errors: the same.
+Status switch_staged_columns(SlotTable& table);
 
 // Gives the columns of `state` the numbers that the columns of the same names have in `now`. That is for a table which
 // was created again, because its numbers say nothing about the earlier ones.

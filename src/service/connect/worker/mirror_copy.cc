@@ -77,6 +77,7 @@ Result<bool> MirrorCopy::have_writers_ended() {
     const std::int64_t now_us = table_.job.clock.monotonic_us();
     if (now_us < next_poll_us_) return false;
     const bool have_ended = TRY(parts_.reader.have_ended(writers_));
+    table_.state.waits_for = have_ended ? "" : "its copy waits until these transactions in PostgreSQL end: " + writers_;
     next_poll_us_ = have_ended ? 0 : now_us + poll_writers_us;
     return have_ended;
 }
@@ -134,7 +135,7 @@ Status MirrorCopy::take_piece() {
         else if (had_rows_ && !is_left_out)
             compared.push_back({rows_.key_of(members), fitted.stored_key, fitted.line, rows_.fitted_checksum()});
         else if (!is_left_out)
-            rows_.write(fitted.line);
+            rows_.takes_new_rows() ? rows_.write(fitted.line) : rows_.skip_new_row();
     }
     request_.after.clear();
     for (std::size_t k = 0; k < table_.source.key.size() && !row.empty(); k++)
@@ -157,7 +158,9 @@ Status MirrorCopy::compare(std::vector<PieceRow>& piece) {
         const bool is_equal = values != nullptr && rows_.checksum_of(*values) == row.checksum;
         if (!is_equal && !writes_)
             suspect(hash_of_key(stored_key), values == nullptr ? Difference::missing : Difference::changed, row.key);
-        if (is_equal || !writes_) {
+        const bool skips = values == nullptr && !rows_.takes_new_rows();
+        if (skips) rows_.skip_new_row();
+        if (is_equal || !writes_ || skips) {
             row.line.clear();
         } else if (values != nullptr && rows_.has_kept_fields()) {
             const Members stored = rows_.members_of(*values);

@@ -40,7 +40,7 @@ void append_object(std::string& out, const Members& members) {
     out += '}';
 }
 
-Status MirrorRows::bind() {
+Status MirrorRows::open_mirror() {
     mirror_ = table_.stream;
     shape_ = TRY(stored_.shape(mirror_->name));
     if (shape_.columns.size() != row_columns(*mirror_).size()) return Error{Errc::recovering, "the mirror was altered"};
@@ -48,16 +48,38 @@ Status MirrorRows::bind() {
     checks_ = TRY(store::compile_checks(mirror_->schema, SIZE_MAX / 16));
     fields_.clear();
     source_columns_.clear();
+    replaces_columns_ = has_skipped_rows_ = false;
+    return {};
+}
+
+Status MirrorRows::bind_key() {
+    TRY(open_mirror());
+    for (const int key : mirror_->primary_key)
+        add_field(mirror_->schema.columns[static_cast<std::size_t>(key)], {});
+    return {};
+}
+
+Status MirrorRows::bind() {
+    TRY(open_mirror());
     copied_cells_.assign(table_.source.columns.size(), -1);
     for (std::size_t c = 0; c < table_.state.columns.size(); c++) {
         const MirroredColumn& column = table_.state.columns[c];
-        const record::Column* const own = column_at(*mirror_, column.path);
+        const auto staged = std::ranges::find(table_.staged, c, &StagedColumn::column);
+        const record::Column* const own =
+            column_at(*mirror_, staged == table_.staged.end() ? column.path : staged->path);
         if (own == nullptr) continue;
         add_field(*own, column.is_dropped ? target::PostgresType()
                                           : target::PostgresType::named(table_.source.columns[c].type_name));
         if (column.is_dropped) continue;
         copied_cells_[c] = static_cast<int>(source_columns_.size());
         source_columns_.push_back(c);
+        fields_.back().trims =
+            table_.source.columns[c].type_name == "bpchar" && table_.job.definition.created_in >= Format::v6;
+    }
+    for (const StagedColumn& staged : table_.staged) {
+        const record::Column* const replaced = column_at(*mirror_, table_.state.columns[staged.column].path);
+        if (replaced != nullptr) add_field(*replaced, {});
+        replaces_columns_ |= replaced != nullptr;
     }
     return {};
 }
@@ -82,7 +104,8 @@ void MirrorRows::read(const target::PostgresRow& row, const Cells& cells, Member
         members[f].clear();
         if (row.empty() || f >= source_columns_.size()) continue;
         const int at = cells[source_columns_[f]];
-        const target::PostgresCell cell = at < 0 ? target::PostgresCell() : row[static_cast<std::size_t>(at)];
+        target::PostgresCell cell = at < 0 ? target::PostgresCell() : row[static_cast<std::size_t>(at)];
+        if (fields_[f].trims) cell.text = cell.text.substr(0, cell.text.find_last_not_of(' ') + 1);
         if (fields_[f].is_time && cell.text.ends_with(" BC"))  // the decoder would take that for a zone
             members[f] = fields_[f].label + R"("-infinity")";
         else if (cell.state == State::text)

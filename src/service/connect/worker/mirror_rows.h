@@ -31,9 +31,16 @@ class MirrorRows {
     // All outlive it.
     MirrorRows(SlotTable& table, SlotStore& store, query::ViewRows& stored)
         : table_(table), store_(store), stored_(stored) {}
-    Status bind();  // after each change of the table's columns, on either side
+    Status bind();      // after each change of the table's columns, on either side
+    Status bind_key();  // only the mirror's own key, which is enough to delete its rows
 
-    // The first fields are filled by these columns of PostgreSQL. The others were dropped there, and keep their values.
+    // While a column is being replaced, its readers would get NULL from a new row. A second copy brings those rows.
+    bool takes_new_rows() const { return !replaces_columns_; }
+    void skip_new_row() { has_skipped_rows_ = true; }
+    bool has_skipped_rows() const { return has_skipped_rows_; }  // since bind()
+
+    // The first fields are filled by these columns of PostgreSQL. The others were dropped or are being replaced, and
+    // keep their values.
     const std::vector<std::size_t>& source_columns() const { return source_columns_; }
     bool has_kept_fields() const { return fields_.size() > source_columns_.size(); }
     const Cells& copied_cells() const { return copied_cells_; }  // of a row that has the source_columns()
@@ -72,8 +79,10 @@ class MirrorRows {
         target::PostgresType type = {};
         bool is_key = false;
         bool is_time = false;  // on both sides, and no array
+        bool trims = false;    // the padding of char(n)
     };
 
+    Status open_mirror();
     void add_field(const record::Column& column, target::PostgresType type);
     Result<const record::Rejection*> decode(const std::string& line);
     bool replace_value(Members& members, const record::Rejection& rejection);
@@ -87,6 +96,7 @@ class MirrorRows {
     std::vector<Field> fields_;
     std::vector<std::size_t> source_columns_;
     Cells copied_cells_;
+    bool replaces_columns_ = false, has_skipped_rows_ = false;
     std::unique_ptr<record::ColumnCheck> checks_;
     record::JsonDecoder decoder_;
     record::DecodedEvents decoded_;

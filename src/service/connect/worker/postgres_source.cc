@@ -189,7 +189,11 @@ class SlotReader {
                 continue;
             end_changes();
             const std::uint64_t wal_end = TRY(reader_.connect_replication()).wal_end;
-            if (!TRY(reader_.slot()).exists) TRY(reader_.create_slot());
+            if (!TRY(reader_.slot()).exists) {
+                TRY(source.note_open_transactions());
+                TRY(reader_.create_slot());
+                source.job().progress.warning.clear();
+            }
             source.job().progress.slot.lsn = std::max(wal_end, TRY(reader_.slot()).confirmed);
             source.job().mark_healthy();
         }

@@ -121,6 +121,8 @@ class SinkRun {
         if (traits_.stores_position) {
             progress_.has_begun = true;
             note_added_columns();
+            for (const target::Column& column : sink_.relation.columns)
+                if (!column.new_type.empty()) progress_.types[column.name] = column.new_type;
             TRY(job_.save_progress());
         }
         TRY(note_fixed_types());
@@ -130,9 +132,10 @@ class SinkRun {
     // Tells apply which columns it must not widen by itself, because this sink would stop.
     Status note_fixed_types() {
         if (job_.format < Format::v6 || !traits_.reads_columns || traits_.replaces_files) return {};
-        const bool may_alter = target_->owns_columns();
-        std::string text = apply::fixed_types_text(may_alter && traits_.widens_integers,
-                                                   may_alter && traits_.widens_decimals, job_.definition.said.relation);
+        const bool may_alter = target_->owns_columns(), retypes = traits_.retypes_keyed && job_.definition.is_keyed;
+        std::string text =
+            apply::fixed_types_text(may_alter && (retypes || traits_.widens_integers),
+                                    may_alter && (retypes || traits_.widens_decimals), job_.definition.said.relation);
         if (text == TRY(job_.load(apply::fixed_types_part))) return {};
         return job_.save(apply::fixed_types_part, std::move(text));
     }
@@ -331,6 +334,8 @@ class SinkRun {
                 text +=
                     concat('\n', static_cast<int>(column.subtype), ',', int{column.precision}, ',', int{column.scale});
         }
+        for (const std::size_t key : sink_.relation.key)
+            text += concat(" key ", key);
         return std::hash<std::string>()(text);
     }
 

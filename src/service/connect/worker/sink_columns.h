@@ -58,6 +58,14 @@ inline void use_sink_names(Job& job, const record::Stream& stream, std::span<tar
     if (job.format >= Format::v5) known = known_column_names(job, stream);
     for (std::size_t c = 0; c < columns.size(); c++)
         if (const auto found = known.find(stream.schema.columns[c].number); found != known.end()) names.insert(*found);
+    // A table's column that is renamed to the name of a dropped one replaces it.
+    for (auto& [number, name] : names) {
+        const std::string& now = stream.schema.columns[static_cast<std::size_t>(stream.schema.numbered(number))].name;
+        const bool had_name = job.progress.types.contains(now) || std::ranges::count(job.definition.columns, now) > 0;
+        if (stream.is_table() && job.format >= Format::v6 && had_name &&
+            std::ranges::none_of(names, [&now](const auto& other) { return same_text(other.second, now); }))
+            name = now;
+    }
     for (std::size_t c = 0; c < columns.size(); c++) {
         const record::Column& own = stream.schema.columns[c];
         std::string name = own.name;
@@ -77,20 +85,28 @@ inline void use_sink_names(Job& job, const record::Stream& stream, std::span<tar
 // The name and the declared type of each of a relation's first columns.
 using DeclaredTypes = std::vector<std::pair<std::string, std::string>>;
 
-// A target's column may round the values of another type, so somebody has to look, unless the target can follow a wider
-// one. RESUME raises the revision. Of a view only wider types count, because OR REPLACE may give it any.
+// A target's column may round the values of another type, so somebody has to look, unless the target can follow
+// it. RESUME raises the revision. Of a view only wider types count, because OR REPLACE may give it any.
 // Errors: unsupported.
 inline Status check_column_types(Job& job, const target::Traits& traits, const DeclaredTypes& declared, bool is_view,
                                  std::span<target::Column> columns) {
     Progress& progress = job.progress;
     const bool is_resumed = progress.types_revision != job.definition.revision;
+    const bool retypes = traits.retypes_keyed && job.definition.is_keyed && job.format >= Format::v6;
     std::map<std::string, std::string> types = is_resumed ? decltype(types)() : progress.types;
     for (std::size_t c = 0; c < std::min(columns.size(), declared.size()); c++) {
         const auto& [name, type] = declared[c];
         std::string& written = types.try_emplace(columns[c].name, type).first->second;
-        if (written == type) continue;
+        const auto earlier = progress.types.find(columns[c].name);
+        if (retypes && earlier != progress.types.end() && earlier->second != type) columns[c].new_type = type;
+        if (written == type && columns[c].new_type.empty()) continue;
         const record::Column now = sql::column_of_type(name, type);
         const bool is_wider = sql::is_wider(sql::column_of_type(name, written), now);
+        if (!columns[c].new_type.empty()) {
+            columns[c].is_widened = !is_resumed && (is_wider || !is_view);
+            written = earlier->second;  // until the target has followed
+            continue;
+        }
         columns[c].is_widened = is_wider && (now.is_exact() ? traits.widens_decimals : traits.widens_integers);
         if (is_view && !is_wider)
             written = type;

@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/text.h"
+#include "connect/detail/source_lists.h"
 #include "connect/worker/comparison.h"
 #include "connect/worker/mirror_columns.h"
 #include "connect/worker/source_tables.h"
@@ -19,6 +20,7 @@ using target::WalMessage;
 
 // A table's error is shown only if it lasts, because a migration's lock is nothing to alert about.
 constexpr std::int64_t quiet_failure_us = 2'000'000, retry_table_us = 250'000, retry_snapshot_us = 2'000'000;
+constexpr const char* missing_table_version = "none";  // for SourceTable::stopped_version
 
 bool is_idle(const SourceTable& table) {
     return table.target.empty() || table.state == MirrorState::stopped || table.state == MirrorState::skipped;
@@ -96,10 +98,12 @@ Status SlotSource::absorb(Table& table, const Status& outcome) {
 Status SlotSource::inspect(Listing& listing) {
     const std::vector<const ListedTable*> matching = matching_tables(job_.definition.said, listing.tables);
     job_.progress.warning.clear();
-    if (!job_.definition.has_into() && is_active()) add_new_tables(listing, matching);
     std::map<std::string, const ListedTable*> by_target;
     for (const ListedTable& listed : listing.tables)
         by_target[listed.target()] = &listed;
+    for (Table& table : tables_)
+        if (!is_wanted(table.at.state, by_target[table.at.state.target])) forget(table);
+    if (!job_.definition.has_into() && is_active()) add_new_tables(listing, matching);
     for (Table& table : tables_) {
         const ListedTable* const listed = !job_.definition.has_into() ? by_target[table.at.state.target]
                                           : matching.empty()          ? nullptr
@@ -110,6 +114,34 @@ Status SlotSource::inspect(Listing& listing) {
         if (!inspected || !copies) TRY(absorb(table, inspected));
     }
     return answer_verification();
+}
+
+// False: ALTER SOURCE has taken the table off the list.
+bool SlotSource::is_wanted(const SourceTable& state, const ListedTable* listed) const {
+    const sql::ChangeConnector& said = job_.definition.said;
+    if (job_.definition.has_into() || state.target.empty()) return true;
+    const auto excepts = [&](const std::string& text) {
+        return listed != nullptr ? listed->matches(target::table_pattern(text)) : covers_table({text}, state.target);
+    };
+    return covers_table(said.tables, state.target) && std::ranges::none_of(said.excepted, excepts);
+}
+
+// Frees the table's place. Its mirror, if it has one, becomes an ordinary table.
+void SlotSource::forget(Table& table) {
+    set_idle(table, MirrorState::skipped, "");
+    table.at.state = {};
+    table.at.stream = nullptr;
+}
+
+// Whether a stopped table gets another try without a RESUME, because it has changed in PostgreSQL.
+bool SlotSource::resumes(Table& table, const ListedTable* listed) const {
+    SourceTable& state = table.at.state;
+    if (!is_active() || listed == nullptr || state.stopped_version.empty() || state.stopped_version == listed->version)
+        return false;
+    state.state = MirrorState::copying;
+    state.error.clear();
+    table.inspected.clear();
+    return true;
 }
 
 void SlotSource::add_new_tables(Listing& listing, const std::vector<const ListedTable*>& matching) {
@@ -131,6 +163,8 @@ void SlotSource::add_new_tables(Listing& listing, const std::vector<const Listed
         }
         place->at.state.target = listed->target();
         place->at.state.relation = job_.definition.said.prefix + listed->name;
+        for (const FoundTable& added : job_.definition.added_tables)
+            if (added.target == listed->target() && added.id == listed->id) place->at.state = first_state_of(added);
         place->at.must_save = true;  // the states have no gaps between their indexes
         place->inspected.clear();
     }
@@ -160,17 +194,23 @@ Result<bool> SlotSource::find_relation(Table& table) {
 
 Status SlotSource::inspect_table(Table& table, const ListedTable* listed, const Listing& listing) {
     SourceTable& state = table.at.state;
-    if (state.target.empty() || state.is_dropped || !TRY(find_relation(table)) || state.state == MirrorState::stopped)
-        return {};
-    if (!is_active()) return watch_idle_table(table, listed, listing);
-    if (listed == nullptr && state.relation_id == 0) {
-        state = {};
-        table.at.must_save = true;
+    if (state.target.empty()) return {};
+    const bool is_dropped = state.is_dropped || !TRY(find_relation(table));
+    if (listed == nullptr && (is_dropped ? !job_.definition.has_into() : state.relation_id == 0 && is_active())) {
+        forget(table);
         return {};
     }
-    if (listed == nullptr)
+    const bool copies_replaced = job_.definition.said.copies_replaced.value_or(false) && !table.events;
+    if (is_dropped || (state.state == MirrorState::stopped && !resumes(table, listed))) return {};
+    state.stopped_version.clear();
+    if (!is_active()) return watch_idle_table(table, listed, listing);
+    if (listed == nullptr) {
+        if (copies_replaced) state.stopped_version = missing_table_version;
         return make_error(Errc::unsupported, "PostgreSQL has no table ", state.target, " any more. When it is back, ",
-                          resume_text());
+                          copies_replaced ? "it is copied again" : resume_text(),
+                          table.events ? "" : ". If it is gone for good, DROP TABLE ",
+                          table.events ? "" : sql::quoted_if_needed(state.relation));
+    }
     if (const auto stopped = listing.stopped_flows.find(state.relation);
         state.relation_id != 0 && !table.events && stopped != listing.stopped_flows.end())
         return make_error(Errc::unsupported, "table ", state.relation, " is ", stopped->second);
@@ -233,7 +273,10 @@ Status SlotSource::follow_table(Table& table, const ListedTable& listed, const L
                            " was replaced, or has left the publication"));
         return {};
     }
+    // A migration may drop a key and add another in two transactions.
+    if (!table.events && (!now.fault.empty() || now.key.empty())) state.stopped_version = listed.version;
     if (!now.fault.empty()) return make_error(Errc::unsupported, now.fault, ". Then ", resume_text());
+    if (is_replaced) std::erase_if(by_id_, [&table](const auto& item) { return item.second == &table; });
     state.id = now.id;
     state.target = listed.target();
     // Version 0.4 stores no database. A table that is still running in its epoch has the same slot, and so the same
@@ -244,8 +287,10 @@ Status SlotSource::follow_table(Table& table, const ListedTable& listed, const L
     if (is_replaced || !is_same_database) match_columns_by_name(state, now);
     state.database = now.database;
     if (is_replaced && !table.events && state.epoch == job_.definition.epoch &&
-        state.revision == job_.definition.revision)
-        return make_error(Errc::unsupported, state.target, " was replaced. To copy the new table: ", resume_text());
+        state.revision == job_.definition.revision && !job_.definition.said.copies_replaced.value_or(false))
+        return make_error(Errc::unsupported, state.target, " was replaced. To copy the new table: ", resume_text(),
+                          ". To do that each time: ALTER SOURCE ", sql::quoted_if_needed(job_.definition.said.name),
+                          " ON REPLACE COPY");
     by_id_[now.id] = &table;
     if (table.events) {
         table.events->inspect(now);
@@ -410,6 +455,12 @@ bool SlotSource::needs_snapshot() const {
            (at_.lsn == 0 || tables_.front().events->needs_copy());
 }
 
+Status SlotSource::note_open_transactions() {
+    const std::string open = TRY(parts_.reader.open_transactions());
+    if (!open.empty()) job_.progress.warning = "it waits until these transactions in PostgreSQL end: " + open;
+    return parts_.store.flush(true);
+}
+
 Status SlotSource::take_snapshot(const std::function<Status(target::PostgresReader& copier)>& on_connected,
                                  const std::function<Status(std::uint64_t until)>& catch_up) {
     Table& table = tables_.front();
@@ -422,8 +473,9 @@ Status SlotSource::take_snapshot(const std::function<Status(target::PostgresRead
         TRY(on_connected(*copier));
         at_.copied = 0;
         table.at.state.state = MirrorState::copying;
-        TRY(parts_.store.flush(true));
+        TRY(note_open_transactions());
         const auto snapshot = TRY(copier->take_snapshot(table.at.source, TRY(copier->slot()).exists));
+        job_.progress.warning.clear();
         if (at_.lsn != 0) followed = catch_up(snapshot.lsn);
         if (!followed || !is_active()) return {};
         at_.lsn = std::max(at_.lsn, snapshot.lsn);
@@ -454,8 +506,10 @@ Status SlotSource::answer_verification() {
     if (!is_active()) sum.error = "the source is stopped: " + job_.progress.error;
     for (const Table& table : tables_) {
         const SourceTable& state = table.at.state;
-        if (sum.error.empty() && (state.state == MirrorState::stopped || state.is_dropped))
+        const bool is_stopped = state.state == MirrorState::stopped;
+        if (sum.error.empty() && job_.definition.has_into() && (is_stopped || state.is_dropped))
             sum.error = concat(state.target, " is ", enum_name(state.state), ": ", state.error);
+        if (is_stopped) sum.differences.insert(sum.differences.begin(), printable("stopped " + state.target));
         if (!table.mirror || !is_active()) continue;
         if (table.mirror->is_verifying()) return {};
         const Verification& own = table.mirror->verification();

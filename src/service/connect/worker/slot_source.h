@@ -70,6 +70,7 @@ class SlotSource {
 
     // A stream's copy, or its start FROM NOW. `catch_up` stores this source's commits before an LSN.
     bool needs_snapshot() const;
+    Status note_open_transactions();  // before a slot is created, which waits for them
     Status take_snapshot(const std::function<Status(target::PostgresReader& copier)>& on_connected,
                          const std::function<Status(std::uint64_t until)>& catch_up);
 
@@ -86,6 +87,9 @@ class SlotSource {
     Status answer_verification();
     void add_new_tables(Listing& listing, const std::vector<const target::ListedTable*>& matching);
     Status inspect_table(Table& table, const target::ListedTable* listed, const Listing& listing);
+    bool is_wanted(const SourceTable& state, const target::ListedTable* listed) const;
+    void forget(Table& table);
+    bool resumes(Table& table, const target::ListedTable* listed) const;
     Result<bool> find_relation(Table& table);
     Status watch_idle_table(Table& table, const target::ListedTable* listed, const Listing& listing);
     Status follow_table(Table& table, const target::ListedTable& listed, const Listing& listing);

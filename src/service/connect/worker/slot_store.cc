@@ -1,8 +1,6 @@
 #include "connect/worker/slot_store.h"
 
-#include "base/crc32c.h"
 #include "base/limits.h"
-#include "base/wire.h"
 
 #include <algorithm>
 #include <set>
@@ -22,9 +20,9 @@ SlotTable& SlotStore::add_table(Job& job, std::size_t index, const SourceTable& 
     return tables_.back();
 }
 
-void SlotStore::write(SlotTable& table, std::string_view line, const std::string* key) {
+void SlotStore::write(SlotTable& table, std::string_view line, std::string_view key) {
     (table.lines += line) += '\n';
-    if (key != nullptr) WireWriter(table.key_hashes).u32(crc32c(0, *key));
+    table.keys += key;
     table.line_count++;
     line_count_++;
     bytes_ += line.size() + 1;
@@ -52,7 +50,7 @@ Status SlotStore::flush(bool saves_all) {
         if (table.job.progress.state != ConnectorState::stopped) table.job.mark_healthy();
         batches.insert(batches.end(), {table.stream->name, std::to_string(table.stream->id.packed())});
         batches.push_back(std::exchange(table.lines, {}));
-        batches.push_back(std::exchange(table.key_hashes, {}));
+        batches.push_back(std::exchange(table.keys, {}));
         writers.push_back(&table.job);
         changed.insert(&table.job);
     }
@@ -82,7 +80,7 @@ Status SlotStore::flush(bool saves_all) {
 void SlotStore::discard(SlotTable& table) {
     bytes_ -= std::exchange(table.lines, {}).size();
     line_count_ -= static_cast<std::size_t>(std::exchange(table.line_count, 0));
-    table.key_hashes.clear();
+    table.keys.clear();
     table.job.progress = saved_.at(&table.job);
 }
 

@@ -14,8 +14,15 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::connect {
+
+// A column of PostgreSQL whose values go into a staging column until a copy has ended (migration_plan.h).
+struct StagedColumn {
+    std::size_t column = 0;  // of PostgreSQL's table
+    std::string path;        // of the staging column
+};
 
 // One table of one source.
 struct SlotTable {
@@ -25,10 +32,11 @@ struct SlotTable {
     bool must_save = false;             // no later position may be stored without this state
     record::StreamPtr stream = {};      // the mirror, or the stream that gets the changes
     target::PostgresTable source = {};  // as of the last inspection
+    std::vector<StagedColumn> staged = {};
 
     // Only SlotStore uses these.
     SourceTable saved = {};
-    std::string lines = {}, key_hashes = {};
+    std::string lines = {}, keys = {};
     std::int64_t line_count = 0;
 };
 
@@ -38,8 +46,8 @@ class SlotStore {
     // The result does not move.
     SlotTable& add_table(Job& job, std::size_t index, const SourceTable& state);
 
-    // `key`: lines with equal ones go to the same partition. Either each line of a table has one, or none has.
-    void write(SlotTable& table, std::string_view line, const std::string* key = nullptr);
+    // `key`: of a change event, as encode_change_key() gives it.
+    void write(SlotTable& table, std::string_view line, std::string_view key = {});
     // A transaction is stored in parts only if it is large.
     void begin_transaction() { bytes_before_transaction_ = bytes_; }
     bool is_full(bool is_in_transaction) const;

@@ -73,6 +73,10 @@ FoundTable found_table(const sql::ChangeConnector& source, const target::ListedT
         found.warning =
             concat(found.target, " has about ", people_count_of(listed.rows, "row"), " in ",
                    people_bytes(static_cast<double>(listed.bytes)), ", and a mirror stops at 10 million rows or 4 GiB");
+    if (needs_key && !table.compared_as_text.empty())
+        append_all(
+            found.warning, found.warning.empty() ? "" : "; ", "the columns of ", found.target,
+            " that are citext or enums compare and sort as plain text here: ", join_with(table.compared_as_text, ", "));
     return found;
 }
 
@@ -123,8 +127,9 @@ Result<std::string> drop_postgres_slot(const connection::Connection& connection,
         TRY(target::PostgresReader::open(connection, slot, "", target::slot_run(log, target::last_slot_run)));
     TRY(reader->end_earlier_runs());
     TRY(reader->drop_slot());
-    TRY(reader->drop_publication());
-    return std::string();
+    // A user who only reads has none, and may not even try to drop one.
+    const Status dropped = TRY(reader->publication()).exists ? reader->drop_publication() : Status();
+    return dropped ? std::string() : dropped.error().detail;
 }
 
 }  // namespace weir::connect

@@ -6,6 +6,7 @@
 #include "base/encodings.h"
 #include "base/reason.h"
 #include "connect/detail/statements.h"
+#include "connect/worker/migration_plan.h"
 #include "connect/worker/readers.h"
 #include "connect/worker/sink_columns.h"
 #include "query/events.h"
@@ -119,7 +120,8 @@ class ShardViewReader final : public ViewReader {
     Status read_changed(std::vector<std::string>& keys, std::size_t rows_max, std::size_t bytes_max,
                         Rows& out) override {
         begin_rows(out);
-        std::erase_if(keys, [this](const std::string& key) { return key <= first_; });
+        // After a migration, the feed may still have keys of the earlier form. The new pass deletes their rows.
+        std::erase_if(keys, [this](const std::string& key) { return key <= first_ || !read_key(key); });
         const std::size_t rest = keys.size() - std::min(keys.size(), rows_max);
         const std::vector<std::string_view> asked(keys.begin() + static_cast<std::ptrdiff_t>(rest), keys.end());
         const LogIndex index = TRY(rows_->rows(shape_, asked, [&](std::string_view key, const Values* values) {
@@ -197,6 +199,8 @@ class ShardViewReader final : public ViewReader {
         table_ = TRY(job_.in_snapshot([this] { return job_.find_stream(); }));
         if (table_ && table_->id == shape_.id) {
             if (table_->version != shape_.version) return Error{Errc::recovering, "the table was altered"};
+            while (is_staging_name(relation_.columns.back().name) && relation_.columns.size() > 1)
+                relation_.columns.pop_back();
             use_sink_names(job_, *table_, relation_.columns);
             if (reads_columns_ && !replaces_files_) TRY(check_column_types(job_, traits_, *table_, relation_.columns));
             relation_.key.assign(table_->primary_key.begin(), table_->primary_key.end());
@@ -298,22 +302,27 @@ class ShardViewReader final : public ViewReader {
         return has_bad_key_ ? Error{Errc::corrupt, "a key of the view cannot be read"} : Status();
     }
 
+    // Puts the key's values into group_. False: it is no key of this relation.
+    bool read_key(std::string_view key) {
+        table_texts_.clear();
+        const bool is_read = table_ ? apply::table_key_values(*table_, key, group_, table_texts_)
+                                    : stream::row_key_values(key, group_, group_texts_);
+        return is_read && group_.size() + (has_windows_ ? 1 : 0) == relation_.key.size();
+    }
+
     void add_row(std::string_view key, const Values* values, Rows& out) {
         const std::size_t first = out.cells.size();
         out.cells.resize(first + relation_.columns.size());
         Value* const cells = out.cells.data() + first;
-        if (values != nullptr) std::ranges::copy(*values, cells);
+        if (values != nullptr) std::copy_n(values->begin(), std::min(values->size(), relation_.columns.size()), cells);
         target::Row& row = out.rows.emplace_back();
         row.arrived_ms = out.arrived_ms;
-        table_texts_.clear();
-        has_bad_key_ |= table_ ? !apply::table_key_values(*table_, key, group_, table_texts_)
-                               : !stream::row_key_values(key, group_, group_texts_);
+        has_bad_key_ |= !read_key(key);
         if (bucket_part_ && *bucket_part_ < group_.size()) row.time_ms = group_[*bucket_part_].integer;
         if (has_windows_) {
             row.time_ms = stream::row_window_start(key).value_or(0);
             group_.insert(group_.begin(), Value::of(row.time_ms));
         }
-        has_bad_key_ |= group_.size() != relation_.key.size();
         for (std::size_t part = 0; part < relation_.key.size() && !has_bad_key_; part++)
             cells[relation_.key[part]] = shown_key(relation_.key[part], group_[part], out);
         for (std::size_t c = 0; c < relation_.columns.size(); c++)

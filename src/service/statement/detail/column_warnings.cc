@@ -11,7 +11,10 @@ namespace {
 
 // Returns the SQL for what the event has where the column reads, or nothing if that cannot fail to be read.
 std::string sent_value_of(const record::Column& column) {
-    if (column.source == record::ColumnSource::key) return "_key";
+    if (column.source == record::ColumnSource::key)
+        return column.header.empty()
+                   ? "_key"
+                   : concat("(iif(json_valid(_key), _key, NULL) ->> ", sql::quote_string(column.header), ")");
     if (column.source == record::ColumnSource::header) return "(_headers ->> " + sql::quote_string(column.header) + ")";
     if (column.source == record::ColumnSource::match)
         return sql::match_sql(

@@ -271,7 +271,10 @@ std::string DeleteSearch::columns_from_json(const record::Stream& relation) cons
         if (!names(column.name)) continue;
         // A sink's row has the names of the columns, where an event has their paths.
         std::string value = member_of_raw("$." + sql::quoted_name(column.name));
-        if (column.source == record::ColumnSource::key) value = "_key";
+        if (column.source == record::ColumnSource::key)
+            value = column.header.empty()
+                        ? "_key"
+                        : concat("(iif(json_valid(_key), _key, NULL) ->> ", sql::quote_string(column.header), ")");
         std::string sent;
         for (const record::ColumnPath& path : column.paths())
             if (path.text.starts_with('$')) append_all(sent, member_of_raw(path.text), ", ");

@@ -396,9 +396,18 @@ class PostgresTarget final : public Target {
         std::vector<NameChoice> choices = name_choices(sink_.relation);
         for (NameChoice& choice : choices)
             if (!check_name_length(choice.wanted)) choice.wanted = choice.first;
-        const Texts present = TRY(database_.run(
+        Texts present = TRY(database_.run(
             "SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1) AND NOT attisdropped", {table_}));
-        const FollowedNames followed = follow_names(sink_, choices, present, note, is_own);
+        FollowedNames followed = follow_names(sink_, choices, present, note, is_own);
+        // A column that takes the name of a dropped one replaces it. The relation has all rows, so nothing is lost.
+        for (std::size_t c = 0; follows_columns() && c < choices.size(); c++) {
+            const std::string& wanted = choices[c].wanted;
+            if (wanted == columns_.back().name || std::ranges::count(followed.names, wanted) > 0 ||
+                std::erase(present, wanted) == 0)
+                continue;
+            TRY(database_.run(concat("ALTER TABLE ", table_, " DROP COLUMN ", sql_name(wanted))));
+            followed = follow_names(sink_, choices, present, note, is_own);
+        }
         for (const bool is_second_half : {false, true}) {  // two columns may swap their names
             for (std::size_t r = 0; r < followed.renames.size(); r++) {
                 const auto& [from, to] = followed.renames[r];
@@ -411,8 +420,11 @@ class PostgresTarget final : public Target {
         for (std::size_t c = 0; c < followed.names.size(); c++)
             columns_[c].name = followed.names[c];
         // A view's new column has the number of a dropped one with its name, so only the note tells them apart.
-        for (const std::size_t c : followed.added)
+        for (const std::size_t c : followed.added) {
             columns_[c].is_new = columns_[c].is_new || (is_own && is_keyed_);
+            // It may fill a column that the sink knows under an earlier name.
+            if (follows_columns() && columns_[c].new_type.empty()) columns_[c].new_type = postgres_type(columns_[c]);
+        }
         names_warning_ = old_names_warning(name_choices(sink_.relation), followed.names);
         if (followed.note == note && !(is_new_table && is_own)) return {};
         return database_.execute(
@@ -421,11 +433,30 @@ class PostgresTarget final : public Target {
             {id, is_own ? oid : "", followed.note});
     }
 
+    bool follows_columns() const { return is_own_ && is_keyed_ && sink_.in_force >= Format::v6; }
+
+    // The pass that follows writes all rows again. Until then they have their old values, as far as those convert.
+    Status retype(const Field& field, const Column& column) {
+        const std::string type = postgres_type(column);
+        const char* const has_type =
+            "SELECT 1 FROM pg_attribute WHERE attrelid = to_regclass($1) AND attname = $2 AND atttypid = $3::regtype";
+        if (!TRY(database_.run(has_type, {table_, column.name, type})).empty()) return {};
+        TRY(database_.run("SAVEPOINT weir_type"));
+        Status altered;
+        for (const std::string& value : {field.name, field.name + "::text", std::string("NULL")}) {
+            altered = database_.execute(concat("ALTER TABLE ", table_, " ALTER COLUMN ", field.name, " TYPE ", type,
+                                               " USING ", value, "::", type));
+            if (altered) return {};
+            TRY(database_.run("ROLLBACK TO weir_type"));
+        }
+        return column.is_widened ? altered : Status();
+    }
+
     // The sink's own numeric columns have no limit, so only a bigint must change.
     Status widen(const Field& field, const Column& column) {
         if (!is_own_)
             return unusable(
-                concat("was not created by this sink, and its column ", field.name, " may not hold the wider type"));
+                concat("was not created by this sink, and its column ", field.name, " may not hold the new type"));
         const char* const is_bigint =
             "SELECT 1 FROM pg_attribute WHERE attrelid = to_regclass($1) AND '\"' || replace(attname, '\"', '\"\"') || "
             "'\"' = $2 "
@@ -456,8 +487,9 @@ class PostgresTarget final : public Target {
                 TRY(database_.run(concat("ALTER TABLE ", table_, " ADD COLUMN ", TRY(definition_of(columns_[c])))));
                 present = TRY(fields_in(table_));
             }
-            if (const Field* narrow = columns_[c].is_widened ? find_field(present, columns_[c]) : nullptr) {
-                TRY(widen(*narrow, columns_[c]));
+            const bool retypes = follows_columns() && !columns_[c].new_type.empty();
+            if (const Field* old = retypes || columns_[c].is_widened ? find_field(present, columns_[c]) : nullptr) {
+                TRY(retypes ? retype(*old, columns_[c]) : widen(*old, columns_[c]));
                 present = TRY(fields_in(table_));
             }
             if (const Field* found = find_field(present, columns_[c]))
