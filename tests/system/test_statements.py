@@ -101,7 +101,7 @@ def test_statements_delete_refuses_to_match_by_a_member_that_no_event_has() -> N
                       "user_id IN (SELECT count(*) FROM users WHERE gone = 1)",
                       "user_id IN (SELECT user_id FROM totals WHERE gone IS NULL)"):
             said = refusal(server, "DELETE FROM users WHERE " + where, 400)
-            assert "Nothing was deleted. If the name is right, write payload ->> '$.gone'" in said, (where, said)
+            assert "Nothing was changed. If the name is right, write payload ->> '$.gone'" in said, (where, said)
         assert server.sql("EXPLAIN DELETE FROM users WHERE gone IS NULL")[0][2] == 12
         assert server.sql("DELETE FROM users WHERE gone IS NULL AND user_id = 99")[0][2] == 0
         for n, where in enumerate(("gone = 'x' OR user_id = ?", "gone IS NOT NULL OR user_id = ?",
@@ -119,7 +119,7 @@ def test_statements_delete_refuses_a_likely_typo() -> None:
         for where in "usr IS NULL", "User IS NULL", "user NOT IN (SELECT coalesce(usr, '') FROM logs)":
             rows, warnings = answer_of(server, "EXPLAIN DELETE FROM logs WHERE " + where)
             assert rows[0][2] == 3 and "did you mean user?" in warnings[0], (rows, warnings)
-            assert "did you mean user? Nothing was deleted" in refusal(server, "DELETE FROM logs WHERE " + where, 400)
+            assert "did you mean user? Nothing was changed" in refusal(server, "DELETE FROM logs WHERE " + where, 400)
         assert "did you mean user?" in warnings_of(server, "DELETE FROM logs WHERE usr = 'ann'")
         assert "sys.fields" in warnings_of(server, "DELETE FROM logs WHERE unheard_of = 1 OR user = 'cy'")
         assert server.sql("DELETE FROM logs WHERE payload ->> '$.usr' IS NULL AND user = 'bob'")[0][2] == 1

@@ -43,6 +43,8 @@ constexpr ReasonRow reason_rows[] = {
     {Reason::null_violation, "23502"},
     {Reason::check_violation, "23514"},
     {Reason::repeated_key, "21000"},
+    {Reason::row_changed, "40001"},
+    {Reason::needs_autocommit, "25001"},
 };
 
 ReasonRow row_of_reason(Reason reason) {

@@ -28,21 +28,6 @@ Translation refusal(const Error& error, std::span<const syntax::Token> tokens = 
     return {problem_at(error.position, error.reason, error.detail)};
 }
 
-// Removes an INSERT's ON CONFLICT clause from its tokens, and returns the clause's text. It needs no translation,
-// because our own parser accepts only names in it.
-std::string_view take_conflict_clause(std::string_view text, std::vector<syntax::Token>& tokens) {
-    if (!same_text(syntax::token_value(tokens[0]), "insert")) return {};
-    for (std::size_t at = 0; at + 2 < tokens.size(); ++at) {
-        if (!tokens[at].is_word("on") || !tokens[at + 1].is_word("conflict") ||
-            !(tokens[at + 2].is("(") || tokens[at + 2].is_one_of({"do", "on"})))
-            continue;
-        tokens[at] = {syntax::TokenKind::end, tokens[at].position, {}};
-        tokens.resize(at + 1);
-        return text.substr(tokens[at].position);
-    }
-    return {};
-}
-
 // Parses the statement, and gives its tree and its root to `use`.
 Translation with_tree(std::string_view text, bool is_change, const auto& use) {
     if (text.size() > limits::sql_bytes_max)
@@ -51,18 +36,10 @@ Translation with_tree(std::string_view text, bool is_change, const auto& use) {
     std::deque<std::string> texts;
     Result<std::vector<syntax::Token>> tokens = detail::read_tokens(text, texts);
     if (!tokens) return refusal(tokens.error());
-    const std::string_view conflict_clause = is_change ? take_conflict_clause(text, tokens.value()) : "";
     syntax::Tree tree(tokens.value());
     if (is_change) {
         const Result<detail::Change> change = detail::read_change(tokens.value(), tree);
-        if (!change) return refusal(change.error(), tokens.value());
-        Translation out = use(tree, change.value());
-        if (out.error || conflict_clause.empty()) return out;
-        append_all(out.sql, " ", conflict_clause);
-        if (out.sql.size() > limits::sql_bytes_max)
-            out.error =
-                Problem{"54000", concat("with its parameters, a statement may have ", limits::sql_bytes_max, " bytes")};
-        return out;
+        return change ? use(tree, change.value()) : refusal(change.error(), tokens.value());
     }
     const Result<const syntax::Query*> root = syntax::parse_query(tree, syntax::Grammar::postgres);
     return root ? use(tree, *root.value()) : refusal(root.error(), tokens.value());

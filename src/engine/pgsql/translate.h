@@ -1,4 +1,4 @@
-// A query, INSERT or DELETE with PostgreSQL's meaning becomes one with ours. Names and types are known before it runs.
+// A query or a change with PostgreSQL's meaning becomes one with ours. Names and types are known before it runs.
 //
 // This is a pure function of its arguments, bounded in depth and size, so any thread may call it.
 #pragma once
@@ -90,7 +90,7 @@ struct Translation {
     std::vector<std::pair<std::string, std::string>> settings{};
     std::vector<std::string> notices{};
     std::vector<Signal> signals{};
-    bool reads_streams = false;            // or tables or views. False: it reads at most the catalog and `sys`
+    bool reads_streams = false;            // or tables or views, apart from an INSERT's target
     std::vector<std::string> arguments{};  // the texts for ?1, ?2 ... in the SQL of a query, which are long arrays
 };
 
@@ -99,9 +99,9 @@ struct Translation {
 // our own SQL has.
 Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters = {});
 
-// The same for INSERT, DELETE and EXPLAIN DELETE, which have no columns. An INSERT gives a time without an offset as
-// text, so it must run with the session's zone. A parameter that is a whole value of an INSERT learns its column's type
-// only while it has no value: text is left to the column, which reads more forms than the type has.
+// The same for INSERT, UPDATE, DELETE and EXPLAIN DELETE, which have no columns. An INSERT gives a time without an
+// offset as text, so it must run with the session's zone. A parameter that is a whole value of an INSERT learns its
+// column's type only while it has no value: text is left to the column, which reads more forms than the type has.
 Translation translate_change(std::string_view text, const Session& session, std::span<const Parameter> parameters = {});
 
 // The error that one of the two would give for the syntax alone.

@@ -1,5 +1,4 @@
-// The ON CONFLICT clause of an INSERT. It never changes what is stored: it is accepted only if it describes what the
-// INSERT does anyway, which is to replace a table's whole row, or to drop a stream's duplicate.
+// What the ON CONFLICT clause of an INSERT means for its stream or table.
 #pragma once
 
 #include "base/result.h"
@@ -7,15 +6,17 @@
 #include "sql/statement.h"
 
 #include <cstdint>
-#include <string_view>
 
 namespace weir::sql {
 
-enum class ConflictAction : std::uint8_t { none, do_nothing, do_update };
+enum class ConflictAction : std::uint8_t {
+    none,
+    drop_duplicate,  // of a stream, as an INSERT does anyway
+    replace_row,     // of a table, as an INSERT does anyway
+    merge,           // the result depends on the table's present rows
+};
 
-// Checks the clause against the stream or table, and returns its action. `insert` must have been parsed from
-// `statement`. Errors: unsupported, and invalid_argument for an unknown column.
-Result<ConflictAction> check_on_conflict(std::string_view statement, const Insert& insert,
-                                         const record::Stream& target);
+// Errors: unsupported, and invalid_argument for an unknown column.
+Result<ConflictAction> check_on_conflict(const Insert& insert, const record::Stream& target);
 
 }  // namespace weir::sql

@@ -2,7 +2,7 @@
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "sql/detail/cursor.h"
-#include "sql/detail/parse_conflict.h"
+#include "sql/detail/parse_update.h"
 #include "sql/detail/parsers.h"
 #include "sql/rewrite.h"
 #include "sql/statement.h"
@@ -17,8 +17,6 @@ namespace {
 // Statements that are understood and not offered, and what to do in their place.
 constexpr std::pair<std::string_view, std::string_view> refused[] = {
     {"REPLACE", "REPLACE: use INSERT, which replaces a table's row of the same key"},
-    {"UPDATE",
-     "UPDATE: streams are append-only, and views are computed from them; to change a table's row, send it again"},
     {"TRUNCATE", "TRUNCATE: DELETE and RETAIN remove events; DROP removes a stream"},
     {"TEST", "TEST MATERIALIZED VIEW is not built yet"},
     {"SET", "SET: there are no session settings; options are part of each statement"},
@@ -156,13 +154,14 @@ Result<Statement> parse_cancel(Cursor& cursor) {
     return Statement(CancelQuery{*id});
 }
 
-// INSERT INTO name [(columns)] query [ON CONFLICT ...]. The query is bound when it runs, and check_on_conflict()
-// then compares the clause with the stream or table.
+// INSERT INTO name [AS alias] [(columns)] query [ON CONFLICT ...] [RETURNING ...]. The query is bound when it runs, and
+// check_on_conflict() then compares the clause with the stream or table.
 Result<Insert> parse_insert(Cursor& cursor) {
     Insert insert;
     TRY(cursor.expect({"INTO"}));
     if (cursor.peek(1).is(".") && cursor.accept({"public"})) cursor.next();
     insert.name = TRY(cursor.name("a stream or table after INSERT INTO"));
+    if (cursor.accept({"AS"})) insert.alias = TRY(cursor.name("an alias after AS"));
     if (cursor.peek().is("(") && !(begins_query(cursor) && !cursor.peek(2).is(",") && !cursor.peek(2).is(")")))
         for (const NameAt& column : TRY(cursor.names("INSERT", "a column", "the columns of INSERT")))
             insert.columns.push_back(column.name);
@@ -185,19 +184,13 @@ Result<Insert> parse_insert(Cursor& cursor) {
     insert.query = cursor.written_since(cursor.token(first));
     insert.query_position = static_cast<std::int64_t>(cursor.token(first).position);
     const std::size_t count = cursor.at() - first;
-    if (begins_conflict_clause(cursor)) {
-        // A query's rows are stored in batches, so they cannot all be checked first.
-        if (has_clause || !cursor.token(first).is_word("VALUES"))
-            return cursor.unsupported(
-                "ON CONFLICT is supported only after VALUES. After a query, leave it out: INSERT replaces a table's "
-                "whole row of the same key, and a stream's DEDUP KEY drops duplicates");
-        TRY(parse_conflict_clause(cursor));
-    }
-    if (cursor.sees({"RETURNING"})) return cursor.unsupported("INSERT has RETURNING only on the PostgreSQL port");
     const bool has_condition = count > 5 && cursor.token(first + 4).is_word("WHERE");
-    if (!is_star || has_clause || (count != 4 && !has_condition)) return insert;
-    insert.source = token_value(cursor.token(first + 3));
-    if (has_condition) insert.condition = cursor.written_since(cursor.token(first + 5));
+    if (is_star && !has_clause && (count == 4 || has_condition)) {
+        insert.source = token_value(cursor.token(first + 3));
+        if (has_condition) insert.condition = cursor.written_since(cursor.token(first + 5));
+    }
+    if (begins_conflict_clause(cursor)) insert.on_conflict = TRY(parse_conflict_clause(cursor));
+    insert.returning = TRY(parse_returning(cursor));
     return insert;
 }
 
@@ -221,7 +214,7 @@ Result<Statement> parse_delete(Cursor& cursor) {
     const auto ends_condition = [&] {
         std::size_t ahead = cursor.sees({"CASCADE"}) ? 1 : 0;
         if (cursor.peek(ahead).is_word("FORGET") && cursor.peek(ahead + 1).is_word("IDS")) ahead += 2;
-        return is_end(cursor.peek(ahead));
+        return is_end(cursor.peek(ahead)) || (depth == 0 && cursor.peek(ahead).is_word("RETURNING"));
     };
     for (; !ends_condition(); cursor.next()) {
         depth += cursor.peek().is("(") ? 1 : cursor.peek().is(")") ? -1 : 0;
@@ -233,6 +226,9 @@ Result<Statement> parse_delete(Cursor& cursor) {
     deletion.condition_position = static_cast<std::int64_t>(first.position);
     deletion.cascade = cursor.accept({"CASCADE"});
     deletion.forgets_ids = cursor.accept({"FORGET", "IDS"});
+    if (deletion.is_explained && cursor.sees({"RETURNING"}))
+        return cursor.error_near("EXPLAIN DELETE has no RETURNING");
+    deletion.returning = TRY(parse_returning(cursor));
     return Statement(std::move(deletion));
 }
 
@@ -262,6 +258,7 @@ Result<Statement> parse_first(Cursor& cursor) {
     if (cursor.accept({"ALTER"})) return parse_alter(cursor);
     if (cursor.accept({"DROP"})) return parse_drop(cursor);
     if (cursor.accept({"INSERT"})) return Statement(TRY(parse_insert(cursor)));
+    if (cursor.accept({"UPDATE"})) return Statement(TRY(parse_update(cursor)));
     if (cursor.accept({"SHOW"})) return parse_show(cursor);
     if (cursor.accept({"CANCEL"})) return parse_cancel(cursor);
     if (cursor.accept({"FLUSH"})) return Statement(FlushView{TRY(cursor.name("a view after FLUSH"))});
@@ -344,7 +341,7 @@ std::string without_literals(std::string_view text) {
 }
 
 bool is_read(const Statement& statement) {
-    static_assert(std::variant_size_v<Statement> == 15, "decide whether the new statement only reads");
+    static_assert(std::variant_size_v<Statement> == 16, "decide whether the new statement only reads");
     return std::holds_alternative<Select>(statement) || std::holds_alternative<Show>(statement);
 }
 

@@ -316,6 +316,31 @@ struct AlterStream {
     std::optional<Migration> migration = {};
 };
 
+// An expression as it was written, and where it begins in the statement that was parsed.
+struct WrittenExpression {
+    std::string text = {};  // empty: there is none
+    std::int64_t position = 0;
+};
+
+// SET column = value
+struct Assignment {
+    std::string column;
+    WrittenExpression value = {};  // none: DEFAULT
+    bool is_excluded = false;      // the value is EXCLUDED.column
+};
+
+// An item of RETURNING.
+struct ReturnedColumn {
+    std::string name;  // empty: *
+    std::string alias = {};
+};
+
+struct OnConflict {
+    std::vector<std::string> key = {};         // empty: the clause names none
+    std::vector<Assignment> assignments = {};  // none: DO NOTHING
+    WrittenExpression condition = {};
+};
+
 struct Insert {
     std::string name;
     std::vector<std::string> columns;  // empty: all
@@ -323,6 +348,17 @@ struct Insert {
     std::int64_t query_position = 0;  // in the statement that was parsed
     // Set if it names no columns, and the query is no more than SELECT * FROM source [WHERE condition].
     std::string source, condition;
+    std::string alias = {};
+    std::optional<OnConflict> on_conflict = {};
+    std::vector<ReturnedColumn> returning = {};
+};
+
+struct Update {
+    std::string name;
+    std::string alias = {};
+    std::vector<Assignment> assignments = {};
+    WrittenExpression condition = {};
+    std::vector<ReturnedColumn> returning = {};
 };
 
 struct FlushView {
@@ -336,6 +372,7 @@ struct DeleteRows {
     bool cascade = false;
     bool is_explained = false;  // EXPLAIN DELETE only counts
     bool forgets_ids = false;   // FORGET IDS: the events can be sent again
+    std::vector<ReturnedColumn> returning = {};
 };
 
 // CREATE, DROP, PAUSE or RESUME of a sink or a source; ALTER, to verify it or for a sink's dead letters.
@@ -409,7 +446,7 @@ struct Select {
 
 using Statement =
     std::variant<CreateStream, CreateView, AlterStream, Insert, DropObject, FlushView, Show, Select, CancelQuery,
-                 CreatePlainView, DeleteRows, ChangeConnector, ChangeAlert, RebuildView, AlterView>;
+                 CreatePlainView, DeleteRows, ChangeConnector, ChangeAlert, RebuildView, AlterView, Update>;
 
 // One statement, a trailing ';' allowed. Errors: invalid_argument with position and what was expected; unsupported for
 // statements that are understood and not built, named.

@@ -78,6 +78,10 @@ enum class Reason : std::uint8_t {
     duplicate_column,
     ambiguous_column,  // a name in a DELETE probably does not mean the column that its author meant
     has_dependents,    // a DROP without CASCADE of something that flows read
+
+    // Changes of a table's rows.
+    row_changed,       // another client has changed a row that the statement or transaction had read
+    needs_autocommit,  // the statement cannot wait for a COMMIT
 };
 
 // with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", name), name)

@@ -1,4 +1,4 @@
-// Our own statements in a session, and the rows of INSERTs that wait for the end of their transaction or batch.
+// Our own statements in a session, and the rows that wait for the end of their transaction or batch.
 #include "base/limits.h"
 #include "base/text.h"
 #include "postgres/session.h"
@@ -44,6 +44,11 @@ Problem too_many_values() {
 Checked<> run_parts(Engine& engine, const Job& job, const Command& command, OwnStatement own,
                     const std::vector<std::string>& parts, Answer& answer) {
     HeldRows& all = *own.held;
+    HeldRows earlier = own.earlier != nullptr ? *own.earlier : HeldRows();
+    if (command.has_conflict_clause) {
+        append_rows(earlier, all);
+        own.earlier = &earlier;
+    }
     for (const std::string& part : parts) {
         HeldRows rows;
         own.text = part;
@@ -51,9 +56,9 @@ Checked<> run_parts(Engine& engine, const Job& job, const Command& command, OwnS
         Answer more = TRY(engine.run_own(job, command, own));
         answer.changed += more.changed;
         std::ranges::move(more.warnings, std::back_inserter(answer.warnings));
-        all.lines += rows.lines;
+        append_rows(all, rows);
         all.returned += rows.returned;
-        all.count += rows.count;
+        if (command.has_conflict_clause) append_rows(earlier, rows);
         if (std::max(all.lines.size(), all.returned.size()) > HeldRows::bytes_max) return too_many_values();
     }
     return {};
@@ -166,14 +171,16 @@ Checked<> Session::describe_parameters(Prepared& prepared) {
     return {};
 }
 
-Checked<> Session::check_may_change(const Command& command) const {
+Checked<> Session::check_may_change(const Command& command, bool has_constant_query) const {
+    // Whether the rows of a DELETE can wait for COMMIT is known only when it runs.
+    const bool can_hold = command.is_insert() ? command.has_values || has_constant_query : command.changes_rows();
     const std::string verb = command.is_insert() ? "INSERT" : command.tag;  // its tag has a number
     if (command.kind != Command::Kind::own_read && command.tag != "CANCEL" &&
         variables_.value("transaction_read_only") == "on")
         return Problem{"25006", "cannot execute " + verb + " in a read-only transaction"};
     if (command.is_destructive && caller_.role == auth::Role::reader)
         return Problem{"42501", "permission denied: a reader's key cannot change anything"};
-    if (command.is_destructive && !command.has_values && !savepoints_.empty())
+    if (command.is_destructive && !can_hold && !savepoints_.empty())
         return Problem{"25001", concat(command.is_insert() ? "INSERT from a query" : verb,
                                        " cannot run inside a transaction block, because ROLLBACK could not undo it; "
                                        "switch autocommit on")};
@@ -182,27 +189,36 @@ Checked<> Session::check_may_change(const Command& command) const {
 
 Checked<> Session::run_own(Portal& portal, std::string& tag) {
     const Command& command = portal.prepared->command;
-    TRY(check_may_change(command));
+    TRY(check_may_change(command, !portal.translation.error && !portal.translation.reads_streams));
     const bool is_quick = tag == "SHOW" || tag == "CANCEL" || command.has_only_values();
     const Job job = TRY(begin_job(!is_quick));
     Engine& engine = *std::exchange(engine_, nullptr);
     for (const std::string& notice : portal.translation.notices)
         notify("NOTICE", "00000", notice);
-    if (command.has_values && command.has_subquery) notify_of_held_rows();
+    if (command.has_subquery && (!command.is_insert() || command.has_values) && command.changes_rows())
+        notify_of_held_rows();
     const std::string zone = variables_.zone().name;
+    const bool is_in_block = !savepoints_.empty();
+    // Outside a block, an edit is stored at once if it can be, because only then can it be repeated after a conflict.
+    const bool holds_edits = is_in_block || held_.count() > 0 || !portal.further_parts.empty();
+    const bool may_hold =
+        command.has_values || command.is_returning() || tag == "UPDATE" || (is_in_block && command.changes_rows());
+    const bool may_edit = may_hold && (!command.is_insert() || command.has_conflict_clause);
     HeldRows rows;
-    const OwnStatement own{.text = command.kind == Command::Kind::own_change ? portal.translation.sql : command.text,
-                           .is_translated = command.is_translated && !portal.translation.error,
-                           .time_zone = zone == "UTC" ? "" : zone,
-                           .held = command.has_values ? &rows : nullptr,
-                           .returning = portal.returning,
-                           .must_hold = command.is_returning() || (command.has_values && !savepoints_.empty()) ||
-                                        !portal.further_parts.empty()};
+    const OwnStatement own{
+        .text = command.kind == Command::Kind::own_change ? portal.translation.sql : command.text,
+        .is_translated = command.is_translated && !portal.translation.error,
+        .time_zone = zone == "UTC" ? "" : zone,
+        .held = may_hold ? &rows : nullptr,
+        .returning = portal.returning,
+        .must_hold = command.is_returning() || (may_hold && is_in_block) || !portal.further_parts.empty(),
+        .holds_edits = may_edit && holds_edits,
+        .earlier = may_edit ? held_.find(command.table) : nullptr};
     Answer answer = TRY(located(engine.run_own(job, command, own), own.text, portal.prepared->text_character));
     if (!portal.further_parts.empty()) TRY(run_parts(engine, job, command, own, portal.further_parts, answer));
     began_us_.reset();
-    const bool has_changed =
-        command.kind == Command::Kind::own_change && tag != "CANCEL" && tag != "EXPLAIN" && rows.count == 0;
+    const bool has_changed = command.kind == Command::Kind::own_change && tag != "CANCEL" && tag != "EXPLAIN" &&
+                             rows.count == 0 && !(may_hold && is_in_block);
     if (has_changed && !savepoints_.empty())
         notify("NOTICE", "00000", command.tag + " takes effect at once, and ROLLBACK does not undo it");
     if (command.declares_timestamp)
@@ -216,7 +232,7 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     if (command.is_returning())
         portal.rows = TRY(spooled(commons_.space, memory_, portal.returning.size(), std::exchange(rows.returned, {})));
     if (rows.count > 0) answer.changed = TRY(hold(engine, job, std::move(rows))).value_or(answer.changed);
-    if (command.is_insert() || tag == "DELETE") tag += concat(' ', answer.changed);
+    if (command.changes_rows()) tag += concat(' ', answer.changed);
     if (command.kind != Command::Kind::own_read) return {};
     if (portal.columns && !have_same_types(*portal.columns, answer.columns)) return changed_columns();
     portal.columns = std::move(answer.columns);
@@ -235,7 +251,7 @@ Checked<std::optional<std::int64_t>> Session::hold(Engine& engine, const Job& jo
         return Problem{"54000",
                        concat("a transaction holds at most ", people_count(HeldRows::count_max), " rows and ",
                               people_bytes(HeldRows::bytes_max),
-                              " of INSERTs, and less while the sessions are short of memory; commit more often")};
+                              " of changes, and less while the sessions are short of memory; commit more often")};
     }
     return before.empty() ? stored : std::nullopt;
 }
@@ -252,10 +268,15 @@ Checked<std::int64_t> Session::store_held(Engine& engine, const Job& job) {
     std::vector<HeldRows> streams = held_.take();
     for (const HeldRows& rows : streams)
         TRY(engine.check_held(rows));
+    // Rows that can meet a conflict go first, so that it finds nothing stored.
+    std::stable_partition(streams.begin(), streams.end(), [](const HeldRows& rows) { return !rows.seen.empty(); });
     std::int64_t stored = 0;
     for (HeldRows& rows : streams) {
-        const std::string what = "INSERT INTO " + rows.stream;
-        Answer answer = TRY(engine.store_held(job, std::move(rows)));
+        const std::string what = concat(rows.seen.empty() ? "INSERT INTO " : "changes to ", rows.stream);
+        Checked<Answer> result = engine.store_held(job, std::move(rows));
+        // A client repeats the transaction after 40001, and would repeat what is stored.
+        if (!result && stored > 0 && result.error().state == "40001") result.error().state = "55000";
+        Answer answer = TRY(std::move(result));
         for (std::string& warning : answer.warnings)
             notify("NOTICE", "00000", std::move(warning));
         note_done(what, answer.changed);

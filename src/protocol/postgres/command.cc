@@ -148,7 +148,7 @@ class CommandParser {
         if (in_.at_end()) return Command();
         if (in_.is_any({"select", "with", "values", "table", "("}))
             return Command{.kind = Kind::query, .tag = "SELECT", .text = std::string(text_)};
-        if (in_.is_any({"update", "merge", "truncate"})) return not_for_writing();
+        if (in_.is_any({"merge", "truncate"})) return not_for_writing();
         if (in_.is_any({"listen", "notify", "prepare", "execute", "grant", "revoke", "vacuum", "analyze", "lock", "do",
                         "call", "comment", "refresh", "checkpoint", "cluster", "reindex"}))
             return in_.here("0A000", upper_ascii(Words(in_).next()) + " is not supported");
@@ -184,9 +184,7 @@ class CommandParser {
 
     Problem not_for_writing() const {
         if (in_.is("truncate")) return in_.here("0A000", "TRUNCATE is not supported: use DELETE FROM name WHERE true");
-        return in_.here("0A000", upper_ascii(Words(in_).next()) +
-                                     " is not supported: to change a table's row, INSERT the whole row again with the "
-                                     "same key. A stream's events cannot be changed");
+        return in_.here("0A000", "MERGE is not supported: use INSERT ... ON CONFLICT DO UPDATE");
     }
 
     Checked<> own(const std::string& verb) {
@@ -204,19 +202,26 @@ class CommandParser {
         const bool is_read =
             verb == "show" || (verb == "explain" && !in_.is("delete")) || verb == "describe" || verb == "desc";
         command_.kind = is_read ? Kind::own_read : Kind::own_change;
-        command_.is_destructive = verb == "drop" || verb == "alter" || verb == "insert" || verb == "delete";
+        command_.is_destructive = verb == "drop" || verb == "alter" || command_.changes_rows();
         if (in_.take("or")) command_.is_destructive = in_.take("replace");
         if (verb == "create" || verb == "drop" || verb == "alter") {
             if (in_.take("materialized")) command_.tag += " MATERIALIZED";
             command_.tag += ' ' + upper_ascii(in_.next());
         }
         if (verb == "insert") command_.tag += " 0";
-        command_.is_translated = verb == "insert" || verb == "delete" || (verb == "explain" && !is_read);
+        command_.is_translated = command_.changes_rows() || (verb == "explain" && !is_read);
+        return read_rest(verb);
+    }
+
+    Checked<> read_rest(const std::string& verb) {
         bool has_values = false, has_query = false;  // outside of parentheses
-        if (verb == "insert" && in_.take("into"))
+        if (command_.changes_rows() && (verb == "update" || in_.take(verb == "insert" ? "into" : "from"))) {
+            if (verb == "update") in_.take("only");
             if (Checked<std::string> table = table_name()) command_.table = std::move(table.value());
+        }
         for (int depth = 0; !in_.at_end(); in_.next()) {
-            if (verb == "insert" && depth == 0 && in_.is("returning")) break;
+            if (command_.changes_rows() && depth == 0 && in_.is("returning")) break;
+            command_.has_conflict_clause |= verb == "insert" && depth == 0 && in_.is("conflict");
             command_.has_subquery |= in_.is("select") || (verb == "insert" && in_.is("table"));
             if (command_.tag.ends_with(" TABLE") && !command_.has_subquery && is_at_plain_timestamp())
                 command_.declares_timestamp = true;
@@ -281,7 +286,6 @@ class CommandParser {
     }
 
     Checked<> returning() {
-        if (!command_.has_values) return in_.here("0A000", "RETURNING is supported only with INSERT ... VALUES");
         command_.text = text_.substr(0, in_.position());
         do {
             in_.next();

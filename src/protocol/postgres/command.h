@@ -1,4 +1,4 @@
-// What a statement asks of a session. A query, an INSERT or a DELETE is only recognised here: pgsql/ reads it. Our
+// What a statement asks of a session. A query or a change of rows is only recognised here: pgsql/ reads it. Our
 // other statements pass as they are. Positions count bytes from the statement's beginning.
 #pragma once
 
@@ -58,15 +58,16 @@ struct Command {
     bool has_subquery = false;        // our own statement contains a query
     bool declares_timestamp = false;  // CREATE or ALTER TABLE with a column that has no time zone in PostgreSQL
     bool is_destructive = false;      // a ROLLBACK would be expected to bring something back
-    bool is_translated = false;       // INSERT, DELETE and EXPLAIN DELETE
+    bool is_translated = false;       // INSERT, UPDATE, DELETE and EXPLAIN DELETE
     bool has_values = false;          // INSERT ... VALUES, whose rows can be held
+    bool has_conflict_clause = false;
     std::optional<CopyOptions> copy = std::nullopt;
 
     struct Item {
         std::string name;  // of a column; empty: all of them
         std::string alias = {};
     };
-    std::string table = {};        // of INSERT and COPY FROM
+    std::string table = {};        // of INSERT, UPDATE, DELETE and COPY FROM
     std::vector<Item> items = {};  // the columns of RETURNING, which `text` leaves out, or those of COPY FROM
 
     // Of SET and BEGIN. No value: the default. SET without any is RESET ALL.
@@ -77,7 +78,8 @@ struct Command {
     std::int64_t count = 1;                   // of FETCH and MOVE; -1: back to the beginning
 
     bool is_insert() const { return tag.starts_with("INSERT"); }
-    bool is_returning() const { return is_insert() && !items.empty(); }
+    bool is_returning() const { return kind == Kind::own_change && !items.empty(); }
+    bool changes_rows() const { return is_insert() || tag == "UPDATE" || tag == "DELETE"; }
     bool has_only_values() const { return has_values && !has_subquery; }
     bool has_query() const { return kind == Kind::query || kind == Kind::copy || kind == Kind::declare; }
 };

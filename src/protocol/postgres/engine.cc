@@ -110,7 +110,8 @@ const char* state_of_code(Errc code) {
 // `invalid` is for an invalid statement whose reason has no SQLSTATE. Drivers choose their exception by the result.
 std::string state_of_error(const Error& error, const char* invalid = state_of_code(Errc::invalid_argument)) {
     // With another code the statement is not at fault, or it was done in part.
-    if (error.code != Errc::invalid_argument && error.code != Errc::not_found && error.reason != Reason::has_dependents)
+    if (error.code != Errc::invalid_argument && error.code != Errc::not_found &&
+        error.reason != Reason::has_dependents && error.reason != Reason::row_changed)
         return state_of_code(error.code);
     if (const std::string_view state = pgsql::state_of(error.reason); !state.empty()) return std::string(state);
     return error.code == Errc::invalid_argument ? invalid : state_of_code(error.code);
@@ -131,14 +132,15 @@ Checked<std::vector<std::string>> run_request(const statement::Context& context,
                                               statement::Request request, JobSink& sink, bool is_translated,
                                               bool must_hold = false) {
     statement::Outcome outcome = statement::execute(context, job.caller, request, sink);
-    if (outcome.elsewhere && must_hold) {
+    const bool is_insert = outcome.elsewhere && sql::same_word(sql::first_word(request.text), "INSERT");
+    if (is_insert && must_hold) {
         const Status can_hold =
             require_format(context.catalog.snapshot()->format, Format::v5,
                            "inside a transaction block or with RETURNING, an INSERT into another shard");
         if (!can_hold) return Problem{"25001", can_hold.error().detail};
     }
     if (const std::optional<ShardId> shard = outcome.elsewhere)
-        outcome.summary = sql::same_word(sql::first_word(request.text), "INSERT")
+        outcome.summary = is_insert || request.held != nullptr
                               ? statement::insert_in_shard(context, *shard, job.caller, request)
                               : statement::change_in_shard(*context.shards, *shard, job.caller, request.text);
     if (sink.problem) return *sink.problem;
@@ -187,8 +189,9 @@ Checked<> check_ours_instead(const std::string& text, const Problem& problem) {
     const pgsql::Fallback fallback = pgsql::fallback_of(problem.reason);
     if (fallback == pgsql::Fallback::never) return problem;
     const Result<sql::Statement> ours = sql::parse_whole(text);
-    const bool is_deletion = ours && std::holds_alternative<sql::DeleteRows>(ours.value());
-    if (is_deletion && fallback == pgsql::Fallback::not_for_delete) return problem;
+    const bool has_condition = ours && (std::holds_alternative<sql::DeleteRows>(ours.value()) ||
+                                        std::holds_alternative<sql::Update>(ours.value()));
+    if (has_condition && fallback == pgsql::Fallback::not_for_delete) return problem;
     if (ours) return {};
     return ours.error().code == Errc::unsupported ? problem_of(ours.error()) : problem;
 }
@@ -336,6 +339,8 @@ Checked<Answer> Engine::run_own(const Job& job, const Command& command, const Ow
     request.time_zone = own.time_zone;
     request.held = own.held;
     request.returning = own.returning;
+    request.holds_edits = own.holds_edits;
+    request.earlier = own.earlier;
     if (is_quick_) request.pool = &context_.own_queries;
     auto warnings = run_request(context_, job, std::move(request), sink, false, own.must_hold);
     if (!warnings && own.is_translated) warnings.error().position = -1;

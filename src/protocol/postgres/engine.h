@@ -39,7 +39,7 @@ struct Answer {
     std::vector<pgsql::Column> columns = {};
     std::shared_ptr<Spool> rows = nullptr;  // null: the statement is no read
     std::vector<std::string> warnings = {};
-    std::int64_t changed = 0;  // rows, of an INSERT or DELETE
+    std::int64_t changed = 0;  // rows, of an INSERT, UPDATE or DELETE
 };
 
 // How one of our own statements runs.
@@ -48,8 +48,10 @@ struct OwnStatement {
     bool is_translated = false;           // the client has not written `text`
     std::string time_zone = {};           // as in statement::Request
     statement::HeldRows* held = nullptr;  // as there, but it stays empty if another shard has stored the rows at once
-    std::vector<std::string> returning = {};  // as there
-    bool must_hold = false;                   // so the statement fails instead
+    std::vector<std::string> returning = {};       // as there
+    bool must_hold = false;                        // so the statement fails instead
+    bool holds_edits = false;                      // as in statement::Request
+    const statement::HeldRows* earlier = nullptr;  // as there
 };
 
 class Engine {
@@ -94,7 +96,7 @@ class Engine {
     std::weak_ptr<const void> snapshot_;  // the catalog's
 };
 
-// Whether an INSERT or DELETE may run with our meaning, after its translation has failed with `problem`.
+// Whether a change of rows may run with our meaning, after its translation has failed with `problem`.
 Checked<> check_ours_instead(const std::string& text, const Problem& problem);
 
 Problem problem_of(const Error& error);

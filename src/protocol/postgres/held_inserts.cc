@@ -1,10 +1,30 @@
 #include "postgres/held_inserts.h"
 
+#include "sql/tokens.h"
+
 #include <algorithm>
+#include <utility>
 
 namespace weir::postgres {
 
 using statement::HeldRows;
+
+void append_rows(HeldRows& rows, const HeldRows& more) {
+    if (more.count == 0) return;
+    rows.stream = more.stream;
+    rows.id = more.id;
+    if (rows.seen.empty()) {
+        rows.read_at = more.read_at;
+        rows.version = more.version;
+    }
+    rows.lines += more.lines;
+    rows.seen += more.seen;
+    rows.count += more.count;
+}
+
+const HeldRows* HeldInserts::find(std::string_view stream) const {
+    return sql::find_named(streams_, stream, &HeldRows::stream);
+}
 
 std::int64_t HeldInserts::count() const {
     std::int64_t sum = 0;
@@ -16,7 +36,7 @@ std::int64_t HeldInserts::count() const {
 std::size_t HeldInserts::bytes() const {
     std::size_t sum = 0;
     for (const HeldRows& rows : streams_)
-        sum += sizeof rows + rows.lines.size();
+        sum += sizeof rows + rows.lines.size() + rows.seen.size();
     return sum;
 }
 
@@ -24,8 +44,7 @@ bool HeldInserts::add(HeldRows rows) {
     if (const auto same = std::ranges::find(streams_, rows.id, &HeldRows::id); same == streams_.end()) {
         streams_.push_back(std::move(rows));
     } else {
-        same->lines += rows.lines;
-        same->count += rows.count;
+        append_rows(*same, rows);
     }
     return bytes() <= HeldRows::bytes_max && count() <= HeldRows::count_max && share_.resize(bytes());
 }
@@ -33,16 +52,18 @@ bool HeldInserts::add(HeldRows rows) {
 HeldInserts::Mark HeldInserts::mark() const {
     Mark mark;
     for (const HeldRows& rows : streams_)
-        mark.emplace_back(rows.lines.size(), rows.count);
+        mark.push_back({rows.lines.size(), rows.seen.size(), rows.count});
     return mark;
 }
 
 void HeldInserts::go_back_to(const Mark& mark) {
     streams_.resize(std::min(streams_.size(), mark.size()));
     for (std::size_t i = 0; i < streams_.size(); ++i) {
-        streams_[i].lines.resize(mark[i].first);
+        streams_[i].lines.resize(mark[i].lines);
         streams_[i].lines.shrink_to_fit();
-        streams_[i].count = mark[i].second;
+        streams_[i].seen.resize(mark[i].seen);
+        streams_[i].seen.shrink_to_fit();
+        streams_[i].count = mark[i].count;
     }
     (void)share_.resize(bytes());  // it shrinks
 }

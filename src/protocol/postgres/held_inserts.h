@@ -1,4 +1,5 @@
-// The rows of a session's INSERTs that wait for COMMIT or Sync, by stream, in the order of the streams' first rows.
+// The rows of a session's INSERTs, UPDATEs and DELETEs that wait for COMMIT or Sync, by stream, in the order of the
+// streams' first rows.
 #pragma once
 
 #include "postgres/budget.h"
@@ -6,18 +7,26 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <utility>
+#include <string_view>
 #include <vector>
 
 namespace weir::postgres {
 
+// Adds `more`, which is for the same stream.
+void append_rows(statement::HeldRows& rows, const statement::HeldRows& more);
+
 class HeldInserts {
   public:
-    using Mark = std::vector<std::pair<std::size_t, std::int64_t>>;  // the bytes and rows of each stream
+    struct Size {
+        std::size_t lines = 0, seen = 0;  // bytes
+        std::int64_t count = 0;
+    };
+    using Mark = std::vector<Size>;  // of each stream
 
     explicit HeldInserts(Budget& memory) : share_(memory) {}
 
     std::int64_t count() const;
+    const statement::HeldRows* find(std::string_view stream) const;  // null: it holds none for that name
     // False: the rows are now above their limit, or above the session's memory. Store them, or go back to a mark.
     [[nodiscard]] bool add(statement::HeldRows rows);
     Mark mark() const;

@@ -39,10 +39,6 @@ Checked<> check_command(const Command& command) {
     const std::optional<Problem> problem = command.has_query() || command.is_translated
                                                ? pgsql::syntax_error(command.text, command.is_translated)
                                                : std::nullopt;
-    // The translator does not read an ON CONFLICT clause.
-    if (command.is_insert() && !problem && lower_ascii(command.text).find("conflict") != std::string::npos)
-        if (const auto ours = sql::parse(command.text); !ours && ours.error().code == Errc::unsupported)
-            return problem_of(ours.error());
     if (!is_own(command) || (command.is_translated && !problem)) return problem ? Checked<>(*problem) : Checked<>();
     if (command.is_translated) return check_ours_instead(command.text, *problem);
     const Result<sql::Statement> parsed = sql::parse_whole(command.text);
@@ -198,6 +194,15 @@ class NameCheck {
         TRY(require(insert.name));
         TRY(require_columns(insert.name, insert.columns));
         return is_translated_ ? Checked<>() : compile("DESCRIBE ", insert.query);
+    }
+    Checked<> check_names(const sql::Update& update) {
+        TRY(require(update.name));
+        for (const sql::Assignment& assignment : update.assignments)
+            TRY(require_columns(update.name, {assignment.column}));
+        if (is_translated_ || update.condition.text.empty()) return {};
+        return compile("DESCRIBE ", concat("SELECT 1 FROM ", sql::quoted_name(update.name), " AS ",
+                                           sql::quoted_name(update.alias.empty() ? update.name : update.alias),
+                                           " WHERE ", update.condition.text));
     }
     Checked<> check_names(const sql::DeleteRows& deletion) {
         if (is_translated_) return {};

@@ -2,7 +2,7 @@
 // what each command does, changes.cc our own statements, and copying.cc COPY FROM.
 //
 // A simple query is a Parse, a Bind, a Describe and an Execute for each of its statements. A cursor is a portal. A
-// transaction does not isolate: every statement reads the newest data. It only holds the rows of its INSERTs. So does a
+// transaction does not isolate: every statement reads the newest data. It only holds the rows that it writes. So does a
 // batch without BEGIN, which ends with a Sync or with its simple query.
 //
 // Owner: one thread at a time, which may block. The flag and the backend are for any thread.
@@ -173,7 +173,8 @@ class Session {
                                                                   std::span<const pgsql::Parameter> parameters,
                                                                   std::vector<std::string>& further);
     Checked<> describe_parameters(Prepared& prepared);
-    Checked<> check_may_change(const Command& command) const;
+    // `has_constant_query`: the query of an INSERT may read no stream, table or view.
+    Checked<> check_may_change(const Command& command, bool has_constant_query = true) const;
     Checked<> run_own(Portal& portal, std::string& tag);
     // Returns how many were stored, if that has happened at once and they were the only ones.
     Checked<std::optional<std::int64_t>> hold(Engine& engine, const Job& job, statement::HeldRows rows);

@@ -229,6 +229,7 @@ void Admission::on_message(AdmissionMessage&& any) {
         void operator()(message::Leading&& m) const {
             self.leading_ = true;
             self.next_index_ = self.first_index_ = m.next_index;
+            self.row_changes_.note_all(LogIndex(m.next_index.value - 1));
             self.term_ = m.term;
             self.leadership_id_ = m.leadership_id;
             self.committed_ = std::max(self.committed_, m.committed);
@@ -257,6 +258,7 @@ void Admission::on_message(AdmissionMessage&& any) {
             std::erase(self.touched_, it->second.get());
             self.streams_.erase(it);
             self.producers_.forget(m.id);
+            self.row_changes_.forget(m.id);
         }
         void operator()(message::CommittedUpTo&& m) const {
             if (self.committed_ <= self.applied_) self.throttle_.on_work_begins(self.raw_clock_.monotonic_us());
@@ -364,7 +366,7 @@ std::int64_t Admission::step() {
             control.applied(LogIndex(0), Error{Errc::not_leader, another_term});
             continue;
         }
-        if (control.alone && pending_) break;  // goes into an entry of its own, after this one
+        if (pending_ && pending_->keeps_out(control)) break;  // it goes into the next entry
         add_control(std::move(control));
     }
     for (;;) {
@@ -450,6 +452,7 @@ void Admission::add_control(message::Control&& control) {
     }
     if (const std::optional<ObjectId> stream = log::ids_changed_by(control.section))
         if (StreamState* const state = find(*stream)) state->ids_changed_at = next_index_;
+    if (log::may_change_tables(control.section)) row_changes_.note_all(next_index_);
     if (const auto step = log::staging_step_in(control.section)) (void)staging_.take(*step);  // apply gives the answer
     pending_->add_section(std::move(control.section));
     pending_->followed.controls.push_back(std::move(control.applied));
@@ -502,6 +505,7 @@ void Admission::admit_rest_of_source(SourcePosition& source, IngestOutcome& outc
     for (IngestRequest& other : source.others) {
         StreamState& state = *find(other.stream->id);
         IngestOutcome own;
+        note_rows(other);
         admit_events(state, other, own, wait_on);
         note_counts(state);
         outcome.status = own.status;
@@ -539,6 +543,28 @@ std::int64_t Admission::release_answers(std::int64_t now_us) {
     return std::min(throttle_.release(now_us), now_us + Throttle::delay_us_max) - now_us;
 }
 
+// True: the request has been told that it must read its rows again.
+bool Admission::refuses_outdated(const StreamState& state, IngestRequest& request) {
+    const LogIndex changed = row_changes_.last_change(*request.stream, *request.events, raw_clock_.monotonic_us());
+    if (request.read_at >= changed && request.stream->version == state.stream->version) return false;
+    IngestOutcome outcome =
+        outcome_of(options_.shard, Error{Errc::conflict, "a row has changed since it was read; nothing was stored"});
+    outcome.is_outdated = true;
+    outcome.applied_index = changed;
+    counters_.outdated.fetch_add(1, std::memory_order_relaxed);
+    request.done(std::move(outcome));
+    return true;
+}
+
+// The request may still be refused. Its entry is opened anyway, because senders wait for that index.
+void Admission::note_rows(const IngestRequest& request) {
+    if (!request.stream->is_table()) return;
+    const bool is_unread = request.batch && request.batch->records.empty();
+    if (!is_unread && request.events->raw.empty()) return;
+    open_pending();
+    row_changes_.note(*request.stream, request.events.get(), next_index_, raw_clock_.monotonic_us());
+}
+
 void Admission::admit(IngestRequest&& request) {
     // Another leader may have moved a source's position since.
     if (is_of_another_term(request.relay) || (request.source && request.source->run < first_index_))
@@ -564,6 +590,7 @@ void Admission::admit(IngestRequest&& request) {
     if (request.dry_run) return try_out(*state, std::move(request));
     if (board_->is_held) return refuse(std::move(request), {Errc::recovering, held_detail});
     if (request.key && was_answered(request)) return;
+    if (request.read_at && refuses_outdated(*state, request)) return;
     // Views mostly write far less than they might.
     if (const std::uint64_t copies = writes_for(request, false); copies > disk_room_)
         return refuse(
@@ -574,6 +601,7 @@ void Admission::admit(IngestRequest&& request) {
     const std::uint64_t writes = writes_for(request, true);
     Waiter waiter{nullptr, outcome_of(options_.shard), leadership_id_};
     LogIndex wait_on;  // 0: nothing to wait for
+    note_rows(request);
     if (request.batch) {
         admit_batch(*state, request, waiter.outcome, wait_on);
     } else {
@@ -592,6 +620,7 @@ void Admission::admit(IngestRequest&& request) {
     if (pending_) {
         pending_->bytes_max += entry_bytes;
         pending_writes_ += writes;
+        pending_->has_checked_rows |= request.read_at.has_value();
     }
     const bool has_dead_letters =
         waiter.outcome.rejected > 0 && waiter.outcome.fault == BatchFault::none && !refuses_bad_events(request);

@@ -23,6 +23,7 @@
 #include "replica/append_clock.h"
 #include "replica/former_ids.h"
 #include "replica/ingest.h"
+#include "replica/row_changes.h"
 #include "replica/throttle.h"
 
 #include <atomic>
@@ -152,7 +153,7 @@ message::Control control_of(const log::Section& section, bool alone = false);
 
 struct AdmissionCounters {  // read by metrics, written here
     std::atomic<std::uint64_t> entries{0}, entry_bytes{0}, accepted{0}, duplicates{0}, dead_lettered{0}, refused{0},
-        bad_times{0}, answered_again{0}, busy{0};
+        bad_times{0}, answered_again{0}, busy{0}, outdated{0};
     std::atomic<std::uint64_t> delayed{0}, backlog_us{0};  // throttle.h
     std::atomic<std::uint64_t> dedup_memory_bytes{0}, dedup_table_ids{0};
     std::atomic<std::uint64_t> dedup_memory_needed_bytes{0};  // the dedup_memory that would hold all filters
@@ -247,6 +248,8 @@ class Admission {
     void admit(IngestRequest&& request);
     void throttle(const IngestRequest& request, std::uint64_t bytes, std::uint64_t writes, Waiter& waiter);
     std::int64_t release_answers(std::int64_t now_us);  // returns the microseconds until the next one is due
+    bool refuses_outdated(const StreamState& state, IngestRequest& request);
+    void note_rows(const IngestRequest& request);
     void admit_rest_of_source(SourcePosition& source, IngestOutcome& outcome, LogIndex& wait_on);
     void note_counts(const StreamState& state);
     void try_out(StreamState& state, IngestRequest&& request);
@@ -312,6 +315,7 @@ class Admission {
     LogIndex restored_through_;
     log::Producers producers_;  // what is pending and in flight counted
     log::Staging staging_;      // the same
+    RowChanges row_changes_;    // the same
 
     bool leading_ = false, recovered_ = false, stopping_ = false;
     Term term_;

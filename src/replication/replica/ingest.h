@@ -107,6 +107,8 @@ struct IngestOutcome {
     // Of a request whose key is known already: nothing was done, as the first one with it ...
     std::int64_t answered_at = -1;  // >= 0: has its answer at this offset of the answers, once applied_index is visible
     bool in_progress = false;       // or has none yet
+    // Of a request with `read_at`, which was refused: one of its rows may have changed, in `applied_index` or before.
+    bool is_outdated = false;
     // Of a dry run: the counts say what would be, and these are the verdicts on the first limits::answer_list_max
     // events. Nothing is in `partitions`.
     bool dry_run = false;
@@ -180,6 +182,9 @@ struct IngestRequest {
     std::function<void(IngestOutcome&&)> done;         // exactly once, on a thread of the shard: must only hand over
     std::unique_ptr<ClientBatch> batch = nullptr;
     std::int64_t arrived_us = 0;  // at the shard; monotonic
+    // Set if the events are rows of a table that were computed from its rows as of this index. The leader stores them
+    // only if no later entry changes a row with one of their keys. Needs format 6.
+    std::optional<LogIndex> read_at = std::nullopt;
 };
 
 }  // namespace weir::replica

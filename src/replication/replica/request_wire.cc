@@ -3,6 +3,7 @@
 #include "base/crc32c.h"
 #include "base/message.h"
 #include "record/json.h"
+#include "replica/row_changes.h"
 
 #include <algorithm>
 #include <utility>
@@ -32,7 +33,8 @@ record::Slice read_slice(WireReader& in, std::size_t bytes, bool& is_sound) {
 void outcome_fields(auto& wire, auto& outcome) {
     const auto duplicate_fields = [&](auto& of) { wire(of.index, of.partition, of.offset); };
     wire(outcome.accepted, outcome.duplicates, outcome.rejected);
-    wire.flags(outcome.errors_truncated, outcome.duplicate_of_truncated, outcome.in_progress, outcome.dry_run);
+    wire.flags(outcome.errors_truncated, outcome.duplicate_of_truncated, outcome.in_progress, outcome.dry_run,
+               outcome.is_outdated);
     wire(outcome.unreadable_times, outcome.future_times, outcome.applied_index, outcome.answered_at);
     wire.list(outcome.errors, [&](auto& error) { wire(error.index, error.reason, error.message); });
     wire.list(outcome.duplicate_of, duplicate_fields);
@@ -64,7 +66,8 @@ std::string encode_request(const IngestRequest& request) {
     out.u32(static_cast<std::uint32_t>(events.raw.size()));
     std::uint32_t key_offset = 0;
     for (std::size_t row = 0; row < events.raw.size(); row++) {
-        const record::Fingerprint& print = events.fingerprint[row];
+        record::Fingerprint print = events.fingerprint[row];
+        if (request.stream->is_table()) print.lo = row_key_hash(*request.stream, events, row);
         out(events.raw[row].offset, events.raw[row].size, events.index[row], print.hi, print.lo, events.partition[row]);
         out(key_offset, events.key[row].size, events.columns.event_time_ms[row]);
         key_offset += events.key[row].size;
@@ -79,8 +82,10 @@ std::string encode_request(const IngestRequest& request) {
                                                         : static_cast<std::uint32_t>(row));
     // Only format 3 has later readers, and only its programs expect this byte.
     const std::uint32_t masks = masks_print(request.stream->schema);
-    if (events.reader > record::ReaderVersion::second || masks != 0) out.u8(static_cast<std::uint8_t>(events.reader));
-    if (masks != 0) out.u32(masks);
+    const bool sends_masks = masks != 0 || request.read_at;
+    if (events.reader > record::ReaderVersion::second || sends_masks) out.u8(static_cast<std::uint8_t>(events.reader));
+    if (sends_masks) out.u32(masks);
+    if (request.read_at) out.u64(request.read_at->value);
     return bytes;
 }
 
@@ -125,6 +130,7 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
     }
     if (!in.at_end()) events->reader = static_cast<record::ReaderVersion>(in.u8());
     const std::uint32_t masks = in.at_end() ? 0 : in.u32();
+    if (!in.at_end()) request.read_at = LogIndex(in.u64());
     if (!in.is_whole() || !is_sound || events->reader > record::reader_version_max) return broken;
 
     request.stream = stream_named(name, id);

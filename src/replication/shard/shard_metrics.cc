@@ -38,6 +38,8 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
         [of, &admission] { return of.turned_away.load() + admission.busy.load(); });
     counter("weir_idempotent_replays_total", "Requests answered from the stored response of their Idempotency-Key.",
             admission.answered_again);
+    counter("weir_update_retries_total",
+            "Times that an UPDATE or upsert read its rows again, because one may have changed.", admission.outdated);
     gauge("weir_dedup_memory_bytes", "Memory of the dedup index: tables, filters and fences.",
           admission.dedup_memory_bytes);
     gauge("weir_dedup_memory_needed_bytes",

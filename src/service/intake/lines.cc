@@ -83,14 +83,19 @@ Result<std::vector<replica::IngestRequest>> spread(const Parts& parts, const rec
     return requests;
 }
 
+struct InsertMode {
+    bool is_dry_run = false;
+    std::optional<LogIndex> read_at = std::nullopt;
+};
+
 Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::string body,
-                   std::span<const PartitionNo> partitions, bool is_dry_run, replica::IngestOutcome& all) {
+                   std::span<const PartitionNo> partitions, const InsertMode& mode, replica::IngestOutcome& all) {
     constexpr std::chrono::seconds patience{30};
     std::vector<replica::IngestRequest> requests;
     Work lines;
     if (!partitions.empty())
         requests = TRY(spread(parts, stream, std::move(body), partitions));
-    else if (auto request = TRY(decode_ndjson(parts, stream, lines, std::move(body), is_dry_run)))
+    else if (auto request = TRY(decode_ndjson(parts, stream, lines, std::move(body), mode.is_dry_run)))
         requests.push_back(std::move(*request));
     for (Warning& warning : lines.warnings)
         if (warning.count > 0) all.warnings.push_back(std::move(warning.message));
@@ -99,6 +104,7 @@ Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::str
     for (replica::IngestRequest& request : requests) {
         const auto promise = std::make_shared<std::promise<replica::IngestOutcome>>();
         std::future<replica::IngestOutcome> future = promise->get_future();
+        request.read_at = mode.read_at;
         request.done = [promise](replica::IngestOutcome&& outcome) { promise->set_value(std::move(outcome)); };
         if (!parts.catalog.shard_of(*stream).submit(std::move(request))) {
             status = Error{Errc::overloaded, "the ingest queue is full"};
@@ -111,7 +117,8 @@ Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::str
             return Error{Errc::timed_out, "some events were not committed within 30 s, and may still be stored"};
         replica::IngestOutcome one = future.get();
         if (!one.status && (status || one.status.error().code == Errc::timed_out)) status = one.status;
-        if (!one.status) continue;
+        all.is_outdated |= one.is_outdated;
+        if (!one.status && !one.is_outdated) continue;
         all.accepted += one.accepted;
         all.duplicates += one.duplicates;
         all.rejected += one.rejected;
@@ -148,7 +155,14 @@ Result<std::string> masked_event(const record::Schema& schema, std::uint64_t sec
 replica::IngestOutcome insert(const Parts& parts, const record::StreamPtr& stream, std::string body,
                               std::span<const PartitionNo> partitions, bool is_dry_run) {
     replica::IngestOutcome all;
-    all.status = insert_into(parts, stream, std::move(body), partitions, is_dry_run, all);
+    all.status = insert_into(parts, stream, std::move(body), partitions, {is_dry_run}, all);
+    return all;
+}
+
+replica::IngestOutcome replace_rows(const Parts& parts, const record::StreamPtr& table, std::string lines,
+                                    LogIndex read_at) {
+    replica::IngestOutcome all;
+    all.status = insert_into(parts, table, std::move(lines), {}, {.read_at = read_at}, all);
     return all;
 }
 

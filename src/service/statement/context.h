@@ -70,6 +70,9 @@ struct Context {
     // intake::decode_lines() for a dry run. It is set if `insert` is.
     std::function<Result<std::optional<replica::IngestRequest>>(const record::StreamPtr&, std::string lines)> decode =
         {};
+    // intake::replace_rows(). It is set if `insert` is.
+    std::function<replica::IngestOutcome(const record::StreamPtr&, std::string lines, LogIndex read_at)> replace_rows =
+        {};
     // For DELETE; both may be empty.
     std::function<std::vector<ConnectorCopies>(ObjectId relation)> connectors_of = {};
     cluster::ReadState cluster_state = {};

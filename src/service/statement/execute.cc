@@ -6,6 +6,7 @@
 #include "statement/detail/placement.h"
 #include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
+#include "statement/detail/table_edit.h"
 #include "statement/freshness.h"
 #include "statement/other_shards.h"
 #include "statement/row_fate.h"
@@ -29,6 +30,14 @@ std::optional<Outcome> refusal(const Status& checked, Cause cause) {
     return checked ? std::nullopt : std::optional(Outcome{checked.error(), cause});
 }
 
+// Empty: the statement does more than write events, which any writer can send.
+std::string_view verb_of_writer(const Request& request, const sql::Statement& statement) {
+    if (std::holds_alternative<sql::Insert>(statement)) return "INSERT";
+    if (std::holds_alternative<sql::Update>(statement)) return "UPDATE";
+    const auto* deletion = std::get_if<sql::DeleteRows>(&statement);
+    return deletion != nullptr && keeps_history(request, *deletion) ? "DELETE" : "";
+}
+
 // Nothing: the caller's role is enough for the statement and for its limits.
 std::optional<Outcome> check_role(const Run& run, const sql::Statement& statement) {
     auth::Authenticator& keys = run.context.auth;
@@ -41,9 +50,9 @@ std::optional<Outcome> check_role(const Run& run, const sql::Statement& statemen
     if (!sql::is_read(statement)) {
         constexpr std::string_view what = "a statement that makes, changes or drops something";
         if (auto refused = refusal(keys.check_changes(run.caller, what), Cause::access)) return refused;
-        if (!std::holds_alternative<sql::Insert>(statement)) return as_admin(what);
-        if (auto refused = refusal(keys.check_role(run.caller, auth::Role::writer, "INSERT"), Cause::role))
-            return refused;
+        const std::string_view verb = verb_of_writer(run.request, statement);
+        if (verb.empty()) return as_admin(what);
+        if (auto refused = refusal(keys.check_role(run.caller, auth::Role::writer, verb), Cause::role)) return refused;
     }
     for (const query::StoredTable& table : query::stored_tables()) {
         if (table.access != query::StoredTable::Access::admin || !query::mentions_table(run.request.text, table.name))
@@ -93,7 +102,7 @@ std::optional<Outcome> check_shard(const Run& run, const sql::Statement& stateme
 
 // A node that cannot find it out cannot run the statement either, which then says why.
 Result<RowFate> fate_of_rows(const Run& run, const sql::Statement& statement) {
-    if (sql::is_read(statement) || std::holds_alternative<sql::Insert>(statement)) return RowFate();
+    if (sql::is_read(statement) || !verb_of_writer(run.request, statement).empty()) return RowFate();
     catalog::Catalog& catalog = run.context.catalog;
     Result<catalog::Pasts> pasts = catalog::Pasts();
     if (needs_pasts(statement)) {

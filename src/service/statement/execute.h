@@ -20,7 +20,7 @@
 
 namespace weir::statement {
 
-// Checked events of INSERTs into one stream, which are not stored yet (held_rows.h).
+// Checked events for one stream or table, which are not stored yet (held_rows.h).
 struct HeldRows {
     static constexpr std::size_t bytes_max = 16 * limits::mib;
     static constexpr std::int64_t count_max = 100'000;
@@ -31,6 +31,11 @@ struct HeldRows {
     std::int64_t count = 0;
     // For Request::returning, the values of each row that is neither rejected nor a duplicate (packed_values.h).
     std::string returned = {};
+    // The stored rows that some of the events replace, which must be the same at COMMIT (detail/table_rows.h). If
+    // there are any, the next two say when the first was read.
+    std::string seen = {};
+    LogIndex read_at = {};
+    std::uint32_t version = 0;  // of the table's definition
 };
 
 struct Request {
@@ -54,12 +59,16 @@ struct Request {
     bool has_own_limits = false;  // the protocol limits time and rows itself, so high limits need no admin
     std::string logged_text = {};  // for the query log, if `text` is a translation of what the user wrote
     bool has_no_rows = false;      // the protocol has no place for the rows of a DELETE: they become warnings
-    // Only for INSERT. A TIMESTAMP column without FORMAT and ZONE reads a time without an offset in this zone.
+    // Only for INSERT and UPDATE. A TIMESTAMP column without FORMAT and ZONE reads a time without an offset in this
+    // zone.
     std::string time_zone = {};  // empty: UTC
     // Gets the rows, which are then not stored, and the summary counts those that would be. It stays empty if the
     // statement fails. A statement whose rows are all rejected still stores its dead letters.
     HeldRows* held = nullptr;
     std::vector<std::string> returning = {};  // with `held`: the columns of RETURNING
+    // An edit (detail/table_edit.h) holds its rows only with this flag. Otherwise `held` gets only what it returns.
+    bool holds_edits = false;
+    const HeldRows* earlier = nullptr;        // what the transaction holds for the same table; an edit sees these rows
     const query::TableRows* table = nullptr;  // a SELECT may read it besides the others
     // A query fails if what it reads has a worse health, and warns if that is not current. Nothing: it does neither.
     std::optional<catalog::Health> worst_health = catalog::Health::stopped;
@@ -95,7 +104,7 @@ struct Outcome {
     std::string notice = {};  // what has become of the rows that were there (row_fate.h)
 };
 
-// Only reads and DELETE use `sink`.
+// Only reads, INSERT, UPDATE and DELETE use `sink`.
 Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink);
 
 }  // namespace weir::statement

@@ -2,10 +2,15 @@
 //
 //   call:    the caller | step u8 | text | zone | timeout ms i64 | the columns of RETURNING | the held rows
 //   answer:  rows i64 | index u64 | warnings | the held rows
+//
+// From format 6 on, both may go on with: holds edits u8 | the rows that were seen | read at u64 | version u32.
+// With the step `hold`, the rows of the call are Request::earlier.
 #include "statement/held_rows.h"
 
 #include "base/message.h"
+#include "sql/tokens.h"
 #include "statement/detail/run.h"
+#include "statement/detail/table_edit.h"
 #include "statement/other_shards.h"
 
 #include <cstdint>
@@ -20,10 +25,21 @@ struct InsertCall {
     std::int64_t timeout_ms = limits::sql_timeout_ms_default;
     std::vector<std::string> returning = {};
     HeldRows rows = {};
+    bool holds_edits = false;
 };
 
 void held_fields(auto& wire, auto& rows) {
     wire(rows.stream, rows.id, rows.lines, rows.count, rows.returned);
+}
+
+void write_edit_fields(MessageWriter& out, bool holds_edits, const HeldRows& rows) {
+    if (holds_edits || !rows.seen.empty()) out(holds_edits, rows.seen, rows.read_at, rows.version);
+}
+
+bool read_edit_fields(MessageReader& in, HeldRows& rows) {  // returns `holds_edits`
+    bool holds_edits = false;
+    if (in.goes_on()) in(holds_edits, rows.seen, rows.read_at, rows.version);
+    return holds_edits;
 }
 
 void insert_call_fields(auto& wire, auto& call) {
@@ -44,10 +60,12 @@ Result<query::QuerySummary> send_insert(cluster::Shards& shards, ShardId shard, 
     write_caller(out, caller);
     out(call.step);
     insert_call_fields(out, call);
+    write_edit_fields(out, call.holds_edits, call.rows);
     const std::string answer = TRY(ask_to_insert(shards, shard, bytes));
     MessageReader in(answer);
     query::QuerySummary summary;
     insert_answer_fields(in, summary, held);
+    read_edit_fields(in, held);
     if (!in.ok()) return malformed_call();
     return summary;
 }
@@ -84,7 +102,10 @@ Result<query::QuerySummary> store_held(const Context& context, const auth::Calle
 
 Result<query::QuerySummary> insert_in_shard(const Context& context, ShardId shard, const auth::Caller& caller,
                                             const Request& request) {
-    if (context.catalog.snapshot()->format < Format::v5) {
+    const Format format = context.catalog.snapshot()->format;
+    // An older node would run a held DELETE at once.
+    if (!sql::same_word(sql::first_word(request.text), "INSERT")) TRY(require_format(format, Format::v6, edit_feature));
+    if (format < Format::v5) {
         query::QuerySummary summary = TRY(change_in_shard(*context.shards, shard, caller, request.text));
         if (!request.time_zone.empty())
             summary.warnings.emplace_back(
@@ -93,9 +114,10 @@ Result<query::QuerySummary> insert_in_shard(const Context& context, ShardId shar
     }
     const auto step = request.held != nullptr ? InsertStep::hold : InsertStep::run;
     HeldRows none;
-    return send_insert(*context.shards, shard, caller,
-                       {step, request.text, request.time_zone, request.timeout_ms, request.returning},
-                       request.held != nullptr ? *request.held : none);
+    InsertCall call{step, request.text, request.time_zone, request.timeout_ms, request.returning};
+    call.holds_edits = request.holds_edits && format >= Format::v6;
+    if (call.holds_edits && request.earlier != nullptr) call.rows = *request.earlier;
+    return send_insert(*context.shards, shard, caller, call, request.held != nullptr ? *request.held : none);
 }
 
 Result<std::string> answer_insert(const Context& context, std::string_view bytes) {
@@ -105,6 +127,7 @@ Result<std::string> answer_insert(const Context& context, std::string_view bytes
     in(call.step);
     if (call.step == InsertStep::copy) return answer_copy(context, caller, in);
     insert_call_fields(in, call);
+    call.holds_edits = read_edit_fields(in, call.rows);
     if (!in.is_whole() || call.step > InsertStep::store) return malformed_call();
     HeldRows held;
     const Request request{.text = std::move(call.text),
@@ -114,7 +137,9 @@ Result<std::string> answer_insert(const Context& context, std::string_view bytes
                           .has_own_limits = true,
                           .time_zone = std::move(call.time_zone),
                           .held = call.step == InsertStep::hold ? &held : nullptr,
-                          .returning = std::move(call.returning)};
+                          .returning = std::move(call.returning),
+                          .holds_edits = call.holds_edits,
+                          .earlier = call.step == InsertStep::hold ? &call.rows : nullptr};
     EachRow none;
     const query::QuerySummary summary =
         TRY(call.step == InsertStep::store ? store_here(context, caller, std::move(call.rows))
@@ -122,6 +147,7 @@ Result<std::string> answer_insert(const Context& context, std::string_view bytes
     std::string answer;
     MessageWriter out(answer);
     insert_answer_fields(out, summary, held);
+    write_edit_fields(out, false, held);
     return answer;
 }
 

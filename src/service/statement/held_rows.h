@@ -1,5 +1,5 @@
-// INSERT in two steps, for a protocol with transactions. With Request::held, the statement computes and checks its
-// rows, and stores nothing. store_held() stores them later. All of this blocks.
+// INSERT, UPDATE and DELETE in two steps, for a protocol with transactions. With Request::held, the statement computes
+// and checks its rows, and stores nothing. store_held() stores them later. All of this blocks.
 #pragma once
 
 #include "statement/execute.h"
@@ -10,14 +10,14 @@
 namespace weir::statement {
 
 // Stores the rows in one request of their stream's shard, so either all are stored or none. The summary has what an
-// INSERT's has. Errors: conflict (the stream has been dropped or renamed); those of ingest.
+// INSERT's has. Errors: conflict (the stream has been dropped or renamed, or Reason::row_changed); those of ingest.
 Result<query::QuerySummary> store_held(const Context& context, const auth::Caller& caller, HeldRows rows);
 
 // Fails as store_held() would if this node knows that the stream has been dropped or renamed.
 Status check_held(const Context& context, const HeldRows& rows);
 
-// Runs an INSERT whose Outcome::elsewhere is `shard`, with the request's zone. Before format 5, it stores the rows
-// even with Request::held, and warns that the zone is not applied.
+// Runs an INSERT or an edit whose Outcome::elsewhere is `shard`, with the request's zone. Before format 5, it stores
+// the rows even with Request::held, and warns that the zone is not applied.
 Result<query::QuerySummary> insert_in_shard(const Context& context, ShardId shard, const auth::Caller& caller,
                                             const Request& request);
 

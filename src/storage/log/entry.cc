@@ -69,6 +69,11 @@ constexpr std::array section_types{stored_as<BatchSection>(batch_type),
                                    stored_as<Mark>(mark_type)};
 static_assert(section_types.size() == std::variant_size_v<Section>);
 
+template <class... Kind>
+bool is_one_of(const Section& section) {
+    return (std::holds_alternative<Kind>(section) || ...);
+}
+
 // Whether format 2 can say it. Those sections are used whenever they can, so the encoder need not know the format.
 bool fits_format2(const ObjectPut& put) {
     return put.kind == saved_query_kind_name && put.body.size() >= saved_query_members &&
@@ -387,6 +392,16 @@ std::optional<ObjectId> ids_changed_by(std::string_view section) {
     const auto type = static_cast<std::uint8_t>(section[0]);
     if (type != new_key_type && type != new_key_from_now_type && type != forgetting_remove_type) return std::nullopt;
     return ObjectId::from_packed(WireReader(section.substr(section_head_bytes)).u64());
+}
+
+// Only the frequent sections are listed, so a new kind of section counts as a change.
+bool may_change_tables(std::string_view section) {
+    if (section.empty()) return false;
+    const auto number = static_cast<std::uint8_t>(section[0]);
+    const auto type = std::ranges::find(section_types, number, &SectionType::number);
+    if (type == section_types.end()) return number != claimed_object_put_type;
+    return !is_one_of<Relayed, ActivityRows, Tick, Retain, Compact, ObjectPut, GroupCommit, GroupGeneration, GroupEpoch,
+                      NewProducer, Transaction, StagingStep>(type->make());
 }
 
 std::size_t leading_mark_bytes(std::string_view sections) {

@@ -326,6 +326,8 @@ std::optional<StagingStep> staging_step_in(std::string_view section);
 
 // Returns the stream whose dedup ids an encoded section changes, if there is one. A Mark may stand in front of it.
 std::optional<ObjectId> ids_changed_by(std::string_view section);
+// Returns false if an encoded control section cannot change the rows or columns of a table.
+bool may_change_tables(std::string_view section);
 
 // A control section can be proposed with an encoded Mark in front, so that both get into one entry. This returns the
 // size of that mark, or 0 if there is none.

@@ -124,10 +124,10 @@ const Expr* window_time_column(const Table& table) {
     return name->path.size() == 1 ? name : nullptr;
 }
 
-std::vector<SelectedName> names_selected_for_in(const Tree& tree) {
+std::vector<SelectedName> names_selected_as_values(const Tree& tree) {
     std::vector<SelectedName> names;
     for (const Expr& expr : tree.exprs) {
-        if (expr.query == nullptr || (expr.kind != Kind::in_query && expr.kind != Kind::quantified)) continue;
+        if (expr.query == nullptr || expr.kind == Kind::exists) continue;
         for (const Select* select : expr.query->selects)
             for (const Item& item : select->items)
                 if (!select->from.empty() && item.value != nullptr && item.value->bare().path.size() == 1)
@@ -139,7 +139,7 @@ std::vector<SelectedName> names_selected_for_in(const Tree& tree) {
 std::string outer_name_text(std::string_view name, std::string_view outer) {
     const std::string qualified = concat(quoted_if_needed(outer), ".", quoted_if_needed(name));
     return concat("the subquery's FROM has no column ", name, ", so the name means ", qualified,
-                  ", and the condition could match every row. Nothing was deleted. Select a column or a qualified "
+                  ", and the condition could match every row. Nothing was changed. Select a column or a qualified "
                   "member of the subquery's own table. If you mean the outer one, write ",
                   qualified);
 }

@@ -1,4 +1,4 @@
-// DELETE and INSERT. Their conditions and queries are translated as those of a SELECT are.
+// DELETE, UPDATE and INSERT. Their conditions and queries are translated as those of a SELECT are.
 //
 // A value of an INSERT ends up in an event, which its column reads as it reads any sender's. So text stays as it was
 // written wherever the column can read it, and a time without a zone is printed as text without an offset.
@@ -64,7 +64,7 @@ Result<Change> read_delete(std::vector<Token>& tokens, syntax::Tree& tree, std::
 // A column takes its default for null, so a whole value DEFAULT in the rows after `values` becomes NULL.
 void replace_defaults(std::vector<Token>& tokens, std::size_t values) {
     int depth = 0;
-    for (std::size_t at = values + 1; at + 1 < tokens.size(); ++at) {
+    for (std::size_t at = values + 1; tokens[at].kind != syntax::TokenKind::end; ++at) {
         depth += (tokens[at].is("(") ? 1 : 0) - (tokens[at].is(")") ? 1 : 0);
         const bool is_whole =
             (tokens[at - 1].is("(") || tokens[at - 1].is(",")) && (tokens[at + 1].is(")") || tokens[at + 1].is(","));
@@ -73,15 +73,88 @@ void replace_defaults(std::vector<Token>& tokens, std::size_t values) {
     }
 }
 
-Result<Change> read_insert(std::vector<Token>& tokens, syntax::Tree& tree) {
-    Change change{.is_insert = true, .name_token = 2};
-    if (!tokens[1].is_word("into")) return expected_in_change(tree, 1, "INTO");
-    std::size_t at = 1;
+// Reads the name behind token `at`, and an alias with AS. Returns the token that follows.
+Result<std::size_t> read_target(const syntax::Tree& tree, std::size_t at, Change& change) {
+    const std::span<const Token> tokens = tree.tokens;
+    change.name_token = at + 1;
     do {
         if (!tokens[++at].is_name()) return expected_in_change(tree, at, "the name of a stream or table");
         append_all(change.name, change.name.empty() ? "" : ".", syntax::token_value(tokens[at]));
     } while (tokens[++at].is("."));
-    if (tokens[at].is_word("as") && tokens[at + 1].is_name()) at += 2;
+    if (!tokens[at].is_word("as") || !tokens[at + 1].is_name()) return at;
+    change.alias = syntax::token_value(tokens[at + 1]);
+    return at + 2;
+}
+
+Status expect_end(const syntax::Tree& tree, std::size_t at) {
+    while (tree.tokens[at].is(";"))
+        ++at;
+    if (tree.tokens[at].kind == syntax::TokenKind::end) return {};
+    return expected_in_change(tree, at, "the end of the statement");
+}
+
+// Reads from SET to the end of the statement.
+Result<SetClause> read_set_clause(syntax::Tree& tree, std::size_t at) {
+    const std::span<const Token> tokens = tree.tokens;
+    if (!is_verb(tokens[at], "set")) return expected_in_change(tree, at, "SET");
+    SetClause set;
+    do {
+        if (!tokens[++at].is_name()) return expected_in_change(tree, at, "a column");
+        SetClause::Item& item = set.items.emplace_back(SetClause::Item{at});
+        if (!tokens[++at].is("=")) return expected_in_change(tree, at, "'='");
+        if (!tokens[++at].is_word("default"))
+            item.value = TRY(syntax::parse_expression_at(tree, syntax::Grammar::postgres, at));
+        at = item.value == nullptr ? at + 1 : item.value->span.last;
+    } while (tokens[at].is(","));
+    if (tokens[at].is_word("where")) {
+        set.condition = TRY(syntax::parse_expression_at(tree, syntax::Grammar::postgres, at + 1));
+        at = set.condition->span.last;
+    }
+    TRY(expect_end(tree, at));
+    return set;
+}
+
+Result<Change> read_update(syntax::Tree& tree) {
+    Change change;
+    std::size_t at = TRY(read_target(tree, tree.tokens[1].is_word("only") ? 1 : 0, change));
+    if (change.alias.empty() && tree.tokens[at].is_name() && is_verb(tree.tokens[at + 1], "set"))
+        change.alias = syntax::token_value(tree.tokens[at++]);
+    change.set = TRY(read_set_clause(tree, at));
+    return change;
+}
+
+// Reads an INSERT's ON CONFLICT clause, if it has one. The query before it then ends there.
+Status read_conflict_clause(std::vector<Token>& tokens, syntax::Tree& tree, Change& change) {
+    std::size_t on = 0;
+    while (on + 2 < tokens.size() && !(tokens[on].is_word("on") && tokens[on + 1].is_word("conflict") &&
+                                       (tokens[on + 2].is("(") || tokens[on + 2].is_one_of({"do", "on"}))))
+        ++on;
+    if (on + 2 >= tokens.size()) return {};
+    std::vector<std::string>& key = change.conflict_key.emplace();
+    std::size_t at = on + 2;
+    if (tokens[at].is("(")) {
+        do {
+            if (!tokens[++at].is_name()) return expected_in_change(tree, at, "a column");
+            key.push_back(syntax::token_value(tokens[at]));
+        } while (tokens[++at].is(","));
+        if (!tokens[at].is(")")) return expected_in_change(tree, at, "')'");
+        ++at;
+    }
+    if (!tokens[at].is_word("do")) return expected_in_change(tree, at, "DO");
+    if (is_verb(tokens[++at], "update"))
+        change.set = TRY(read_set_clause(tree, at + 1));
+    else
+        TRY(is_verb(tokens[at], "nothing") ? expect_end(tree, at + 1)
+                                           : Status(expected_in_change(tree, at, "NOTHING or UPDATE")));
+    tokens[on] = {syntax::TokenKind::end, tokens[on].position, {}};
+    return {};
+}
+
+Result<Change> read_insert(std::vector<Token>& tokens, syntax::Tree& tree) {
+    Change change{.is_insert = true};
+    if (!tokens[1].is_word("into")) return expected_in_change(tree, 1, "INTO");
+    std::size_t at = TRY(read_target(tree, 1, change));
+    TRY(read_conflict_clause(tokens, tree, change));
     if (tokens[at].is("(") && tokens[at + 1].is_name() &&
         !tokens[at + 1].is_one_of({"select", "with", "values", "table"})) {
         do {
@@ -94,6 +167,14 @@ Result<Change> read_insert(std::vector<Token>& tokens, syntax::Tree& tree) {
     if (tokens[at].is_word("values")) replace_defaults(tokens, at);
     change.query = TRY(syntax::parse_query(tree, syntax::Grammar::postgres, at));
     return change;
+}
+
+// The statement itself refuses a name that is no column.
+Column column_named(const Relation& target, const std::string& name) {
+    const auto exact = std::ranges::find(target.columns, name, &Column::name);
+    const Column* known =
+        exact != target.columns.end() ? &*exact : syntax::find_named(target.columns, name, &Column::name);
+    return known != nullptr ? *known : Column{name, name == "_deleted" ? Type::boolean : Type::text};
 }
 
 bool is_star_of_table(const syntax::Query& query) {
@@ -124,14 +205,15 @@ bool is_spelling_of_postgres(std::string_view text, Type type) {
 
 Result<Change> read_change(std::vector<Token>& tokens, syntax::Tree& tree) {
     if (is_verb(tokens[0], "insert")) return read_insert(tokens, tree);
+    if (is_verb(tokens[0], "update")) return read_update(tree);
     const std::size_t verb = tokens[0].is_word("explain") ? 1 : 0;
     if (is_verb(tokens[verb], "delete")) return read_delete(tokens, tree, verb);
-    return expected_in_change(tree, verb, "INSERT or DELETE");
+    return expected_in_change(tree, verb, "INSERT, UPDATE or DELETE");
 }
 
 Translation Translator::run(const Change& change) {
     Translation out;
-    out.sql = change.is_insert ? insertion(change) : deletion(change);
+    out.sql = change.is_insert ? insertion(change) : change.query == nullptr ? update(change) : deletion(change);
     return finished(std::move(out));
 }
 
@@ -139,7 +221,7 @@ std::string Translator::deletion(const Change& change) {
     const syntax::Select& select = *change.query->selects[0];
     const Relation* relation = stored_relation(select.from[0].name, select.from[0].span.first);
     if (relation == nullptr) return {};
-    inner_names_ = syntax::names_selected_for_in(tree_);
+    inner_names_ = syntax::names_selected_as_values(tree_);
     const std::string rows = filter(select, *relation);
     // After an error the statement fails or runs in our dialect, where `user` is an ordinary name.
     if (!error_ && !lack_) check_bare_user();
@@ -155,29 +237,69 @@ std::string Translator::deletion(const Change& change) {
 }
 
 // A bare `user` is the session's user, so `user <> 'ann'` is true for every row.
-void Translator::check_bare_user() {
+void Translator::check_bare_user(const Relation* target) {
     const auto word = std::ranges::find_if(tree_.exprs, [](const Expr& expr) {
         return expr.path.size() == 1 && expr.path[0].quote == 0 && expr.path[0].text == "user";
     });
-    if (word == tree_.exprs.end()) return;
+    if (word == tree_.exprs.end() || (target != nullptr && mistakes_user(*target, word->token))) return;
     for (const syntax::Select& select : tree_.selects) {
         for (const syntax::Table* table : syntax::tables_of(select.from)) {
             std::string_view name = table->name;
             if (name.starts_with("public.") && find_relation(name) == nullptr) name.remove_prefix(name.find('.') + 1);
             const Relation* relation = table->form == syntax::Table::Form::name ? find_relation(name) : nullptr;
-            if (relation == nullptr) continue;
-            const bool is_column = syntax::find_named(relation->columns, "user", &Column::name) != nullptr;
-            const Column* event = syntax::find_named(relation->columns, "payload", &Column::name);
-            const bool has_members = event != nullptr && is_json(event->type) && session_.has_member;
-            if (!is_column && !(has_members && session_.has_member(relation->name, "user"))) continue;
-            const char* const kind = is_column ? "column" : "member";
-            fail(word->token, Reason::ambiguous_column,
-                 concat("user without quotes is the session's user, but ", relation->name, " has a ", kind,
-                        " of that name. Nothing was deleted. Write \"user\" for the ", kind,
-                        ", or current_user for the session's user"));
-            return;
+            if (relation != nullptr && mistakes_user(*relation, word->token)) return;
         }
     }
+}
+
+// Fails if the relation has a column or member called `user`.
+bool Translator::mistakes_user(const Relation& relation, std::size_t token) {
+    const bool is_column = syntax::find_named(relation.columns, "user", &Column::name) != nullptr;
+    const Column* event = syntax::find_named(relation.columns, "payload", &Column::name);
+    const bool has_members = event != nullptr && is_json(event->type) && session_.has_member;
+    if (!is_column && !(has_members && session_.has_member(relation.name, "user"))) return false;
+    const char* const kind = is_column ? "column" : "member";
+    fail(token, Reason::ambiguous_column,
+         concat("user without quotes is the session's user, but ", relation.name, " has a ", kind,
+                " of that name. Nothing was changed. Write \"user\" for the ", kind,
+                ", or current_user for the session's user"));
+    return true;
+}
+
+std::string Translator::update(const Change& change) {
+    const Relation* target = stored_relation(change.name, change.name_token);
+    if (target == nullptr) return {};
+    const std::string set = set_clause(change, *target);
+    if (!error_ && !lack_) check_bare_user(target);
+    return concat("UPDATE ", syntax::quoted_name(target->name), set);
+}
+
+std::string Translator::set_clause(const Change& change, const Relation& target) {
+    inner_names_ = syntax::names_selected_as_values(tree_);
+    kept_name_ = target.name;
+    Scope scope{.fields = fields_of(target, syntax::quoted_name(target.name))};
+    for (Field& field : scope.fields)
+        field.table = change.alias.empty() ? target.name : change.alias;
+    for (Field& field : change.is_insert ? fields_of(target, "excluded") : std::vector<Field>()) {
+        field.table = "excluded";
+        scope.fields.push_back(std::move(field));
+    }
+    std::string sql;
+    for (const SetClause::Item& item : change.set.items) {
+        const Column column = column_named(target, syntax::token_value(tree_.tokens[item.token]));
+        const std::string name = syntax::quoted_name(column.name);
+        append_all(sql, sql.empty() ? " SET " : ", ", name, " = ");
+        // Our parser recognises an upsert of whole rows by this form.
+        const bool is_excluded = change.is_insert && item.value != nullptr && item.value->path.size() == 2 &&
+                                 item.value->path[0].text == "excluded" &&
+                                 same_text(item.value->path[1].text, column.name);
+        if (item.value == nullptr || is_excluded)
+            sql += is_excluded ? concat("excluded.", name) : "DEFAULT";
+        else
+            sql += assigned(expression(*item.value, scope), column.type);
+    }
+    if (change.set.condition != nullptr) append_all(sql, " WHERE ", condition(*change.set.condition, scope));
+    return sql;
 }
 
 std::string Translator::filter(const syntax::Select& select, const Relation& relation) {
@@ -192,14 +314,21 @@ std::string Translator::filter(const syntax::Select& select, const Relation& rel
 std::string Translator::insertion(const Change& change) {
     const Relation* target = stored_relation(change.name, change.name_token);
     if (target == nullptr) return {};
-    std::string head = "INSERT INTO " + syntax::quoted_name(target->name);
-    std::vector<Column> columns = change.columns.empty() ? target->columns : std::vector<Column>();
+    reads_streams_ = false;
+    std::string sql = inserted_rows(change, *target);
+    if (!change.conflict_key) return sql;
+    std::string key;
+    for (const std::string& name : *change.conflict_key)
+        append_all(key, key.empty() ? " (" : ",", syntax::quoted_name(name));
+    append_all(sql, " ON CONFLICT", key, key.empty() ? "" : ")");
+    return sql + (change.set.items.empty() ? " DO NOTHING" : concat(" DO UPDATE", set_clause(change, *target)));
+}
+
+std::string Translator::inserted_rows(const Change& change, const Relation& target) {
+    std::string head = "INSERT INTO " + syntax::quoted_name(target.name);
+    std::vector<Column> columns = change.columns.empty() ? target.columns : std::vector<Column>();
     for (const std::string& name : change.columns) {
-        // The statement itself refuses a name that is no column.
-        const auto exact = std::ranges::find(target->columns, name, &Column::name);
-        const Column* known =
-            exact != target->columns.end() ? &*exact : syntax::find_named(target->columns, name, &Column::name);
-        columns.push_back(known != nullptr ? *known : Column{name, name == "_deleted" ? Type::boolean : Type::text});
+        columns.push_back(column_named(target, name));
         append_all(head, columns.size() == 1 ? " (" : ",", syntax::quoted_if_needed(columns.back().name),
                    columns.size() == change.columns.size() ? ")" : "");
     }

@@ -29,14 +29,29 @@ using types::has_word;
 // Errors: invalid_argument with position.
 Result<std::vector<syntax::Token>> read_tokens(std::string_view text, std::deque<std::string>& texts);
 
-// An INSERT or a DELETE.
+// SET column = value, ... [WHERE condition]
+struct SetClause {
+    struct Item {
+        std::size_t token = 0;        // the column's name
+        const Expr* value = nullptr;  // null: DEFAULT
+    };
+    std::vector<Item> items = {};
+    const Expr* condition = nullptr;
+};
+
+// An INSERT, an UPDATE or a DELETE.
 struct Change {
-    const syntax::Query* query = nullptr;  // of a DELETE: a SELECT with its table and its condition
+    // Of a DELETE: a SELECT with its table and its condition. An UPDATE has none.
+    const syntax::Query* query = nullptr;
     bool is_insert = false, is_explained = false, cascades = false, forgets_ids = false;
-    // Only of an INSERT:
+    // Not of a DELETE:
     std::string name = {};
     std::size_t name_token = 0;
+    std::string alias = {};
+    SetClause set = {};  // of an INSERT: that of ON CONFLICT DO UPDATE
+    // Only of an INSERT:
     std::vector<std::string> columns = {};
+    std::optional<std::vector<std::string>> conflict_key = {};  // it has ON CONFLICT
 };
 // changes.cc. `tree` is over `tokens`, of which it changes some. Errors: invalid_argument with position.
 Result<Change> read_change(std::vector<syntax::Token>& tokens, syntax::Tree& tree);
@@ -138,7 +153,7 @@ Value length_of_span(const Value& span);  // an interval, with 30 days for each 
 
 // mistakes.cc. Returns what to say in place of a syntax error at `position`, if PostgreSQL has the syntax there.
 std::optional<Problem> missing_syntax(std::span<const syntax::Token> tokens, std::int64_t position);
-// Reads `text` as our own DELETE, and returns the first error in it that has Fallback::not_for_delete.
+// Reads `text` as our own DELETE or UPDATE, and returns the first error in it that has Fallback::not_for_delete.
 std::optional<Problem> mistake_in_deletion(std::string_view text, const Session& session,
                                            std::span<const Parameter> parameters);
 
@@ -170,8 +185,12 @@ class Translator {
     // " FROM name WHERE condition", where the relation has its own name and no alias.
     std::string filter(const syntax::Select& select, const Relation& relation);
     std::string deletion(const Change& change);
-    void check_bare_user();
+    void check_bare_user(const Relation* target = nullptr);
+    bool mistakes_user(const Relation& relation, std::size_t token);
+    std::string update(const Change& change);
+    std::string set_clause(const Change& change, const Relation& target);
     std::string insertion(const Change& change);
+    std::string inserted_rows(const Change& change, const Relation& target);
     // The SQL of a value for a column of type `to`.
     std::string assigned(const Value& value, Type to);
     std::string assigned_constant(const Value& value, Type to);
@@ -299,7 +318,7 @@ class Translator {
     bool reads_streams_ = false;
     std::vector<std::string> arguments_;             // see Translation
     std::string kept_name_;                          // of the relation that is printed without an alias
-    std::vector<syntax::SelectedName> inner_names_;  // of a DELETE: these must be columns of their own SELECT
+    std::vector<syntax::SelectedName> inner_names_;  // of a DELETE or UPDATE: these must be columns of their own SELECT
     std::size_t aliases_ = 0, depth_ = 0, printed_bytes_ = 0;
 };
 

@@ -57,7 +57,8 @@ void account(const Run& run, const sql::Statement& statement, const Outcome& out
     };
     const auto* insert = std::get_if<sql::Insert>(&statement);
     std::string text = insert != nullptr ? without_values(*insert) : run.request.text;
-    if (std::holds_alternative<sql::DeleteRows>(statement)) text = sql::without_literals(text);
+    if (std::holds_alternative<sql::DeleteRows>(statement) || std::holds_alternative<sql::Update>(statement))
+        text = sql::without_literals(text);
     activity.note_change(run.caller, "statement", std::visit(name_of, statement),
                          (is_unknown ? "outcome unknown: " : "") + text);
     if (!is_unknown) activity.store();

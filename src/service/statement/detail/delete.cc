@@ -15,6 +15,7 @@
 #include "statement/detail/delete_search.h"
 #include "statement/detail/id_changes.h"
 #include "statement/detail/plain_views.h"
+#include "statement/detail/table_edit.h"
 
 #include <algorithm>
 #include <chrono>
@@ -548,6 +549,7 @@ class Deletion {
 }  // namespace
 
 Outcome perform(const Run& run, const sql::DeleteRows& statement) {
+    if (keeps_history(run.request, statement)) return delete_table_rows(run, statement);
     query::QueryLog::Running listed(run.context.queries.log(), run.context.clock, asker_of(run.caller),
                                     sql::without_literals(run.request.text), run.request.arrived_us);
     Deletion deletion(run, statement, listed);

@@ -27,7 +27,7 @@ class DeleteGuard {
         : searched_(searched), visible_(visible), run_query_(run_query), tree_(tree) {}
 
     Status check() {
-        const std::vector<syntax::SelectedName> selected = syntax::names_selected_for_in(tree_);
+        const std::vector<syntax::SelectedName> selected = syntax::names_selected_as_values(tree_);
         describes_ = !selected.empty();
         reads_ =
             TRY(sql::query_reads(searched_.query, [this](std::string_view name) { return shape_of(name); })).columns;
@@ -117,7 +117,7 @@ class DeleteGuard {
                                       ", and no event has that member",
                                       meant.empty() ? ", so the condition could match events because they lack it."
                                                     : "; did you mean " + meant + '?',
-                                      " Nothing was deleted. If the name is right, write ",
+                                      " Nothing was changed. If the name is right, write ",
                                       sql::quoted_if_needed(read->column), " ->> ", sql::quote_string("$." + member)),
                            written);
     }

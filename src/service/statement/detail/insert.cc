@@ -21,6 +21,8 @@
 #include "statement/detail/replacing.h"
 #include "statement/detail/row_events.h"
 #include "statement/detail/run.h"
+#include "statement/detail/table_edit.h"
+#include "statement/detail/table_rows.h"
 #include "statement/other_shards.h"
 #include "syntax/parser.h"
 
@@ -44,40 +46,6 @@ using store::ValueType;
 constexpr std::size_t insert_batch_bytes = limits::mib, insert_batch_rows = 10'000;
 constexpr std::int64_t copy_page_ms = 60'000;
 constexpr std::int64_t leader_patience_us = 3'000'000;
-
-// Gives whole rows to a function, which may refuse one.
-class RowTaker final : public query::ResultSink {
-  public:
-    RowTaker(TakeRow take, std::function<bool()> is_wanted)
-        : take_(std::move(take)), is_wanted_(std::move(is_wanted)) {}
-
-    bool columns(const std::vector<query::QueryColumn>& columns) override {
-        described = columns;
-        return true;
-    }
-    bool row(const std::vector<Value>& values) override {
-        if (status) status = take_(values);
-        return status.has_value();
-    }
-    bool part(const query::RowPart& part) override {
-        if (part.begins) parts_.push_back(query::own(part.value));
-        if (!part.begins) parts_.back().text += part.value.text;
-        if (!part.ends || part.column + 1 < described.size()) return true;
-        const std::vector<query::OwnedValue> whole = std::exchange(parts_, {});
-        std::vector<Value> values(whole.size());
-        std::ranges::transform(whole, values.begin(), query::borrow);
-        return row(values);
-    }
-    bool wanted() override { return is_wanted_(); }
-
-    std::vector<query::QueryColumn> described;
-    Status status;
-
-  private:
-    TakeRow take_;
-    std::function<bool()> is_wanted_;
-    std::vector<query::OwnedValue> parts_;
-};
 
 // Reads what the column _headers has: [["name", "text"], ["name", null], ["name", "AAE=", "base64"]].
 std::vector<record::Header> headers_in(std::string_view json, std::deque<std::string>& texts) {
@@ -170,16 +138,23 @@ Status check_upsert_keys(const Context& context, const record::StreamPtr& table,
 
 class Inserter {
   public:
-    Inserter(const Run& run, const sql::Insert& insert, record::StreamPtr stream, bool is_upsert = false)
+    Inserter(const Run& run, const sql::Insert& insert, record::StreamPtr stream,
+             sql::ConflictAction action = sql::ConflictAction::none)
         : run_(run),
           insert_(insert),
           stream_(std::move(stream)),
-          is_upsert_(is_upsert),
+          action_(action),
           listed_(run.context.queries.log(), run.context.clock, asker_of(run.caller), without_values(insert),
                   run.request.arrived_us) {}
 
     Outcome run() {
+        if (action_ == sql::ConflictAction::merge) return merge();
         const bool is_copy = can_copy_from(insert_.source);
+        if (is_copy && run_.request.held != nullptr)
+            return listed_
+                .end(Error{Errc::unsupported,
+                           "a copy of a stream is stored in batches, so it has no RETURNING: list the columns"})
+                .error();
         const Status status = listed_.end(is_copy ? copy() : add_rows());
         const bool is_for_leader = is_copy && !status && status.error().code == Errc::not_leader && done() == 0 &&
                                    run_.request.may_pass && run_.context.shards != nullptr;
@@ -190,9 +165,24 @@ class Inserter {
     }
 
     // The rate limit was checked when the rows were held.
-    Outcome store_held(std::string lines) { return outcome_of(listed_.end(send(std::move(lines), {}, false))); }
+    Outcome store_held(HeldRows rows) {
+        const std::size_t bytes = rows.lines.size();
+        return outcome_of(listed_.end(rows.seen.empty()
+                                          ? send(std::move(rows.lines), {}, false)
+                                          : add_outcome(store_if_unchanged(run_, stream_, rows), bytes, false)));
+    }
 
   private:
+    Outcome merge() {
+        Result<std::string> lines = read_lines();
+        if (!lines) return outcome_of(listed_.end(lines.error()));
+        Outcome outcome = merge_into_table(run_, insert_, std::move(lines).value(), listed_);
+        if (outcome.summary)
+            for (std::string& warning : summary_.warnings)
+                outcome.summary.value().warnings.push_back(std::move(warning));
+        return outcome;
+    }
+
     Outcome outcome_of(const Status& status) {
         const bool has_changed = !is_dry_run_ && done() > duplicates_;
         if (!status) {
@@ -261,6 +251,8 @@ class Inserter {
         request.may_pass = false;
         request.rows_max = INT32_MAX;
         if (purpose == Purpose::look) request.parameters.clear();
+        if (action_ == sql::ConflictAction::merge)
+            request.parameters.resize(std::min(request.parameters.size(), parameters_used_by(insert_.query)));
         if (is_page) {
             request.arrived_us = run_.context.clock.monotonic_us();
             request.timeout_ms = std::max(request.timeout_ms, copy_page_ms);
@@ -300,10 +292,17 @@ class Inserter {
     }
 
     Status add_rows() {
+        std::string lines = TRY(read_lines());
+        if (lines.empty()) return {};
+        return run_.request.held != nullptr ? hold(std::move(lines)) : store(std::move(lines));
+    }
+
+    // Stores full batches, unless the rows must stay together. Returns the events that it has not stored.
+    Result<std::string> read_lines() {
         const RowEvents events = TRY(RowEvents::make(*stream_, insert_.columns, run_.request.time_zone));
         const std::size_t count = events.columns().size();
-        const bool holds = run_.request.held != nullptr;
-        const bool is_one_batch = holds || is_upsert_;
+        const bool is_upsert = stream_->is_table() && insert_.on_conflict && !insert_.on_conflict->assignments.empty();
+        const bool is_one_batch = run_.request.held != nullptr || is_upsert || action_ == sql::ConflictAction::merge;
         std::string lines;
         std::size_t waiting = 0;
         RowTaker rows = taker([&](const std::vector<Value>& row) -> Status {
@@ -311,7 +310,7 @@ class Inserter {
                 return make_error(Errc::invalid_argument, "INSERT has ",
                                   people_count_of(static_cast<std::int64_t>(count), "column"), ", and each row has ",
                                   people_count_of(std::ssize(row), "value"));
-            if (is_upsert_) TRY(check_upsert_nulls(events.columns(), row));
+            if (is_upsert) TRY(check_upsert_nulls(events.columns(), row));
             events.append(lines, rows.described, row);
             ++waiting;
             if (is_one_batch && lines.size() > HeldRows::bytes_max)
@@ -322,9 +321,8 @@ class Inserter {
         });
         TRY(read_own_query(events, rows));
         warn_of_positions(rows.described);
-        if (lines.empty()) return {};
-        if (is_upsert_ && waiting > 1) TRY(check_upsert_keys(run_.context, stream_, lines));
-        return holds ? hold(std::move(lines)) : store(std::move(lines));
+        if (is_upsert && waiting > 1) TRY(check_upsert_keys(run_.context, stream_, lines));
+        return lines;
     }
 
     // A dry run tells now whether the statement fails, while its transaction can still be dropped.
@@ -436,20 +434,19 @@ class Inserter {
 
     Status store(std::string body, std::span<const PartitionNo> partitions = {}, bool is_dry_run = false) {
         if (!is_wanted()) return Error{Errc::cancelled, "the statement was cancelled"};
-        if (auth::Meter* meter = run_.caller.meter;
-            meter != nullptr && meter->wait_us(run_.context.clock.monotonic_us()) > 0) {
-            meter->count_throttled();
-            return make_error(Errc::overloaded, "API key ", run_.caller.name, " is above its rate limit");
-        }
+        TRY(check_rate_limit(run_));
         return send(std::move(body), partitions, is_dry_run);
     }
 
     Status send(std::string body, std::span<const PartitionNo> partitions, bool is_dry_run) {
         const record::StreamPtr now = run_.context.catalog.snapshot()->stream(stream_->name);
         if (now == nullptr || now->id != stream_->id) return lost_its_name(stream_->name);
-        const std::int64_t now_us = run_.context.clock.monotonic_us();
         const std::size_t bytes = body.size();
-        const replica::IngestOutcome outcome = run_.context.insert(now, std::move(body), partitions, is_dry_run);
+        return add_outcome(run_.context.insert(now, std::move(body), partitions, is_dry_run), bytes, is_dry_run);
+    }
+
+    Status add_outcome(const replica::IngestOutcome& outcome, std::size_t bytes, bool is_dry_run) {
+        const std::int64_t now_us = run_.context.clock.monotonic_us();
         is_dry_run_ = is_dry_run;
         if (is_dry_run && !outcome.status && outcome.status.error().code == Errc::timed_out)
             return Error{Errc::overloaded, "the rows could not be checked in time, and are not stored"};
@@ -473,7 +470,7 @@ class Inserter {
     const Run& run_;
     const sql::Insert& insert_;
     const record::StreamPtr stream_;
-    const bool is_upsert_;  // it has ON CONFLICT DO UPDATE
+    const sql::ConflictAction action_;
     const std::shared_ptr<const catalog::CatalogSnapshot> present_ = run_.context.catalog.snapshot();
     query::QueryLog::Running listed_;
     query::QuerySummary summary_{run_.context.catalog.home().visible()};  // its rows are the events that were stored
@@ -485,6 +482,21 @@ class Inserter {
 };
 
 }  // namespace
+
+bool RowTaker::part(const query::RowPart& part) {
+    if (part.begins) parts_.push_back(query::own(part.value));
+    if (!part.begins) parts_.back().text += part.value.text;
+    if (!part.ends || part.column + 1 < described.size()) return true;
+    const std::vector<query::OwnedValue> whole = std::exchange(parts_, {});
+    return row(borrowed_row(whole));
+}
+
+Status check_rate_limit(const Run& run) {
+    auth::Meter* meter = run.caller.meter;
+    if (meter == nullptr || meter->wait_us(run.context.clock.monotonic_us()) <= 0) return {};
+    meter->count_throttled();
+    return make_error(Errc::overloaded, "API key ", run.caller.name, " is above its rate limit");
+}
 
 Error lost_its_name(const std::string& stream) {
     return make_error(Errc::conflict, stream, " was dropped or renamed in the meantime");
@@ -508,12 +520,14 @@ Outcome store_rows(const Run& run, HeldRows rows) {
     sql::Insert insert;
     insert.name = rows.stream;
     insert.query = "VALUES";
-    Outcome outcome = Inserter(run, insert, std::move(stream)).store_held(std::move(rows.lines));
+    if (!rows.seen.empty()) insert.query.clear();
+    Outcome outcome = Inserter(run, insert, std::move(stream)).store_held(std::move(rows));
     account(run, insert, outcome, run.request.arrived_us);
     return outcome;
 }
 
 std::string without_values(const sql::Insert& insert) {
+    if (insert.query.empty()) return concat("COMMIT of changes to rows of ", sql::quoted_if_needed(insert.name));
     const std::string head = "INSERT INTO " + sql::quoted_if_needed(insert.name) + " ";
     if (insert.source.empty()) return concat(head, sql::first_word(insert.query), " ...");
     return concat(head, "SELECT * FROM ", sql::quoted_if_needed(insert.source),
@@ -525,11 +539,9 @@ Outcome perform(const Run& run, const sql::Insert& insert) {
     // Another node may just have created or altered the stream.
     TRY(wait_for_writes(run.context, run.request, run.request.timeout_ms));
     record::StreamPtr stream = TRY(writable_stream(run.context, run.caller, insert.name));
-    const sql::ConflictAction action = TRY(sql::check_on_conflict(run.request.text, insert, *stream));
-    Outcome outcome = Inserter(run, insert, std::move(stream), action == sql::ConflictAction::do_update).run();
-    if (outcome.summary && run.sink.columns({{"inserted", "INTEGER"}}))
-        (void)run.sink.row({Value::of(outcome.summary.value().rows)});
-    return outcome;
+    const sql::ConflictAction action = TRY(sql::check_on_conflict(insert, *stream));
+    return with_result(run, insert.name, insert.returning, "inserted",
+                       [&](const Run& writing) { return Inserter(writing, insert, stream, action).run(); });
 }
 
 }  // namespace weir::statement

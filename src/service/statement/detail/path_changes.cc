@@ -75,16 +75,6 @@ class StoredPaths {
     std::string json_ = "iif(json_valid(_value), _value, NULL)";
 };
 
-bool is_mirror(const Run& run, const record::Stream& table) {
-    if (!table.is_table()) return false;
-    auth::Caller unlimited = run.caller;
-    unlimited.streams = {};
-    const Result<std::int64_t> sources =
-        number_from(run, unlimited, run.context.own_queries,
-                    "SELECT count(*) FROM sys.source_tables WHERE relation = " + sql::quote_string(table.name));
-    return sources && sources.value() > 0;
-}
-
 // Returns why a renamed column does not get `path`, and what to do. Empty: it gets it.
 std::string obstacle_to_path(const Run& run, const record::Stream& stream, const record::Schema& next,
                              const record::Column& column, const record::ColumnPath& path) {
@@ -157,6 +147,16 @@ std::string warning_of_revealed_values(const StoredPaths& stored, const record::
 }
 
 }  // namespace
+
+bool is_mirror(const Run& run, const record::Stream& table) {
+    if (!table.is_table()) return false;
+    auth::Caller unlimited = run.caller;
+    unlimited.streams = {};
+    const Result<std::int64_t> sources =
+        number_from(run, unlimited, run.context.own_queries,
+                    "SELECT count(*) FROM sys.source_tables WHERE relation = " + sql::quote_string(table.name));
+    return sources && sources.value() > 0;
+}
 
 std::vector<std::string> add_paths_of_new_names(const Run& run, sql::AlterStream& alter) {
     const auto present = run.context.catalog.snapshot();

@@ -8,6 +8,8 @@
 
 namespace weir::statement {
 
+bool is_mirror(const Run& run, const record::Stream& table);  // a source keeps its rows current
+
 // Adds ADD FROM with the new name for each column that `alter` renames, so that senders can use either name. Returns a
 // warning for each column that does not get it.
 std::vector<std::string> add_paths_of_new_names(const Run& run, sql::AlterStream& alter);

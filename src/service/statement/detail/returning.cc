@@ -1,13 +1,14 @@
-// RETURNING: what the columns of a stream will read in the events of an INSERT, with their defaults and masks.
+// RETURNING: what the columns of a stream will read in the events of a statement, with their defaults and masks.
 #include "base/limits.h"
 #include "base/reason.h"
-#include "record/exact_number.h"
-#include "record/json_look_up.h"
-#include "record/subtypes.h"
+#include "query/row_source.h"
 #include "statement/detail/run.h"
+#include "statement/detail/table_rows.h"
 #include "statement/packed_values.h"
 
+#include <algorithm>
 #include <set>
+#include <utility>
 
 namespace weir::statement {
 namespace {
@@ -30,34 +31,80 @@ Result<std::set<std::size_t>> stored_already(const Context& context, const recor
     return places;
 }
 
-void pack_column(std::string& out, const record::Column& column, const record::ColumnBatch& batch, std::size_t place,
-                 std::size_t row) {
-    using store::Value;
-    if (batch.columns[place].present[row] == 0) return pack_value(out, Value::null());
-    if (column.type == record::ColumnType::real) return pack_value(out, Value::of(batch.real(place, row)));
-    if (column.has_microseconds()) {
-        const std::string time = record::format_microseconds(batch.columns[place].number[row]);
-        return pack_value(out, Value::of(std::string_view(time)));
+// Sets Request::returning.
+Result<std::vector<query::QueryColumn>> returned_columns(const record::Stream& stream,
+                                                         const std::vector<sql::ReturnedColumn>& returning,
+                                                         Request& request) {
+    std::vector<std::string> aliases;
+    for (const sql::ReturnedColumn& item : returning) {
+        const std::size_t count = !item.name.empty() ? 1 : stream.schema.columns.size() - (stream.is_table() ? 1 : 0);
+        for (std::size_t c = 0; c < count; ++c) {
+            request.returning.push_back(item.name.empty() ? stream.schema.columns[c].name : item.name);
+            aliases.push_back(item.alias);
+        }
+        if (aliases.size() > 2 * limits::columns_max) return Error{Errc::too_large, "RETURNING lists too many columns"};
     }
-    if (!record::is_sliced(column.type)) return pack_value(out, Value::of(batch.columns[place].number[row]));
-    std::string text(batch.text(place, row));
-    if (column.is_exact()) text = record::shown_decimal(text, {column.precision, column.scale});
-    if (column.is_untyped && text.starts_with('"')) text = record::json_text_of({record::JsonPiece::Kind::text, text});
-    pack_value(out, column.type == record::ColumnType::blob ? Value::of_blob(text) : Value::of(std::string_view(text)));
+    std::vector<query::QueryColumn> columns;
+    for (const std::size_t place : TRY(returned_places(request, stream))) {
+        const record::Column& column = stream.schema.columns[place];
+        const std::string& alias = aliases[columns.size()];
+        columns.push_back({alias.empty() ? column.name : alias, result_type(column)});
+    }
+    return columns;
 }
 
 }  // namespace
 
-Result<std::string> returned_values(const Run& run, const record::StreamPtr& stream, const std::string& lines,
-                                    bool has_duplicates) {
-    std::string values;
+Result<std::vector<std::size_t>> returned_places(const Request& request, const record::Stream& stream) {
     std::vector<std::size_t> places;
-    for (const std::string& name : run.request.returning) {
-        const int place = stream->schema.column(name);
+    for (const std::string& name : request.returning) {
+        const int place = stream.schema.column(name);
         if (place < 0)
             return with_reason(Reason::no_such_column, make_error(Errc::not_found, "no such column: ", name), name);
         places.push_back(static_cast<std::size_t>(place));
     }
+    return places;
+}
+
+Error too_much_returned() {
+    return {Errc::too_large, "RETURNING would give more than 16 MiB; change fewer rows at once"};
+}
+
+Outcome with_result(const Run& run, const std::string& target, const std::vector<sql::ReturnedColumn>& returning,
+                    const char* count_name, const std::function<Outcome(const Run&)>& write) {
+    if (returning.empty()) {
+        Outcome outcome = write(run);
+        if (outcome.summary && run.sink.columns({{count_name, "INTEGER"}}))
+            (void)run.sink.row({store::Value::of(outcome.summary.value().rows)});
+        return outcome;
+    }
+    const record::StreamPtr stream = TRY(writable_stream(run.context, run.caller, target));
+    HeldRows held;
+    Request request = run.request;
+    request.held = &held;
+    const std::vector<query::QueryColumn> columns = TRY(returned_columns(*stream, returning, request));
+    Outcome outcome = write({run.context, run.caller, request, run.sink});
+    if (!outcome.summary) return outcome;
+    query::QuerySummary& summary = outcome.summary.value();
+    const std::string values = std::move(held.returned);
+    if (held.count > 0) {  // store_rows() writes its own audit row
+        query::QuerySummary stored = TRY(store_rows(run, std::move(held)).summary);
+        for (std::string& warning : summary.warnings)
+            if (std::ranges::count(stored.warnings, warning) == 0) stored.warnings.push_back(std::move(warning));
+        summary = std::move(stored);
+    }
+    std::vector<store::Value> row(columns.size());
+    bool is_wanted = run.sink.columns(columns);
+    for (WireReader in(values); is_wanted && in.ok() && !in.at_end(); is_wanted = run.sink.row(row))
+        for (store::Value& value : row)
+            value = unpack_value(in);
+    return outcome;
+}
+
+Result<std::string> returned_values(const Run& run, const record::StreamPtr& stream, const std::string& lines,
+                                    bool has_duplicates) {
+    std::string values;
+    const std::vector<std::size_t> places = TRY(returned_places(run.request, *stream));
     if (places.empty()) return values;
     const std::optional<replica::IngestRequest> decoded = TRY(run.context.decode(stream, lines));
     if (!decoded) return values;
@@ -67,9 +114,8 @@ Result<std::string> returned_values(const Run& run, const record::StreamPtr& str
     for (std::size_t row = 0; row < events.index.size(); ++row) {
         if (decoded->dry_run->first_row[row] != row || known.contains(events.index[row])) continue;
         for (const std::size_t place : places)
-            pack_column(values, stream->schema.columns[place], events.columns, place, row);
-        if (values.size() > HeldRows::bytes_max)
-            return Error{Errc::too_large, "RETURNING would give more than 16 MiB; send fewer rows at once"};
+            pack_value(values, query::borrow(result_value(stream->schema, events.columns, place, row)));
+        if (values.size() > HeldRows::bytes_max) return too_much_returned();
     }
     return values;
 }

@@ -30,6 +30,32 @@ struct Run {
 
 inline constexpr std::chrono::seconds insert_patience{3600};  // for an INSERT that runs on another node
 
+// Gives whole rows to a function, which may refuse one.
+class RowTaker final : public query::ResultSink {
+  public:
+    using Take = std::function<Status(const std::vector<store::Value>&)>;
+    RowTaker(Take take, std::function<bool()> is_wanted) : take_(std::move(take)), is_wanted_(std::move(is_wanted)) {}
+
+    bool columns(const std::vector<query::QueryColumn>& columns) override {
+        described = columns;
+        return true;
+    }
+    bool row(const std::vector<store::Value>& values) override {
+        if (status) status = take_(values);
+        return status.has_value();
+    }
+    bool part(const query::RowPart& part) override;  // insert.cc
+    bool wanted() override { return is_wanted_(); }
+
+    std::vector<query::QueryColumn> described;
+    Status status;
+
+  private:
+    Take take_;
+    std::function<bool()> is_wanted_;
+    std::vector<query::OwnedValue> parts_;
+};
+
 // Gives each row to a function, if it has one. The query stops when `is_wanted` says so.
 class EachRow final : public query::ResultSink {
   public:
@@ -83,10 +109,21 @@ Outcome perform(const Run& run, const sql::ChangeAlert& change);
 Outcome perform(const Run& run, const sql::Insert& insert);
 Outcome store_rows(const Run& run, HeldRows rows);
 Result<record::StreamPtr> writable_stream(const Context& context, const auth::Caller& caller, const std::string& said);
+Status check_rate_limit(const Run& run);                // overloaded
 Error lost_its_name(const std::string& stream);         // conflict
 std::string without_values(const sql::Insert& insert);  // for logs, which no MASK or DELETE covers
 
-// returning.cc. Returns HeldRows::returned for these events.
+// update.cc. The caller is a writer. The result is one row: how many rows were changed.
+Outcome perform(const Run& run, const sql::Update& update);
+
+// returning.cc. Runs `write`, and gives the sink the rows of RETURNING. Without that clause, it gives it the number of
+// rows, in a column called `count_name`.
+Outcome with_result(const Run& run, const std::string& target, const std::vector<sql::ReturnedColumn>& returning,
+                    const char* count_name, const std::function<Outcome(const Run&)>& write);
+// Returns the places of Request::returning among the stream's columns.
+Result<std::vector<std::size_t>> returned_places(const Request& request, const record::Stream& stream);
+Error too_much_returned();
+// Returns HeldRows::returned for these events.
 Result<std::string> returned_values(const Run& run, const record::StreamPtr& stream, const std::string& lines,
                                     bool has_duplicates);
 

@@ -1,0 +1,348 @@
+// Computes the new rows of an edit with one query. Its result has the old row, then the values of SET, and for a merge
+// the number of the proposed row and the result of WHERE.
+//
+// Rows that the transaction holds take the place of the stored ones with their keys. The same query runs over them.
+#include "statement/detail/table_edit.h"
+
+#include "base/reason.h"
+#include "base/text.h"
+#include "query/row_source.h"
+#include "record/json_look_up.h"
+#include "record/json_syntax.h"
+#include "sql/column_paths.h"
+#include "sql/flow.h"
+#include "sql/tokens.h"
+#include "statement/detail/delete_guard.h"
+#include "statement/detail/row_events.h"
+#include "statement/detail/table_rows.h"
+#include "statement/packed_values.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+
+namespace weir::statement {
+namespace {
+
+using EditKind = TableEdit::Kind;
+using OwnedRow = std::vector<query::OwnedValue>;
+
+constexpr const char* line_column = "_statement_line";  // of a brought row; -1: the transaction holds it
+
+// A query with parts of the statement in it, so that its errors can point into the statement.
+class EditQuery {
+  public:
+    void add(std::string_view own) { text_ += own; }
+    void add_written(const sql::WrittenExpression& part) {
+        parts_.push_back({std::ssize(text_) + 1, std::ssize(part.text), part.position});
+        append_all(text_, "(", part.text, ")");
+    }
+    const std::string& text() const { return text_; }
+    Error in_statement(Error error) const {
+        const std::int64_t at = std::exchange(error.position, -1);
+        for (const Part& part : parts_)
+            if (at >= part.begin && at <= part.begin + part.size) error.position = part.position + at - part.begin;
+        return error;
+    }
+
+  private:
+    struct Part {
+        std::int64_t begin = 0, size = 0, position = 0;
+    };
+    std::string text_;
+    std::vector<Part> parts_;
+};
+
+bool is_same_value(const record::Column& column, const query::OwnedValue& a, const query::OwnedValue& b) {
+    if (a.type != b.type || a.integer != b.integer || a.real != b.real) return false;
+    return a.text == b.text ||
+           (column.type == record::ColumnType::json && record::compact_json(a.text) == record::compact_json(b.text));
+}
+
+class TableEditor {
+  public:
+    TableEditor(const Run& run, const TableEdit& edit, record::StreamPtr table, LogIndex read_at,
+                const query::QueryLog::Running& listed)
+        : run_(run),
+          edit_(edit),
+          table_(*table),
+          width_(table_.schema.columns.size() - 1),
+          alias_(sql::quoted_name(edit.alias.empty() ? table_.name : edit.alias)),
+          listed_(listed),
+          out_{std::move(table),
+               {.stream = table_.name, .id = table_.id, .read_at = read_at, .version = table_.version}} {}
+
+    Result<EditedRows> compute() {
+        const std::vector<std::size_t> returned = TRY(returned_places(run_.request, table_));
+        TRY(resolve_assignments());
+        const RowEvents events = TRY(make_events());
+        TRY(bring_rows());
+        TRY(read(events, false));
+        if (has_held_rows_) TRY(read(events, true));
+        TRY(add_unmatched());
+        const DecodedRows stored = TRY(decode_rows(run_.context, out_.table, out_.rows.lines));
+        if (stored.rejection) return *stored.rejection;
+        if (stored.rows.size() != intended_.size()) return Error{Errc::corrupt, "the new rows could not be read back"};
+        for (std::size_t row = 0; row < stored.rows.size(); ++row) {
+            const bool deletes = edit_.kind == EditKind::deletion;
+            if (!deletes && !intended_[row].empty()) TRY(validate(intended_[row], stored.rows[row]));
+            for (const std::size_t place : returned)
+                pack_value(out_.rows.returned,
+                           query::borrow((deletes && place < width_ ? intended_ : stored.rows)[row][place]));
+            if (out_.rows.returned.size() > HeldRows::bytes_max) return too_much_returned();
+        }
+        out_.rows.count = std::ssize(intended_);
+        return std::move(out_);
+    }
+
+  private:
+    const record::Column& column(std::size_t place) const { return table_.schema.columns[place]; }
+    bool is_key(std::size_t place) const { return std::ranges::count(table_.primary_key, static_cast<int>(place)) > 0; }
+    bool is_wanted() const { return !listed_.is_cancelled() && !run_.context.stopping && run_.sink.wanted(); }
+
+    // Decides where each column of a new row gets its value.
+    Status resolve_assignments() {
+        for (std::size_t c = 0; c < width_; ++c)
+            sources_.emplace_back(c);
+        std::set<std::size_t> assigned;
+        for (const sql::Assignment& assignment : edit_.assignments) {
+            const std::string& name = assignment.column;
+            const int found = table_.schema.column(name);
+            const auto place = static_cast<std::size_t>(found);
+            if (found < 0 || place == width_)
+                return with_reason(Reason::no_such_column,
+                                   make_error(Errc::invalid_argument, table_.name, " has no column ", name), name);
+            if (!assigned.insert(place).second) return make_error(Errc::invalid_argument, "SET names ", name, " twice");
+            if (is_key(place) && edit_.kind == EditKind::merge && assignment.is_excluded) continue;
+            if (is_key(place))
+                return make_error(Errc::unsupported, "column ", name, " cannot be updated, because it is part of the ",
+                                  "PRIMARY KEY of ", table_.name,
+                                  ": insert a row with the new key, and delete the old one");
+            sources_[place].reset();
+            if (assignment.value.text.empty()) continue;
+            sources_[place] = width_ + values_.size();
+            values_.push_back(&assignment.value);
+        }
+        return {};
+    }
+
+    // A column that is set to DEFAULT is left out of the event.
+    Result<RowEvents> make_events() {
+        const bool deletes = edit_.kind == EditKind::deletion;
+        std::vector<std::string> names;
+        for (std::size_t c = 0; c < width_; ++c) {
+            if (!sources_[c] || (deletes && !is_key(c))) continue;
+            if (edit_.kind == EditKind::merge && edit_.assignments.empty() && !is_key(c)) continue;
+            names.push_back(column(c).name);
+            written_.push_back(*sources_[c]);
+        }
+        if (deletes) names.emplace_back(sql::deleted_column);
+        Result<RowEvents> events = RowEvents::make(table_, names, run_.request.time_zone);
+        if (events) return events;
+        return make_error(Errc::unsupported, "this statement cannot write whole rows of ", table_.name,
+                          ", because a column reads the key, a header or the time of a record, an element of an array, "
+                          "or a part of another column. Send the row again instead");
+    }
+
+    void bring(OwnedRow row, std::int64_t line) {
+        row.back() = query::number_or_null(line);
+        brought_.rows.push_back(std::move(row));
+    }
+
+    Status bring_rows() {
+        for (std::size_t c = 0; c < width_; ++c)
+            brought_.columns.emplace_back(column(c).name, result_type(column(c)));
+        brought_.columns.emplace_back(line_column, "INTEGER");
+        const HeldRows* earlier = run_.request.earlier;
+        if (earlier != nullptr && earlier->id == table_.id) {
+            DecodedRows held = TRY(decode_rows(run_.context, out_.table, earlier->lines));
+            std::ranges::reverse(held.rows);  // the last row of a key wins
+            for (OwnedRow& row : held.rows) {
+                if (!held_keys_.insert(packed_key(table_, borrowed_row(row))).second || row.back().integer != 0)
+                    continue;
+                bring(std::move(row), -1);
+                has_held_rows_ = true;
+            }
+        }
+        DecodedRows proposed = TRY(decode_rows(run_.context, out_.table, edit_.proposed));
+        if (proposed.rejection) return *proposed.rejection;
+        std::set<std::string> keys;
+        std::string_view lines = edit_.proposed;
+        for (OwnedRow& row : proposed.rows) {
+            const std::string_view line = lines.substr(0, lines.find('\n') + 1);
+            lines.remove_prefix(line.size());
+            std::string key = packed_key(table_, borrowed_row(row));
+            if (!keys.insert(key).second) continue;  // with DO NOTHING, the first row of a key wins
+            bring(std::move(row), std::ssize(proposals_));
+            proposals_.push_back({line, std::move(key)});
+        }
+        return {};
+    }
+
+    EditQuery make_query(bool reads_held) const {
+        EditQuery query;
+        query.add(concat("SELECT ", listed_columns(table_, alias_)));
+        for (const sql::WrittenExpression* value : values_) {
+            query.add(", ");
+            query.add_written(*value);
+        }
+        const std::string source = reads_held ? concat("(SELECT ", listed_columns(table_, "h"), " FROM ", brought_table,
+                                                       " AS h WHERE ", line_column, " < 0) AS ", alias_)
+                                              : concat(sql::quoted_name(table_.name), " AS ", alias_);
+        const bool has_condition = !edit_.condition.text.empty();
+        if (edit_.kind != EditKind::merge) {
+            query.add(concat(" FROM ", source, has_condition ? " WHERE " : ""));
+            if (has_condition) query.add_written(edit_.condition);
+            return query;
+        }
+        query.add(concat(", excluded.", line_column, ", CASE WHEN ",
+                         has_condition               ? ""
+                         : edit_.assignments.empty() ? "0 = 1"
+                                                     : "1 = 1"));
+        if (has_condition) query.add_written(edit_.condition);
+        query.add(concat(" THEN 1 ELSE 0 END FROM ", brought_table, " AS excluded CROSS JOIN ", source,
+                         " WHERE excluded.", line_column, " >= 0 AND ", same_key(table_, alias_, "excluded")));
+        return query;
+    }
+
+    Status read(const RowEvents& events, bool reads_held) {
+        const EditQuery query = make_query(reads_held);
+        RowTaker rows(
+            [&](const std::vector<store::Value>& row) { return take(events, rows.described, row, reads_held); },
+            [this] { return is_wanted(); });
+        Run reading = run_;
+        reading.checks_health = true;
+        const bool brings = reads_held || edit_.kind == EditKind::merge;
+        auto summary = read_table(reading, out_.rows.read_at, query.text(), brings ? &brought_ : nullptr, rows);
+        if (!summary) return query.in_statement(std::move(summary).error());
+        if (reads_held) return {};
+        out_.warnings = std::move(summary.value().warnings);
+        return edit_.kind == EditKind::merge ? Status() : check_names(query);
+    }
+
+    Status check_names(const EditQuery& query) const {
+        Request request = run_.request;
+        request.parameters.clear();
+        const auto look = [&](const std::string& text, const EachRow::OnRow& on_row) -> Status {
+            const auto pass_on = [&on_row](const std::vector<store::Value>& row) {
+                on_row(row);
+                return Status();
+            };
+            RowTaker rows(pass_on, [this] { return is_wanted(); });
+            TRY(read_table({run_.context, run_.caller, request, rows}, out_.rows.read_at, text, nullptr, rows));
+            return {};
+        };
+        return guard_deletion({.query = query.text(),
+                               .condition = edit_.condition.text,
+                               .has_matches = !intended_.empty(),
+                               .has_warnings = !out_.warnings.empty()},
+                              *catalog::within(run_.context.catalog.snapshot(), run_.caller.streams), look);
+    }
+
+    Status take(const RowEvents& events, const std::vector<query::QueryColumn>& described,
+                const std::vector<store::Value>& row, bool is_held) {
+        const std::string key = packed_key(table_, row);
+        if (!is_held && held_keys_.contains(key)) return {};
+        if (edit_.kind == EditKind::merge) {
+            proposals_.at(static_cast<std::size_t>(row[row.size() - 2].integer)).is_matched = true;
+            if (row.back().integer == 0) return {};
+        }
+        std::vector<query::QueryColumn> types;
+        std::vector<store::Value> values;
+        for (const std::size_t source : written_) {
+            types.push_back(described[source]);
+            values.push_back(row[source]);
+        }
+        if (edit_.kind == EditKind::deletion) {
+            types.push_back({"", "BOOLEAN"});
+            values.push_back(store::Value::of(std::int64_t{1}));
+        }
+        events.append(out_.rows.lines, types, values);
+        OwnedRow& intended = intended_.emplace_back();
+        for (const std::optional<std::size_t>& source : sources_)
+            intended.push_back(source ? query::own(row[*source]) : query::OwnedValue());
+        for (const query::OwnedValue& value : intended)
+            intended_bytes_ += value.text.size();
+        if (!is_held) add_seen(run_, out_.rows.seen, key, ValueSpan(row).first(width_));
+        return check_size();
+    }
+
+    Status add_unmatched() {
+        for (const Proposal& proposal : proposals_) {
+            if (proposal.is_matched) continue;
+            out_.rows.lines += proposal.line;
+            intended_.emplace_back();
+            if (!held_keys_.contains(proposal.key)) add_seen(run_, out_.rows.seen, proposal.key, {});
+        }
+        return check_size();
+    }
+
+    Status check_size() const {
+        if (std::ssize(intended_) <= HeldRows::count_max &&
+            std::max(out_.rows.lines.size(), intended_bytes_) <= HeldRows::bytes_max)
+            return {};
+        return make_error(Errc::too_large, "one statement can change at most ", people_count(HeldRows::count_max),
+                          " rows or ", people_bytes(HeldRows::bytes_max), " of ", table_.name,
+                          "; nothing was changed: split it, for example by ranges of the key");
+    }
+
+    // The columns read a new row as they read any event, so a DEFAULT or a FORMAT could change what was meant.
+    Status validate(const OwnedRow& intended, const OwnedRow& stored) const {
+        for (std::size_t c = 0; c < width_; ++c) {
+            const bool is_null = intended[c].type == store::ValueType::null;
+            if (!sources_[c] || (!is_null && sources_[c] != c) || is_same_value(column(c), intended[c], stored[c]))
+                continue;
+            if (is_null) return refuse_null(column(c));
+            // The row is older than the MASK.
+            if (!is_key(c) && sql::is_masked(table_.schema.masks, column(c))) continue;
+            return make_error(Errc::unsupported, "column ", column(c).name, " of ", table_.name,
+                              " would read its present value differently, so nothing was changed: send the whole row "
+                              "again, or give the column a value in SET");
+        }
+        return {};
+    }
+
+    Error refuse_null(const record::Column& refusing) const {
+        const std::string name = sql::quoted_if_needed(refusing.name);
+        if (refusing.not_null)
+            return with_reason(Reason::null_violation, make_error(Errc::invalid_argument, "column ", name, " of ",
+                                                                  table_.name, " is NOT NULL, so nothing was changed"));
+        return make_error(Errc::unsupported, "the DEFAULT of column ", name,
+                          " would replace its NULL, so nothing was changed. To store NULL, use ALTER TABLE ",
+                          sql::quoted_if_needed(table_.name), " ALTER COLUMN ", name, " SET DEFAULT ",
+                          refusing.default_sql, " IF ABSENT");
+    }
+
+    struct Proposal {
+        std::string_view line;
+        std::string key;
+        bool is_matched = false;
+    };
+
+    const Run& run_;
+    const TableEdit& edit_;
+    const record::Stream& table_;  // `out_` owns it
+    const std::size_t width_;      // without `_deleted`
+    const std::string alias_;
+    const query::QueryLog::Running& listed_;
+    EditedRows out_;
+    std::vector<const sql::WrittenExpression*> values_;  // of SET
+    std::vector<std::optional<std::size_t>> sources_;    // of each column: its place in a result. None: DEFAULT
+    std::vector<std::size_t> written_;                   // the places that a new event has
+    query::TableRows brought_{brought_table, {}, {}};
+    std::set<std::string> held_keys_;
+    bool has_held_rows_ = false;  // that are not deleted
+    std::vector<Proposal> proposals_;
+    query::OwnedRows intended_;  // for each new event: what its columns should read. Empty: it was proposed
+    std::size_t intended_bytes_ = 0;
+};
+
+}  // namespace
+
+Result<EditedRows> compute_edit(const Run& run, const TableEdit& edit, record::StreamPtr table, LogIndex read_at,
+                                const query::QueryLog::Running& listed) {
+    return TableEditor(run, edit, std::move(table), read_at, listed).compute();
+}
+
+}  // namespace weir::statement

@@ -1,0 +1,47 @@
+// Edits: statements that write new rows of a table from its present ones. They are UPDATE, an INSERT whose ON CONFLICT
+// keeps something of the old row, and a DELETE that only writes `_deleted` rows. An edit changes all its rows or none,
+// and loses no other client's change (table_rows.h).
+#pragma once
+
+#include "statement/detail/run.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::statement {
+
+inline constexpr const char* edit_feature =
+    "UPDATE, an ON CONFLICT that keeps old values, or a DELETE with RETURNING or inside a transaction";
+
+struct TableEdit {
+    enum class Kind : std::uint8_t { update, merge, deletion } kind = Kind::update;
+    std::string name;
+    std::string alias = {};
+    std::vector<sql::Assignment> assignments = {};  // a merge without any leaves the present rows as they are
+    sql::WrittenExpression condition = {};
+    std::string proposed = {};  // of a merge: the events of the INSERT
+};
+
+// table_edit.cc. Tries once. With Request::holds_edits, the caller holds the result, and otherwise it stores it.
+struct EditedRows {
+    record::StreamPtr table;
+    HeldRows rows = {};
+    std::vector<std::string> warnings = {};
+};
+Result<EditedRows> compute_edit(const Run& run, const TableEdit& edit, record::StreamPtr table, LogIndex read_at,
+                                const query::QueryLog::Running& listed);
+
+// update.cc
+Outcome merge_into_table(const Run& run, const sql::Insert& insert, std::string proposed,
+                         query::QueryLog::Running& listed);
+// Whether the DELETE is an edit. Any other erases the rows with their history (delete.cc).
+inline bool keeps_history(const Request& request, const sql::DeleteRows& deletion) {
+    return !deletion.is_explained && (request.held != nullptr || !deletion.returning.empty());
+}
+Outcome delete_table_rows(const Run& run, const sql::DeleteRows& deletion);
+std::size_t parameters_used_by(std::string_view text);  // the highest number that one of them has
+
+}  // namespace weir::statement

@@ -1,0 +1,152 @@
+// Runs the edits of a table (table_edit.h): finds the table, and stores or holds the new rows.
+#include "auth/meter.h"
+#include "base/number_text.h"
+#include "base/reason.h"
+#include "sql/tokens.h"
+#include "statement/detail/path_changes.h"
+#include "statement/detail/table_edit.h"
+#include "statement/detail/table_rows.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::statement {
+namespace {
+
+Error not_a_table(const Run& run, const TableEdit& edit, const std::string& name) {
+    if (edit.kind != TableEdit::Kind::deletion)
+        return make_error(
+            Errc::unsupported, "UPDATE needs a table, and ", name,
+            " is a stream, whose events cannot be changed: send a corrected event and DELETE the old one, "
+            "or use CREATE TABLE with a PRIMARY KEY");
+    if (!run.request.holds_edits)
+        return Error{Errc::unsupported,
+                     "DELETE has RETURNING only for the rows of a declared table, and without CASCADE or FORGET IDS: "
+                     "run a SELECT with the same condition first"};
+    return with_reason(Reason::needs_autocommit,
+                       {Errc::invalid_argument,
+                        "DELETE cannot run inside a transaction block, because ROLLBACK could not undo it; switch "
+                        "autocommit on. Only the rows of a declared table can wait for COMMIT"});
+}
+
+Result<record::StreamPtr> edited_table(const Run& run, const TableEdit& edit) {
+    Result<record::StreamPtr> table = writable_stream(run.context, run.caller, edit.name);
+    if (table && table.value()->is_table()) return table;
+    if (!table && edit.kind != TableEdit::Kind::deletion) return table;
+    const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
+    const std::string name = visible->declared_name(edit.name);
+    if (visible->source(name) == nullptr && sql::companion_suffix(name).empty()) return table;
+    return not_a_table(run, edit, name);
+}
+
+Status check_can_edit(const Run& run, const record::Stream& table) {
+    TRY(require_format(run.context.catalog.snapshot()->format, Format::v6, edit_feature));
+    if (is_mirror(run, table))
+        return make_error(
+            Errc::conflict, table.name,
+            " is a mirror, so its source would overwrite the change: change the row in the source's database");
+    return check_rate_limit(run);
+}
+
+Result<query::QuerySummary> store_edit(const Run& run, const TableEdit& edit, query::QueryLog::Running& listed) {
+    if (!run.context.replace_rows) return Error{Errc::unsupported, "this server has no UPDATE"};
+    const Request& request = run.request;
+    for (int attempt = 0;; ++attempt) {  // wait_to_retry() ends it
+        const LogIndex read_at = TRY(begin_reading(run));
+        record::StreamPtr table = TRY(edited_table(run, edit));
+        if (attempt == 0) TRY(check_can_edit(run, *table));
+        EditedRows edited = TRY(compute_edit(run, edit, std::move(table), read_at, listed));
+        HeldRows& rows = edited.rows;
+        query::QuerySummary summary{
+            .applied_index = read_at, .rows = rows.count, .warnings = std::move(edited.warnings)};
+        if (listed.is_cancelled() || !run.sink.wanted()) return Error{Errc::cancelled, "the statement was cancelled"};
+        if (request.holds_edits) *request.held = std::move(rows);
+        if (request.holds_edits || summary.rows == 0) return summary;
+        const std::size_t bytes = rows.lines.size();
+        replica::IngestOutcome outcome = run.context.replace_rows(edited.table, std::move(rows.lines), read_at);
+        if (outcome.is_outdated) {
+            TRY(wait_to_retry(run, *edited.table, outcome.applied_index, attempt));
+            continue;
+        }
+        TRY(Status(outcome.status));
+        if (run.caller.meter != nullptr)
+            run.caller.meter->charge(outcome.accepted, bytes, run.context.clock.monotonic_us());
+        for (std::uint32_t i = 0; i < outcome.accepted; ++i)
+            listed.count_row();
+        summary.applied_index = outcome.applied_index;
+        summary.warnings.insert(summary.warnings.end(), outcome.warnings.begin(), outcome.warnings.end());
+        if (request.held != nullptr) request.held->returned = std::move(rows.returned);
+        return summary;
+    }
+}
+
+Outcome run_edit(const Run& run, const TableEdit& edit, query::QueryLog::Running& listed) {
+    Result<query::QuerySummary> summary = store_edit(run, edit, listed);
+    const bool is_cancelled = listed.is_cancelled() && !summary && summary.error().code == Errc::cancelled;
+    // An error's text may quote values.
+    const Status ended = listed.end(summary ? Status() : Error{summary.error().code, errc_name(summary.error().code)});
+    if (is_cancelled) return {ended.error(), Cause::cancel_query};
+    const bool has_changed = summary && summary.value().rows > 0 && !run.request.holds_edits;
+    return {std::move(summary), Cause::statement, has_changed};
+}
+
+Outcome run_listed_edit(const Run& run, const TableEdit& edit) {
+    query::QueryLog::Running listed(run.context.queries.log(), run.context.clock, asker_of(run.caller),
+                                    sql::without_literals(run.request.text), run.request.arrived_us);
+    return run_edit(run, edit, listed);
+}
+
+}  // namespace
+
+std::size_t parameters_used_by(std::string_view text) {
+    std::size_t highest = 0;
+    for (const sql::Token& parameter : sql::parameters_in(text))
+        highest = std::max(highest, number_from<std::size_t>(parameter.text.substr(1)).value_or(highest + 1));
+    return highest;
+}
+
+// The query of the INSERT has taken its parameters. Those of the clause go on counting if they have no numbers.
+Outcome merge_into_table(const Run& run, const sql::Insert& insert, std::string proposed,
+                         query::QueryLog::Running& listed) {
+    const sql::OnConflict clause = insert.on_conflict.value_or(sql::OnConflict());
+    const std::string_view text = std::string_view(run.request.text)
+                                      .substr(static_cast<std::size_t>(insert.query_position) + insert.query.size());
+    const std::vector<sql::Token> own = sql::parameters_in(text);
+    Request request = run.request;
+    std::vector<query::OwnedValue>& parameters = request.parameters;
+    if (!own.empty() && !number_from<std::size_t>(own[0].text.substr(1))) {
+        const std::size_t taken = std::min(parameters.size(), parameters_used_by(insert.query));
+        parameters.erase(parameters.begin(), parameters.begin() + static_cast<std::ptrdiff_t>(taken));
+    } else {
+        parameters.resize(std::min(parameters.size(), parameters_used_by(text)));
+    }
+    return run_edit(
+        {run.context, run.caller, request, run.sink},
+        {TableEdit::Kind::merge, insert.name, insert.alias, clause.assignments, clause.condition, std::move(proposed)},
+        listed);
+}
+
+Outcome perform(const Run& run, const sql::Update& update) {
+    if (!update.returning.empty()) TRY(begin_reading(run));  // another node may just have created the table
+    const TableEdit edit{TableEdit::Kind::update, update.name, update.alias, update.assignments, update.condition};
+    return with_result(run, update.name, update.returning, "updated",
+                       [&edit](const Run& writing) { return run_listed_edit(writing, edit); });
+}
+
+Outcome delete_table_rows(const Run& run, const sql::DeleteRows& deletion) {
+    TRY(begin_reading(run));
+    const TableEdit edit{.kind = TableEdit::Kind::deletion,
+                         .name = deletion.name,
+                         .condition = {deletion.condition, deletion.condition_position}};
+    if (deletion.cascade || deletion.forgets_ids) return not_a_table(run, edit, deletion.name);
+    TRY(edited_table(run, edit));
+    Outcome outcome = with_result(run, deletion.name, deletion.returning, "deleted",
+                                  [&edit](const Run& writing) { return run_listed_edit(writing, edit); });
+    if (outcome.summary && outcome.summary.value().rows > 0)
+        outcome.summary.value().warnings.emplace_back(
+            "this DELETE erases no history: the table's earlier changes still have the rows. To erase those, use "
+            "DELETE outside a transaction and without RETURNING");
+    return outcome;
+}
+
+}  // namespace weir::statement
