@@ -34,11 +34,12 @@ class AlteringHistory {
     // Returns how many changes have taken effect.
     std::uint32_t run() {
         restart(true);
-        node_->control(log::RaiseFormat{Format::v5}, true);
+        node_->control(log::RaiseFormat{seed_ % 2 == 0 ? Format::v6 : Format::v5}, true);
         for (const char* twin : {"", "2"})
             for (const char* statement : altered_statements)
                 create(statement, twin);
         for (int round = 0; round < 25; round++) {
+            if (round == 15) node_->control(log::RaiseFormat{Format::v6}, true);
             send_to_twins(world_.prng.chance(0.5) ? "s" : "t");
             alter(world_.prng.chance(0.5) ? "s" : "t");
             if (world_.prng.chance(0.3)) node_->applier->want_checkpoint();

@@ -168,6 +168,9 @@ class FlowHistory {
     void drive(int step) {
         node_->define_loose();
         const apply::Definitions& present = *node_->definitions;
+        // Some histories move their tables to format 6, mostly while something is being built.
+        if (seed_ % 3 != 0 && present.format < Format::v6 && world_.prng.chance(is_building() ? 0.01 : 0.0005))
+            node_->control(log::RaiseFormat{Format::v6}, true);
         const auto* next =
             std::ranges::find_if(flow_statements, [this](const auto& flow) { return !is_live(flow.first); });
         if (next != flow_statements.end() && asked_ != next->first && !exists(next->first)) {

@@ -12,6 +12,7 @@ room(apply LEVEL 5
           flows/replace.cc flows/replay.cc flows/step.cc flows/stored_events.cc flows/table.cc flows/view.cc
           flows/widen.cc widening.cc flows/gained_paths.cc flows/follow_source.cc schema_columns.cc
           flows/migrate.cc migration.cc
+          detail/table_undo.cc flows/row_cache.cc flows/sql_row.cc flows/stored_rows.cc flows/table_storage.cc
           flows/limit_use.cc flows/revive.cc flows/view_columns.cc view_inputs.cc
   DECODERS checkpoint.cc group_store.cc object_store.cc
   USES types base record schemas obs os log dedup store sql stream

@@ -243,6 +243,7 @@ Status Applier::spill_views() {
         } else if (!view->build || view->table) {
             view->discard_dirty_rows();
         }
+        if (view->table) TRY(view->table->flush());
         auto spilled = view->spill(drafts_);
         // What cannot be written stays in memory; LMDB calls a full disk by other names, too.
         if (!spilled && spilled.error().code == Errc::corrupt) return spilled;
@@ -517,10 +518,11 @@ Result<std::int64_t> Applier::settle(bool force) {
         last_rows_us_ =
             before_us + took_us + std::clamp<std::int64_t>(took_us * 2 - options_.rows_every_us, 0, rows_pause_us_max);
     }
+    database_->resume_log_copy();  // under load, a table may keep a transaction open at all other times
     TRY(ids_->begin_job());
     const bool is_purging = recovered_ && has_room && TRY(purge_->step(now_us));
     if (recovered_ && !checkpoint_running_ && (!checkpoint_is_current() || is_copy_due())) {
-        if (checkpoint_wanted_ || is_copy_due() || ids_->need_checkpoint() ||
+        if (checkpoint_wanted_ || is_copy_due() || ids_->need_checkpoint() || database_->undo().needs_checkpoint() ||
             dirty_bytes() >= options_.checkpoint_dirty_bytes || log_bytes_ >= options_.checkpoint_log_bytes ||
             now_us - last_checkpoint_us_ >= options_.checkpoint_every_us) {
             TRY(begin_checkpoint());

@@ -98,6 +98,7 @@ struct ApplyOptions {
     std::uint64_t sqlite_log_bytes_max = 256u << 20;  // above: new reads wait until the log can be reset
     LogIndex wal_checkpoint;                          // the checkpoint that the log was cut at
     std::uint64_t groups_max = limits::open_groups_max;
+    std::uint64_t table_keys_max = limits::table_keys_max;  // from format 6 on; groups_max until then
     // Fewer new ids of a stream wait in its record until there are more: a run is a file, and of thousands of streams
     // most have few.
     std::size_t run_ids_min = 170;
@@ -329,7 +330,9 @@ class Applier {
     Status write_dirty_rows(View& view);  // afterwards the open transaction has all its rows
     Status write_waiting_rows();
     Status store_row(View& view, std::string_view key, std::span<const store::Value> columns);  // none: it is deleted
-    Status write_row(View& view, std::string_view key, const std::vector<store::Value>* row);   // null: it is deleted
+    // `row` null: it is deleted. Only a table gives `before`.
+    Status write_row(View& view, std::string_view key, const std::vector<store::Value>* row,
+                     const std::vector<store::Value>* before = nullptr);
     Status prepare_row_statements(View& view);
     Status write_flow_counts(View& view);
     Status remove_old_rows(View& view);

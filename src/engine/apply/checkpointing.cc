@@ -70,6 +70,7 @@ Status Applier::begin_checkpoint() {
             TRY(changes.add({object_key('c', id), it->second.encode()}));
     }
     catalog_changed_.clear();
+    TRY(database_->undo().collect_checkpoint(changes));
     TRY(objects_.collect(changes));
     TRY(consumer_groups_.collect(changes));
     TRY(staging_.collect(changes));
@@ -114,6 +115,7 @@ void Applier::checkpoint_done(CheckpointDone&& done) {
         view->checkpoint_done();
     ids_->checkpoint_done(done);
     flows_->drop_seeds();
+    database_->undo().checkpoint_done();
     purge_->checkpoint_done(done.has_rewritten_state);
     outputs_.checkpointed(done.applied.index, done.applied.term);
     database_->copy_log();

@@ -236,7 +236,7 @@ Status Applier::define_stream(const log::DefineStream& define, std::int64_t appe
     if (flow) {
         const bool is_built = flow->first_ms != INT64_MAX && Flows::has_events_to_read(*flow);
         View& added = *TRY(flows_->add(std::move(flow), is_built));
-        flows_->add_stream_rows(added);
+        TRY(flows_->add_stream_rows(added));
         TRY(flows_->seed(added));
     }
     if (recovered_) outputs_.stream_defined(facts_of(present, true));
@@ -534,8 +534,11 @@ Status Applier::drop_view(ObjectId id) {
     std::erase_if(late_, [&](const auto& row) { return row.view == &view; });
     removed_.push_back({object_key('v', id), std::nullopt});
     removed_.push_back({object_key('o', id), std::nullopt, true});  // its state
-    std::string removal = concat("DROP TABLE IF EXISTS ", store::quote_name(view_table(id)), "; DROP TABLE IF EXISTS ",
-                                 store::quote_name(late_table(id)));
+    std::string removal = "DROP TABLE IF EXISTS " + store::quote_name(late_table(id));
+    if (view.table && view.table->stored_rows() != nullptr)
+        TRY(view.table->stored_rows()->drop());
+    else
+        removal += "; DROP TABLE IF EXISTS " + store::quote_name(view_table(id));
     for (const char* rows : {"_objects WHERE id", "_views WHERE view", "_watermarks WHERE view", "_windows WHERE view",
                              "_view_windows WHERE view", "_erased_rows WHERE view", "_removed_rows WHERE view",
                              "_flows WHERE id", "_overflows WHERE view", "_sources WHERE flow", "_row_views WHERE view",

@@ -52,12 +52,15 @@ Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::Find
     FlowPlan plan;
     const auto semantics =
         static_cast<store::Semantics>(statement.semantics == 0 ? sql::view_semantics : statement.semantics);
-    const sql::RowPlan& rows = plan.rows.emplace(
+    sql::RowPlan& rows = plan.rows.emplace(
         TRY(sql::plan_rows(statement, find, [semantics](const record::Schema& schema, const std::string& sql) {
             return store::check_constants(schema, sql, store::Use::again, semantics);
         })));
-    for (const sql::RowStep& step : rows.steps)
-        if (step.source != nullptr) add_once(step.source->is_table() ? plan.followed : plan.inputs, step.source);
+    for (sql::RowStep& step : rows.steps) {
+        if (step.source == nullptr) continue;
+        add_once(step.source->is_table() ? plan.followed : plan.inputs, step.source);
+        step.gets_old_rows = statement.semantics >= 7 && step.source->is_table() && !step.source->view;
+    }
     plan.printed = rows.printed;
     plan.warnings = rows.warnings;
     plan.view.aggregation.lateness_ms = stream::never_late_ms;
@@ -639,13 +642,18 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
 
 }  // namespace
 
+std::vector<ViewColumn> table_columns(const record::Schema& changes) {
+    std::vector<ViewColumn> columns;
+    for (std::size_t c = 0; c + 1 < changes.columns.size(); ++c) {
+        const record::Column& column = changes.columns[c];
+        columns.push_back({column.name, column.is_untyped ? "" : std::string(record::type_name(column.type)), c});
+    }
+    return columns;
+}
+
 Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindStream& find) {
     FlowPlan plan;
-    for (std::size_t c = 0; statement.is_table && c + 1 < statement.schema.columns.size(); ++c) {
-        const record::Column& column = statement.schema.columns[c];
-        plan.view.columns.push_back(
-            {column.name, column.is_untyped ? "" : std::string(record::type_name(column.type)), c});
-    }
+    if (statement.is_table) plan.view.columns = table_columns(statement.schema);
     if (!statement.query) return plan;
     sql::FlowQuery query = *statement.query;
     plan.inputs.push_back(TRY(source_of(query, find)));

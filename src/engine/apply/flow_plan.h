@@ -86,4 +86,7 @@ Status check_decimal_sources(int semantics, const std::vector<sql::ColumnRead>& 
 Result<sql::CreateStream> settle_flow(const sql::CreateStream& statement, const sql::CreateStream* present,
                                       const sql::FindStream& find, Format in_force);
 
+// The columns of a table's rows, from those of its stream of changes.
+std::vector<ViewColumn> table_columns(const record::Schema& changes);
+
 }  // namespace weir::apply

@@ -78,6 +78,7 @@ Status Applier::recover() {
                   {"now", now},
                   {"what", "views keep their rows; to recompute them, DROP and CREATE the views"}});
     }
+    TRY(prefixed(database_->undo().roll_back(state_), options_.dir, ": "));
     TRY(ids_->recover_known_ids());
     return remove_unlisted_files();
 }

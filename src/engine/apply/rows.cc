@@ -51,9 +51,11 @@ Status write_row_view(store::Database& database, ObjectId id, RowFlow& rows) {
 Status Applier::commit_rows(bool durable) {
     TRY(flush_logs());
     // SQLite may hold this index from before a restart, and not durably: a checkpoint must sync it all the same.
+    // A replay that has written the rows of tables again can commit them here too.
+    const bool is_open = database_->in_transaction();
     const bool writes =
-        writes_rows() || ((rewrites_->take_news() || durable) && applied_ == database_->index_at_start());
-    if (writes && (unsettled_ || durable || database_->has_waiting_writes())) {
+        writes_rows() || ((rewrites_->take_news() || durable || is_open) && applied_ == database_->index_at_start());
+    if (writes && (unsettled_ || durable || is_open || database_->has_waiting_writes())) {
         if (Status written = write_rows(); !written) {
             database_->rollback();
             return written;
@@ -118,6 +120,7 @@ Status Applier::write_rows() {
         if (view->touched || !view->written_limit)
             TRY(view->write_limit_use(database_->connection(), options_.groups_max));
         if (view->touched) TRY(write_view_rows(*view));
+        if (view->table) TRY(view->table->flush());
     }
     return write_waiting_rows();
 }
@@ -214,18 +217,19 @@ Status Applier::store_row(View& view, std::string_view key, std::span<const Valu
     return {};
 }
 
-Status Applier::write_row(View& view, std::string_view key, const std::vector<Value>* row) {
-    if (!view.readers.empty()) TRY(flows_->tell_readers(view, key, row));
-    if (!writes_rows()) return {};
+Status Applier::write_row(View& view, std::string_view key, const std::vector<Value>* row,
+                          const std::vector<Value>* before) {
+    if (!view.readers.empty()) TRY(flows_->tell_readers(view, key, before, row));
+    if (!writes_rows() || (view.table && view.table->stored_rows() != nullptr)) return {};
     if (changes_.wants(view.id)) changes_.row(view.id, key);
     row_columns_.clear();
     for (std::size_t i = 0; row != nullptr && i < view.plan.columns.size(); i++)
         row_columns_.push_back(row->at(view.plan.columns[i].slot));
     // Any other view gives its rows only when they are to be written, each once and in order.
-    const std::size_t before = view.waiting_rows.bytes();
-    if (view.readers.empty() && !view.rows && before == 0) return store_row(view, key, row_columns_);
+    const std::size_t waiting = view.waiting_rows.bytes();
+    if (view.readers.empty() && !view.rows && waiting == 0) return store_row(view, key, row_columns_);
     view.waiting_rows.add(key, row_columns_);
-    waiting_row_bytes_ += view.waiting_rows.bytes() - before;
+    waiting_row_bytes_ += view.waiting_rows.bytes() - waiting;
     return waiting_row_bytes_ < waiting_row_bytes_max ? Status() : write_waiting_rows();
 }
 
@@ -243,6 +247,7 @@ Status Applier::write_waiting_rows() {
 
 Status Applier::write_dirty_rows(View& view) {
     TRY(take_dirty_rows(view));
+    if (view.table) TRY(view.table->flush());
     return write_waiting_rows();
 }
 
@@ -258,8 +263,12 @@ Status Applier::take_dirty_rows(View& view) {
         pauses.step();
         return write_row(view, key, nullptr);
     };
+    const auto on_change = [&](std::string_view key, const std::vector<Value>* before, const std::vector<Value>* row) {
+        pauses.step();
+        return write_row(view, key, row, before);
+    };
     if (view.op) TRY(view.op->take_dirty_rows(on_row, on_gone));
-    if (view.table) TRY(view.table->take_dirty_rows(on_row, on_gone));
+    if (view.table) TRY(view.table->take_dirty_rows(on_change));
     return flows_->drain_readers(view);
 }
 

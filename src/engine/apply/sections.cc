@@ -270,6 +270,7 @@ class Applier::Sections {
             TRY(note_earlier_misfits(self_.present_, self_.objects_.snapshot(), [this](const log::ObjectPut& put) {
                 return self_.change_objects(self_.objects_.put(put, append_ms_));
             }));
+        if (self_.present_.format < Format::v6 && raise.to >= Format::v6) TRY(self_.flows_->migrate_tables());
         self_.present_.format = raise.to;
         return change_objects(self_.objects_.raise_format(raise.to));
     }

@@ -48,6 +48,7 @@ CREATE TABLE IF NOT EXISTS _watermarks(view INTEGER NOT NULL, partition INTEGER 
   max_event_time INTEGER, idle INTEGER NOT NULL, PRIMARY KEY (view, partition)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _windows(view INTEGER NOT NULL, window_start INTEGER NOT NULL, window_end INTEGER NOT NULL,
   groups INTEGER NOT NULL, PRIMARY KEY (view, window_start)) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS _undo(number INTEGER PRIMARY KEY, name TEXT NOT NULL, retired TEXT NOT NULL, rows BLOB);
 CREATE TABLE IF NOT EXISTS _queries(name TEXT PRIMARY KEY, sql TEXT NOT NULL, description TEXT NOT NULL,
   created_at INTEGER NOT NULL, updated_at INTEGER NOT NULL) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _catalog_objects(kind TEXT NOT NULL, name TEXT NOT NULL, created_at INTEGER NOT NULL,
@@ -60,7 +61,8 @@ CREATE TABLE IF NOT EXISTS _changes(stream INTEGER NOT NULL, number INTEGER NOT 
 // changes_kept rows stay. Like the rows of views they are not in the state store.
 constexpr int changes_kept = 100;
 // _flows: derived streams and tables, which are of the kind 'stream' in _objects, and views that join. `stream` is the
-// first that it reads; _sources has all its streams and tables. A table's rows are stored as a view's are.
+// first that it reads; _sources has all its streams and tables. A table's rows are stored as a view's are,
+// from format 6 on with one more column (flows/sql_row.h). _undo: see detail/table_undo.h.
 // _overflows: how often a flow has computed a DECIMAL with too many digits. It is this node's own, because a sum counts
 // each time that its row is written.
 // _row_views: the views that read the clock, and the rollups. `bucket_part` is the part of a rollup's key that has its

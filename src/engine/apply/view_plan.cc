@@ -226,12 +226,12 @@ Result<stream::Windows> windows_of(const sql::ViewWindow& window) {
 
 }  // namespace
 
-std::string rows_columns_ddl(const std::vector<ViewColumn>& columns) {
+std::string rows_columns_ddl(const std::vector<ViewColumn>& columns, std::string_view more_columns) {
     std::string sql = "(_k BLOB PRIMARY KEY NOT NULL";
     // "JSON" would give the column numeric affinity and turn '1' into 1.
     for (std::size_t i = 0; i < columns.size(); i++)
         sql += concat(", c", i, " ", columns[i].type == "JSON" ? "TEXT" : columns[i].type);
-    return sql + ") WITHOUT ROWID";
+    return concat(sql, more_columns, ") WITHOUT ROWID");
 }
 
 Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& statement, sql::FlowExpressions& flow) {

@@ -21,7 +21,7 @@ struct ViewColumn {
 };
 
 // What follows the name of a table for such rows. Its affinities are part of what a value becomes.
-std::string rows_columns_ddl(const std::vector<ViewColumn>& columns);
+std::string rows_columns_ddl(const std::vector<ViewColumn>& columns, std::string_view more_columns = {});
 
 struct ViewPlan {
     stream::AggregationPlan aggregation;

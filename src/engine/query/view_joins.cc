@@ -154,7 +154,7 @@ Status CatalogReader::add_view_source(const Table& view, const std::string& sort
     const std::string table = apply::view_table(view.object.id);
     StoredView stored;
     stored.table = "main." + store::quote_name(table);
-    constexpr const char* columns = "SELECT name, type FROM pragma_table_info(?1) WHERE name <> '_k'";
+    constexpr const char* columns = "SELECT name, type FROM pragma_table_info(?1) WHERE name GLOB 'c*'";
     for (const OwnedRow& row : TRY(select_rows(reader_, columns, {Value::of(table)}))) {
         const std::size_t c = stored.columns.size();
         if (row[0].text == sorted_by) stored.sorted_by = static_cast<int>(c);

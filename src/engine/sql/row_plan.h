@@ -140,6 +140,7 @@ struct RowStep {
     std::vector<int> columns = {};
     std::vector<bool> used = {};
     ViewWindow window = {};
+    bool gets_old_rows = false;  // `source` is a table and tells them, so the step keeps no copy. Apply sets it
 
     std::string where_sql = {};
     std::vector<RowTerm> terms = {};

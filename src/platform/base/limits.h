@@ -67,6 +67,8 @@ constexpr std::uint64_t open_groups_max = 10'000'000;       // of one view; abov
 constexpr std::uint64_t distinct_values_max = 10'000'000;   // of count(DISTINCT) in one view; the same
 constexpr std::size_t percentile_values_max = 10'000;       // distinct ones of a group; above: within 1 %
 constexpr std::uint64_t view_state_bytes_max = 4ull * gib;  // groups and values of one view, on disk; the same
+constexpr std::uint64_t table_keys_max = 50'000'000;        // of one table, from format 6 on; above: it stops
+constexpr std::uint64_t table_bytes_max = 32ull * gib;      // of its rows; the same
 constexpr std::uint64_t views_cache_bytes = 96 * mib;       // of all views, in memory; beyond it each keeps its share
 
 // Memory

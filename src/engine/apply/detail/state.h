@@ -30,7 +30,8 @@ constexpr std::size_t late_bytes_max = 4 * limits::mib;  // late rows before a r
 constexpr std::size_t fed_bytes_max = 4 * limits::mib;   // what a flow is fed of a batch at once
 
 // The SQL table for the rows of a view or a table, with an index on the columns `key`.
-std::string rows_table_ddl(ObjectId id, const std::vector<ViewColumn>& columns, const std::vector<std::size_t>& key);
+std::string rows_table_ddl(ObjectId id, const std::vector<ViewColumn>& columns, const std::vector<std::size_t>& key,
+                           std::string_view more_columns = {});
 
 // Errors: corrupt, and those of sql::parse().
 Result<sql::CreateStream> stored_stream(const std::string& name, const std::string& statement);

@@ -86,11 +86,21 @@ Status ViewDatabase::prepare_statements() {
     statements_.put_unmatched = TRY(prepare("UPDATE _flows SET unmatched = ?2 WHERE id = ?1"));
     statements_.put_watermark = TRY(prepare("INSERT OR REPLACE INTO _watermarks VALUES (?1, ?2, ?3, ?4, ?5)"));
     statements_.put_window = TRY(prepare("INSERT OR REPLACE INTO _windows VALUES (?1, ?2, ?3, ?4)"));
+    statements_.put_undo = TRY(prepare("INSERT INTO _undo VALUES (?1, ?2, ?3, ?4)"));
     statements_.delete_window = TRY(prepare("DELETE FROM _windows WHERE view = ?1 AND window_start = ?2"));
     return {};
 }
 
+Status ViewDatabase::begin_reading() {
+    return in_transaction_ || std::exchange(is_reading_, true) ? Status() : exec("BEGIN");
+}
+
+Status ViewDatabase::end_reading() {
+    return std::exchange(is_reading_, false) ? connection_->commit(false) : Status();
+}
+
 Status ViewDatabase::begin() {
+    TRY(end_reading());
     if (!in_transaction_) TRY(connection_->begin());
     in_transaction_ = true;
     for (const RowWrite& change : waiting_writes_)
@@ -118,16 +128,19 @@ void ViewDatabase::rollback() {
 
 Result<std::function<Status()>> ViewDatabase::pin_copy(const std::string& path) {
     CHECK(!in_transaction_);
+    TRY(end_reading());
     return connection_->pin_copy(path);
 }
 
 Status ViewDatabase::rewrite(std::uint64_t free_bytes) {
     CHECK(!in_transaction_);
+    TRY(end_reading());
     return connection_->rewrite(free_bytes);
 }
 
 Result<bool> ViewDatabase::truncate_log() {
     CHECK(!in_transaction_);
+    TRY(end_reading());
     return connection_->checkpoint_truncate();
 }
 
@@ -153,7 +166,8 @@ bool ViewDatabase::may_copy_log() const {
 void ViewDatabase::copy_log() {
     log_copy_waits_ = !may_copy_log();
     if (log_copy_waits_) return;
-    const auto log_bytes = connection_->checkpoint_passive();
+    const Status ended = end_reading();
+    const Result<std::uint64_t> log_bytes = ended ? connection_->checkpoint_passive() : ended.error();
     if (!log_bytes) obs::log(obs::Level::warning, "sqlite_checkpoint", {{"error", log_bytes.error().detail}});
     // Readers that always overlap keep SQLite's log from being reset, so new ones wait for the present ones.
     if (log_bytes && log_bytes.value() > options_.log_bytes_max) hold_readers(true);

@@ -7,6 +7,7 @@
 // Owner: the apply thread.
 #pragma once
 
+#include "apply/detail/table_undo.h"
 #include "apply/object_store.h"
 #include "base/ids.h"
 #include "base/result.h"
@@ -35,7 +36,7 @@ class ViewDatabase {
     // Each writes one row of a table of tables.h.
     struct Statements {
         std::unique_ptr<store::Statement> put_ends, put_rewrites, put_journal, put_known_ids, put_last_event,
-            put_bad_times, put_counters, put_view, put_unmatched, put_watermark, put_window, delete_window;
+            put_bad_times, put_counters, put_view, put_unmatched, put_watermark, put_window, delete_window, put_undo;
     };
 
     ViewDatabase(Options options, os::Disk& disk) : options_(std::move(options)), disk_(disk) {}
@@ -50,6 +51,9 @@ class ViewDatabase {
     Result<std::unique_ptr<store::Statement>> prepare(std::string_view sql) { return connection_->prepare(sql); }
     store::Database& connection() { return *connection_; }  // not for beginning or ending a transaction
     const Statements& statements() const { return statements_; }
+    TableUndo& undo() { return undo_; }
+    // Before many small reads: outside of a transaction, each would lock and unlock the file. Nothing has to end it.
+    Status begin_reading();
 
     // Keeps a change for the next begin().
     void write_later(RowWrite change) { waiting_writes_.push_back(std::move(change)); }
@@ -81,6 +85,7 @@ class ViewDatabase {
   private:
     Status create_tables();
     Status prepare_statements();
+    Status end_reading();
 
     const Options options_;
     os::Disk& disk_;
@@ -89,7 +94,8 @@ class ViewDatabase {
     std::unique_ptr<store::Statement> put_applied_;
     std::vector<RowWrite> waiting_writes_;
     LogIndex index_at_start_, index_;
-    bool in_transaction_ = false;
+    TableUndo undo_{*this};
+    bool in_transaction_ = false, is_reading_ = false;
     bool has_tried_checksums_ = false;
     bool log_copy_waits_ = false;
     bool holds_readers_ = false;

@@ -301,17 +301,19 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
     return make_error(Errc::io, "rewriting the rows of ", def->name, ": ", rewritten.error().detail);
 }
 
-// The SQL table is made anew in the entry's transaction. Readers are told of each row again, which changes nothing for
-// them, because they read none of the columns that differ. One that follows a wider type is not among them just now.
+// The SQL table is made anew in the entry's transaction. Nothing changes for readers, because they read none of the
+// columns that differ. One that follows a wider type is not among them just now.
 Status Applier::Flows::rewrite_rows(View& table, const record::StreamPtr& def) {
     for (View* reader : table.readers)
         if (reader->rows) reader->rows->follow_columns(def);
     table.put_row.reset();
     table.delete_row.reset();
     table.history.was_replaced = true;
+    table.table->set_followed(!table.readers.empty());
     const std::vector<std::size_t> key(def->primary_key.begin(), def->primary_key.end());
-    self_.exec_later(concat("DROP TABLE ", store::quote_name(view_table(table.id)), "; ",
-                            rows_table_ddl(table.id, table.plan.columns, key)));
+    if (table.table->stored_rows() == nullptr)
+        self_.exec_later(concat("DROP TABLE ", store::quote_name(view_table(table.id)), "; ",
+                                rows_table_ddl(table.id, table.plan.columns, key)));
     self_.checkpoint_wanted_ = true;  // or each start would repeat this
     const record::StreamPtr topic = def->is_from_topic ? table.inputs[0]->def : nullptr;
     return table.table->rewrite_rows(def, topic, [&](std::size_t bytes) -> Status {

@@ -57,9 +57,10 @@ Status Applier::Flows::list_keys(View& view) {
         values += ", ?";
     }
     TRY(self_.database_->begin());
-    TRY(database.exec(concat(
-        "DROP TABLE IF EXISTS ", table, "; CREATE TABLE ", table,
-        view.kind == FlowKind::stream ? "(" + names + ")" : " AS SELECT * FROM " + view_table(view.id) + " LIMIT 0")));
+    TRY(database.exec(concat("DROP TABLE IF EXISTS ", table, "; CREATE TABLE ", table,
+                             view.kind == FlowKind::stream
+                                 ? "(" + names + ")"
+                                 : concat(" AS SELECT ", names, " FROM ", view_table(view.id), " LIMIT 0"))));
     const auto insert = TRY(database.prepare(concat("INSERT INTO ", table, " VALUES (", values, ")")));
     const stream::OnKey on_key = [&](std::string_view key, const std::vector<store::Value>& row) -> Status {
         for (std::size_t c = 0; c < slots.size(); ++c)
@@ -90,13 +91,14 @@ Status Applier::Flows::erase_rows(View& view, const stream::IsErased& is_erased)
                                      ") WHERE view = ", view.id.packed())));
     }
     seeds_.insert(seed);
+    if (view.table) view.table->set_followed(!view.readers.empty());
     const auto keys = TRY(database.prepare("SELECT _k FROM " + seed));
     while (TRY(keys->step())) {
         const std::string key(keys->column(0).text);
-        if (view.table) TRY(view.table->erase(key));
-        TRY(self_.write_row(view, key, nullptr));
+        TRY(view.table ? view.table->erase(key) : self_.write_row(view, key, nullptr));
+        if (view.table && view.table->dirty_bytes() > fed_bytes_max) TRY(self_.write_dirty_rows(view));
     }
-    return {};
+    return view.table ? self_.write_dirty_rows(view) : Status();
 }
 
 Status Applier::Flows::erase_late_rows(View& view, const stream::IsErased& is_erased) {

@@ -13,6 +13,7 @@
 //   migrate.cc      any other columns, or another key, of a table that they read
 //   gained_paths.cc a further path of a column that derived streams copy
 //   follow_source.cc what streams take over from their schemas, and tables from their topics
+//   table_storage.cc where the rows of tables are stored
 //   step.cc         the step, and the turns of builds
 //   readers.cc      flows that follow the rows of tables and views
 //   row_times.cc    the clocks of row views, and the KEEP of rollups
@@ -70,13 +71,17 @@ class Applier::Flows {
     Result<std::unique_ptr<View>> prepare(const record::StreamPtr& def, const sql::CreateStream& create);
     static bool has_events_to_read(const View& view);
     Result<View*> add(std::unique_ptr<View> view, bool is_built);
-    void add_stream_rows(View& view);
+    Status add_stream_rows(View& view);
     static std::string view_rows_ddl(const View& view, const sql::CreateView& create);  // with index and triggers
     void remove(View& view);
     Status recover(ObjectId id, const ViewRecord& record);
     static ViewRecord record_of(const View& view);
     // A flow that is being built reads on from where it is, so these events must stay.
     static const View* build_that_needs(const Stream& stream);
+
+    // ---- table_storage.cc. Errors end the process.
+
+    Status migrate_tables();  // in the entry that puts format 6 in force
 
     // ---- alter.cc. Errors are answers to the statement, except io and disk_full.
 
@@ -130,7 +135,8 @@ class Applier::Flows {
     // ---- readers.cc. Errors end the process.
 
     Status seed(View& view);  // after add(), and after its table was asked for
-    Status tell_readers(View& source, std::string_view key, const std::vector<store::Value>* row);
+    Status tell_readers(View& source, std::string_view key, const std::vector<store::Value>* before,
+                        const std::vector<store::Value>* row);
     Status drain_readers(View& source);
     Status find_seeds();  // at a start
     void drop_seeds();    // after a checkpoint
@@ -206,6 +212,11 @@ class Applier::Flows {
     Status erase_rows(View& view, const stream::IsErased& is_erased);
     Status erase_late_rows(View& view, const stream::IsErased& is_erased);
     std::string seed_name(const View& view) const;
+
+    StoredRows::Options stored_options(const View& view) const;
+    Status open_table(View& view);
+    Status create_table_rows(View& view);
+    static Status use_stored_rows(View& view, Result<std::unique_ptr<StoredRows>> stored);
 
     Status check_followed(const View& view, const FlowPlan& plan) const;
     Status open_follower(View& view, FlowPlan& plan);

@@ -12,7 +12,6 @@ namespace weir::apply {
 namespace {
 
 // In the state store, behind the prefix of their flow. Operators use other letters.
-constexpr const char* table_letter = "T";
 constexpr const char* overlay_letter = "O";
 constexpr const char* deferred_letter = "W";
 
@@ -165,11 +164,7 @@ Status Applier::Flows::link(View& view) {
     if (view.kind == FlowKind::view || view.output != nullptr) return {};
     view.output = self_.streams_.at(view.id).get();
     view.output->flow = &view;
-    if (view.kind != FlowKind::table) return {};
-    view.table = TRY(Table::open(view.output->def, timeline_options(view, table_letter), self_.drafts_));
-    for (stream::Timeline* timeline : view.table->timelines())
-        view.timelines.push_back(timeline);
-    return {};
+    return view.kind == FlowKind::table ? open_table(view) : Status();
 }
 
 void Applier::Flows::unlink(View& view) {
@@ -234,15 +229,11 @@ Result<Applier::View*> Applier::Flows::add(std::unique_ptr<View> made, bool is_b
 }
 
 // After add(), and after the row of its stream in _objects.
-void Applier::Flows::add_stream_rows(View& view) {
+Status Applier::Flows::add_stream_rows(View& view) {
     view.state_changed = true;
     self_.tell_view(view);
     if (view.waiting) self_.exec_later(late_table_ddl(view.id, false));
-    if (!view.table) return;
-    std::vector<std::size_t> key;
-    for (const int column : view.output->def->primary_key)
-        key.push_back(static_cast<std::size_t>(column));
-    self_.exec_later(rows_table_ddl(view.id, view.plan.columns, key));
+    return view.table ? create_table_rows(view) : Status();
 }
 
 std::string Applier::Flows::view_rows_ddl(const View& view, const sql::CreateView& create) {

@@ -1,11 +1,13 @@
 // Flows that follow the rows of tables and views: the part of Applier::Flows that gives them those rows.
 //
 // A table or view tells its readers of its changed rows in each entry, and not only at a row commit, whose timing
-// differs between nodes. The readers keep what they need of each row. One without readers pays nothing.
+// differs between nodes. The readers keep what they need of each row. A table also tells the old row, and each
+// change only once, so a row view needs no copy of it. One without readers pays nothing.
 //
 // A new reader begins with the rows that view.db has, because those of closed windows are nowhere else. After a crash,
 // view.db may be ahead of the entry that created the reader. So that entry copies the rows to a seed table, in its own
-// transaction, and a replay reads the copy. It is dropped when a checkpoint has the reader.
+// transaction, and a replay reads the copy. It is dropped when a checkpoint has the reader. From format 6 on, a table
+// needs no seed, because a start takes its rows back to the checkpoint.
 #include "apply/flows/flows.h"
 #include "apply/tables.h"
 #include "base/number_text.h"
@@ -83,27 +85,39 @@ bool Applier::Flows::defers_for(const View& reader) const {
 
 Status Applier::Flows::tell_deferred(View& reader) {
     for (const View* source : reader.followed) {
-        TRY(reader.deferred->for_each_change(source->id,
-                                             [&](std::string_view key, DeferredRows::Row, DeferredRows::Row after) {
-                                                 return reader.rows->put(source->id, key, after);
-                                             }));
+        TRY(reader.deferred->for_each_change(
+            source->id, [&](std::string_view key, DeferredRows::Row before, DeferredRows::Row after) {
+                return source->table ? reader.rows->change(source->id, key, before, after)
+                                     : reader.rows->put(source->id, key, after);
+            }));
         const std::string first_key = TRY(reader.deferred->removed_before(source->id));
         if (!first_key.empty()) TRY(reader.rows->remove_before(source->id, first_key));
     }
     return reader.rows->drain();
 }
 
-Status Applier::Flows::tell_readers(View& source, std::string_view key, const std::vector<store::Value>* row) {
-    std::vector<store::Value> shown;
-    shown.reserve(source.plan.columns.size());
-    for (const ViewColumn& column : source.plan.columns)
-        if (row != nullptr) shown.push_back(as_stored(row->at(column.slot), column.type));
+Status Applier::Flows::tell_readers(View& source, std::string_view key, const std::vector<store::Value>* before,
+                                    const std::vector<store::Value>* row) {
+    const auto show = [&source](const std::vector<store::Value>* values, std::vector<store::Value>& shown) {
+        if (values == nullptr) return values;
+        shown.reserve(source.plan.columns.size());
+        for (const ViewColumn& column : source.plan.columns)
+            shown.push_back(as_stored(values->at(column.slot), column.type));
+        return &std::as_const(shown);
+    };
+    std::vector<store::Value> old_values, new_values;
+    before = show(before, old_values);
+    row = show(row, new_values);
     for (View* reader : source.readers) {
+        // The seed of a new reader has the table's changes already.
+        if (reader->stopped() || (source.table && reader == seeded_)) continue;
         const record::OverflowScope counting(reader->overflow_count(self_.writes_rows()));
-        if (reader->stopped()) continue;
-        const std::vector<store::Value>* const after = row != nullptr ? &shown : nullptr;
-        TRY(after_telling(*reader, defers_for(*reader) ? reader->deferred->add(source.id, key, nullptr, after)
-                                                       : reader->follower().put(source.id, key, after)));
+        if (defers_for(*reader))
+            TRY(after_telling(*reader, reader->deferred->add(source.id, key, before, row)));
+        else if (source.table && reader->rows)
+            TRY(after_telling(*reader, reader->rows->change(source.id, key, before, row)));
+        else
+            TRY(after_telling(*reader, reader->follower().put(source.id, key, row)));
     }
     return {};
 }
@@ -143,7 +157,7 @@ std::string Applier::Flows::seed_name(const View& view) const {
 }
 
 Status Applier::Flows::make_seed(const std::string& name, View& source) {
-    // A new reader is told of these twice, which changes nothing.
+    // A new reader of a view is told of these twice, which changes nothing.
     TRY(self_.write_dirty_rows(source));
     if (self_.writes_rows()) {
         TRY(self_.database_->begin());
@@ -183,8 +197,10 @@ Status Applier::Flows::seed(View& view) {
     std::vector<View*> sources = view.followed;
     if (self_.format() >= Format::v6) std::ranges::reverse(sources);
     for (View* source : sources) {
-        const std::string name = seed_name(view) + view_table(source->id);
-        if (seeded) seeded = make_seed(name, *source);
+        const bool is_stored = source->table && source->table->stored_rows() != nullptr;
+        const std::string name = (is_stored ? "" : seed_name(view)) + view_table(source->id);
+        if (is_stored) self_.checkpoint_wanted_ = true;  // or each start would read all rows again
+        if (seeded) seeded = is_stored ? self_.write_dirty_rows(*source) : make_seed(name, *source);
         if (seeded) seeded = tell_seed(view, *source, name, false);
         if (seeded && !view.stopped() && (self_.format() >= Format::v6 || source == sources.back()))
             seeded = after_telling(view, view.follower().drain());

@@ -125,11 +125,14 @@ Status compare_rows(store::Database& view_db, ObjectId id, Table& table, Recompu
         found.note(concat("the table has row ", count, ", but its changes do not produce it"));
         return {};
     };
+    const Table::OnChange on_change = [&](std::string_view key, const auto*, const std::vector<store::Value>* made) {
+        return made != nullptr ? on_row(key, *made) : on_gone(key);
+    };
     while (TRY(rows->step())) {
         ++count;
         const std::string_view key = rows->column(0).text;
         if (key.size() >= sizeof(std::int64_t)) table.make_dirty(key);
-        TRY(table.has_dirty_rows() ? table.take_dirty_rows(on_row, on_gone) : on_gone(key));
+        TRY(table.has_dirty_rows() ? table.take_dirty_rows(on_change) : on_gone(key));
     }
     if (count != table.rows()) found.note(concat("it has ", count, " rows, and its changes produce ", table.rows()));
     found.rows = count;

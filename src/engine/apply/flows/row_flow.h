@@ -7,7 +7,8 @@
 // All state is in one Timeline. A key begins with the number of its step:
 //
 //   step     then                  name               value
-//   source   `_k` of the source                       the row's key and the row. With windows `_k` is the name
+//   source   `_k` of the source                       the row's key and the row. With windows `_k` is the name.
+//                                                     Nothing if the step gets the old rows
 //   group    see row_groups.cc
 //   top      the partition         order | row's key  the row's key and the row
 //   join     see row_join.h
@@ -79,6 +80,9 @@ class RowFlow final : public Follower {
     Status start(std::int64_t clock_ms);  // once, when the view is created
     Status add_events(ObjectId source, const stream::PartitionRows& events);
     Status put(ObjectId source, std::string_view key, const std::vector<store::Value>* row) override;
+    // Of a table, once for each change. Null: there was no row, or there is none. put() gives a table's rows only once.
+    Status change(ObjectId source, std::string_view key, const std::vector<store::Value>* before,
+                  const std::vector<store::Value>* row);
     Status remove_before(ObjectId source, std::string_view key) override;
     Status drain() override;
     // Does what waits for the end of an entry: it moves the clock, computes window functions, and applies a rollup's
@@ -157,6 +161,9 @@ class RowFlow final : public Follower {
     Status for_each_kept_by(Step& step, const OnKept& on_kept);
     bool follow_row(const Step& from, std::vector<store::Value>& row) const;
 
+    Status read_source_row(const Step& step, std::string_view stored_key, const std::vector<store::Value>& row,
+                           std::string& key, std::string& used);
+    Status emit_source(Step& step, RowChange&& old, std::string key, std::string row);
     Status change_source(Step& step, std::string_view stored_key, std::string key, std::string row);
     Status map(Step& step, std::span<RowChange> changes);
     Result<std::vector<std::string>> mapped(Step& step, std::span<const RowChange> changes);

@@ -49,22 +49,45 @@ Status RowFlow::add_events(ObjectId source, const stream::PartitionRows& events)
 
 Status RowFlow::put(ObjectId source, std::string_view key, const std::vector<store::Value>* row) {
     if (rollup() != nullptr && stream::row_window_start(key) < progress_.expired_before_ms) return {};
+    return change(source, key, nullptr, row);
+}
+
+Status RowFlow::change(ObjectId source, std::string_view key, const std::vector<store::Value>* before,
+                       const std::vector<store::Value>* row) {
     for (Step& step : steps_) {
         if (step.plan.source == nullptr || step.plan.source->id != source) continue;
-        const record::Stream& table = *step.plan.source;
         std::string own_key, used;
-        if (row != nullptr) {
-            if (table.view) TRY(view_key_values(table, key, values_, scratch_));
-            for (std::size_t part = 0; part < table.primary_key.size(); ++part)
-                stream::append_key_value(
-                    own_key, table.view ? values_[part] : row->at(static_cast<std::size_t>(table.primary_key[part])));
-            for (std::size_t c = 0; c < step.plan.used.size(); ++c)
-                append_row_value(
-                    used, step.plan.used[c] ? row->at(static_cast<std::size_t>(step.plan.columns[c])) : store::Value());
+        if (row != nullptr) TRY(read_source_row(step, key, *row, own_key, used));
+        if (!step.plan.gets_old_rows) {
+            TRY(change_source(step, key, std::move(own_key), std::move(used)));
+            continue;
         }
-        TRY(change_source(step, key, std::move(own_key), std::move(used)));
+        RowChange old;
+        if (before != nullptr) TRY(read_source_row(step, key, *before, old.key, old.before));
+        TRY(emit_source(step, std::move(old), std::move(own_key), std::move(used)));
     }
     return {};
+}
+
+// Appends the row's key in the step, and its used columns.
+Status RowFlow::read_source_row(const Step& step, std::string_view stored_key, const std::vector<store::Value>& row,
+                                std::string& key, std::string& used) {
+    const record::Stream& table = *step.plan.source;
+    if (table.view) TRY(view_key_values(table, stored_key, values_, scratch_));
+    for (std::size_t part = 0; part < table.primary_key.size(); ++part)
+        stream::append_key_value(
+            key, table.view ? values_[part] : row.at(static_cast<std::size_t>(table.primary_key[part])));
+    for (std::size_t c = 0; c < step.plan.used.size(); ++c)
+        append_row_value(used,
+                         step.plan.used[c] ? row.at(static_cast<std::size_t>(step.plan.columns[c])) : store::Value());
+    return {};
+}
+
+// A key without a type may come as 1 and later as '1'.
+Status RowFlow::emit_source(Step& step, RowChange&& old, std::string key, std::string row) {
+    if (old.key == key) return emit(step, {std::move(key), std::move(old.before), std::move(row)});
+    TRY(emit(step, std::move(old)));
+    return emit(step, {std::move(key), {}, std::move(row)});
 }
 
 void RowFlow::follow_columns(const record::StreamPtr& table) {
@@ -86,10 +109,7 @@ Status RowFlow::change_source(Step& step, std::string_view stored_key, std::stri
     if (old_row == row && old_key == key) return {};
     RowChange change{std::string(old_key), std::string(old_row), {}};
     TRY(row.empty() ? state_->erase_name(place, name) : state_->put_name(place, name, with_key(key, row)));
-    // A key without a type may come as 1 and later as '1'.
-    if (change.key != key) TRY(emit(step, std::exchange(change, {std::move(key), {}, {}})));
-    change.after = std::move(row);
-    return emit(step, std::move(change));
+    return emit_source(step, std::move(change), std::move(key), std::move(row));
 }
 
 Status RowFlow::remove_before(ObjectId source, std::string_view key) {

@@ -1,6 +1,7 @@
 #include "apply/flows/table.h"
 
 #include "apply/flows/event_json.h"
+#include "apply/flows/sql_row.h"
 #include "apply/flows/terms.h"
 #include "apply/table_key.h"
 #include "base/limits.h"
@@ -23,14 +24,11 @@ namespace {
 using record::ColumnType;
 using stream::Timeline;
 
-constexpr char row_item = 'r', deleted_item = 'd';
 constexpr std::string_view no_item = "n";
-constexpr std::size_t item_head_bytes = 29;
 constexpr std::string_view deletions_queue = "q";  // the other keys of that Timeline begin with deleted_item
 constexpr std::uint64_t ordered_rows_bytes = 32 * limits::mib;  // of rows whose keys order_keys() sorts at once
 constexpr std::size_t prefetched_keys = 32, unsorted_keys_max = 16'384;
 constexpr std::size_t rewritten_row_bytes = 512, rewritten_bytes_max = limits::mib;  // of memory: a row, and one step
-constexpr std::uint64_t key_sign_bit = std::uint64_t{1} << 63;
 
 struct ChangePlace {
     std::int64_t time_ms = 0;
@@ -43,37 +41,14 @@ ChangePlace place_of_item(std::string_view item) {
     return {in.i64(), in.i32(), in.i64(), in.i64()};
 }
 
-std::string_view cells_of(const std::optional<Timeline::Item>& item) {
-    const bool is_row = item && item->value.size() > item_head_bytes && item->value[0] == row_item;
-    return is_row ? item->value.substr(item_head_bytes) : std::string_view();
+std::string_view value_or_empty(const std::optional<Timeline::Item>& item) {
+    return item ? item->value : std::string_view();
 }
 
 Result<std::optional<Timeline::Item>> item_at(Timeline& timeline, std::string_view key, stream::Moment moment) {
     auto found = timeline.at_or_before(key, moment);
     if (found && found.value() && found.value()->moment != moment) return std::optional<Timeline::Item>();
     return found;
-}
-
-// Sorts as the numbers do.
-void append_key_integer(std::string& out, std::int64_t value) {
-    out += bytes_of(beu64(static_cast<std::uint64_t>(value) ^ key_sign_bit));
-}
-
-std::string whole_key(const TableKey& key) {
-    std::string whole = key.bytes;
-    append_key_integer(whole, key.moment.time_ms);
-    return whole;
-}
-
-TableKey split_key(std::string_view whole) {
-    beu64 time;
-    std::memcpy(&time, whole.data() + whole.size() - sizeof time, sizeof time);
-    return {std::string(whole.substr(0, whole.size() - sizeof time)),
-            {static_cast<std::int64_t>(time ^ key_sign_bit), 0}};
-}
-
-Error malformed_row() {
-    return {Errc::corrupt, "a row in the state of a table is malformed"};
 }
 
 bool add_to_table_key(const record::Stream& table, TableKey& key, std::size_t part, const store::Value& value) {
@@ -124,23 +99,6 @@ bool read_table_key(const record::Stream& table, const record::ColumnBatch& batc
             return false;
     }
     return true;
-}
-
-struct TableCell {
-    bool is_present = false;
-    std::int64_t number = 0;
-    std::string_view text = {};
-};
-
-TableCell read_table_cell(WireReader& in, const record::Column& column) {
-    if (in.u8() == 0) return {};
-    return record::is_sliced(column.type) ? TableCell{true, 0, in.bytes()} : TableCell{true, in.i64()};
-}
-
-void write_table_cell(WireWriter& out, const record::Column& column, const TableCell& cell) {
-    out.u8(cell.is_present ? 1 : 0);
-    if (cell.is_present && record::is_sliced(column.type)) out.bytes(cell.text);
-    if (cell.is_present && !record::is_sliced(column.type)) out.i64(cell.number);
 }
 
 // Makes the cells of a row for another definition. A new column, and one of another type, is read from the old row as
@@ -283,6 +241,52 @@ Result<std::unique_ptr<Table>> Table::open(record::StreamPtr changes, Timeline::
     return table;
 }
 
+void Table::use_stored_rows(std::unique_ptr<StoredRows> stored) {
+    stored_ = std::move(stored);
+    rows_.reset();
+}
+
+std::vector<Timeline*> Table::timelines() const {
+    if (stored_) return {deleted_.get(), order_.get()};
+    return {rows_.get(), deleted_.get(), order_.get()};
+}
+
+// Valid until the next call.
+std::string_view Table::whole(const TableKey& key) {
+    whole_ = key.bytes;
+    append_key_integer(whole_, key.moment.time_ms);
+    return whole_;
+}
+
+Result<std::string_view> Table::row_at(const TableKey& key) {
+    if (stored_) return stored_->find(whole(key));
+    return value_or_empty(TRY(item_at(*rows_, key.bytes, key.moment)));
+}
+
+Result<std::optional<Timeline::Item>> Table::row_at_or_before(const TableKey& key) {
+    return stored_ ? stored_->at_or_before(whole(key)) : rows_->at_or_before(key.bytes, key.moment);
+}
+
+Status Table::set_row(const TableKey& key, std::string_view item) {
+    if (is_followed_) {
+        std::string old_cells(cells_of(TRY(row_at(key))));
+        add_dirty(whole(key), std::move(old_cells));
+    } else if (!stored_) {
+        make_dirty(whole(key));
+    }
+    if (stored_) return stored_->put(whole(key), item);
+    TRY(item.empty() ? rows_->erase(key.bytes, key.moment) : rows_->put(key.bytes, key.moment, item));
+    return {};
+}
+
+void Table::expect_rows(const stream::PartitionRows& changes, std::size_t from) {
+    for (std::size_t i = from; i < std::min(from + prefetched_keys, changes.rows.size()); ++i) {
+        if (!read_table_key(*changes_, *changes.columns, changes.rows[i], key_, scratch_)) continue;
+        stored_ ? stored_->expect(whole(key_)) : rows_->expect(key_.bytes);
+    }
+    stored_ ? stored_->prefetch() : rows_->prefetch();
+}
+
 bool Table::add_to_key(TableKey& key, std::size_t part, const store::Value& value) const {
     return add_to_table_key(*changes_, key, part, value);
 }
@@ -303,7 +307,7 @@ bool Table::read_change(const stream::PartitionRows& changes, std::size_t i) {
     const bool deletes = deleted.present[row] != 0 && deleted.number[row] != 0;
     item_.assign(1, deletes ? deleted_item : row_item);
     WireWriter out(item_);
-    out.i64(goes_by_time() ? batch.event_time_ms[row] : changes.append_time_ms);
+    out.i64(goes_by_time(*changes_) ? batch.event_time_ms[row] : changes.append_time_ms);
     out.i32(changes.partition);
     out.i64(changes.base_offset + static_cast<std::int64_t>(i));
     out.i64(changes.append_time_ms);
@@ -319,14 +323,15 @@ bool Table::read_change(const stream::PartitionRows& changes, std::size_t i) {
 }
 
 Result<std::string_view> Table::item_of_change() {
-    auto found = TRY(item_at(*rows_, key_.bytes, key_.moment));
-    if (!found && deleted_->items() > 0) found = TRY(item_at(*deleted_, deleted_item + key_.bytes, key_.moment));
+    if (const std::string_view row = TRY(row_at(key_)); !row.empty()) return row;
+    if (deleted_->items() == 0) return no_item;
+    const auto found = TRY(item_at(*deleted_, deleted_item + key_.bytes, key_.moment));
     return found ? found->value : no_item;
 }
 
 // It does not matter whether end_entry() has already forgotten a key that was deleted too long ago.
 bool Table::wins_over(std::string_view old) const {
-    if (!goes_by_time() || old == no_item) return true;
+    if (!goes_by_time(*changes_) || old == no_item) return true;
     const ChangePlace now = place_of_item(item_), before = place_of_item(old);
     if (old[0] == deleted_item && now.append_ms - before.append_ms > deleted_key_ms) return true;
     return std::tie(now.time_ms, now.partition, now.offset) >=
@@ -334,16 +339,14 @@ bool Table::wins_over(std::string_view old) const {
 }
 
 Status Table::store_change(bool was_deleted, bool has_overlays) {
-    make_dirty(whole_key(key_));
     if (order_->items() > 0 && item_[0] == row_item) TRY(order_->put_name({}, in_order(key_.bytes), {}));
     if (order_->items() > 0 && item_[0] != row_item && !has_overlays) TRY(order_->erase_name({}, in_order(key_.bytes)));
     if (item_[0] == row_item) {
         if (was_deleted) TRY(deleted_->erase(deleted_item + key_.bytes, key_.moment));
-        TRY(rows_->put(key_.bytes, key_.moment, item_));
-        return {};
+        return set_row(key_, item_);
     }
-    TRY(rows_->erase(key_.bytes, key_.moment));
-    if (!goes_by_time()) return {};  // its changes come in order
+    TRY(set_row(key_, {}));
+    if (!goes_by_time(*changes_)) return {};  // its changes come in order
     TRY(deleted_->put(deleted_item + key_.bytes, key_.moment, item_));
     const ChangePlace place = place_of_item(item_);
     const std::uint64_t tie =
@@ -354,12 +357,7 @@ Status Table::store_change(bool was_deleted, bool has_overlays) {
 
 Status Table::apply(const stream::PartitionRows& changes, std::span<Timeline* const> overlays) {
     for (std::size_t i = 0; i < changes.rows.size(); ++i) {
-        if (i % prefetched_keys == 0) {
-            for (std::size_t next = i; next < std::min(i + prefetched_keys, changes.rows.size()); ++next)
-                if (read_table_key(*changes_, *changes.columns, changes.rows[next], key_, scratch_))
-                    rows_->expect(key_.bytes);
-            rows_->prefetch();
-        }
+        if (i % prefetched_keys == 0) expect_rows(changes, i);
         if (!read_change(changes, i)) continue;
         const std::string_view old = TRY(item_of_change());
         for (Timeline* overlay : overlays)
@@ -422,22 +420,28 @@ Status Table::end_entry(std::int64_t append_ms, std::uint64_t keys_max) {
             TRY(deleted_->erase(deleted_item + key.bytes, key.moment));
     }
     const std::string advice = ": DROP it, and CREATE it with fewer keys";
+    if (stored_) keys_max = stored_->keys_max();
     if (kept_keys() > keys_max)
         return with_reason(Reason::has_advice,
                            make_error(Errc::too_large, "it has more than ", keys_max, " keys", advice));
-    if (kept_bytes() > limits::view_state_bytes_max)
-        return with_reason(Reason::has_advice, make_error(Errc::too_large, "its rows have more than 4 GiB", advice));
+    if (kept_bytes() > bytes_max())
+        return with_reason(Reason::has_advice, make_error(Errc::too_large, "its rows have more than ",
+                                                          bytes_max() / limits::gib, " GiB", advice));
     return {};
 }
 
+std::uint64_t Table::bytes_max() const {
+    return stored_ ? limits::table_bytes_max : limits::view_state_bytes_max;
+}
+
 stream::LimitUse Table::limit_use(std::uint64_t keys_max) const {
-    return stream::nearest_limit(
-        {{kept_keys(), keys_max, "keys", true}, {kept_bytes(), limits::view_state_bytes_max, nullptr, true}});
+    return stream::nearest_limit({{kept_keys(), stored_ ? stored_->keys_max() : keys_max, "keys", true},
+                                  {kept_bytes(), bytes_max(), nullptr, true}});
 }
 
 Status Table::erase(std::string_view row_key) {
     const TableKey key = split_key(row_key);
-    TRY(rows_->erase(key.bytes, key.moment));
+    TRY(set_row(key, {}));
     if (order_->items() > 0) TRY(order_->erase_name({}, in_order(key.bytes)));
     return {};
 }
@@ -468,7 +472,7 @@ Status Table::forget_deleted_keys(const stream::IsErased& is_erased) {
 
 Result<std::string_view> Table::find(const TableKey& key, bool is_asof, Timeline* overlay) {
     if (overlay != nullptr && overlay->items() > 0) return find_in_overlay(key, is_asof, *overlay);
-    return cells_of(TRY(is_asof ? rows_->at_or_before(key.bytes, key.moment) : item_at(*rows_, key.bytes, key.moment)));
+    return cells_of(is_asof ? value_or_empty(TRY(row_at_or_before(key))) : TRY(row_at(key)));
 }
 
 // From a key to its name in the index, and back: the bits of negative REALs sort the wrong way round.
@@ -484,6 +488,12 @@ std::string Table::in_order(std::string_view key) const {
 Status Table::order_keys(stream::StateDrafts& drafts) {
     if (last_key_type() == ColumnType::timestamp || order_->items() > 0) return {};
     TRY(order_->put_name("in use", "x", {}));
+    if (stored_) {
+        return stored_->for_each([&](std::string_view key, std::string_view) -> Status {
+            TRY(order_->put_name({}, in_order(split_key(key).bytes), {}));
+            return order_->dirty_bytes() > ordered_rows_bytes / 4 ? order_->spill(drafts) : Status();
+        });
+    }
     // The state cannot change while its keys are listed, so each pass takes a share of them that fits in memory.
     const std::uint64_t passes = rows_->bytes() / ordered_rows_bytes + 1;
     for (std::uint64_t pass = 0; pass < passes; ++pass) {
@@ -526,15 +536,19 @@ Result<std::string_view> Table::find_up_to(TableKey& key, store::Value bound, bo
 }
 
 Result<std::string_view> Table::find_in_overlay(const TableKey& key, bool is_asof, Timeline& overlay) {
+    if (!is_asof) {
+        const auto copied = TRY(item_at(overlay, key.bytes, key.moment));
+        return cells_of(copied ? copied->value : TRY(row_at(key)));
+    }
     // Ends: each turn goes back to an earlier item.
-    for (stream::Moment until = key.moment;;) {
-        const auto copied = TRY(overlay.at_or_before(key.bytes, until));
-        const auto live = TRY(rows_->at_or_before(key.bytes, until));
+    for (TableKey until = key;;) {
+        const auto copied = TRY(overlay.at_or_before(until.bytes, until.moment));
+        const auto live = TRY(row_at_or_before(until));
         const auto& latest = copied && (!live || copied->moment >= live->moment) ? copied : live;
-        if (!latest || (!is_asof && latest->moment != key.moment)) return std::string_view();
-        const std::string_view cells = cells_of(latest);
-        if (!cells.empty() || !is_asof || latest->moment.time_ms == INT64_MIN) return cells;
-        until = {latest->moment.time_ms - 1, 0};
+        if (!latest) return std::string_view();
+        const std::string_view cells = cells_of(latest->value);
+        if (!cells.empty() || latest->moment.time_ms == INT64_MIN) return cells;
+        until.moment = {latest->moment.time_ms - 1, 0};
     }
 }
 
@@ -572,15 +586,25 @@ Status Table::check_room_for(const record::Schema& next) const {
     std::uint64_t more = 0;
     for (const record::Column& column : next.columns)
         if (changes_->schema.numbered(column.number) < 0) more += cell_bytes + column.default_sql.size();
-    if (more == 0 || rows_->bytes() + more * rows_->items() <= limits::view_state_bytes_max) return {};
-    return make_error(Errc::too_large, "with the new columns, the rows of ", changes_->name,
-                      " would have more than 4 GiB: use a shorter DEFAULT, or drop a column first");
+    if (more == 0 || row_bytes() + more * rows() <= bytes_max()) return {};
+    return make_error(Errc::too_large, "with the new columns, the rows of ", changes_->name, " would have more than ",
+                      bytes_max() / limits::gib, " GiB: use a shorter DEFAULT, or drop a column first");
+}
+
+void Table::rename_columns(record::StreamPtr changes) {
+    if (stored_) stored_->rename_columns(changes);
+    changes_ = std::move(changes);
 }
 
 Status Table::rewrite_rows(record::StreamPtr changes, const record::StreamPtr& topic,
                            const std::function<Status(std::size_t bytes)>& on_some) {
     const record::StreamPtr old = std::exchange(changes_, std::move(changes));
     RowConverter converter(old->schema, changes_->schema, topic == nullptr ? nullptr : &topic->schema);
+    const auto convert = [&converter](std::string_view item, std::string& converted) {
+        converted = item.substr(0, item_head_bytes);
+        return converter.convert(cells_of(item), converted) ? Status() : malformed_row();
+    };
+    if (stored_) return stored_->rewrite(changes_, convert);
     std::size_t bytes = 0;
     TRY(rows_->walk_keys("", [&](const std::string& key) -> Status {
         // Ends: each turn goes on to a later time.
@@ -588,8 +612,7 @@ Status Table::rewrite_rows(record::StreamPtr changes, const record::StreamPtr& t
             const std::optional<Timeline::Item> row = TRY(rows_->at_or_after(key, from));
             if (!row) return {};
             const stream::Moment moment = row->moment;
-            item_ = row->value.substr(0, item_head_bytes);
-            if (!converter.convert(cells_of(row), item_)) return malformed_row();
+            TRY(convert(row->value, item_));
             TRY(rows_->put(key, moment, item_));
             make_dirty(whole_key({key, moment}));
             bytes += rewritten_row_bytes + item_.size();
@@ -601,17 +624,25 @@ Status Table::rewrite_rows(record::StreamPtr changes, const record::StreamPtr& t
 }
 
 void Table::make_dirty(std::string_view row_key) {
+    add_dirty(row_key, std::nullopt);
+}
+
+void Table::add_dirty(std::string_view row_key, std::optional<std::string> old_cells) {
     beu64 first;
     std::memcpy(&first, row_key.data(), sizeof first);
-    dirty_.emplace_back(first, row_key);
+    if (old_cells) old_bytes_ += sizeof(DirtyRow) + row_key.size() + old_cells->size();
+    dirty_.push_back({first, std::string(row_key), std::move(old_cells)});
     if (dirty_.size() > 2 * sorted_ + unsorted_keys_max) sort_dirty();
 }
 
+// The first change of a key has the row that readers know, so the order of equal keys stays.
 void Table::sort_dirty() {
+    if (sorted_ == dirty_.size()) return;
     const auto unsorted = dirty_.begin() + static_cast<std::ptrdiff_t>(sorted_);
-    std::sort(unsorted, dirty_.end());
+    std::stable_sort(unsorted, dirty_.end());
     std::inplace_merge(dirty_.begin(), unsorted, dirty_.end());
-    dirty_.erase(std::unique(dirty_.begin(), dirty_.end()), dirty_.end());
+    const auto has_same_key = [](const DirtyRow& a, const DirtyRow& b) { return a.key == b.key; };
+    dirty_.erase(std::unique(dirty_.begin(), dirty_.end(), has_same_key), dirty_.end());
     sorted_ = dirty_.size();
 }
 
@@ -619,33 +650,25 @@ void Table::discard_dirty_rows() {
     dirty_.clear();
     if (dirty_.capacity() > unsorted_keys_max) dirty_.shrink_to_fit();
     sorted_ = 0;
+    old_bytes_ = 0;
 }
 
-Status Table::take_dirty_rows(const stream::OnRow& on_row, const stream::OnGone& on_gone) {
-    std::vector<store::Value> values(width());
-    std::vector<std::string> texts(width());
+Status Table::take_dirty_rows(const OnChange& on_change) {
+    SqlRow before, after;
     sort_dirty();
     for (std::size_t i = 0; i < dirty_.size(); ++i) {
-        if (i % prefetched_keys == 0) {
-            for (std::size_t next = i; next < std::min(i + prefetched_keys, dirty_.size()); ++next)
-                rows_->expect(
-                    std::string_view(dirty_[next].second).substr(0, dirty_[next].second.size() - sizeof(beu64)));
+        if (rows_ && i % prefetched_keys == 0) {
+            for (const DirtyRow& next : std::span(dirty_).subspan(i, std::min(prefetched_keys, dirty_.size() - i)))
+                rows_->expect(std::string_view(next.key).substr(0, next.key.size() - sizeof(beu64)));
             rows_->prefetch();
         }
-        const std::string& whole = dirty_[i].second;
-        const std::string_view cells = TRY(find(split_key(whole), false, nullptr));
-        WireReader in(cells);
-        for (std::size_t c = 0; c < width() && !cells.empty(); ++c) {
-            const record::Column& column = changes_->schema.columns[c];
-            if (in.u8() == 0)
-                values[c] = store::Value::null();
-            else if (record::is_sliced(column.type))
-                values[c] = cell_value(column, 0, in.bytes(), texts[c]);
-            else
-                values[c] = cell_value(column, in.i64(), {}, texts[c]);
-        }
-        if (!in.ok()) return malformed_row();
-        TRY(cells.empty() ? on_gone(whole) : on_row(whole, values));
+        const DirtyRow& row = dirty_[i];
+        const std::string_view cells = cells_of(TRY(stored_ ? stored_->find(row.key) : row_at(split_key(row.key))));
+        const std::string_view old_cells = row.old_cells ? *row.old_cells : cells;
+        const bool has_before = is_followed_ && !old_cells.empty();
+        if (has_before) TRY(before.read_cells(*changes_, old_cells));
+        if (!cells.empty()) TRY(after.read_cells(*changes_, cells));
+        TRY(on_change(row.key, has_before ? &before.values : nullptr, cells.empty() ? nullptr : &after.values));
     }
     discard_dirty_rows();
     return {};

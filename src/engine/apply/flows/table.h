@@ -1,17 +1,18 @@
 // The latest row of each key of a table, made from its stream of changes. Owner: the apply thread.
 //
-// Rows are items of a Timeline. If the key ends in a TIMESTAMP, that is the item's time, so that ASOF is one seek.
+// From format 6 on, its rows are only in view.db (stored_rows.h). Until then they are also items of a Timeline, and so
+// are the rows of a view that a stream joins. If the key ends in a TIMESTAMP, that is the item's time, so that ASOF is
+// one seek. table_item.h has the bytes.
 // For ASOF on another type, the table gets an index of its keys when the first such flow joins it. It may list keys
 // that are deleted, because a build may still see their rows.
 // A table AS SELECT also remembers deleted keys, in a second Timeline with a queue to forget them by.
-//
-//   item   kind u8: 'r' row, 'd' deleted, 'n' none | event time i64 | partition i32 | offset i64 | append time i64 |
-//   cells cell   present u8 | if so: i64, or length u32 and bytes, as a ColumnBatch has them
 //
 // An overlay is a Timeline that shows the table to a build as it was at the build's place in the log. Before the table
 // first looks at a change of a key, it copies that key's item there. The build repeats the changes on those copies.
 #pragma once
 
+#include "apply/flows/stored_rows.h"
+#include "apply/flows/table_item.h"
 #include "base/result.h"
 #include "record/columns.h"
 #include "record/stream.h"
@@ -22,6 +23,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -32,26 +34,32 @@ namespace weir::apply {
 
 constexpr std::int64_t deleted_key_ms = 7LL * 86'400'000;  // of append time
 
-struct TableKey {
-    std::string bytes;
-    stream::Moment moment;
-    std::size_t last_at = 0;  // where its last column begins in `bytes`
-};
-
 class Table {
   public:
+    // Null: there was no row, or there is none now.
+    using OnChange = std::function<Status(std::string_view key, const std::vector<store::Value>* before,
+                                          const std::vector<store::Value>* after)>;
+
     // `state` outlives it. Errors, here and below: corrupt, io.
     static Result<std::unique_ptr<Table>> open(record::StreamPtr changes, stream::Timeline::Options options,
                                                stream::StateReader& state);
+
+    // From now on these are its rows.
+    void use_stored_rows(std::unique_ptr<StoredRows> stored);
+    StoredRows* stored_rows() const { return stored_.get(); }  // one of the two is null
+    stream::Timeline* rows_in_state() const { return rows_.get(); }
+    // Whether other flows read its changes, and so need the old rows. It is false at first.
+    void set_followed(bool is_followed) { is_followed_ = is_followed; }
 
     Status apply(const stream::PartitionRows& changes, std::span<stream::Timeline* const> overlays);
     Status apply_to_overlay(const stream::PartitionRows& changes, stream::Timeline& overlay);
     // Of one that holds the rows of a view, in the place of apply(). `row` null: there is none with this key.
     Status put(std::span<const store::Value> key, const std::vector<store::Value>* row);
     // After an entry with changes. Errors: also too_large (the table stops).
+    // `keys_max`, here and below, is the limit before format 6.
     Status end_entry(std::int64_t append_ms, std::uint64_t keys_max);
 
-    // For DELETE, by the keys of the SQL table. Unlike a change, erase() leaves nothing of the key, and no dirty row.
+    // For DELETE, by the keys of the SQL table. Unlike a change, erase() leaves nothing of the key.
     Status erase(std::string_view row_key);
     Status list_deleted_keys(const stream::OnKey& on_key);
     Status forget_deleted_keys(const stream::IsErased& is_erased);
@@ -72,34 +80,52 @@ class Table {
                         std::size_t first, const std::vector<bool>& used) const;
 
     // For ALTER. With rename_columns(), the rows fit the new definition as they are.
-    void rename_columns(record::StreamPtr changes) { changes_ = std::move(changes); }
+    void rename_columns(record::StreamPtr changes);
     Status check_room_for(const record::Schema& next) const;  // Errors: too_large
-    // Gives each row the new columns, and makes it dirty. Calls `on_some` with their bytes after each few of them.
+    // Gives each row the new columns. Before format 6, it also makes them dirty, and calls `on_some` with their bytes
+    // after each few of them.
     // `topic`: the stream of a table FROM TOPIC, or null.
     Status rewrite_rows(record::StreamPtr changes, const record::StreamPtr& topic,
                         const std::function<Status(std::size_t bytes)>& on_some);
 
-    // As those of stream::Operator.
+    // Dirty rows have changed since they were last taken. Stored rows become dirty only while the table is followed.
     bool has_dirty_rows() const { return !dirty_.empty(); }
-    Status take_dirty_rows(const stream::OnRow& on_row, const stream::OnGone& on_gone);
+    Status take_dirty_rows(const OnChange& on_change);  // each key once, in order
     void discard_dirty_rows();
-    void make_dirty(std::string_view row_key);  // at least 8 bytes
+    void make_dirty(std::string_view row_key);  // at least 8 bytes. Its old row is the same as its new one
+    Status flush() { return stored_ ? stored_->flush() : Status(); }
+    std::uint64_t dirty_bytes() const { return old_bytes_ + (stored_ ? stored_->dirty_bytes() : 0); }  // not timelines'
 
     const record::Stream& definition() const { return *changes_; }
-    std::uint64_t rows() const { return rows_->items(); }
+    std::uint64_t rows() const { return stored_ ? stored_->rows() : rows_->items(); }
     stream::LimitUse limit_use(std::uint64_t keys_max) const;
-    std::vector<stream::Timeline*> timelines() const { return {rows_.get(), deleted_.get(), order_.get()}; }
+    std::vector<stream::Timeline*> timelines() const;
 
   private:
-    using DirtyKey = std::pair<std::uint64_t, std::string>;  // its first bytes, which mostly decide the order; all
+    struct DirtyRow {
+        std::uint64_t first_bytes = 0;  // of the key, which mostly decide the order
+        std::string key;
+        std::optional<std::string> old_cells;  // empty: there was no row. None: they are the same as now
+
+        bool operator<(const DirtyRow& other) const {
+            return first_bytes != other.first_bytes ? first_bytes < other.first_bytes : key < other.key;
+        }
+    };
 
     explicit Table(record::StreamPtr changes) : changes_(std::move(changes)) {}
     std::size_t width() const { return changes_->schema.columns.size() - 1; }  // without _deleted
-    // Whether the change with the latest event time wins. Otherwise the last one does.
-    bool goes_by_time() const { return changes_->is_derived && !changes_->is_from_topic; }
     // What the limits count. A deleted key has two items: its own, and one in the queue.
-    std::uint64_t kept_keys() const { return rows_->items() + deleted_->items() / 2; }
-    std::uint64_t kept_bytes() const { return rows_->bytes() + deleted_->bytes(); }
+    std::uint64_t kept_keys() const { return rows() + deleted_->items() / 2; }
+    std::uint64_t row_bytes() const { return stored_ ? stored_->bytes() : rows_->bytes(); }
+    std::uint64_t kept_bytes() const { return row_bytes() + deleted_->bytes(); }
+    std::uint64_t bytes_max() const;
+    // These go to where the rows are. An empty item: there is no row.
+    Result<std::string_view> row_at(const TableKey& key);
+    Result<std::optional<stream::Timeline::Item>> row_at_or_before(const TableKey& key);
+    Status set_row(const TableKey& key, std::string_view item);
+    void expect_rows(const stream::PartitionRows& changes, std::size_t from);
+    std::string_view whole(const TableKey& key);
+    void add_dirty(std::string_view row_key, std::optional<std::string> old_cells);
     bool read_change(const stream::PartitionRows& changes, std::size_t i);
     Result<std::string_view> item_of_change();
     bool wins_over(std::string_view old) const;
@@ -113,12 +139,15 @@ class Table {
 
     record::StreamPtr changes_;
     std::unique_ptr<stream::Timeline> rows_, deleted_, order_;
-    // Keys of the SQL table: TableKey::bytes, then the time. The first `sorted_` are in order, and each is there once.
-    std::vector<DirtyKey> dirty_;
+    std::unique_ptr<StoredRows> stored_;
+    bool is_followed_ = false;
+    // The first `sorted_` are in order, and each key is there once.
+    std::vector<DirtyRow> dirty_;
     std::size_t sorted_ = 0;
+    std::uint64_t old_bytes_ = 0;  // of their old cells
     // The change that is being applied.
     TableKey key_;
-    std::string item_, scratch_;
+    std::string item_, scratch_, whole_;
 };
 
 }  // namespace weir::apply

@@ -3,9 +3,11 @@
 
 namespace weir::apply {
 
-std::string rows_table_ddl(ObjectId id, const std::vector<ViewColumn>& columns, const std::vector<std::size_t>& key) {
+std::string rows_table_ddl(ObjectId id, const std::vector<ViewColumn>& columns, const std::vector<std::size_t>& key,
+                           std::string_view more_columns) {
     const std::string table = view_table(id);
-    std::string sql = concat("CREATE TABLE IF NOT EXISTS ", store::quote_name(table), rows_columns_ddl(columns), ";");
+    std::string sql =
+        concat("CREATE TABLE IF NOT EXISTS ", store::quote_name(table), rows_columns_ddl(columns, more_columns), ";");
     if (key.empty()) return sql;
     sql +=
         concat(" CREATE INDEX IF NOT EXISTS ", store::quote_name(table + "_by_key"), " ON ", store::quote_name(table));
@@ -116,6 +118,7 @@ void Applier::View::discard_dirty_rows() {
 Status Applier::View::collect_checkpoint(stream::StateChanges& changes) {
     for (stream::Timeline* timeline : timelines)
         TRY(timeline->collect_checkpoint(changes));
+    if (table && table->stored_rows() != nullptr) TRY(table->stored_rows()->collect_checkpoint(changes));
     return stateful() ? stateful()->collect_checkpoint(changes) : Status();
 }
 
@@ -133,6 +136,7 @@ Status Applier::View::spill(stream::StateDrafts& drafts) {
 
 std::uint64_t Applier::View::dirty_bytes() const {
     std::uint64_t bytes = stateful() ? stateful()->dirty_bytes() : 0;
+    if (table) bytes += table->dirty_bytes();
     for (const stream::Timeline* timeline : timelines)
         bytes += timeline->dirty_bytes();
     return bytes;

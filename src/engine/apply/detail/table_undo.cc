@@ -1,0 +1,118 @@
+#include "apply/detail/table_undo.h"
+
+#include "apply/detail/view_database.h"
+#include "apply/flows/row_values.h"
+#include "base/wire.h"
+
+#include <memory>
+#include <utility>
+#include <vector>
+
+namespace weir::apply {
+namespace {
+
+constexpr std::string_view table_undo_key = "table undo";  // in the state store
+constexpr std::uint64_t undone_rows_max = 200'000;         // about two seconds of a start
+
+Error malformed_undo() {
+    return {Errc::corrupt, "the undo log of tables is malformed"};
+}
+
+Status remove_undo_below(store::Database& database, std::uint64_t number) {
+    std::string drops;
+    const auto retired = TRY(database.prepare(concat("SELECT retired FROM _undo WHERE number < ", number)));
+    while (TRY(retired->step()))
+        if (const std::string_view name = retired->column(0).text; !name.empty())
+            append_all(drops, "DROP TABLE IF EXISTS ", store::quote_name(name), "; ");
+    return database.exec(concat(drops, "DELETE FROM _undo WHERE number < ", number, "; INSERT INTO _undo VALUES (",
+                                number - 1, ", '', '', x'')"));
+}
+
+}  // namespace
+
+Status TableUndo::roll_back(stream::StateReader& checkpoint) {
+    if (const auto stored = TRY(checkpoint.get(table_undo_key))) {
+        WireReader in(*stored);
+        next_ = collected_ = in.u64();
+        if (!in.ok()) return malformed_undo();
+    }
+    const auto last = TRY(database_.prepare(
+        "SELECT name, retired, rows, number FROM _undo WHERE number >= ?1 ORDER BY number DESC LIMIT 1"));
+    last->bind(1, store::Value::of(static_cast<std::int64_t>(next_)));
+    // Ends: each turn removes a record.
+    while (TRY(last->step())) {
+        const std::string table(last->column(0).text), retired(last->column(1).text), rows(last->column(2).text);
+        const std::int64_t number = last->column(3).integer;
+        last->reset();  // no table can be dropped while a statement runs
+        // A checkpoint without a number has no rows in view.db that the replay does not write again.
+        if (table.empty() && next_ > 0)
+            return Error{Errc::corrupt,
+                         "the checkpoint is older than the undo log of tables in view.db: the state folder was "
+                         "replaced by an older copy. Restore the data directory from a backup"};
+        TRY(database_.begin());
+        TRY(restore_rows(table, rows));
+        if (!retired.empty() && retired != table)
+            TRY(database_.exec(concat("DROP TABLE IF EXISTS ", store::quote_name(table), "; ALTER TABLE ",
+                                      store::quote_name(retired), " RENAME TO ", store::quote_name(table))));
+        TRY(database_.run("DELETE FROM _undo WHERE number = ?1", number));
+    }
+    return {};
+}
+
+Status TableUndo::restore_rows(const std::string& table, std::string_view rows) {
+    std::unique_ptr<store::Statement> put, remove;
+    std::vector<store::Value> row;
+    for (WireReader in(rows); !in.at_end(); row.clear()) {
+        TRY(read_row(in.bytes(), row));
+        if (!in.ok() || row.empty()) return malformed_undo();
+        std::unique_ptr<store::Statement>& statement = row.size() == 1 ? remove : put;
+        if (!statement) {
+            std::string values = "?";
+            for (std::size_t c = 1; c < row.size(); ++c)
+                values += ", ?";
+            statement = TRY(database_.prepare(
+                row.size() == 1 ? concat("DELETE FROM ", store::quote_name(table), " WHERE _k = ?")
+                                : concat("REPLACE INTO ", store::quote_name(table), " VALUES (", values, ")")));
+        }
+        for (std::size_t c = 0; c < row.size(); ++c)
+            statement->bind(static_cast<int>(c) + 1, row[c]);
+        TRY(statement->step());
+    }
+    return {};
+}
+
+Status TableUndo::add(const std::string& table, std::string_view rows, std::string_view retired) {
+    return database_.statements().put_undo->run(next_++, table, retired, store::Value::of_blob(rows));
+}
+
+Status TableUndo::add_rows(const std::string& table, std::string_view rows, std::uint64_t count) {
+    rows_ += count;
+    return add(table, rows, "");
+}
+
+Status TableUndo::add_retired(const std::string& table, const std::string& retired) {
+    return add(table, "", retired);
+}
+
+std::string TableUndo::free_name() const {
+    return concat("retired_", next_);
+}
+
+bool TableUndo::needs_checkpoint() const {
+    return rows_ >= undone_rows_max;
+}
+
+Status TableUndo::collect_checkpoint(stream::StateChanges& changes) {
+    rows_ = 0;
+    if (std::exchange(collected_, next_) == next_) return {};
+    return changes.add({std::string(table_undo_key), std::string(bytes_of(le64(next_)))});
+}
+
+// The next row commit removes the records. One always comes before view.db is rewritten for a DELETE.
+void TableUndo::checkpoint_done() {
+    if (std::exchange(removed_below_, collected_) == collected_) return;
+    database_.write_later(
+        [number = collected_](store::Database& database) { return remove_undo_below(database, number); });
+}
+
+}  // namespace weir::apply
