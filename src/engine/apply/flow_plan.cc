@@ -67,6 +67,9 @@ Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::Find
     plan.view.row_per_group = false;
     const sql::TableShape shape = sql::view_shape(statement, {});
     plan.as_table = sql::view_as_table(statement, shape);
+    plan.as_table.view->expiries = rows.expiries;
+    for (const sql::RowStep& step : rows.steps)
+        if (step.rollup) plan.as_table.view->bucket_part = static_cast<int>(step.rollup->part);
     for (const auto& [name, type] : shape.columns) {
         const bool has_affinity =
             type == "TEXT" || type == "INTEGER" || type == "REAL" || type == "TIMESTAMP" || type == "BOOLEAN";

@@ -234,6 +234,8 @@ Status check_rollup(const ViewDefinition& reader, const ViewDefinition& old, con
     if (reader.as_table == nullptr || reader.as_table->view->has_windows || reader.as_table->view->keep_ms < 0)
         return {};
     const sql::CreateView before = TRY(sql::stored_view(old.statement));
+    if (before.is_row_view)
+        return make_error(Errc::conflict, "is a rollup of this rollup, so it cannot follow: drop it first");
     const bool may_be_read = in_force >= Format::v6 || same_text(before.stream, next.stream);
     if (may_be_read && has_same_windows(before, next) && has_same_groups(before, next, in_force)) return {};
     return make_error(Errc::conflict, "has its own KEEP, so the new view must also read FROM ",

@@ -145,7 +145,7 @@ Result<std::optional<CatalogReader::Table>> CatalogReader::look_up_with_keys(std
     sql::TableShape& shape = table->shape;
     shape.name += apply::keys_suffix;
     shape.columns.resize(shape.columns.size() - std::exchange(shape.hidden, 0));
-    shape.columns.insert(shape.columns.end(), {{"_row_key", "BLOB"}, {"_is_state", "INTEGER"}});
+    shape.columns.insert(shape.columns.end(), {{"_row_key", "BLOB"}, {"_is_state", "INTEGER"}, {"_group", "TEXT"}});
     if (table->kind == Kind::stream) table->kind = Kind::system;  // nothing may take it for events
     table->shows_keys = true;
     return table;
@@ -477,13 +477,16 @@ Status CatalogReader::add_with_keys(const Table& table) {
     if (TRY(select_rows(reader_, "SELECT 1 FROM main.sqlite_master WHERE name = ?1", {Value::of(keys)})).empty())
         return Error{Errc::conflict, "another DELETE ended while this one ran"};
     std::string select = "SELECT ";
-    for (std::size_t i = 0; i + 2 < table.shape.columns.size(); ++i)
+    for (std::size_t i = 0; i + 3 < table.shape.columns.size(); ++i)
         select += concat("c", i, " AS ", store::quote_name(table.shape.columns[i].first), ", ");
-    const std::string state = select + "_k AS _row_key, 1 AS _is_state FROM main." + keys;
+    const std::string state = select + "_k AS _row_key, 1 AS _is_state, NULL AS _group FROM main." + keys;
     if (table.kind != Kind::view) return reader_.add_view(table.shape.name, state);
-    const std::string key = table.object.is_view ? "_k" : apply::row_version_sql(table.shape.columns.size() - 2);
-    return reader_.add_view(table.shape.name, concat(state, " WHERE _k NOT IN (SELECT _k FROM main.", rows,
-                                                     ") UNION ALL ", select, key, ", 0 FROM main.", rows));
+    const std::string key = table.object.is_view ? "_k" : apply::row_version_sql(table.shape.columns.size() - 3);
+    // The groups of a row view are listed once more, with their keys.
+    return reader_.add_view(
+        table.shape.name, concat(state, " WHERE _k NOT IN (SELECT _k FROM main.", rows, ") UNION ALL ", select, key,
+                                 ", 0, NULL FROM main.", rows, " UNION ALL ", select, "_k, 2, _group FROM main.", keys,
+                                 " WHERE _group IS NOT NULL"));
 }
 
 Status CatalogReader::add_source(const std::string& name, const std::string& shown,

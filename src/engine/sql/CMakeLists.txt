@@ -6,7 +6,7 @@ set(sql_sources
     detail/view_aggregates.cc detail/row_scope.cc row_plan.cc on_conflict.cc over.cc parse.cc canonical.cc
     definition_text.cc difference.cc same_definition.cc same_sql.cc
     rows/conditions.cc rows/from.cc rows/joins.cc rows/key_joins.cc rows/ranges.cc rows/subqueries.cc
-    rows/planner.cc rows/select.cc
+    rows/planner.cc rows/select.cc rows/event_groups.cc rows/expiry.cc group_keys.cc
     alter_view.cc detail/parse_alter_view.cc
     rows/groups.cc rows/query.cc rows/ranks.cc rows/sources.cc
     rows/clock.cc rows/costs.cc rows/elements.cc rows/rollups.cc rows/unions.cc rows/windows.cc

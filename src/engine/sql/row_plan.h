@@ -22,6 +22,7 @@
 namespace weir::sql {
 
 constexpr std::size_t row_steps_max = 100;
+constexpr std::uint64_t row_items_per_group = 4;  // in the limit of its state: a row has an item in most steps
 constexpr std::int64_t top_rows_max = 10'000;
 
 // Columns are those of the step's input, here and below.
@@ -47,6 +48,9 @@ struct RowAggregate {
     bool is_array = false;
     bool is_distinct = false;  // of string_agg and array_agg
     bool is_exact = false;     // a sum or an average of DECIMALs
+    // Where a row stands for several events, these columns say how often it counts, and of how many values its own
+    // value is the sum.
+    std::optional<std::size_t> repeats = {}, summed = {};
 };
 
 struct RowRangeEnd {
@@ -114,7 +118,8 @@ struct RowRollup {
     std::int64_t keep_ms = 0;  // record::retain_forever_ms for KEEP FOREVER
     std::size_t part = 0;      // of the group's key, which is the bucket
     std::string bucket_sql = {};
-    record::Schema schema = {};  // of that expression: one column, the window's start
+    record::Schema schema = {};                   // of that expression: one column, the window's start
+    std::optional<std::size_t> source_part = {};  // set if the source is a rollup: the bucket in its key
 };
 
 struct RowStep {
@@ -156,6 +161,7 @@ struct RowStep {
     RowJoin join = {};
 
     std::vector<RowClockBound> bounds = {};
+    std::optional<std::size_t> ends_group = {};  // of a clock: the step whose groups are erased when they have left
     std::vector<RowWindowCall> calls = {};
     std::optional<RowRollup> rollup = {};     // of a group
     std::vector<std::size_t> key_parts = {};  // of each input that is united; empty: they all have the same parts
@@ -165,6 +171,7 @@ struct RowPlan {
     std::vector<RowStep> steps;    // the last one gives the view's rows
     std::vector<Printed> printed;  // its expressions, columns and key, as the definition stores them
     std::vector<std::string> warnings;
+    std::vector<record::Expiry> expiries = {};  // of the view's rows
 };
 
 // Whether an expression over such rows compiles. Errors have positions in it.

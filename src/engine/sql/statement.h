@@ -116,6 +116,7 @@ struct ViewWindow {
     std::string time_column = {};  // where the window names it: it must be the stream's event time
     std::int64_t time_position = -1;
     std::string warning = {};
+    std::vector<std::string> partition_by = {};  // of Flink's SESSION: they must be the terms of GROUP BY
 };
 
 enum class EmitMode : std::uint8_t { changes, final_only };
@@ -221,7 +222,8 @@ struct RebuildView {
 //      wait of all events in OVER. Needs format 5
 //   6  only for row views. Its expressions are those of 5. Its planner orders the joins, applies conditions early, and
 //      takes any join and subqueries in expressions. Needs format 5
-//   7  numbers from JSON equal text in every comparison, and a row view can join a stream in any form. TIME has
+//   7  numbers from JSON equal text in every comparison, substring(s FOR n) starts at 1, an alias does not hide the
+//      member that its own item reads, and a row view groups events before a join or the clock. TIME has
 //      arithmetic. Needs format 6
 constexpr int view_semantics = 7;
 

@@ -40,6 +40,7 @@ std::string view_text(const catalog::CatalogSnapshot& present, sql::CreateView s
     const record::StreamPtr source = present.source(stored.stream);
     const bool stays_row_view = again != nullptr && (again->is_row_view || (source != nullptr && source->is_table()));
     if (!stored.is_row_view || stays_row_view) return text;
+    if (!stored.joins.empty()) return text + "\n  FOLLOW TABLES";
     stored.query.sql = '(' + stored.query.sql + ')';
     return sql::written_text(std::move(stored));
 }

@@ -196,6 +196,13 @@ class FateFinder {
                                                " as it is now, so their rows in ", view.name,
                                                " may change or disappear. ALTER MATERIALIZED VIEW adds, renames and "
                                                "drops columns without that"));
+        const record::StreamPtr source = present_.source(next.stream);
+        if (stored.is_row_view != next.is_row_view && !stored.joins.empty() && !next.joins.empty() &&
+            source != nullptr && !source->is_table())
+            fate.warnings.push_back(concat("the meaning of ", view.name, " changes: from now on ",
+                                           next.is_row_view ? "all its events follow each change of "
+                                                            : "each event keeps what it found on arrival in ",
+                                           next.joins[0].name));
         const std::string rest = deletion_or_rollup(view);
         const bool is_rollup_cut = past_of_(view.id).has_expired;
         if (is_rollup_cut || (!missed.empty() && !next.keeps_history)) {

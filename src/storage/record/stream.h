@@ -15,6 +15,14 @@ namespace weir::record {
 // RETAIN FOREVER: longer than any duration that SQL takes, and small enough to subtract from a time.
 constexpr std::int64_t retain_forever_ms = std::int64_t{1} << 60;
 
+// Rows go when the KEEP of a view removes their window.
+struct Expiry {
+    std::string view;
+    std::int64_t keep_ms = 0;
+    std::vector<int> columns = {};  // that tell a row's window
+    auto operator<=>(const Expiry&) const = default;
+};
+
 struct ViewColumns {
     std::vector<std::string> types;  // of its columns, as SQL's binder names them
     std::vector<std::string> key_names;
@@ -22,6 +30,9 @@ struct ViewColumns {
     bool has_windows = false;      // the first part of the key is a window's start
     bool has_sessions = false;
     std::int64_t keep_ms = -1;  // KEEP; -1: rows stay
+    // Only a planned view has these two.
+    std::vector<Expiry> expiries = {};  // by its own KEEP, or by that of a view which it reads
+    int bucket_part = -1;               // of a rollup's key
 };
 
 struct Stream {

@@ -520,6 +520,12 @@ class Parser {
 
     void source(Table& out) {
         if (is_postgres_ && !take("LATERAL")) take("ONLY");
+        if (sees("LATERAL") && (sees("(", 1) ? sees("SELECT", 2) : sees("(", 2) && !sees("ON", 1)))
+            fail(at_,
+                 "LATERAL is not supported. A function such as json_each needs none. For one value, write a subquery "
+                 "among the columns; for the first rows of each key, JOIN (SELECT * FROM t QUALIFY row_number() OVER "
+                 "(PARTITION BY k ORDER BY x) <= 3) ON k = ...",
+                 Reason::unsupported_syntax);
         out.span.first = at_;
         if (sees_query()) {
             out.form = Table::Form::query;

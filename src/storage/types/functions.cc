@@ -78,7 +78,7 @@ constexpr Alias missing_rows[] = {
     {"date_bin tostartofweek", 0, "bucket(ts, '15m'), or bucket(ts, '1w') for weeks from Monday"},
     {"age", 0, "a - b, which is milliseconds, or date_diff('day', b, a)"},
     {"date_add date_sub dateadd adddays subtractdays", 0, "ts + INTERVAL '1 day'"},
-    {"any", 0, "x IN (a, b) or x IN (SELECT ...)"},
+    {"any", 0, "x IN (a, b) or x IN (SELECT ...), or min(x) for one value of a group"},
     {"multiif", 0, "CASE WHEN a THEN b ELSE c END"},
     {"rollup cube", 0, "one query for each level, joined by UNION ALL"},
     {"unnest jsonb_array_elements json_array_elements arrayjoin", 0, "FROM s, json_each(payload->'$.items')"},

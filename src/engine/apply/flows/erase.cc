@@ -61,13 +61,18 @@ Status Applier::Flows::list_keys(View& view) {
                              view.kind == FlowKind::stream
                                  ? "(" + names + ")"
                                  : concat(" AS SELECT ", names, " FROM ", view_table(view.id), " LIMIT 0"))));
-    const auto insert = TRY(database.prepare(concat("INSERT INTO ", table, " VALUES (", values, ")")));
+    TRY(database.exec(concat("ALTER TABLE ", table, " ADD COLUMN _group")));
+    const auto insert = TRY(database.prepare(concat("INSERT INTO ", table, " VALUES (", values, ", ?)")));
     const stream::OnKey on_key = [&](std::string_view key, const std::vector<store::Value>& row) -> Status {
         for (std::size_t c = 0; c < slots.size(); ++c)
             insert->bind(static_cast<int>(c) + 2, slots[c] < row.size() ? row[slots[c]] : store::Value());
         return insert->run(store::Value::of_blob(key));
     };
-    if (view.rows) return view.rows->list_keys(on_key);
+    if (view.rows)
+        return view.rows->list_keys([&](std::string_view key, const auto& row, std::string_view group) {
+            insert->bind(static_cast<int>(slots.size()) + 2, group.empty() ? store::Value() : store::Value::of(group));
+            return on_key(key, row);
+        });
     if (view.table) return view.table->list_deleted_keys(on_key);
     const bool has_all_rows = view.op && view.plan.row_per_group;
     return view.stateful() && !has_all_rows ? view.stateful()->list_keys(on_key) : Status();

@@ -230,6 +230,8 @@ class Applier::Flows {
     Status tell_seed(View& reader, const View& source, const std::string& name, bool are_gone);
     Status step_rows(View& view, Entry& entry);
     Status end_row_entry(View& view, std::int64_t append_ms);
+    // A rollup deletes its old groups. Rollups that read it must know first that those have only expired.
+    Status tell_expiry(const View& source);
 
     Status check_feeder(const View& view, const View& feeder) const;
     Status run(View& view, Entry& entry);

@@ -25,7 +25,7 @@ namespace {
 constexpr const char* row_flow_letter = "R";
 constexpr const char* joined_views_letter = "V";
 constexpr std::string_view seed_prefix = "seed_";  // then the index of the entry, '_', the reader and the source
-constexpr std::uint64_t items_a_key = 4;           // a row has an item in most steps that it passes
+constexpr std::uint64_t items_a_key = sql::row_items_per_group;
 
 }  // namespace
 
@@ -98,6 +98,7 @@ Status Applier::Flows::tell_deferred(View& reader) {
 
 Status Applier::Flows::tell_readers(View& source, std::string_view key, const std::vector<store::Value>* before,
                                     const std::vector<store::Value>* row) {
+    if (row == nullptr) TRY(tell_expiry(source));
     const auto show = [&source](const std::vector<store::Value>* values, std::vector<store::Value>& shown) {
         if (values == nullptr) return values;
         shown.reserve(source.plan.columns.size());

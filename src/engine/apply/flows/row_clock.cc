@@ -5,7 +5,8 @@
 //   step | 'e'   when it enters | the row's key    the row's key and the row
 //   step | 'l'   when it leaves | the row's key    the same, of the rows that have entered
 //
-// A row that has left is forgotten. So is one that will never leave, unless it is an event, which DELETE must find.
+// A row that has left is forgotten, with the group of events that it may stand for. So is one that will never leave,
+// unless it is an event, which DELETE must find.
 #include "apply/flows/row_flow.h"
 #include "base/wire.h"
 #include "stream/row_key.h"
@@ -60,6 +61,13 @@ std::int64_t time_of_name(std::string_view name) {
 
 }  // namespace
 
+// The group's time is a part of its key, so a later event of it can only leave at once too.
+Status RowFlow::end_group(const Step& clock, std::string_view key) {
+    if (!clock.plan.ends_group) return {};
+    const Step& group = steps_[*clock.plan.ends_group];
+    return erase_group(group.plan, group.prefix, std::string(key), *state_);
+}
+
 // It goes by where the row is stored, because the clock may have moved since it came.
 Result<bool> RowFlow::take_from_clock(Step& step, const std::string& key, const std::string& row) {
     const ClockStay stay = TRY(stay_of(step.plan, row, values_));
@@ -72,7 +80,10 @@ Result<bool> RowFlow::take_from_clock(Step& step, const std::string& key, const 
 
 Result<bool> RowFlow::give_to_clock(Step& step, std::string_view key, std::string_view row) {
     const ClockStay stay = TRY(stay_of(step.plan, row, values_));
-    if (stay.enters_ms >= stay.leaves_ms || stay.leaves_ms <= progress_.clock_ms) return false;
+    if (stay.enters_ms >= stay.leaves_ms || stay.leaves_ms <= progress_.clock_ms) {
+        TRY(end_group(step, key));
+        return false;
+    }
     const bool has_entered = stay.enters_ms <= progress_.clock_ms;
     if (has_entered && stay.leaves_ms == INT64_MAX && !step.plan.only_grows) return true;
     TRY(state_->put_name(step.prefix + (has_entered ? 'l' : 'e'),
@@ -96,6 +107,7 @@ Status RowFlow::follow_clock(Step& step) {
             if (time_of_name(item.first) > progress_.clock_ms) return false;
             TRY(state_->erase_name(place, item.first));
             const auto [key, row] = key_and_row(item.second);
+            if (list == 'l') TRY(end_group(step, key));
             if (list == 'l') TRY(emit(step, {std::string(key), std::string(row), {}}));
             if (list == 'e' && TRY(give_to_clock(step, key, row)))
                 TRY(emit(step, {std::string(key), {}, std::string(row)}));

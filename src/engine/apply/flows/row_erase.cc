@@ -1,5 +1,6 @@
 // DELETE in a row view: it finds and erases what the steps keep of a stream's events, and the groups of a rollup.
 #include "apply/flows/row_flow.h"
+#include "base/json_text.h"
 #include "stream/row_key.h"
 
 #include <algorithm>
@@ -10,6 +11,20 @@ namespace {
 
 bool reads_events(const sql::RowStep& step) {
     return step.source != nullptr && !step.source->is_table();
+}
+
+std::string group_as_json(std::size_t step, const std::vector<store::Value>& key) {
+    std::string json = concat("[", step);
+    for (const store::Value& part : key) {
+        json += ',';
+        if (part.type == store::ValueType::text)
+            append_json_string(json, part.text);
+        else if (part.type == store::ValueType::real)
+            append_json_real(json, part.real);
+        else
+            json += part.type == store::ValueType::integer ? std::to_string(part.integer) : "null";
+    }
+    return json + ']';
 }
 
 }  // namespace
@@ -91,13 +106,17 @@ Status RowFlow::for_each_kept_by(Step& step, const OnKept& on_kept) {
     });
 }
 
-Status RowFlow::list_keys(const stream::OnKey& on_key) {
+Status RowFlow::list_keys(const OnListed& on_key) {
     return for_each_kept([&](Step& step, const std::string& view_key, RowChange&& item) -> Status {
         std::vector<store::Value> row;
         TRY(read_row(item.before, row));
-        if (step.plan.kind == sql::RowStep::Kind::group) row.resize(step.plan.keys.size());
+        std::string group;
+        if (step.plan.kind == sql::RowStep::Kind::group) {
+            row.resize(step.plan.keys.size());
+            group = group_as_json(static_cast<std::size_t>(&step - steps_.data()), row);
+        }
         (void)follow_row(step, row);
-        return on_key(view_key, row);
+        return on_key(view_key, row, group);
     });
 }
 

@@ -101,7 +101,10 @@ class RowFlow final : public Follower {
     // For DELETE, as those of stream::Stateful. They are about what the first step with state keeps of a stream's
     // events, because all else follows from that and from the rows of sources. Where such an item gives one row of the
     // view, it has the `_k` of that row.
-    Status list_keys(const stream::OnKey& on_key);
+    // `group` is a JSON array for a group: the number of its step, then its key. Else it is empty.
+    using OnListed =
+        std::function<Status(std::string_view key, const std::vector<store::Value>& row, std::string_view group)>;
+    Status list_keys(const OnListed& on_key);
     Status erase(const stream::IsErased& is_erased);
     bool shows_events() const;  // each row is an event, and has its key
     using IsRemoved = std::function<bool(PartitionNo partition, std::int64_t offset)>;
@@ -181,6 +184,7 @@ class RowFlow final : public Follower {
 
     // ---- row_clock.cc
 
+    Status end_group(const Step& clock, std::string_view key);
     // These two return whether the row passes the step.
     Result<bool> take_from_clock(Step& step, const std::string& key, const std::string& row);
     Result<bool> give_to_clock(Step& step, std::string_view key, std::string_view row);
@@ -192,6 +196,7 @@ class RowFlow final : public Follower {
     // ---- row_rollup.cc
 
     using OnSourceRows = std::function<Status(std::span<RowChange> rows)>;
+    Result<std::string> windowed_key(std::string_view key);  // returns the source's `_k`, beginning with its window
     Status roll_up(Step& group, std::span<RowChange> changes);
     Status index_group(const RowChange& change);  // that comes or goes
     // Gives `on_rows` the source's rows as the group step would get them if they went. With an `end`, these are the

@@ -102,14 +102,16 @@ class ChangedGroup {
             Accumulator& to = accumulators_[a];
             const Value& value = row[aggregate.value];
             const Keeps keeps = what_it_keeps(aggregate);
-            const auto by = static_cast<std::uint64_t>(std::int64_t{times});
+            const std::int64_t repeats = aggregate.repeats ? whole_count(row[*aggregate.repeats]) : 1;
+            const std::int64_t summed = aggregate.summed ? row[*aggregate.summed].integer : 1;
             to.is_changed = true;
-            if (keeps == Keeps::count) to.words[0] += by;
-            if (keeps == Keeps::sum && aggregate.is_exact) add_to_decimal_sum(to, value, times);
-            if (keeps == Keeps::sum && !aggregate.is_exact) add_to_sum(to, value, times);
+            if (keeps == Keeps::count || keeps == Keeps::sum)
+                to.words[0] += static_cast<std::uint64_t>(times * repeats) * static_cast<std::uint64_t>(summed);
+            if (keeps == Keeps::sum && aggregate.is_exact) add_to_decimal_sum(to, value, times, repeats);
+            if (keeps == Keeps::sum && !aggregate.is_exact) add_to_sum(to, value, times, repeats);
             if (keeps == Keeps::spread)
                 stream::add_to_spread(static_cast<double>(wide(value)), to.words.data(), to.texts.data(), times);
-            if (keeps == Keeps::counted_values) TRY(count_value(a, value, times));
+            if (keeps == Keeps::counted_values) TRY(count_value(a, value, times * repeats));
             if (keeps == Keeps::ordered_values) TRY(order_value(a, row_key, row, times));
         }
         return {};
@@ -188,10 +190,17 @@ class ChangedGroup {
         return concat(prefix_, letter, bytes_of(le32(static_cast<std::uint32_t>(a))), key_);
     }
 
-    static void add_to_decimal_sum(Accumulator& to, const Value& value, int times) {
-        to.words[0] += static_cast<std::uint64_t>(std::int64_t{times});
+    // The product of the counts of several streams is a REAL if it exceeds 64 bits.
+    static std::int64_t whole_count(const Value& count) {
+        return count.type == ValueType::integer ? count.integer : INT64_MAX;
+    }
+
+    static void add_to_decimal_sum(Accumulator& to, const Value& value, int times, std::int64_t repeats) {
         record::DecimalSum sum(to.texts[0]);
-        sum.add(value.text, times);
+        if (repeats == 1)
+            sum.add(value.text, times);
+        else if (const std::optional<record::ExactNumber> number = record::ExactNumber::of_held(value.text))
+            sum.add(*number * record::ExactNumber(times * repeats));
         to.texts[0] = sum.encode();
     }
 
@@ -202,23 +211,22 @@ class ChangedGroup {
         append_row_value(row, count > 0 && held ? Value::of(std::string_view(*held)) : Value());
     }
 
-    static void add_to_sum(Accumulator& sum, const Value& value, int times) {
-        const auto by = static_cast<std::uint64_t>(std::int64_t{times});
-        sum.words[0] += by;
+    static void add_to_sum(Accumulator& sum, const Value& value, int times, std::int64_t repeats) {
         if (value.type != ValueType::real)
-            return store::detail::add_at(&sum.words[Accumulator::whole_at], 2, 0, store::int128{value.integer} * times);
-        sum.words[1] += by;
-        if (!store::add_near(&sum.words[Accumulator::near_at], value.real, times))
-            store::add_far(sum.texts[0], value.real, times);
+            return store::detail::add_at(&sum.words[Accumulator::whole_at], 2, 0,
+                                         store::int128{value.integer} * times * repeats);
+        sum.words[1] += static_cast<std::uint64_t>(std::int64_t{times});
+        const double real = value.real * static_cast<double>(repeats);
+        if (!store::add_near(&sum.words[Accumulator::near_at], real, times)) store::add_far(sum.texts[0], real, times);
     }
 
-    Status count_value(std::size_t a, const Value& value, int times) {
+    Status count_value(std::size_t a, const Value& value, std::int64_t times) {
         const std::string key = values_key(a);
         std::string name, counted;
         stream::append_key_value(name, whole_if_possible(value));
         const std::int64_t before = WireReader(TRY(state_.get_name(key, name)).value_or("")).i64();
         const bool is_distinct = step_.aggregates[a].kind == Aggregate::count_distinct;
-        const auto by = static_cast<std::uint64_t>(std::int64_t{times});
+        const auto by = static_cast<std::uint64_t>(times);
         if (!is_distinct || before == 0 || before + times == 0) accumulators_[a].words[0] += by;
         if (value.type == ValueType::real) accumulators_[a].words[1] += by;
         WireWriter(counted).i64(before + times);

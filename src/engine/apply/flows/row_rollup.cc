@@ -2,10 +2,12 @@
 //
 // Its steps are the source, `map` steps, one `group`, and `map` steps. A row that expires leaves the source step's copy
 // and stays in its group. Nothing can take it out of there, so the rollup ignores its window from then on.
+// If the source is a rollup itself, its buckets are the windows.
 //
 //   key                name                           value
 //   group step | 'b'   the bucket | the group's key   none; unless it is KEEP FOREVER
 #include "apply/flows/row_flow.h"
+#include "record/time.h"
 #include "record/time_math.h"
 #include "stream/row_key.h"
 
@@ -13,6 +15,23 @@
 #include <utility>
 
 namespace weir::apply {
+
+namespace {
+
+// Returns the start of a bucket, which is a TIMESTAMP or a DATE. Nothing: its window is beyond the calendar.
+std::optional<std::int64_t> start_of_bucket(const store::Value& bucket) {
+    if (bucket.type == store::ValueType::text) return record::parse_time(bucket.text);
+    return bucket.type == store::ValueType::integer ? std::optional(bucket.integer) : std::nullopt;
+}
+
+}  // namespace
+
+Result<std::string> RowFlow::windowed_key(std::string_view key) {
+    const std::optional<std::size_t> part = rollup()->source_part;
+    if (!part) return std::string(key);
+    TRY(view_key_values(*steps_[0].plan.source, key, values_, scratch_));
+    return stream::row_key_from(start_of_bucket(values_.at(*part)).value_or(INT64_MAX)).append(key);
+}
 
 Status RowFlow::roll_up(Step& group, std::span<RowChange> changes) {
     if (on_source_rows_) return on_source_rows_(changes);
@@ -27,9 +46,9 @@ Status RowFlow::index_group(const RowChange& change) {
     if (rollup()->keep_ms == record::retain_forever_ms) return {};
     values_.clear();
     TRY(read_row(change.after.empty() ? change.before : change.after, values_));
-    const store::Value& bucket = values_.at(rollup()->part);
-    if (bucket.type != store::ValueType::integer) return {};  // the window is beyond the calendar
-    const std::string place = group.prefix + 'b', name = stream::row_key_from(bucket.integer) + change.key;
+    const std::optional<std::int64_t> start_ms = start_of_bucket(values_.at(rollup()->part));
+    if (!start_ms) return {};
+    const std::string place = group.prefix + 'b', name = stream::row_key_from(*start_ms) + change.key;
     TRY(change.after.empty() ? state_->erase_name(place, name) : state_->put_name(place, name, ""));
     return {};
 }

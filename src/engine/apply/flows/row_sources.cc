@@ -48,7 +48,8 @@ Status RowFlow::add_events(ObjectId source, const stream::PartitionRows& events)
 }
 
 Status RowFlow::put(ObjectId source, std::string_view key, const std::vector<store::Value>* row) {
-    if (rollup() != nullptr && stream::row_window_start(key) < progress_.expired_before_ms) return {};
+    if (rollup() != nullptr && stream::row_window_start(TRY(windowed_key(key))) < progress_.expired_before_ms)
+        return {};
     return change(source, key, nullptr, row);
 }
 
@@ -102,7 +103,9 @@ void RowFlow::follow_columns(const record::StreamPtr& table) {
 }
 
 Status RowFlow::change_source(Step& step, std::string_view stored_key, std::string key, std::string row) {
-    const bool is_in_order = step.plan.source->view && step.plan.source->view->has_windows;
+    const bool is_in_order = step.plan.source->view && (step.plan.source->view->has_windows || rollup() != nullptr);
+    const std::string windowed = rollup() != nullptr ? TRY(windowed_key(stored_key)) : "";
+    if (rollup() != nullptr) stored_key = windowed;
     const std::string place = is_in_order ? step.prefix : concat(step.prefix, stored_key);
     const std::string_view name = is_in_order ? stored_key : std::string_view();
     const auto [old_key, old_row] = key_and_row(TRY(state_->get_name(place, name)).value_or(""));

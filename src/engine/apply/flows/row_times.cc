@@ -2,6 +2,7 @@
 //
 // Such a view may read no stream. It asks for ticks of the stream below its first source.
 #include "apply/flows/flows.h"
+#include "stream/row_key.h"
 
 #include <algorithm>
 
@@ -10,16 +11,34 @@ namespace {
 
 constexpr std::int64_t clock_tick_every_ms = 1000;
 
+// Returns the view with the windows that a rollup adds up, perhaps through other rollups.
+template <class Flow>
+const Flow& windows_below(const Flow& rollup) {
+    const Flow* source = rollup.followed[0];
+    while (source->rows && source->rows->rollup() != nullptr)
+        source = source->followed[0];
+    return *source;
+}
+
 }  // namespace
 
 Status Applier::Flows::end_row_entry(View& view, std::int64_t append_ms) {
-    const View* source = view.rows->rollup() != nullptr ? view.followed[0] : nullptr;
+    const View* source = view.rows->rollup() != nullptr ? &windows_below(view) : nullptr;
     const std::int64_t watermark_ms = source != nullptr && source->op ? source->op->least_watermark_ms() : INT64_MIN;
     TRY(after_telling(view, view.rows->end_entry(append_ms, watermark_ms)));
     if (!self_.writes_rows()) (void)view.rows->take_cost();  // view.db has it already
     if (!timed_.contains(view.id)) return {};
     const auto ticked = self_.streams_.find(source != nullptr ? source->stream : view.stream);
     if (ticked != self_.streams_.end()) self_.touch(*ticked->second);  // its next tick may be due at another time
+    return {};
+}
+
+Status Applier::Flows::tell_expiry(const View& source) {
+    if (!source.rows || source.rows->rollup() == nullptr) return {};
+    const std::string kept_from = stream::row_key_from(source.rows->progress().kept_from_ms);
+    for (View* reader : source.readers)
+        if (reader->rows && reader->rows->rollup() != nullptr && !reader->stopped())
+            TRY(after_telling(*reader, reader->rows->remove_before(source.id, kept_from)));
     return {};
 }
 
@@ -38,7 +57,7 @@ std::int64_t Applier::Flows::rows_tick_due_ms(const Stream& stream) const {
         if (view.stream == stream.def->id && rows.due_ms() != INT64_MAX)
             due_ms = std::min(due_ms, std::max(rows.due_ms(), rows.progress().clock_ms + clock_tick_every_ms));
         if (rows.removal_watermark_ms() == INT64_MAX) continue;
-        const View& source = *view.followed[0];
+        const View& source = windows_below(view);
         if (source.stream != stream.def->id || !source.op || source.stopped()) continue;
         due_ms = std::min(due_ms, watermark_due_ms(*source.op, source.plan.aggregation, source.arrivals(stream),
                                                    stream.def->schema.idle_after_ms, rows.removal_watermark_ms()));

@@ -37,6 +37,8 @@ constexpr std::size_t tables_max = 500;        // mentions; SQLite joins 64 in o
 constexpr std::size_t forward_reads_max = 16;  // in a chain, which is bound by recursion
 constexpr std::size_t outputs_max = 4096;      // SQLite allows 2000 columns of a result
 
+constexpr std::size_t expansions_max = 2000;  // of aliases, each of which may double the text
+
 constexpr TypeSet held_types = of::decimal | of::microseconds;
 
 std::string_view held_name(TypeSet type) {
@@ -347,8 +349,27 @@ class Binder {
         std::ranges::stable_sort(owner.holes, std::less<>(), [](const Hole& hole) { return hole.place.data(); });
     }
 
+    // SQLite would not read these names as the aliases that they are.
+    void note_aliases(const std::vector<const Expr*>& names, const Select& one) {
+        for (const Expr* name : names) {
+            if (reads_) result_names_.insert(name);
+            if (!reads_) aliased_[name] = &one.aliased(*name)->value->bare();
+        }
+    }
+
+    void expand(Node& alias, const Expr& value, Scope& scope) {
+        if (++expansions_ > expansions_max)
+            return typed_.fail(alias.token, "too many aliases read each other: compute some in a subquery",
+                               Reason::too_many_terms);
+        typed_.number_parameters();
+        TypedTree::replace(alias, *import(value, scope));
+        if (binding_of(alias) < Binding::operand) ++alias.parentheses;
+    }
+
     void finish(Node& node, Scope& scope) {
         const Expr& written = *node.written;
+        if (const auto alias = aliased_.find(&written); alias != aliased_.end())
+            return expand(node, *alias->second, scope);
         if (written.query != nullptr && find_ == nullptr) {
             typed_.fail(written.query->span.first, "a subquery is not allowed here: only columns of the event",
                         Errc::forbidden);
@@ -473,6 +494,9 @@ class Binder {
             if (common != nullptr && first == 0) define(*common, branches[0], true);
         }
         for (const syntax::Sort& sort : whole.order_by) {
+            if (const Select& one = *whole.selects[0];
+                branches.size() == 1 && one.aliased(sort.value->bare()) == nullptr)
+                note_aliases(hidden_aliases(tree_, scopes.front(), one, *sort.value, is_aggregate), one);
             if (is_view_) note_result_names(sort.value, *whole.selects[0]);
             sort_term(*sort.value, scopes.front(), branches, owner);
         }
@@ -722,6 +746,7 @@ class Binder {
         const std::vector<const Table*> tables = syntax::tables_of(one.from);
         for (const Table* table : tables)
             join(*table, source(*table, scope, owner), scope);
+        note_aliases(earlier_aliases(scope, one), one);
         Outputs outputs;
         // In `ms / 1000 AS ms`, the alias hides the member only where an aggregate's alias would, and in GROUP BY.
         std::vector<Scope::Alias> aliases, for_groups;
@@ -747,6 +772,7 @@ class Binder {
         scope.aliases = std::move(aliases);
         scope.sees_aggregates = true;
         if (is_view_) note_result_names(one.having, one);
+        if (one.having != nullptr) note_aliases(hidden_aliases(tree_, scope, one, *one.having, is_aggregate), one);
         condition(one.having, scope, owner);
         if (reads_) read_other_clauses(one, scope, owner);
         for (const syntax::Window* named : one.windows)
@@ -935,7 +961,8 @@ class Binder {
                                 concat("column ", column.name, " is a ", held_name(left->type | column.type),
                                        " on only one side: write ON a.", column.name, " = b.", column.name),
                                 Errc::unsupported);
-                if (left->type.has(of::uuid) != column.type.has(of::uuid) || column.type.is(of::json))
+                if (left->type.has(of::uuid) != column.type.has(of::uuid) || column.type.is(of::json) ||
+                    (left->type.is_json() != column.type.is_json() && (left->type.is_text() || column.type.is_text())))
                     typed_.warn(concat("USING and NATURAL compare column ", column.name,
                                        " by its text; to compare its values, write ON a.", column.name, " = b.",
                                        column.name));
@@ -1015,6 +1042,8 @@ class Binder {
     bool is_view_ = false;
     std::map<const Node*, std::size_t> read_of_;  // the nodes that are a column or a member of one: which of reads_
     std::set<const Expr*> result_names_;
+    std::map<const Expr*, const Expr*> aliased_;  // names that are printed as the items they stand for
+    std::size_t expansions_ = 0;
 };
 
 }  // namespace

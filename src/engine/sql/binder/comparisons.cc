@@ -49,6 +49,12 @@ bool has_affinity(const Node& node) {
     return node.kind == Kind::column && !node.type.has(of::computed);
 }
 
+// SQLite converts nothing between two columns if one of them has no declared type, as a view's may.
+bool is_untyped_column(const Node& node) {
+    return (node.kind == Kind::column || node.kind == Kind::subquery) &&
+           (node.type.is_json() || (node.type.is_number() && node.type.has(of::computed)));
+}
+
 class Comparisons {
   public:
     explicit Comparisons(TypedTree& typed) : typed_(typed) {}
@@ -65,6 +71,7 @@ class Comparisons {
     enum class Asks : std::uint8_t { order, equality, set };  // set: the last operand is a query behind IN
 
     bool says_all() const { return typed_.semantics() >= 3; }
+    bool converts_all() const { return typed_.semantics() >= 7; }  // also between two columns, and in a list
     void convert(Node& node, std::string_view form, Nodes more = {}) {
         typed_.convert(node, form, node.type, std::move(more));
     }
@@ -133,8 +140,8 @@ class Comparisons {
             typed_.warn("a < b < c compares the answer of a < b, which is 1 or 0, with c; write a < b AND b < c");
         if (node.kind == Kind::in_query) return in_query(node, *operands[0]);
         if (node.kind == Kind::between || binding_of(node) == Binding::order) return compared(operands, Asks::order);
-        if (node.kind == Kind::in_list || is_comparison(node) || node.is(Op::is))
-            return compared(operands, Asks::equality);
+        if (node.kind == Kind::in_list) return compared(operands, Asks::equality, true);
+        if (is_comparison(node) || node.is(Op::is)) return compared(operands, Asks::equality);
         show(typed_.is_early() ? Nodes{operands[0]} : operands);  // LIKE and its relatives
         const Node& pattern = leftmost(*operands[1]);
         if (says_all() && says_truth(&pattern) && operands[0]->type.is_json())
@@ -163,12 +170,14 @@ class Comparisons {
             }
             const bool is_text = type.is_text() || type.is(of::literal);
             if (type.is_json() && column.is_number()) convert(value, "weir_json_number($1)");
-            if (type.is_json() && column.is_text() && column.has(of::computed)) convert(value, "CAST($1 AS TEXT)");
+            if (type.is_json() && column.is_text() && (column.has(of::computed) || converts_all()))
+                convert(value, "CAST($1 AS TEXT)");
             if (type.is_json() && column.is_json() && node.written == nullptr) {  // = ANY of a JSON array
                 convert(value, "weir_json_order($1)");
                 forms[c] = "weir_json_order($1)";
             }
-            if (has_affinity(value)) continue;
+            const bool is_untyped = column.is_json() || column.has(of::computed);
+            if (has_affinity(value) && !(is_text && is_untyped && converts_all())) continue;
             if (is_text && column.is_number()) convert(value, "weir_json_order($1)");
             if (is_text && column.is_json()) forms[c] = "CAST($1 AS TEXT)";
             if (type.is_number() && (column.is_json() || column.is_text())) forms[c] = "weir_json_order($1)";
@@ -192,7 +201,7 @@ class Comparisons {
         return row;
     }
 
-    void compared(const Nodes& operands, Asks asks) {
+    void compared(const Nodes& operands, Asks asks, bool is_list = false) {
         std::vector<Row> rows;
         std::vector<TypeSet> all;  // by column
         std::vector<bool> has_timestamp;
@@ -216,7 +225,7 @@ class Comparisons {
             if (!all[c].is_time()) {
                 compare_uuids(typed_, parts);
                 if (asks == Asks::equality && compare_documents(typed_, parts)) continue;
-                if (typed_.semantics() >= 2 && asks != Asks::set) values(parts, asks);
+                if (typed_.semantics() >= 2 && asks != Asks::set) values(parts, asks, is_list);
                 continue;
             }
             for (Node* part : parts) {
@@ -324,8 +333,22 @@ class Comparisons {
         return sides;
     }
 
-    void values(const Nodes& parts, Asks asks) {
-        const Sides sides = sides_of(parts, asks);
+    // Converts where a TEXT column does not do that by itself. A cast of the other side lets it use its index.
+    void meet_stored_text(Sides& sides, bool is_list) {
+        const auto is_untyped = [](const Node* part) { return is_untyped_column(*part); };
+        for (Node* part : sides.all) {
+            if (!part->type.is_text() || !has_affinity(*part)) continue;
+            const bool is_listed = is_list && part != sides.all[0];
+            if (!is_listed && (is_list || std::ranges::none_of(sides.all, is_untyped))) continue;
+            if (sides.has_number) sides.texts.push_back(part);
+            for (Node* value : sides.has_number || sides.has_truth ? Nodes() : sides.json)
+                convert(*value, "CAST($1 AS TEXT)");
+        }
+    }
+
+    void values(const Nodes& parts, Asks asks, bool is_list) {
+        Sides sides = sides_of(parts, asks);
+        if (asks == Asks::equality && converts_all()) meet_stored_text(sides, is_list);
         // Ids beyond 64 bits are equal if their digits are.
         if (asks == Asks::equality && !sides.json.empty() && std::ranges::any_of(parts, is_beyond_64_bits)) {
             for (Node* part : parts) {

@@ -37,13 +37,20 @@ class GroupedColumns {
 
     // Returns the first column in `expr` that can differ within a group, or null.
     const Expr* first_loose(const Expr& expr, bool sees_aliases) const {
-        if (is_aggregate_(expr) || (sees_aliases && is_alias(expr))) return nullptr;
+        if (is_aggregate_(expr) || (sees_aliases && select_.aliased(expr) != nullptr)) return nullptr;
         const std::string path = path_of(expr);
         if (path.empty() ? fixed_.contains(text_of(expr)) : is_fixed(path)) return nullptr;
         if (!path.empty()) return &expr;
         for (const Expr* part : parts_of(expr))
             if (const Expr* loose = first_loose(*part, sees_aliases)) return loose;
         return nullptr;
+    }
+
+    void find_hidden_aliases(const Expr& expr, std::vector<const Expr*>& found) const {
+        if (first_loose(expr, false) == nullptr) return;
+        if (select_.aliased(expr) != nullptr && !is_alias(expr)) found.push_back(&expr);
+        for (const Expr* part : parts_of(expr))
+            find_hidden_aliases(*part, found);
     }
 
     // Returns the first such column among those of a star, or null.
@@ -141,7 +148,39 @@ void warn_of_loose_column(TypedTree& typed, std::string_view name) {
                       "add it to GROUP BY, or write any_value(", name, ")"));
 }
 
+std::set<std::string> aggregates_in(const syntax::Tree& tree, const std::vector<const syntax::Expr*>& results,
+                                    IsAggregate is_aggregate) {
+    std::set<std::string> aggregates;
+    for (const syntax::Expr* result : results) {
+        walk(*result, [&](const syntax::Expr& part) {
+            if (is_aggregate(part)) aggregates.insert(lower_ascii(tree.text(part.span)));
+            return !is_aggregate(part);
+        });
+    }
+    return aggregates;
+}
+
+bool is_one_extreme(const std::set<std::string>& aggregates) {
+    return aggregates.size() == 1 &&
+           (aggregates.begin()->starts_with("min(") || aggregates.begin()->starts_with("max("));
+}
+
 }  // namespace
+
+std::vector<const syntax::Expr*> hidden_aliases(const syntax::Tree& tree, const Scope& scope,
+                                                const syntax::Select& select, const syntax::Expr& clause,
+                                                IsAggregate is_aggregate) {
+    std::vector<const syntax::Expr*> results{&clause}, found;
+    if (!contains(clause, [&select](const syntax::Expr& part) { return select.aliased(part) != nullptr; }))
+        return found;
+    for (const syntax::Item& item : select.items)
+        if (item.value != nullptr) results.push_back(item.value);
+    if (select.having != nullptr) results.push_back(select.having);
+    const std::set<std::string> aggregates = aggregates_in(tree, results, is_aggregate);
+    if ((!aggregates.empty() || !select.group_by.empty()) && !is_one_extreme(aggregates))
+        GroupedColumns(tree, scope, select, is_aggregate).find_hidden_aliases(clause, found);
+    return found;
+}
 
 void warn_of_ungrouped(TypedTree& typed, const Scope& scope, const syntax::Select& select,
                        std::span<const syntax::Sort> order_by, bool shows_stars, IsAggregate is_aggregate) {
@@ -152,29 +191,13 @@ void warn_of_ungrouped(TypedTree& typed, const Scope& scope, const syntax::Selec
     if (select.having != nullptr) results.push_back(select.having);
     for (const syntax::Sort& sort : order_by)
         if (select.aliased(sort.value->bare()) == nullptr) results.push_back(sort.value);
-    std::set<std::string> aggregates;
-    for (const syntax::Expr* result : results) {
-        walk(*result, [&](const syntax::Expr& part) {
-            if (is_aggregate(part)) aggregates.insert(lower_ascii(typed.tree().text(part.span)));
-            return !is_aggregate(part);
-        });
-    }
+    const std::set<std::string> aggregates = aggregates_in(typed.tree(), results, is_aggregate);
     if (aggregates.empty() && select.group_by.empty()) return;
-    const bool picks_a_row =
-        aggregates.size() == 1 && (aggregates.begin()->starts_with("min(") || aggregates.begin()->starts_with("max("));
+    const bool picks_a_row = is_one_extreme(aggregates);
     const GroupedColumns grouped(typed.tree(), scope, select, is_aggregate);
-    for (std::size_t r = 0; r < results.size() && !picks_a_row; ++r) {
-        const syntax::Expr* loose = grouped.first_loose(*results[r], r >= items);
-        if (loose == nullptr) continue;
-        const std::string_view name = typed.tree().text(loose->span);
-        const syntax::Item* item = r >= items ? select.aliased(*loose) : nullptr;
-        if (item == nullptr) return warn_of_loose_column(typed, name);
-        return typed.warn(concat("in ", results[r] == select.having ? "HAVING" : "an expression of ORDER BY", ", ",
-                                 name,
-                                 " is the table's column, whose value comes from one row of each group; for the result "
-                                 "of that name, write ",
-                                 typed.tree().text(item->span)));
-    }
+    for (std::size_t r = 0; r < results.size() && !picks_a_row; ++r)
+        if (const syntax::Expr* loose = grouped.first_loose(*results[r], r >= items))
+            return warn_of_loose_column(typed, typed.tree().text(loose->span));
     const auto is_number = [](const syntax::Expr* term) { return term->kind == Kind::number; };
     if (picks_a_row || !shows_stars || std::ranges::any_of(select.group_by, is_number)) return;
     for (const syntax::Item& item : select.items)

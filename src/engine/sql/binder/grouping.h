@@ -5,6 +5,7 @@
 #include "sql/binder/scope.h"
 
 #include <span>
+#include <vector>
 
 namespace weir::sql::binder {
 
@@ -14,5 +15,11 @@ using IsAggregate = bool (*)(const syntax::Expr& call);
 // of a table fixes them, and those beside a single min() or max(), which come from the row that it chooses.
 void warn_of_ungrouped(TypedTree& typed, const Scope& scope, const syntax::Select& select,
                        std::span<const syntax::Sort> order_by, bool shows_stars, IsAggregate is_aggregate);
+
+// Returns the names in HAVING, or in an expression of ORDER BY, that are both an alias and such a column. They mean the
+// alias, as in a view.
+std::vector<const syntax::Expr*> hidden_aliases(const syntax::Tree& tree, const Scope& scope,
+                                                const syntax::Select& select, const syntax::Expr& clause,
+                                                IsAggregate is_aggregate);
 
 }  // namespace weir::sql::binder

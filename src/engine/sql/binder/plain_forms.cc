@@ -77,7 +77,12 @@ class PlainCall {
     void substring() {
         const std::optional<std::string> second = args_.size() == 2 ? plain_literal(*args_[1]) : std::nullopt;
         const bool has_from = written_.call_form == CallForm::from;
-        if (second && (has_from || second->find_first_not_of("-0123456789") != std::string::npos))
+        const bool has_length_first =
+            has_from && typed_.semantics() >= 7 && typed_.tree().tokens[written_.args[0]->span.last].is_word("FOR");
+        if (has_length_first) typed_.number_parameters();
+        if (has_length_first)
+            become(args_.size() == 2 ? "substr($1, 1, $2)" : "substr($1, $3, $2)");
+        else if (second && (has_from || second->find_first_not_of("-0123456789") != std::string::npos))
             become("weir_regexp_substring($1, $2)");
         else if (has_from)
             become(args_.size() == 3 ? "substr($1, $2, $3)" : "substr($1, $2)");

@@ -188,6 +188,29 @@ std::string Scope::event_order() const {
     return {};
 }
 
+std::vector<const syntax::Expr*> earlier_aliases(const Scope& scope, const syntax::Select& select) {
+    const auto is_taken = [&scope](const std::string& name) {
+        const auto may_have_it = [&name](const Source& source) {
+            return !source.is_known || source.find(name) != nullptr || event_of(source) != nullptr ||
+                   same_word(source.series_name, name);
+        };
+        for (const Scope* at = &scope; at != nullptr; at = at->parent)
+            if (std::ranges::any_of(at->sources, may_have_it) || find_named(at->aliases, name, &Scope::Alias::name))
+                return true;
+        return false;
+    };
+    std::vector<const syntax::Expr*> found;
+    for (const syntax::Item& item : select.items) {
+        if (item.value == nullptr) continue;
+        walk(*item.value, [&](const syntax::Expr& part) {
+            const syntax::Item* named = select.aliased(part);
+            if (named != nullptr && named < &item && !is_taken(part.path[0].text)) found.push_back(&part);
+            return true;
+        });
+    }
+    return found;
+}
+
 std::optional<Member> member_below_payload(const Scope& scope, const syntax::Expr& expr) {
     const bool has_arrow = (expr.is(Op::member) || expr.is(Op::member_value)) && expr.args[1]->kind == Kind::string;
     const Path written = has_arrow ? expr.args[0]->path : expr.path;

@@ -55,6 +55,9 @@ struct Scope {
     std::string event_order() const;
 };
 
+// Returns the names among the items that can only mean the alias of an earlier item.
+std::vector<const syntax::Expr*> earlier_aliases(const Scope& scope, const syntax::Select& select);
+
 // What a name turned out to mean.
 struct Resolved {
     const Source* source = nullptr;  // with `column`; null: an alias, or nothing that is known

@@ -73,7 +73,8 @@ class Cursor {
     // Nodes of storage format 3 have a simpler parser. A flow that they could not read gets SEMANTICS 4, which waits
     // for format 4. Errors: invalid_argument (it says an earlier one).
     void require_fourth_format() { needed_semantics_ = std::max(needed_semantics_, 4); }
-    void require_fifth_format() { needed_semantics_ = 5; }  // the same, one format later
+    void require_fifth_format() { needed_semantics_ = std::max(needed_semantics_, 5); }  // the same for later formats
+    void require_sixth_format() { needed_semantics_ = 7; }
     Status settle_semantics(int& semantics, bool& is_implied) const;
     Result<int> semantics(int oldest);  // the number behind SEMANTICS, in anything but a row view
 

@@ -53,6 +53,18 @@ Status parse_each(Cursor& cursor, Join& join) {
     return cursor.expect_op(")", "the argument of json_each");
 }
 
+// Flink's FOR SYSTEM_TIME AS OF PROCTIME(). False: it does not stand here.
+Result<bool> parse_arrival(Cursor& cursor) {
+    if (!cursor.accept({"FOR", "SYSTEM_TIME", "AS", "OF"})) return false;
+    if (!cursor.accept({"PROCTIME"}))
+        return cursor.unsupported(
+            "write AS OF PROCTIME() for the table as it is when the event arrives, or ASOF JOIN for the row that was "
+            "valid at the event's time");
+    TRY(cursor.expect_op("(", "PROCTIME"));
+    TRY(cursor.expect_op(")", "PROCTIME("));
+    return true;
+}
+
 // False: no join stands here.
 Result<bool> parse_join(Cursor& cursor, Join& join) {
     const Token& where = cursor.peek();
@@ -87,6 +99,7 @@ Result<bool> parse_join(Cursor& cursor, Join& join) {
     } else {
         join.name = TRY(parse_source_name(cursor, "a table after JOIN"));
     }
+    join.says_arrival = join.kind != Join::Kind::each && TRY(parse_arrival(cursor));
     join.alias = TRY(parse_alias(cursor));
     if (join.alias.empty()) join.alias = join.name;
     if (join.kind == Join::Kind::each) return true;

@@ -94,10 +94,15 @@ class HavingResolver {
         const std::string value = token_value(token);
         int key = key_of({i, i + 1});
         int aggregate = -1;
-        if (key < 0 && is_having_) {
+        if (key < 0) {
             int aggregates = 0;
             for (const ViewItem& item : view_.items) {
-                if (same_word(item.name, value)) {
+                if (!is_having_ &&
+                    item.position >= static_cast<std::int64_t>(cursor_.token(whole_.span.first).position))
+                    break;
+                const bool is_bound = same_word(value, "window_start") || same_word(value, "window_end");
+                if (same_word(item.name, value) && (is_having_ || !is_bound)) {
+                    if (!is_having_) names_.aliases.emplace_back(i, &item - view_.items.data());
                     if (!item.computed.empty()) return add_computed(item, i);
                     key = item.is_aggregate ? -1 : item.key;
                     aggregate = item.is_aggregate ? aggregates : -1;

@@ -1,6 +1,7 @@
 // CREATE MATERIALIZED VIEW in its two forms: one that groups a stream, and a row view (sql/row_plan.h).
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/reason.h"
 #include "sql/alter_view.h"
 #include "sql/detail/parsers.h"
 #include "sql/detail/view_aggregates.h"
@@ -23,7 +24,8 @@ bool begins_view_clause(const Cursor& cursor, std::size_t at) {
     if (word.is_word("EMIT")) return next.is_word("CHANGES") || next.is_word("FINAL");
     if (word.is_word("FROM")) return (next.is_word("NOW") && !cursor.token(at + 2).is("(")) || next.is_word("RETAINED");
     if (word.is_word("KEEP") && next.is_word("FOREVER")) return true;
-    if (word.is_word("ALLOW") && next.is_word("PARTIAL")) return !cursor.token(at - 1).is_one_of({"FROM", "JOIN"});
+    if ((word.is_word("ALLOW") && next.is_word("PARTIAL")) || (word.is_word("FOLLOW") && next.is_word("TABLES")))
+        return !cursor.token(at - 1).is_one_of({"FROM", "JOIN"});
     return is_value && word.is_one_of({"LATENESS", "KEEP", "SEMANTICS"});
 }
 
@@ -95,8 +97,8 @@ struct QueryTraits {
         }
         for (const syntax::Expr& expr : tree.exprs) {
             has_top = has_top || expr.over != nullptr;
-            const bool is_clock = expr.is_call("now") || expr.is_call("ago") ||
-                                  (expr.kind == syntax::Kind::clock && expr.text == "current_timestamp");
+            const bool is_clock = expr.is_call("now") || expr.is_call("ago") || expr.is_call("today") ||
+                                  (expr.kind == syntax::Kind::clock && expr.text != "current_time");
             reads_clock = reads_clock || (is_clock && expr.token > bounds.first_where && expr.token < bounds.end);
         }
     }
@@ -162,12 +164,15 @@ Error refuse_view_clause(const Cursor& cursor, const Token& word) {
 
 // What follows the query of a row view. False: it names a SEMANTICS that has no row views.
 Result<bool> parse_row_view_clauses(Cursor& cursor, TokenSpan query, CreateView& view) {
-    const bool may_roll_up = has_any_word(cursor, query, {"window_start", "bucket", "time_bucket", "date_trunc"});
+    const bool may_roll_up =
+        has_any_word(cursor, query, {"window_start", "bucket", "time_bucket", "date_trunc", "date"});
+    const bool follows_tables = cursor.accept({"FOLLOW", "TABLES"});  // as every row view does
     if (may_roll_up && !cursor.sees({"KEEP", "HISTORY"}) && cursor.accept({"KEEP"})) {
         view.keep_ms = cursor.accept({"FOREVER"}) ? record::retain_forever_ms : TRY(cursor.duration("KEEP"));
         if (view.keep_ms == 0) return cursor.error(cursor.previous(), "KEEP needs a duration above zero");
     }
     cursor.accept({"EMIT", "CHANGES"});
+    if (!follows_tables) cursor.accept({"FOLLOW", "TABLES"});
     view.from_retained = cursor.accept({"FROM", "RETAINED"});
     view.keeps_history = !view.from_retained && cursor.accept({"KEEP", "HISTORY"});
     view.allows_partial = cursor.accept({"ALLOW", "PARTIAL"});
@@ -199,11 +204,14 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     TokenSpan span{first, bounds.end};
     // Stored flows that join the view were planned by this rule, so IS DISTINCT FROM must go on counting.
     named.says_grouping = has_any_word(cursor, span, {"GROUP", "DISTINCT", "PARTITION"});
+    for (std::size_t at = span.first; at < span.last; ++at)
+        if (cursor.token(at).is_word("UNION") && !cursor.token(at + 1).is_word("ALL")) named.says_grouping = true;
     QueryTraits traits;
     if (const syntax::Tree* expressions = cursor.parsed_expressions()) traits.add(*expressions, bounds);
     if (grouping && traits.is_nested)
         grouping = cursor.unsupported(cursor.token(first), "a view with a subquery needs SEMANTICS 4 or later");
-    if (grouping && traits.reads_clock && (grouping.value().semantics == 0 || grouping.value().is_semantics_implied))
+    if (grouping && traits.reads_clock &&
+        (grouping.value().semantics == 0 || grouping.value().semantics >= 7 || grouping.value().is_semantics_implied))
         grouping = cursor.unsupported(
             cursor.token(bounds.end),
             "a view that reads the clock cannot have LATENESS, KEEP, EMIT or FROM NOW: leave that out");
@@ -227,9 +235,22 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     const bool may_be_over_table = query &&
                                    (after.kind == TokenKind::end || after.is(";") || after.is_word("SEMANTICS")) &&
                                    has_window_with_time(tree, *query.value(), grouping.error());
-    if (traits.is_plain() && traits.has_window && !traits.reads_clock && !may_be_over_table) return grouping;
+    const bool follows_tables = has_any_word(cursor, {bounds.end, cursor.tokens().size()}, {"FOLLOW"});
+    if (!query && has_any_word(cursor, span, {"PROCTIME"}) && (is_ungrouped || follows_tables || !traits.is_plain()))
+        return cursor.unsupported(
+            cursor.token(first),
+            concat("FOR SYSTEM_TIME AS OF PROCTIME() belongs to a view that only groups one stream, or to a derived "
+                   "stream: ",
+                   is_ungrouped && !follows_tables && traits.is_plain()
+                       ? concat("write CREATE STREAM ", quoted_if_needed(named.name), " AS ", cursor.text(span))
+                       : "create that first, and read it in this view"));
+    if (traits.is_plain() && traits.has_window && !follows_tables && !traits.reads_clock && !may_be_over_table)
+        return grouping;
     if (bounds.inner_clause != 0) return refuse_view_clause(cursor, cursor.token(bounds.inner_clause));
-    if (!query) return traits.is_plain() && !is_ungrouped ? grouping.error() : query.error();
+    if (!query)
+        return traits.is_plain() && !is_ungrouped && query.error().reason != Reason::unsupported_syntax
+                   ? grouping.error()
+                   : query.error();
     list_sources(tree, *query.value(), {}, named);
     if (named.stream.empty()) return grouping;
     named.is_row_view = true;
@@ -238,7 +259,8 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     cursor.back_to(bounds.end);
     if (!TRY(parse_row_view_clauses(cursor, span, named))) return grouping;
     if (cursor.at_end()) return named;
-    if (traits.is_plain() && grouping.error().position >= static_cast<std::int64_t>(cursor.token(bounds.end).position))
+    if (traits.is_plain() && !follows_tables &&
+        grouping.error().position >= static_cast<std::int64_t>(cursor.token(bounds.end).position))
         return grouping;
     return refuse_view_clause(cursor, cursor.peek());
 }
@@ -305,6 +327,11 @@ class ViewParser {
         };
         if (std::ranges::any_of(view_.items, is_ordered) || std::ranges::any_of(view_.inner_aggregates, is_ordered))
             cursor_.require_fifth_format();
+        const auto has_order_as_argument = [](const syntax::Expr& call) {
+            return (call.is_call("first") || call.is_call("last")) && call.args.size() == 2;
+        };
+        if (std::ranges::any_of(cursor_.parsed_expressions()->exprs, has_order_as_argument))
+            cursor_.require_sixth_format();
         TRY(cursor_.settle_semantics(view_.semantics, view_.is_semantics_implied));
         if (const std::string_view feature = third_feature(view_);
             semantics_ != nullptr && view_.semantics < 3 && !feature.empty())
@@ -549,6 +576,16 @@ class ViewParser {
 
     Status check_sessions() const {
         if (view_.window.kind != WindowKind::session) return {};
+        const std::vector<std::string>& partition = view_.window.partition_by;
+        const auto is_term = [this](const std::string& name) {
+            return std::ranges::count(key_texts_, Cursor::key_of_name(name)) > 0;
+        };
+        if (!partition.empty() &&
+            (!std::ranges::all_of(partition, is_term) ||
+             std::ranges::count(view_.keys, ViewKey::Kind::expression, &ViewKey::kind) != std::ssize(partition)))
+            return error_at(view_.stream_position,
+                            "each group has its own sessions, so PARTITION BY must name the same columns as GROUP BY, "
+                            "apart from the window");
         if (view_.emit_every_ms > 0)
             return cursor_.error(*emit_, "sessions cannot have EVERY: use EMIT CHANGES or EMIT FINAL");
         if (view_.emit != EmitMode::final_only || view_.lateness_ms) return {};
@@ -622,9 +659,28 @@ class ViewParser {
             if (view_.items[i].computed_sql.empty()) continue;
             names.revision = view_.items[i].revision;
             view_.items[i].computed = TRY(resolve_row(cursor_, *items_[i].value, RowClause::column, names, view_));
+            TRY(write_aliases_out(i, std::exchange(names.aliases, {})));
         }
         names.revision = 0;
         if (having_ != nullptr) view_.having = TRY(resolve_row(cursor_, *having_, RowClause::having, names, view_));
+        return {};
+    }
+
+    // The definition has the expressions in the place of earlier items' aliases, so ALTER can rename or drop those.
+    Status write_aliases_out(std::size_t item, const std::vector<std::pair<std::size_t, std::size_t>>& aliases) {
+        std::string text;
+        std::size_t from = items_[item].span.first;
+        for (const auto& [token, earlier] : aliases) {
+            const std::string& computed = view_.items[earlier].computed_sql;
+            append_all(text, cursor_.text({from, token}), from == token ? "(" : " (",
+                       computed.empty() ? cursor_.text(items_[earlier].span) : computed, ") ");
+            from = token + 1;
+            if (text.size() > limits::sql_bytes_max)
+                return cursor_.error(token, "with its columns written out, this expression is too long");
+        }
+        if (aliases.empty()) return {};
+        text += cursor_.text({from, items_[item].span.last});
+        view_.items[item].computed_sql = text.substr(0, text.find_last_not_of(' ') + 1);
         return {};
     }
 

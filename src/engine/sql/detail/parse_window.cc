@@ -25,12 +25,15 @@ struct WindowLength {
     bool in_months = false;
 };
 
-// INTERVAL '10' SECOND, INTERVAL '10 seconds', INTERVAL 10 SECOND and 10 SECONDS. Nothing: none of these stands here.
+// INTERVAL '10' SECOND, INTERVAL '10 seconds', INTERVAL 10 SECOND, 10 SECONDS and '10 seconds'. Nothing: none of these
+// stands here.
 Result<std::optional<WindowLength>> spelled_length(Cursor& cursor) {
     const std::size_t at = cursor.sees({"INTERVAL"}) ? 1 : 0;
     const Token &count = cursor.peek(at), &unit = cursor.peek(at + 1);
     const bool has_unit = unit.kind == TokenKind::word && record::interval_of_unit(unit.text);
-    if (at == 0 && (count.kind != TokenKind::number || !has_unit)) return std::optional<WindowLength>();
+    const bool is_quoted = count.kind == TokenKind::string && !has_unit &&
+                           !record::parse_duration_ms(token_value(count)) && record::parse_interval(token_value(count));
+    if (at == 0 && !is_quoted && (count.kind != TokenKind::number || !has_unit)) return std::optional<WindowLength>();
     const auto length = record::parse_interval(token_value(count) + (has_unit ? concat(" ", unit.text) : ""));
     if (!length || length->months < 0 || length->ms < 0 || (length->months > 0 && length->ms > 0) ||
         length->ms > duration_ms_max)
@@ -117,6 +120,15 @@ Status parse_second_length(Cursor& cursor, CreateView& view, const WindowLength&
     return set_slide(cursor, token, window, is_size ? first : second, order);
 }
 
+// `k` or `(a, b)` behind PARTITION BY.
+Status parse_partition(Cursor& cursor, ViewWindow& window) {
+    const bool is_list = cursor.accept_op("(");
+    do {
+        window.partition_by.push_back(TRY(cursor.name("a column after PARTITION BY")));
+    } while (is_list && cursor.accept_op(","));
+    return is_list ? cursor.expect_op(")", "the columns of PARTITION BY") : Status();
+}
+
 // The cursor stands at TUMBLE, HOP or SESSION.
 Status parse_window_call(Cursor& cursor, CreateView& view) {
     ViewWindow& window = view.window;
@@ -126,6 +138,7 @@ Status parse_window_call(Cursor& cursor, CreateView& view) {
     TRY(cursor.expect_op("(", name));
     if (cursor.peek(1).is_name()) cursor.accept({"TABLE"});
     TRY(parse_stream_name(cursor, view, name + "("));
+    if (is_session && cursor.accept({"PARTITION", "BY"})) TRY(parse_partition(cursor, window));
     TRY(cursor.expect_op(",", "the stream in " + name));
     TRY(parse_time_column(cursor, window));
     const Token& token = cursor.peek();

@@ -94,6 +94,8 @@ struct HavingNames {
     // Adds a bound of the window to the view's keys; its index. Null: the view has no window.
     std::function<int(TokenSpan span)> add_bound;
     std::uint32_t revision = 0;  // of the column that is being resolved; 0 for HAVING
+    // Where a computed column has read the alias of an earlier item: the token, and that item.
+    std::vector<std::pair<std::size_t, std::size_t>> aliases = {};
 };
 
 enum class RowClause : std::uint8_t { column, having };

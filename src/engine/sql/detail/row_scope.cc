@@ -98,6 +98,11 @@ Result<Placed> RowScope::write(const syntax::Expr& expr, bool sees_aliases) {
 }
 
 Status RowScope::visit(const syntax::Expr& expr, bool sees_aliases, std::vector<Edit>& edits) {
+    for (const RowScope* scope : {this, may_read_outer ? outer : nullptr}) {
+        if (scope == nullptr || scope->ungrouped || !scope->grouped.replaced.contains(&expr)) continue;
+        edits.push_back(instead_of(expr.span, scope->grouped.replaced.at(&expr)));
+        return {};
+    }
     const Token& token = cursor_.token(expr.token);
     const auto held = [this](const syntax::Expr& one) {
         return std::ranges::find(computed, key_of(one), &std::pair<std::string, std::string>::first);
@@ -155,6 +160,26 @@ Result<bool> RowScope::visit_outer_name(const syntax::Expr& name, std::vector<Ed
     return false;
 }
 
+// Among the items, a member of the event goes before an alias, as in a query.
+const syntax::Item* RowScope::visible_item(const syntax::Expr& name, bool sees_aliases, bool may_be_member) const {
+    const syntax::Item* item = select_.aliased(name);
+    const bool is_in_item = name.span.first >= select_.items.front().span.first && name.span.first < select_.items_end;
+    if (item == nullptr || !has_item_aliases || !is_in_item) return sees_aliases ? item : nullptr;
+    const bool is_visible = item->span.last <= name.span.first || (sees_aliases && item->span.first > name.span.first);
+    return is_visible && (ungrouped || !may_be_member) ? item : nullptr;
+}
+
+Status RowScope::check_is_kept(const RowColumn& column, const syntax::Expr& name) const {
+    if (!column.is_lost) return {};
+    const std::string written = cursor_.text(name.span);
+    return cursor_.unsupported(
+        cursor_.token(name.span.first),
+        name.path.size() == 1 && !column.table.empty()
+            ? concat("here a subquery must name the stream that it reads: write ", column.table, ".", written)
+            : concat("this view groups a stream's events before it joins them, so it cannot read ", written,
+                     " here: join the events in CREATE STREAM ... AS SELECT, and group that stream"));
+}
+
 Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::vector<Edit>& edits) {
     const Token& token = cursor_.token(name.span.first);
     const auto [column, parts] = TRY(find(name));
@@ -163,11 +188,14 @@ Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::ve
         return with_reason(Reason::no_such_column, cursor_.error(token, "no such column: " + cursor_.text(name.span)),
                            cursor_.text(name.span));
     if (column != nullptr && !ungrouped) {
+        TRY(check_is_kept(*column, name));
         use(*column);
         edits.push_back(instead_of(name.span, member_of(*column, name, parts)));
         return {};
     }
-    if (const syntax::Item* item = sees_aliases ? select_.aliased(name) : nullptr) {
+    const std::vector<RowColumn>& columns = ungrouped ? ungrouped->columns : rows.columns;
+    const auto is_payload = [](const RowColumn& one) { return one.source >= 0 && one.name == "payload"; };
+    if (const syntax::Item* item = visible_item(name, sees_aliases, std::ranges::any_of(columns, is_payload))) {
         const std::string sql = TRY(write(*item->value, false)).sql;
         edits.push_back(instead_of(name.span, rows.column_of(sql) >= 0 ? sql : "(" + sql + ")"));
         if (edits.size() * sql.size() <= limits::sql_bytes_max) return {};
@@ -175,8 +203,6 @@ Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::ve
     }
     if (column == nullptr && TRY(visit_outer_name(name, edits))) return {};
     if (column == nullptr && (token.is_word("true") || token.is_word("false"))) return {};
-    const std::vector<RowColumn>& columns = ungrouped ? ungrouped->columns : rows.columns;
-    const auto is_payload = [](const RowColumn& one) { return one.source >= 0 && one.name == "payload"; };
     if (column == nullptr && (std::ranges::count_if(columns, is_payload) != 1 || is_hidden_column(token.text))) {
         Error error =
             with_reason(Reason::no_such_column, cursor_.error(token, "no such column: " + cursor_.text(name.span)),
@@ -189,6 +215,7 @@ Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::ve
                                            "' is neither an aggregate nor in GROUP BY: add it to GROUP BY. A view "
                                            "needs that even if it groups by the table's primary key"));
     const RowColumn& payload = *std::ranges::find_if(columns, is_payload);
+    TRY(check_is_kept(payload, name));
     use(payload);
     const bool is_qualified = name.path.size() > 1 && same_word(name.path[0].text, payload.table);
     edits.push_back(instead_of(name.span, member_of(payload, name, is_qualified ? 1 : 0)));

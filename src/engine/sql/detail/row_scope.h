@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,7 +25,11 @@ struct RowColumn {
     int source = -1;          // the step that reads it, where nothing was computed since
     std::size_t source_column = 0;
     bool needs_table = false;  // USING has given its bare name to another column
+    bool is_lost = false;      // its events were grouped without it, so it is NULL
 };
+
+// The table of a column that has no name, and that later clauses still need.
+constexpr std::string_view helper_table = "#";
 
 // What a step gives.
 struct RowRelation {
@@ -32,11 +37,27 @@ struct RowRelation {
     std::vector<RowColumn> columns = {};
     std::vector<std::string> key = {};  // the names of its parts
     bool is_events = false;
+    std::string count = {};  // set if a row stands for several events: the id of the column that says how many
 
     record::Schema schema() const;
     TableShape shape() const;
     int column_of(const std::string& sql) const;  // -1: the text is more than one column
     std::optional<std::size_t> place_of(const std::string& id) const;
+};
+
+// An aggregate that each group of events has for its own events. The texts are SQL over those groups.
+struct PartialAggregate {
+    RowAggregate aggregate;
+    std::string type, value, count;
+    std::vector<std::string> order;
+};
+
+// How a SELECT reads the events that were grouped before its joins (rows/event_groups.cc).
+struct GroupedEvents {
+    std::vector<std::string> counts;                      // RowRelation::count of the entries of FROM
+    std::map<const syntax::Expr*, std::string> replaced;  // what stands for an expression, until GROUP BY
+    std::map<const syntax::Expr*, PartialAggregate> partials;
+    std::set<std::pair<const syntax::Expr*, std::string>> included;  // the calls whose inputs cover a count already
 };
 
 class RowScope {
@@ -54,6 +75,8 @@ class RowScope {
     void use(const RowColumn& column);
 
     RowRelation rows;
+    GroupedEvents grouped;
+    bool has_item_aliases = false;  // from SEMANTICS 7 on, an item can read the alias of an earlier one
     // After GROUP BY: the columns before it. Expressions can then only read `computed`.
     std::optional<RowRelation> ungrouped;
     std::vector<std::pair<std::string, std::string>> computed;  // by key_of(): the id of the column that holds it
@@ -71,6 +94,8 @@ class RowScope {
     Result<std::pair<const RowColumn*, std::size_t>> find(const syntax::Expr& name) const;
     Status visit(const syntax::Expr& expr, bool sees_aliases, std::vector<Edit>& edits);
     Status visit_name(const syntax::Expr& name, bool sees_aliases, std::vector<Edit>& edits);
+    const syntax::Item* visible_item(const syntax::Expr& name, bool sees_aliases, bool may_be_member) const;
+    Status check_is_kept(const RowColumn& column, const syntax::Expr& name) const;
     Status visit_subquery(const syntax::Expr& expr, std::vector<Edit>& edits);
     Result<bool> visit_outer_name(const syntax::Expr& name, std::vector<Edit>& edits);  // false: it is none
     Edit instead_of(TokenSpan span, std::string text) const;

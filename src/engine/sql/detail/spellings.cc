@@ -32,6 +32,7 @@ class Respeller {
                 before(select.span.first, "SELECT * FROM ");
             for (const syntax::Table* table : tables_of(select.from))
                 if (!table->columns.empty() && table->form != syntax::Table::Form::function) TRY(name_columns(*table));
+            TRY(move_series(select));
         }
         for (const syntax::Query& query : tree_.queries)
             if (query.offset != nullptr && tree_.tokens[query.order_end].is_word("OFFSET")) put_limit_first(query);
@@ -71,6 +72,35 @@ class Respeller {
         before(table.span.first, concat("(WITH \"named rows\"(", names, ") AS ", is_query ? "" : "(SELECT * FROM "));
         behind(table.span.last - 1, concat(is_query ? "" : ")", " SELECT * FROM \"named rows\")"));
         replace({open, table.end}, " ");
+        return {};
+    }
+
+    // generate_series() among the items moves to the end of FROM.
+    Status move_series(const syntax::Select& select) {
+        std::vector<const syntax::Expr*> calls;
+        for (const syntax::Item& item : select.items) {
+            if (item.value == nullptr) continue;
+            walk(*item.value, [&calls](const syntax::Expr& part) {
+                if (part.is_call("generate_series")) calls.push_back(&part);
+                return true;
+            });
+        }
+        if (calls.empty() || !edits_.empty()) return {};  // the next step moves it
+        const syntax::Expr& call = *calls.back();
+        const bool has_star = std::ranges::count(select.items, nullptr, &syntax::Item::value) > 0;
+        if (calls.size() > 1 || has_star || !select.group_by.empty() || select.groups_by_all)
+            return tree_.error(call.token,
+                               "beside *, GROUP BY or another series, write generate_series() in FROM, like a table");
+        edits_ = number_parameters(tree_);
+        if (!edits_.empty()) return {};
+        const std::string name = concat("\"series ", call.token, "\"");
+        const auto item = std::ranges::find(select.items, &call, &syntax::Item::value);
+        replace(call.span, name);
+        if (item != select.items.end() && !item->alias)
+            edits_.push_back({Edit::Order::names, tree_.end(call.span), tree_.end(call.span), " AS generate_series"});
+        const std::size_t end = tree_.tokens[(select.from.empty() ? select.items_end : select.from_end) - 1].end();
+        edits_.push_back({Edit::Order::closes_query, end, end,
+                          concat(select.from.empty() ? " FROM " : ", ", tree_.text(call.span), " AS ", name)});
         return {};
     }
 

@@ -37,8 +37,20 @@ constexpr std::array<std::pair<std::string_view, AggregateKind>, 22> aggregates 
 }};
 // Aggregates of SQLite and of the dialect's plan that views do not have yet.
 constexpr std::string_view other_aggregates =
-    "total group_concat string_agg json_group_array json_group_object array_agg mode corr bool_and bool_or count_if "
-    "countif sumif avgif uniq any_value argmax argmin max_by min_by";
+    "group_concat string_agg json_group_array json_group_object array_agg mode corr";
+// Those that a view has under another name.
+constexpr auto other_spellings = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"uniq uniqexact approx_count_distinct", "count(DISTINCT x)"},
+    {"any any_value", "min(x), or last(x ORDER BY ts)"},
+    {"count_if countif", "count(*) FILTER (WHERE condition)"},
+    {"sumif", "sum(x) FILTER (WHERE condition)"},
+    {"avgif", "avg(x) FILTER (WHERE condition)"},
+    {"total", "coalesce(sum(x), 0.0)"},
+    {"bool_and", "min(condition)"},
+    {"bool_or", "max(condition)"},
+    {"argmax max_by", "arg_max(x, y)"},
+    {"argmin min_by", "arg_min(x, y)"},
+});
 
 bool is_bare_call(const Cursor& cursor, const syntax::Expr& expr) {
     return expr.kind == syntax::Kind::call && cursor.token(expr.token).kind == TokenKind::word;
@@ -85,6 +97,11 @@ Result<const syntax::Expr*> read_arguments(const Cursor& cursor, const syntax::E
             call.kind = call.kind == AggregateKind::first ? AggregateKind::last : AggregateKind::first;
         call.second = sort.value->span;
         TRY(refuse_aggregates(cursor, *sort.value));
+    }
+    if (is_first_or_last(call.kind) && expr.order_by.empty() && expr.args.size() == 2) {
+        call.second = expr.args[1]->span;
+        TRY(refuse_aggregates(cursor, *expr.args[1]));
+        return expr.args[0];
     }
     if (name == "median") {
         call.quantile = 0.5;
@@ -172,6 +189,9 @@ ViewItem aggregate_item(const Cursor& cursor, const AggregateCall& call) {
 Status refuse_aggregate(const Cursor& cursor, const syntax::Expr& call) {
     if (!is_bare_call(cursor, call)) return {};
     const Token& token = cursor.token(call.token);
+    for (const auto& [names, instead] : other_spellings)
+        if (types::has_word(names, call.text))
+            return cursor.unsupported(token, concat("a view has no ", call.text, "(): write ", instead));
     if (types::has_word(other_aggregates, call.text))
         return cursor.unsupported(
             token, concat(call.text, "() in a view is not built yet: the aggregates are ", aggregate_names));

@@ -103,14 +103,14 @@ Result<RowCondition> write_condition(RowScope& scope, const syntax::Expr& expr) 
     const auto is_no_key = [](const syntax::Expr& part) {
         return part.kind == syntax::Kind::collate || part.kind == syntax::Kind::row;
     };
-    if (!expr.is(syntax::Op::equal) || contains(expr, is_no_key)) return made;
+    if (!expr.is(syntax::Op::equal) || contains(expr, is_no_key) || scope.grouped.replaced.contains(&expr)) return made;
     for (const syntax::Expr* side : expr.args)
         made.sides.emplace_back(TRY(scope.write(*side)));
     return made;
 }
 
 Status add_common_conditions(RowScope& scope, const syntax::Expr& expr, RowConditions& conditions) {
-    if (expr.kind != syntax::Kind::any_of) return {};
+    if (expr.kind != syntax::Kind::any_of || scope.grouped.replaced.contains(&expr)) return {};
     RowConditions common;
     for (const syntax::Expr* branch : expr.args) {
         RowConditions own;

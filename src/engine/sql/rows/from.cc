@@ -54,13 +54,15 @@ class RowViewPlanner::From {
     From(RowViewPlanner& planner, RowScope& scope, const syntax::Select& select, const WithNames& with)
         : planner_(planner), scope_(scope), select_(select), with_(with), where_(syntax::conjuncts(select.where)) {}
 
-    Result<Exprs> plan() {
+    Result<Exprs> plan(RowUses uses) {
         const std::vector<syntax::Table>& from = select_.from;
         for (const syntax::Table& table : from)
             TRY(plan_entry(table));
+        TRY(expand_events(uses));
+        TRY(planner_.group_events(scope_, uses, entries_, where_));
         scope_.rows = entries_[0];
         names_ = entries_[0];
-        for (std::size_t first = 1;;) {
+        for (std::size_t first = 1 + uses.expanded.size();;) {
             std::size_t end = first;
             while (end < from.size() && !keeps_its_place(from[end]))
                 ++end;
@@ -90,8 +92,24 @@ class RowViewPlanner::From {
         return {};
     }
 
+    // The elements of an event are grouped with it, so json_each right behind a stream comes first.
+    Status expand_events(RowUses& uses) {
+        if (planner_.expressions_.semantics() < 7 || !entries_[0].is_events || !uses.takes_groups) return {};
+        const auto keeps_events = [](const Expr* test) { return reads_clock(test) && !compares_whole_units(*test); };
+        if (std::ranges::any_of(where_, keeps_events)) return {};
+        RowScope events = scope_over(entries_[0]);
+        for (std::size_t entry = 1; entry < entries_.size() && is_json_each(select_.from[entry]); ++entry) {
+            TRY(planner_.plan_each(events, select_.from[entry]));
+            uses.expanded.push_back(&select_.from[entry]);
+            entries_[entry] = {};
+        }
+        entries_[0] = std::move(events.rows);
+        return {};
+    }
+
     RowScope scope_over(const RowRelation& rows) const {
         RowScope scope = planner_.new_scope(select_, with_);
+        scope.grouped.replaced = scope_.grouped.replaced;
         scope.rows = rows;
         return scope;
     }
@@ -336,14 +354,17 @@ class RowViewPlanner::From {
     RowRelation names_;                 // the columns of the entries so far, in the written order
 };
 
-Result<Exprs> RowViewPlanner::plan_from(RowScope& scope, const syntax::Select& select, const WithNames& with) {
+Result<Exprs> RowViewPlanner::plan_from(RowScope& scope, const WithNames& with, RowUses uses) {
+    const syntax::Select& select = scope.select();
     const bool is_plain = select.from.size() == 1 && (select.where == nullptr || !has_subquery(*select.where));
-    if (expressions_.semantics() >= 6 && !is_plain) return From(*this, scope, select, with).plan();
+    if (expressions_.semantics() >= 6 && !is_plain) return From(*this, scope, select, with).plan(std::move(uses));
     scope.rows = TRY(plan_table(select.from[0], with, syntax::conjuncts(select.where)));
     for (std::size_t i = 1; i < select.from.size(); ++i)
         TRY(is_json_each(select.from[i]) ? plan_each(scope, select.from[i])
                                          : plan_join(scope, select, select.from[i], with));
-    return expressions_.semantics() >= 6 ? syntax::conjuncts(select.where) : Exprs{select.where};
+    Exprs where = expressions_.semantics() >= 6 ? syntax::conjuncts(select.where) : Exprs{select.where};
+    TRY(group_events(scope, uses, {&scope.rows, 1}, where));
+    return where;
 }
 
 }  // namespace weir::sql

@@ -43,11 +43,13 @@ Result<RowViewPlanner::AggregateInputs> RowViewPlanner::plan_joined_values(RowSc
 
 Result<std::vector<RowSort>> RowViewPlanner::order_of_rows(RowScope& scope, const Expr& call, Mapping& map) {
     std::vector<RowSort> order;
-    if (!call.order_by.empty()) {
-        TRY(require_fifth(call.token, "ORDER BY in " + call.text + "()"));
-        order.push_back({place(map, in_order(TRY(exact_term(scope, *call.order_by[0].value))))});
-    }
-    if (expressions_.semantics() < 5 || scope.rows.is_events) return order;
+    if (!call.order_by.empty()) TRY(require_fifth(call.token, "ORDER BY in " + call.text + "()"));
+    if (call.args.size() == 2) TRY(require_seventh(call.token, call.text + "() with two arguments"));
+    if (const Expr* by = call.args.size() == 2   ? call.args[1]
+                         : call.order_by.empty() ? nullptr
+                                                 : call.order_by[0].value)
+        order.push_back({place(map, in_order(TRY(exact_term(scope, *by))))});
+    if (expressions_.semantics() < 5 || scope.rows.is_events || !scope.grouped.counts.empty()) return order;
     const std::vector<RowColumn>& columns = scope.rows.columns;
     const auto time = std::ranges::find_if(columns, [&columns](const RowColumn& column) {
         return column.table == columns[0].table && !column.name.empty() &&
@@ -84,9 +86,26 @@ Result<RowViewPlanner::AggregateInputs> RowViewPlanner::plan_aggregate(RowScope&
     return AggregateInputs{value, by, type == "TEXT" ? std::string(some_text) : type};
 }
 
+RowViewPlanner::AggregateInputs RowViewPlanner::merge_partial(const PartialAggregate& partial, Mapping& map,
+                                                              RowAggregate& made) {
+    made = partial.aggregate;
+    for (std::size_t i = 0; i < made.order.size(); ++i)
+        made.order[i].column = place(map, raw_term(partial.order[i]));
+    const TypedTerm count = raw_term(concat("nullif(", partial.count, ", 0)"));
+    if (made.order.empty()) made.summed = place(map, count);
+    return {raw_term(partial.value), count, partial.type};
+}
+
 Result<std::string> RowViewPlanner::plan_filtered_aggregate(RowScope& scope, const Expr& call, Mapping& map,
                                                             RowAggregate& made) {
-    AggregateInputs inputs = TRY(plan_aggregate(scope, call, map, made));
+    const bool reads_groups = !scope.ungrouped && !scope.grouped.counts.empty();
+    if (reads_groups) TRY(check_counts_groups(call));
+    AggregateInputs inputs = reads_groups && scope.grouped.partials.contains(&call)
+                                 ? merge_partial(scope.grouped.partials.at(&call), map, made)
+                                 : TRY(plan_aggregate(scope, call, map, made));
+    const bool counts_repeats = reads_groups && made.order.empty() && made.kind != AggregateKind::count_distinct;
+    if (const std::string repeats = counts_repeats ? repeats_of(scope, &call) : ""; !repeats.empty())
+        made.repeats = place(map, raw_term(repeats));
     if (const std::string filter = TRY(condition_of(scope, {call.filter})); !filter.empty())
         inputs.needed = raw_term(concat("CASE WHEN ", filter, " THEN ", inputs.needed.sql, " END"));
     made.value = place(map, inputs.value);

@@ -145,10 +145,11 @@ Result<std::string> RowViewPlanner::add_exists(RowRelation& rows, RowRelation ri
 }
 
 Error RowViewPlanner::refuse_joined_events(std::size_t token) const {
-    return refuse(token,
-                  "this view cannot join a stream's events: join them in CREATE STREAM ... AS SELECT, or in a "
-                  "view that only groups them, and read that; or first group them in a subquery, or keep only those "
-                  "with WHERE ts > now() - 1h");
+    return refuse_events(
+        refuse(token, concat("this view cannot join a stream's events",
+                             expressions_.semantics() >= 7 ? " unless it groups the result" : "",
+                             ": join them in CREATE STREAM ... AS SELECT, and read that; or first group them in a "
+                             "subquery, or keep only those with WHERE ts > now() - 1h")));
 }
 
 }  // namespace weir::sql

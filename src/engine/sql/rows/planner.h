@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -66,12 +67,26 @@ struct OuterConditions {
     std::string alias = {};
     Exprs conditions = {};
     Subquery* subquery = nullptr;  // set if it stands in an expression
+    bool is_in_from = false;
 };
 
+// What a SELECT does with the rows of its FROM.
+struct RowUses {
+    Exprs calls = {};  // its aggregates
+    bool is_grouped = false;
+    bool shows_items = false;                         // they are computed for each row
+    bool takes_groups = false;                        // it needs no single events, only how often equal ones occur
+    std::vector<const syntax::Table*> expanded = {};  // the json_each that the first entry has passed already
+};
+
+// Whether the condition compares whole days, hours or the like with the clock (clock.cc).
+bool compares_whole_units(const syntax::Expr& condition);
 bool reads_clock(const syntax::Expr* condition);  // clock.cc; false for null
 bool is_json_each(const syntax::Table& table);    // elements.cc
 // Returns the milliseconds of a literal that is a length of time. Months have none.
 std::optional<std::int64_t> fixed_length_of(const syntax::Expr& written);  // clock.cc
+
+struct ClockLimit;
 
 class RowViewPlanner {
   public:
@@ -127,6 +142,8 @@ class RowViewPlanner {
     Result<std::string> plan_where(RowScope& scope, const Exprs& conditions);
     void add_distinct(RowRelation& rows);
     Result<Mapping> plan_items(RowScope& scope, const syntax::Select& select);
+    // Returns what a term of ORDER BY or DISTINCT ON sorts or groups by. `map` begins with `width` items.
+    Result<TypedTerm> result_term(RowScope& scope, const Expr& term, const Mapping& map, std::size_t width);
     // The columns, DISTINCT, ORDER BY and LIMIT.
     Status plan_result(RowScope& scope, const syntax::Query& query, const std::string& where);
 
@@ -143,9 +160,22 @@ class RowViewPlanner {
     // ---- from.cc
 
     // Gives the scope the rows of FROM. Returns the conditions of WHERE that are not applied yet.
-    Result<Exprs> plan_from(RowScope& scope, const syntax::Select& select, const WithNames& with);
+    Result<Exprs> plan_from(RowScope& scope, const WithNames& with, RowUses uses);
 
     class From;
+
+    // ---- event_groups.cc
+
+    // Groups the entries of FROM that are events, if they are joined or compared with the clock in whole units. Takes
+    // the conditions that it applies out of `where`.
+    Status group_events(RowScope& scope, const RowUses& uses, std::span<RowRelation> entries, Exprs& where);
+    Status check_counts_groups(const Expr& call) const;  // whether the aggregate can be computed from such groups
+    // Returns the SQL of how often a row counts, for this aggregate or for none. Empty: once.
+    static std::string repeats_of(const RowScope& scope, const Expr* call);
+    // Returns an error with the derived stream that does the view's job, if there is one.
+    Error refuse_events(const Error& otherwise) const;
+
+    class EventGroups;
 
     // ---- joins.cc
 
@@ -221,6 +251,7 @@ class RowViewPlanner {
     // Events have their time in their key, which decides last.
     Result<std::vector<RowSort>> order_of_rows(RowScope& scope, const Expr& call, Mapping& map);
     Result<AggregateInputs> plan_aggregate(RowScope& scope, const Expr& call, Mapping& map, RowAggregate& made);
+    AggregateInputs merge_partial(const PartialAggregate& partial, Mapping& map, RowAggregate& made);
     // Completes `made`, with its FILTER. Returns the type of its result.
     Result<std::string> plan_filtered_aggregate(RowScope& scope, const Expr& call, Mapping& map, RowAggregate& made);
     // Rounds these columns, which are means of times, to milliseconds.
@@ -263,6 +294,11 @@ class RowViewPlanner {
     // ---- clock.cc
 
     Result<TypedTerm> time_of(RowScope& scope, const Expr& value);
+    // Returns when the clock, rounded down as `limit` does, first passes the value. `is_included`: or reaches it.
+    Result<TypedTerm> time_of_passing(RowScope& scope, const Expr& value, const ClockLimit& limit, bool is_included);
+    void warn_of_kept_events(const Expr& value, std::int64_t length_ms);
+    // Returns the step for conditions that read the clock. What it needs is added to `map` and `where`.
+    Result<RowStep> clock_step(RowScope& scope, const Exprs& conditions, Mapping& map, std::string& where);
     // Applies all the conditions, of which some read the clock.
     Status plan_clock(RowScope& scope, const Exprs& conditions);
 
@@ -270,6 +306,7 @@ class RowViewPlanner {
 
     Result<std::string> union_type(const syntax::Query& query, const std::vector<RowRelation>& all,
                                    std::size_t column) const;
+    Result<bool> check_compounds(const syntax::Query& query) const;  // returns whether equal rows become one
     Result<RowRelation> plan_union(const syntax::Query& query, const WithNames& with);
 
     // ---- elements.cc
@@ -279,8 +316,12 @@ class RowViewPlanner {
 
     // ---- rollups.cc
 
-    // Gives the finished plan the view's KEEP, or warns if it may need one.
-    Status plan_rollup();
+    // Gives the finished plan the view's KEEP. Returns whether it is a rollup, or could be one.
+    Result<bool> plan_rollup();
+
+    // ---- expiry.cc
+
+    void follow_expiry(bool could_roll_up);  // of the finished plan
 
     // ---- costs.cc
 

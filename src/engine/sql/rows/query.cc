@@ -12,8 +12,7 @@ Status RowViewPlanner::check_clauses(const syntax::Query& query) const {
     if (query.is_recursive) return refuse(query.span.first, "a view cannot be RECURSIVE: use that when you query");
     if (select.from.empty()) return refuse(at, "each SELECT of a view needs FROM");
     if (select.from.size() > joins_max + 1) return refuse(at, "a statement has at most 8 joins");
-    if (!select.distinct_on.empty())
-        return refuse(at, "for DISTINCT ON (k), write QUALIFY row_number() OVER (PARTITION BY k ORDER BY x) = 1");
+    if (!select.distinct_on.empty()) TRY(require_seventh(at, "DISTINCT ON in a view"));
     if (select.groups_by_all || select.has_rollup)
         return refuse(select.groups_by_all ? select.where_end + 2 : select.group_end - 1,
                       "GROUP BY ALL and ROLLUP are only for queries: in a materialized view, list "

@@ -54,6 +54,18 @@ void RowViewPlanner::add_distinct(RowRelation& rows) {
     }
 }
 
+Result<TypedTerm> RowViewPlanner::result_term(RowScope& scope, const Expr& term, const Mapping& map,
+                                              std::size_t width) {
+    const bool has_star = std::ranges::count(scope.select().items, nullptr, &syntax::Item::value) > 0;
+    const std::size_t number = term.kind == syntax::Kind::number ? number_from<std::size_t>(term.text).value_or(0) : 0;
+    if (!has_star || number < 1 || number > width) return exact_term(scope, *TRY(scope.item_or(term, false)));
+    TRY(require_seventh(term.token, "the number of a column after SELECT *"));
+    const RowTerm& item = map.terms[number - 1];
+    return TypedTerm{item, map.columns[number - 1].type,
+                     item.column < 0 ? concat("(", item.sql, "\n)")
+                                     : quoted_name(scope.rows.columns[static_cast<std::size_t>(item.column)].id)};
+}
+
 Status RowViewPlanner::plan_result(RowScope& scope, const syntax::Query& query, const std::string& where) {
     const syntax::Select& select = *query.selects[0];
     RowRelation& rows = scope.rows;
@@ -65,26 +77,37 @@ Status RowViewPlanner::plan_result(RowScope& scope, const syntax::Query& query, 
         map.terms.push_back({static_cast<int>(column)});
         map.columns.emplace_back(rows.columns[column]).name.clear();
     }
-    const std::size_t width = map.terms.size();
-    std::vector<syntax::Sort> sorts = query.order_by;
-    for (syntax::Sort& sort : sorts)
-        sort.value = TRY(scope.item_or(*sort.value, false));
-    if (query.limit == nullptr && !sorts.empty()) {
-        for (const syntax::Sort& sort : std::exchange(sorts, {}))
-            TRY(scope.write(*sort.value));  // only for its errors
-        plan_.warnings.emplace_back(ignored_order_warning);
+    const std::size_t width = map.terms.size(), items = width - carried.size();
+    RowStep top{.keys = std::move(carried)};
+    const bool is_sorted = query.limit != nullptr || !select.distinct_on.empty();
+    for (const syntax::Sort& sort : query.order_by) {
+        if (!is_sorted) {
+            const bool is_counted = sort.value->kind == syntax::Kind::number && expressions_.semantics() >= 7;
+            if (is_counted) TRY(result_term(scope, *sort.value, map, items));  // both only for their errors
+            if (!is_counted) TRY(scope.write(*TRY(scope.item_or(*sort.value, false))));
+            plan_.warnings.emplace_back(ignored_order_warning);
+            continue;
+        }
+        const std::size_t column = place(map, in_order(TRY(result_term(scope, *sort.value, map, items))));
+        top.order.push_back({column, sort.is_descending, sort.has_nulls_first.value_or(!sort.is_descending)});
     }
-    RowStep top{.keys = std::move(carried), .order = TRY(sorts_of(scope, sorts, map))};
+    RowStep first_of_key = top;
+    for (const Expr* term : select.distinct_on)
+        first_of_key.keys.push_back(place(map, by_value(TRY(result_term(scope, *term, map, items)))));
     add_map(rows, where, std::move(map));
     if (select.is_distinct) {
         if (rows.columns.size() > width)
-            return refuse(sorts[0].value->token, "with DISTINCT, sort by columns of the SELECT that have a type");
+            return refuse(query.order_by[0].value->token,
+                          "with DISTINCT, sort by columns of the SELECT that have a type");
         add_distinct(rows);
     }
-    if (query.limit == nullptr) return {};
-    const bool is_number = query.limit->kind == syntax::Kind::number;
-    TRY(add_top(std::move(top), is_number ? number_from<std::int64_t>(query.limit->text).value_or(0) : 0,
-                query.limit->token, rows));
+    if (!is_sorted) return {};
+    if (!select.distinct_on.empty()) TRY(add_top(std::move(first_of_key), 1, select.span.first, rows));
+    if (query.limit != nullptr) {
+        const bool is_number = query.limit->kind == syntax::Kind::number;
+        TRY(add_top(std::move(top), is_number ? number_from<std::int64_t>(query.limit->text).value_or(0) : 0,
+                    query.limit->token, rows));
+    }
     Mapping shown = all_of(rows);
     shown.terms.resize(width);
     shown.columns.resize(width);
@@ -106,9 +129,8 @@ Result<RowRelation> RowViewPlanner::plan_select(const syntax::Query& query, cons
                                                 const OuterConditions& outer) {
     const syntax::Select& select = *query.selects[0];
     RowScope scope = new_scope(select, with);
-    Exprs conditions = TRY(plan_from(scope, select, with));
-
     Exprs results{select.having, select.qualify}, calls;
+    std::ranges::copy(select.distinct_on, std::back_inserter(results));
     for (const syntax::Item& item : select.items)
         results.push_back(item.value);
     for (const syntax::Sort& sort : query.order_by)
@@ -125,6 +147,17 @@ Result<RowRelation> RowViewPlanner::plan_select(const syntax::Query& query, cons
         });
     }
     const bool is_grouped = !calls.empty() || !select.group_by.empty();
+    const bool is_exists = outer.subquery != nullptr && outer.subquery->use == Subquery::Use::exists;
+    const bool is_set = outer.subquery != nullptr && outer.subquery->use != Subquery::Use::scalar;
+    const bool keeps_all = query.limit == nullptr && select.distinct_on.empty();
+    const bool passes_counts = !is_grouped && !select.is_distinct && outer.is_in_from && keeps_all;
+    const bool ignores_counts = select.is_distinct || is_exists || (is_set && keeps_all);
+    Exprs conditions =
+        TRY(plan_from(scope, with,
+                      {.calls = calls,
+                       .is_grouped = is_grouped,
+                       .shows_items = !is_grouped && !is_exists,
+                       .takes_groups = is_grouped || (windowed.empty() && (passes_counts || ignores_counts))}));
     if (outer.subquery != nullptr) TRY(take_correlation(scope, query, is_grouped, conditions, *outer.subquery));
     std::string where = TRY(plan_where(scope, conditions));
     if (is_grouped) {
@@ -139,13 +172,20 @@ Result<RowRelation> RowViewPlanner::plan_select(const syntax::Query& query, cons
     }
     if (!windowed.empty()) {
         // The outer bound applies after DISTINCT and LIMIT, so those need all rows.
-        const bool is_last = !select.is_distinct && query.limit == nullptr;
+        const bool is_last = !select.is_distinct && keeps_all;
         TRY(plan_windows(scope, select, windowed, is_last ? outer : OuterConditions(), std::exchange(where, {})));
     }
     if (const std::string qualify = TRY(condition_of(scope, {select.qualify})); !qualify.empty())
         where += (where.empty() ? "" : " AND ") + qualify;
-    const bool is_exists = outer.subquery != nullptr && outer.subquery->use == Subquery::Use::exists;
+    std::string count;
+    if (passes_counts && !scope.grouped.counts.empty()) {
+        Mapping counted = all_of(scope.rows);
+        const std::size_t column = place(counted, {{-1, repeats_of(scope, nullptr)}, "INTEGER"});
+        count = scope.carried.emplace_back(counted.columns[column].id);
+        add_map(scope.rows, {}, std::move(counted));
+    }
     TRY(is_exists ? end_exists(scope, query, where) : plan_result(scope, query, where));
+    scope.rows.count = std::move(count);
     return std::move(scope.rows);
 }
 

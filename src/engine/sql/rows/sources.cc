@@ -1,5 +1,6 @@
 // One entry of FROM in a row view: a table, a view, a stream, a window or a subquery.
 #include "base/reason.h"
+#include "record/time.h"
 #include "sql/detail/parsers.h"
 #include "sql/rows/planner.h"
 #include "types/type.h"
@@ -26,6 +27,11 @@ Result<ViewWindow> RowViewPlanner::window_of(const syntax::Table& table, std::st
     if (!windowed.window.time_column.empty() || cursor_.token(table.span.first).is_word("TABLE") ||
         cursor_.token(table.span.first + 2).is_word("TABLE"))
         TRY(require_sixth(table.span.first, "this spelling of a window"));
+    const auto has_long_unit = [](const Expr* argument) {
+        return argument->kind == syntax::Kind::string && !record::parse_duration_ms(argument->text);
+    };
+    if (!windowed.window.in_months && std::ranges::any_of(table.args, has_long_unit))
+        TRY(require_seventh(table.span.first, "this spelling of a window's size"));
     if (windowed.window.in_months)
         return refuse(table.span.first,
                       "here a window is TUMBLE(stream, size) or HOP(stream, size, slide), without "
@@ -138,7 +144,7 @@ Result<RowRelation> RowViewPlanner::plan_table(const syntax::Table& table, const
         return table.form == Form::name && same_word(one->name, table.name);
     });
     std::string name = table.name;
-    const OuterConditions outer{table.alias.value_or(name), std::move(conditions)};
+    const OuterConditions outer{table.alias.value_or(name), std::move(conditions), nullptr, true};
     const std::vector<std::string>& names =
         table.columns.empty() && named != with.rend() ? (*named)->columns : table.columns;
     const OuterConditions& seen = names.empty() ? outer : OuterConditions();

@@ -36,6 +36,7 @@ bool keeps_first_row(const syntax::Query& query) {
 RowScope RowViewPlanner::new_scope(const syntax::Select& select, const WithNames& with) {
     RowScope scope(cursor_, view_.query.sql, select, plan_.steps);
     scope.outer = enclosing_;
+    scope.has_item_aliases = expressions_.semantics() >= 7;
     if (expressions_.semantics() < 6) return scope;
     scope.on_subquery = [this, &with](RowScope& outer, const Expr& expr) {
         return plan_subquery(outer, expr, with, {&outer.rows});
@@ -55,7 +56,8 @@ Status RowViewPlanner::take_correlation(RowScope& scope, const syntax::Query& qu
                                         Subquery& subquery) {
     const RowRelation& rows = scope.rows;
     const syntax::Select& select = scope.select();
-    const bool is_cut = query.limit != nullptr && subquery.use != Subquery::Use::exists;
+    const bool is_cut =
+        (query.limit != nullptr || !select.distinct_on.empty()) && subquery.use != Subquery::Use::exists;
     // A constant can give a part of the key that a scalar subquery needs.
     const bool needs_key = subquery.use == Subquery::Use::scalar && !is_grouped && !is_cut;
     RowConditions found;

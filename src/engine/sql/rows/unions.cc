@@ -1,9 +1,10 @@
-// UNION ALL in a row view.
+// UNION and UNION ALL in a row view.
 #include "record/exact_number.h"
 #include "record/subtypes.h"
 #include "sql/rows/planner.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 namespace weir::sql {
@@ -63,28 +64,41 @@ Result<std::string> RowViewPlanner::union_type(const syntax::Query& query, const
     return type.value_or("");
 }
 
+Result<bool> RowViewPlanner::check_compounds(const syntax::Query& query) const {
+    using syntax::Compound;
+    const bool is_distinct = query.selects.back()->compound == Compound::union_distinct;
+    for (const syntax::Select* select : std::span(query.selects).subspan(1)) {
+        const std::size_t at = select->span.first - 1;
+        if (select->compound == Compound::intersect || select->compound == Compound::except)
+            return refuse(at, "a view has no INTERSECT or EXCEPT: use SELECT DISTINCT with EXISTS or NOT EXISTS");
+        if (select->compound == Compound::union_all) {
+            TRY(require_sixth(at, "UNION ALL in a view"));
+            continue;
+        }
+        TRY(require_seventh(at, "UNION without ALL in a view"));
+        if (!is_distinct)
+            return refuse(at, "before UNION ALL, put a UNION into a subquery: SELECT * FROM (... UNION ...) UNION ALL");
+    }
+    return is_distinct;
+}
+
 Result<RowRelation> RowViewPlanner::plan_union(const syntax::Query& query, const WithNames& with) {
+    const bool is_distinct = TRY(check_compounds(query));
     std::vector<RowRelation> all;
     for (const syntax::Select* select : query.selects) {
         const std::size_t at = select->span.first;
-        if (select != query.selects[0]) {
-            if (select->compound != syntax::Compound::union_all)
-                return refuse(at - 1,
-                              "a view has only UNION ALL: for UNION, put it in a subquery of SELECT DISTINCT, and for "
-                              "INTERSECT or EXCEPT, use EXISTS or NOT EXISTS");
-            TRY(require_sixth(at - 1, "UNION ALL in a view"));
-        }
         if (all.size() == selects_max) return refuse(at, "a UNION ALL has at most 16 SELECTs");
-        const RowRelation& rows =
-            all.emplace_back(TRY(plan_query({.span = query.span, .selects = {select}}, with, {})));
+        RowRelation& rows = all.emplace_back(TRY(plan_query({.span = query.span, .selects = {select}}, with, {})));
+        if (is_distinct && rows.is_events) add_distinct(rows);
         if (rows.columns.size() != all[0].columns.size())
             return cursor_.error(at,
                                  concat("the first SELECT has ", all[0].columns.size(), " columns, and this one has ",
                                         rows.columns.size(), ": add NULL for those that one lacks"));
         if (rows.is_events)
-            return refuse(at,
-                          "a view cannot unite a stream's events: group them in this SELECT, or keep only those with "
-                          "WHERE ts > now() - 1h. CREATE STREAM ... AS SELECT takes UNION ALL of streams");
+            return refuse_events(
+                refuse(at,
+                       "a view cannot unite a stream's events: group them in this SELECT, or keep only those with "
+                       "WHERE ts > now() - 1h. CREATE STREAM ... AS SELECT takes UNION ALL of streams"));
     }
     if (query.limit != nullptr)
         return refuse(query.limit->token,
@@ -121,6 +135,12 @@ Result<RowRelation> RowViewPlanner::plan_union(const syntax::Query& query, const
     rows.key = std::move(key);
     for (RowColumn& column : rows.columns)
         column.part = shares_key && column.part >= 0 ? column.part + 1 : -1;
+    if (!is_distinct) return rows;
+    Mapping values = all_of(rows);
+    for (std::size_t c = 0; c < united.size(); ++c)
+        values.terms[c] = by_value({values.terms[c], united[c], quoted_name(rows.columns[c].id)}).term;
+    add_map(rows, {}, std::move(values));
+    add_distinct(rows);
     return rows;
 }
 

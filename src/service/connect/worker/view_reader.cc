@@ -13,6 +13,7 @@
 #include "query/view_rows.h"
 #include "record/exact_number.h"
 #include "record/subtypes.h"
+#include "record/time.h"
 #include "sql/alter_view.h"
 #include "store/database.h"
 #include "stream/aggregation.h"
@@ -318,7 +319,11 @@ class ShardViewReader final : public ViewReader {
         target::Row& row = out.rows.emplace_back();
         row.arrived_ms = out.arrived_ms;
         has_bad_key_ |= !read_key(key);
-        if (bucket_part_ && *bucket_part_ < group_.size()) row.time_ms = group_[*bucket_part_].integer;
+        if (bucket_part_ && *bucket_part_ < group_.size()) {
+            Value& bucket = group_[*bucket_part_];  // a TIMESTAMP or a DATE. One that is not selected is a TIMESTAMP
+            row.time_ms = bucket.text.empty() ? bucket.integer : record::parse_time(bucket.text).value_or(0);
+            if (!bucket.text.empty() && relation_.time_column >= shape_.columns.size()) bucket = Value::of(row.time_ms);
+        }
         if (has_windows_) {
             row.time_ms = stream::row_window_start(key).value_or(0);
             group_.insert(group_.begin(), Value::of(row.time_ms));

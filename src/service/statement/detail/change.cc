@@ -10,6 +10,7 @@
 #include "statement/detail/column_warnings.h"
 #include "statement/detail/id_changes.h"
 #include "statement/detail/path_changes.h"
+#include "statement/detail/pipeline.h"
 #include "statement/detail/plain_views.h"
 #include "statement/detail/query_health.h"
 #include "statement/detail/replacing.h"
@@ -42,7 +43,7 @@ void warn_of_members(const Run& run, const std::vector<std::string>& expressions
     const auto present = run.context.catalog.snapshot();
     sql::TableShape shape;
     const auto query = sql::rewrite_query(text, [&](std::string_view name) -> const sql::TableShape* {
-        const record::StreamPtr stream = present->stream(name);
+        const record::StreamPtr stream = present->source(name);
         if (stream == nullptr) return nullptr;
         shape = sql::stream_shape(stream->name, stream->schema);
         return &shape;
@@ -70,6 +71,26 @@ void warn_of_members(const Run& run, const sql::CreateView& view, Outcome& outco
         for (const sql::ViewItem& item : *items)
             expressions.insert(expressions.end(), {item.argument_sql, item.second_sql, item.filter_sql});
     warn_of_members(run, expressions, sql::quoted_name(view.stream) + sql::joins_text(view.alias, view.joins), outcome);
+}
+
+// A row view that has no window is a query, and LIMIT 0 reads no event.
+void warn_of_members_in_query(const Run& run, const std::string& query, Outcome& outcome) {
+    if (outcome.summary) warn_of_members(run, {}, concat("(", query, "\n)"), outcome);
+}
+
+// Says what the view means where it joins a stream with a table as that was on arrival.
+void warn_of_arrival(const sql::CreateView& view, Outcome& outcome) {
+    const auto silent = std::ranges::find(view.joins, false, &sql::Join::says_arrival);
+    if (!outcome.summary || !outcome.has_changed || silent == view.joins.end()) return;
+    const bool can_follow = !view.lateness_ms && view.keep_ms < 0 && view.emit == sql::EmitMode::changes &&
+                            !view.from_now && view.window.kind != sql::WindowKind::session;
+    outcome.summary.value().warnings.push_back(
+        concat("each event is joined with ", silent->name,
+               " as it is when the event arrives, so later changes of it do not change ", view.name, ". ",
+               can_follow ? "To follow them, end the statement with FOLLOW TABLES"
+                          : "To follow them, group the stream without the join, and join that view in a second one",
+               ". To keep this meaning without a warning, write JOIN ", sql::quoted_if_needed(silent->name),
+               " FOR SYSTEM_TIME AS OF PROCTIME()"));
 }
 
 using Snapshot = std::shared_ptr<const catalog::CatalogSnapshot>;
@@ -324,11 +345,16 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     Outcome outcome = changed(run, catalog.create(create));
     if (outcome.has_changed) outcome.summary.value().warnings = std::move(of_sinks);
     warn_if_stopped(run, create.name, outcome);
-    const record::StreamPtr source = catalog.snapshot()->source(create.stream);
-    const bool is_row_view = create.is_row_view || (source != nullptr && source->is_table());
+    const auto made = catalog.snapshot()->view(create.name);
+    const Result<sql::CreateView> stored = made == nullptr ? create : sql::stored_view(latest_statement(*made));
+    const bool is_row_view = stored && stored.value().is_row_view;
     if (is_row_view || !create.joins.empty()) warn_of_join_keys(run, create.name, outcome);
     if (writes) warn_of_untyped_columns(run, create.name, create.query.sql, outcome);
-    if (is_row_view) return outcome;
+    if (is_row_view) {
+        if (writes) warn_of_members_in_query(run, create.query.sql, outcome);
+        return outcome;
+    }
+    warn_of_arrival(create, outcome);
     warn_of_members(run, as_written, outcome);
     if (outcome.summary && !create.window.warning.empty())
         outcome.summary.value().warnings.push_back(create.window.warning);

@@ -169,16 +169,21 @@ class Deletion {
         return view && view.value().is_row_view;
     }
 
-    // Returns the steps of a row view that take events, which never change.
-    std::vector<sql::RowStep::Kind> steps_over_events(const std::string& name) const {
-        std::vector<sql::RowStep::Kind> kinds;
-        if (!is_row_view(name)) return kinds;
-        const auto plan = sql::plan_rows(
+    // It has no steps unless that is a row view.
+    sql::RowPlan plan_of(const std::string& name) const {
+        if (!is_row_view(name)) return {};
+        auto plan = sql::plan_rows(
             sql::stored_view(all_->flow(name)->statement).value(),
             [this](std::string_view source) { return all_->source(source); },
             [](const record::Schema&, const std::string&) { return Status(); });
-        if (!plan) return kinds;
-        for (const sql::RowStep& step : plan.value().steps)
+        return plan ? std::move(plan).value() : sql::RowPlan();
+    }
+
+    // Returns the steps of a row view that take events, which never change.
+    std::vector<sql::RowStep::Kind> steps_over_events(const std::string& name) const {
+        std::vector<sql::RowStep::Kind> kinds;
+        const sql::RowPlan plan = plan_of(name);
+        for (const sql::RowStep& step : plan.steps)
             if (step.only_grows && step.kind != sql::RowStep::Kind::map && step.kind != sql::RowStep::Kind::each)
                 kinds.push_back(step.kind);
         return kinds;
@@ -222,6 +227,7 @@ class Deletion {
         if (doomed.count > 0 && keeps_first_events(relation.name))
             doomed.note = "older events do not take the places of these rows. For that, create the view again";
         if (const apply::ViewPtr flow = all_->flow(relation.name)) search_.note_counted_values(*flow, doomed);
+        if (relation.view && statement_.cascade) TRY(search_groups(doomed, true));
         const std::size_t at = parts_.size();
         parts_.push_back({std::move(doomed), is_row_view(relation.name)});
         if (!relation.view) {
@@ -231,6 +237,25 @@ class Deletion {
             streams_.push_back(relation.name);
         }
         return search_connectors(relation, at);
+    }
+
+    // A row view may group events by columns that it does not show, such as the id that it joins on. Returns how many
+    // of its steps that group events have not been searched. Nothing: none has.
+    Result<std::optional<std::size_t>> search_groups(Doomed& view, bool is_listed) {
+        std::size_t searched = 0, others = 0;
+        for (const sql::EventGrouping& grouping : sql::event_groupings(plan_of(view.name))) {
+            if (std::ranges::count(reached_, grouping.stream->id) == 0) continue;
+            Result<bool> found = false;
+            if (std::ranges::count(streams_, grouping.stream->name) > 0 && !statement_.is_explained) {
+                if (!std::exchange(is_listed, true)) TRY(log_entry(log::Erase{view.id, log::Erase::Step::list_keys}));
+                search_.turn_to(grouping.stream->id);
+                found = search_.find_groups(grouping, view);
+                search_.turn_to(view.id);
+            }
+            if (!found && !is_unfit(found.error())) return found.error();
+            ++(found && found.value() ? searched : others);
+        }
+        return searched > 0 ? std::optional(others) : std::nullopt;
     }
 
     Status search_state(const record::Stream& relation, Doomed& doomed) {
@@ -327,6 +352,14 @@ class Deletion {
                 why = found.error().detail;
             }
             Doomed doomed{flow->name, apply::flow_kind_name(flow->kind), flow->id};
+            const bool may_have_groups = statement_.cascade && !search_.names_places();
+            if (const auto others = may_have_groups ? TRY(search_groups(doomed, false)) : std::nullopt) {
+                doomed.count = std::ssize(doomed.keys);
+                doomed.note = concat("groups of events, which its rows no longer count",
+                                     *others > 0 ? ". Not reached: its other groups, which lack these columns" : "");
+                parts_.push_back({std::move(doomed)});
+                continue;
+            }
             const bool follows = follows_only(flow->name) || follows_events(flow->name);
             doomed.note = follows ? "it follows what it reads" : "not reached: " + why;
             if (!follows) search_.note_counted_values(*flow, doomed);

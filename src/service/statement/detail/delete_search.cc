@@ -216,13 +216,53 @@ Status DeleteSearch::find_rows(Doomed& doomed, const record::Stream* shape) {
     const record::FingerprintKey secret = run_.context.catalog.home().fingerprint_key();
     std::int64_t rows = 0;
     TRY(select("SELECT _row_key, _is_state" + from(sql::quoted_name(concat(doomed.name, apply::keys_suffix))),
-               " AND (_is_state = 0 OR " + is_known + ")", [&](const Values& row) {
+               " AND (_is_state = 0 OR _is_state = 1 AND " + is_known + ")", [&](const Values& row) {
                    doomed.keys.push_back(record::fingerprint(secret, row[0].text));
                    rows += 1 - row[1].integer;
                }));
     std::ranges::sort(doomed.keys);
     doomed.count = doomed.count.value_or(rows);
     return {};
+}
+
+Result<bool> DeleteSearch::find_groups(const sql::EventGrouping& grouping, Doomed& doomed) {
+    const record::Stream& stream = *grouping.stream;
+    const sql::TableShape shape = sql::stream_shape(stream.name, stream.schema);
+    const Result<sql::Reads> reads =
+        sql::query_reads("SELECT 1" + from(sql::quoted_name(stream.name)) + condition(),
+                         [&shape](std::string_view name) { return name == shape.name ? &shape : nullptr; });
+    if (!reads) return false;
+    std::map<std::string, std::string> columns;  // that the condition reads, each as the group's key has it
+    for (const sql::ColumnRead& read : reads.value().columns) {
+        if (read.qualifier != deletion_.name) continue;
+        const auto part = std::ranges::find_if(grouping.parts, [&](const sql::EventGrouping::Part& one) {
+            const record::Column& column = stream.schema.columns[one.column];
+            return column.name == read.column && !column.is_held() && column.type != record::ColumnType::blob &&
+                   (one.member.empty() || one.member == read.member);
+        });
+        if (part == grouping.parts.end()) return false;
+        const std::string value = concat("_group ->> ", part->number + 1), &type = shape.columns[part->column].second;
+        std::string& text = columns[read.column];
+        if (!part->member.empty())
+            text = concat("json_set(", text.empty() ? "'{}'" : text, ", ", sql::quote_string("$." + part->member), ", ",
+                          value, ")");
+        else if (type == "TIMESTAMP")
+            text = concat("TIMESTAMP '1970-01-01' + CAST(", value, " AS INTEGER) * 1ms");
+        else
+            text = type == sql::some_json ? value
+                                          : concat("CAST(", value, " AS ", type == sql::some_uuid ? "UUID" : type, ")");
+    }
+    std::string keys = "(SELECT _row_key";
+    for (const auto& [name, text] : columns)
+        append_all(keys, ", ", text, " AS ", sql::quoted_name(name));
+    append_all(keys, " FROM ", sql::quoted_name(concat(doomed.name, apply::keys_suffix)),
+               " WHERE _is_state = 2 AND _group ->> 0 = ", grouping.step, ")");
+    const record::FingerprintKey secret = run_.context.catalog.home().fingerprint_key();
+    TRY(select("SELECT _row_key" + from(keys), "",
+               [&](const Values& row) { doomed.keys.push_back(record::fingerprint(secret, row[0].text)); }));
+    std::ranges::sort(doomed.keys);
+    doomed.keys.erase(std::unique(doomed.keys.begin(), doomed.keys.end()), doomed.keys.end());
+    return true;
 }
 
 Result<std::int64_t> DeleteSearch::count(const std::string& name) {

@@ -3,6 +3,7 @@
 
 #include "apply/definitions.h"
 #include "record/fingerprint.h"
+#include "sql/group_keys.h"
 #include "sql/rewrite.h"
 #include "statement/detail/run.h"
 
@@ -84,6 +85,8 @@ class DeleteSearch {
     Status find_rows(Doomed& doomed, const record::Stream* shape);  // null: late rows. The keys must be listed
     Status find_dead_letters(Doomed& doomed) { return find_offsets("-1, id, message", doomed); }  // by their columns
     Status find_dead_letters(const record::Stream& stream, Doomed& doomed);
+    // The groups of a row view whose keys meet the condition for their stream. False: it reads more than those have.
+    Result<bool> find_groups(const sql::EventGrouping& grouping, Doomed& doomed);
     Result<std::int64_t> count(const std::string& name);
     // Unfit, unless each column of the flow that the condition reads repeats the target's column of that name.
     Status check_meaning(const record::Stream& flow, const ColumnOrigins& origins);

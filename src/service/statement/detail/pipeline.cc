@@ -119,7 +119,7 @@ bool reads_payload(const catalog::CatalogSnapshot& present, const sql::CreateVie
 sql::CreateView without_parentheses(sql::CreateView view) {
     const Result<sql::Statement> parsed = sql::parse("CREATE MATERIALIZED VIEW v AS " + view.query.sql);
     const auto* bare = parsed ? std::get_if<sql::CreateView>(&parsed.value()) : nullptr;
-    if (bare == nullptr || bare->is_row_view) return view;
+    if (bare == nullptr || bare->is_row_view || !bare->joins.empty()) return view;  // a join would change its meaning
     sql::CreateView grouping = *bare;
     grouping.keep_ms = view.keep_ms;
     return grouping;
