@@ -575,7 +575,7 @@ void Applier::answer_leader() {
     leader_waits_.reset();
     std::vector<StreamFacts> facts;
     for (const auto& [id, stream] : streams_)
-        facts.push_back(facts_of(*stream, true));
+        if (!is_restoring(stream->def->name)) facts.push_back(facts_of(*stream, true));
     outputs_.recovered(std::move(facts));
     for (const auto& [id, stream] : streams_) {
         stream->told_due_ms = INT64_MIN;

@@ -130,7 +130,15 @@ struct LastRemoval {
     bool operator==(const LastRemoval&) const = default;
 };
 
+// How a flow begins that an undo brings back.
+struct FlowStart {
+    LogIndex after;                           // it reads the events of later entries
+    std::int64_t kept_before_ms = INT64_MIN;  // earlier windows get their saved rows in any case
+    std::size_t saved_columns = 0;
+};
+
 class FieldSampler;
+class PastShard;
 class ViewDatabase;
 struct Past;
 
@@ -259,6 +267,8 @@ class Applier {
     class Rewrites;
     class Purge;
     class Sections;
+    class Undo;
+    friend class PastShard;
 
     Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::StateStore& state, Outputs outputs);
     void assert_indexes() const;
@@ -276,11 +286,16 @@ class Applier {
     Status change_objects(Result<RowWrite> change);
     const CatalogRecord* catalog_named(const std::string& name) const;  // null: nothing has the name
     void mark_defined(ObjectId id);
-    Status put_catalog(const log::CatalogPut& put);
+    Status put_catalog(const log::CatalogPut& put, ObjectId id);
     Status check_definition_bytes(std::size_t more, std::size_t less) const;
     void drop_catalog(ObjectId id);
     Status check_awaited(ObjectId id, const std::string& name) const;
-    Status define_stream(const log::DefineStream& define, std::int64_t append_ms);
+    // `start` is null unless an undo defines it, here and below.
+    Status define_stream(const log::DefineStream& define, std::int64_t append_ms, const FlowStart* start = nullptr);
+    // The two halves of that. `starts`: the first offsets of its dead letters and then of its partitions; empty: all 0.
+    Result<Stream*> add_stream(const record::StreamPtr& def, const std::vector<std::int64_t>& starts);
+    Status announce_stream(Stream& stream, std::unique_ptr<View> flow, const log::Author& author,
+                           const FlowStart* start);
     Status alter_stream(Stream& stream, const log::DefineStream& define);
     Status rename_stream(const log::RenameStream& rename, std::int64_t append_ms);
     void change_within(Stream& stream, std::int64_t from_ms, std::int64_t to_ms);
@@ -300,7 +315,7 @@ class Applier {
     Status put_in_registry(const log::ObjectPut& put, std::int64_t append_ms);
     Status bind_schemas(Stream& stream, std::int64_t append_ms);
     // definitions.cc
-    Status define_view(const log::DefineView& define, std::int64_t append_ms);
+    Status define_view(const log::DefineView& define, std::int64_t append_ms, const FlowStart* start = nullptr);
     Status finish_replacement(View& view);
     Status drop_stream(ObjectId id, bool with_views);
     Status drop_view(ObjectId id);  // with the flows that read it

@@ -128,7 +128,7 @@ void Applier::mark_defined(ObjectId id) {
     if (entry != catalog_.end() && !std::exchange(entry->second.was_defined, true)) catalog_changed_.push_back(id);
 }
 
-Status Applier::put_catalog(const log::CatalogPut& put) {
+Status Applier::put_catalog(const log::CatalogPut& put, ObjectId id) {
     const CatalogRecord* named = catalog_named(put.name);
     if (named == nullptr) TRY(check_new_definition(put));
     if (named != nullptr && (named->kind != put.kind || !is_replacement(put)))
@@ -141,7 +141,6 @@ Status Applier::put_catalog(const log::CatalogPut& put) {
     }
     if (stream) TRY(check_definition_bytes(put.statement.size(), 0));
     TRY(check_share(put));
-    const ObjectId id{options_.shard, applied_};
     catalog_[id] = {put.kind, put.name, put.statement, false, put.owner};
     ++count;
     names_[put.name].push_back(id);
@@ -197,20 +196,27 @@ Status Applier::check_awaited(ObjectId id, const std::string& name) const {
     return make_error(Errc::conflict, name, " was dropped concurrently");
 }
 
-Status Applier::define_stream(const log::DefineStream& define, std::int64_t append_ms) {
+Status Applier::define_stream(const log::DefineStream& define, std::int64_t append_ms, const FlowStart* start) {
     if (const auto it = streams_.find(define.id); it != streams_.end()) return alter_stream(*it->second, define);
     TRY(check_awaited(define.id, define.name));
     const auto create = TRY(stored_stream(define.name, define.statement));
     const record::StreamPtr def = stream_of(define, create, append_ms);
     std::unique_ptr<View> flow = TRY(flows_->prepare(def, create));
+    Stream& stream = *TRY(add_stream(def, {}));
+    // The answers are nobody's to read, and admission has its own beginning of them.
+    return define.id.is_null() ? Status() : announce_stream(stream, std::move(flow), define.author, start);
+}
 
+Result<Applier::Stream*> Applier::add_stream(const record::StreamPtr& def, const std::vector<std::int64_t>& starts) {
     auto stream = std::make_unique<Stream>();
     stream->def = def;
-    stream->dir = stream_dir(options_.dir, define.id);
+    stream->dir = stream_dir(options_.dir, def->id);
     // What a crash left of an earlier try is not part of the log.
     TRY(disk_.remove_tree(stream->dir));
     const auto begin_log = [&](PartitionNo p) {
-        return log::PartitionLog::begin(disk_, partition_dir(options_.dir, define.id, p), {}, partition_options(*def));
+        log::PartitionState state;
+        state.start_offset = state.end_offset = starts.empty() ? 0 : starts.at(static_cast<std::size_t>(p + 1));
+        return log::PartitionLog::begin(disk_, partition_dir(options_.dir, def->id, p), state, partition_options(*def));
     };
     for (PartitionNo p = 0; p < def->schema.partitions; p++)
         stream->partitions.push_back(begin_log(p));
@@ -222,24 +228,28 @@ Status Applier::define_stream(const log::DefineStream& define, std::int64_t appe
         stream->touched_partitions.insert(p);
     Stream& present = *stream;
     definition_bytes_ += def->statement.size();
-    streams_[define.id] = std::move(stream);
+    streams_[def->id] = std::move(stream);
     touch(present);
-    // The answers are nobody's to read, and admission has its own beginning of them.
-    if (define.id.is_null()) return {};
-    mark_defined(define.id);
+    return &present;
+}
+
+Status Applier::announce_stream(Stream& stream, std::unique_ptr<View> flow, const log::Author& author,
+                                const FlowStart* start) {
+    const record::StreamPtr def = stream.def;
+    mark_defined(def->id);
     write_later([def](store::Database& database) {
         return database.run(put_object_row, def->id.packed(), "stream", def->name, store::Value::null(), def->version,
                             def->statement, def->created_at_ms, FlowState::live().text(), 1);
     });
-    record_change(def->id, def->name, define.author);
+    record_change(def->id, def->name, author);
     tell_stream(def);
     if (flow) {
-        const bool is_built = flow->first_ms != INT64_MAX && Flows::has_events_to_read(*flow);
-        View& added = *TRY(flows_->add(std::move(flow), is_built));
+        const bool is_built = (flow->first_ms != INT64_MAX || start != nullptr) && Flows::has_events_to_read(*flow);
+        View& added = *TRY(flows_->add(std::move(flow), is_built, start != nullptr ? start->after : LogIndex()));
         TRY(flows_->add_stream_rows(added));
         TRY(flows_->seed(added));
     }
-    if (recovered_) outputs_.stream_defined(facts_of(present, true));
+    if (recovered_) outputs_.stream_defined(facts_of(stream, true));
     return {};
 }
 
@@ -400,7 +410,7 @@ void Applier::change_within(Stream& stream, std::int64_t from_ms, std::int64_t t
     stream.recent = std::move(recent);
 }
 
-Status Applier::define_view(const log::DefineView& define, std::int64_t append_ms) {
+Status Applier::define_view(const log::DefineView& define, std::int64_t append_ms, const FlowStart* start) {
     if (views_.contains(define.id)) return {};
     TRY(check_awaited(define.id, define.name));
     const auto it = streams_.find(define.stream);
@@ -427,6 +437,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     if (replaced != nullptr && create.keeps_history)
         view->history.kept_before_ms = TRY(flows_->kept_before_ms(*replaced, create));
     if (alters) view->history.kept_before_ms = replaced->history.kept_before_ms;
+    if (start != nullptr) view->history.kept_before_ms = flows_->saved_before_ms(create, plan, *start);
     view->id = define.id;
     view->stream = root->id;
     view->name = define.name;
@@ -435,7 +446,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     if (!reads_events) view->first_ms = INT64_MAX;
     TRY(flows_->prepare(*view, std::move(plan)));
     // Over a stream without events there is nothing to build, and every replica sees that at this entry.
-    const bool building = reads_events && Flows::has_events_to_read(*view);
+    const bool building = (reads_events || start != nullptr) && Flows::has_events_to_read(*view);
     // The old view goes on answering during the build, unless it has no rows to show yet. Without a build it stays only
     // within this entry, to hand over its readers or its rows.
     const bool hands_over =
@@ -450,7 +461,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     } else if (replaced != nullptr) {
         TRY(drop_view(replaced->id));
     }
-    View& present = *TRY(flows_->add(std::move(view), building));
+    View& present = *TRY(flows_->add(std::move(view), building, start != nullptr ? start->after : LogIndex()));
     mark_defined(define.id);
     if (!building && present.op && present.plan.aggregation.always_has_row) {
         present.op->release_rows();
@@ -534,7 +545,8 @@ Status Applier::drop_view(ObjectId id) {
     std::erase_if(late_, [&](const auto& row) { return row.view == &view; });
     removed_.push_back({object_key('v', id), std::nullopt});
     removed_.push_back({object_key('o', id), std::nullopt, true});  // its state
-    std::string removal = "DROP TABLE IF EXISTS " + store::quote_name(late_table(id));
+    std::string removal = concat("DROP TABLE IF EXISTS ", store::quote_name(late_table(id)), "; DROP TABLE IF EXISTS ",
+                                 saved_rows_table(id));
     if (view.table && view.table->stored_rows() != nullptr)
         TRY(view.table->stored_rows()->drop());
     else

@@ -140,7 +140,7 @@ class Recompute {
         } else if (input_.view.history.has_kept_rows()) {
             found_.why_not = "KEEP HISTORY has kept rows of events that are gone";
         } else if (input_.view.history.has_inherited_flush) {
-            found_.why_not = "it keeps the windows that FLUSH closed in the view that it replaced";
+            found_.why_not = "it keeps the windows that FLUSH closed in the view that it replaced or restored";
         } else if (plan_.revision > 0) {
             found_.why_not = "ALTER has changed its columns in place";
         } else if (recorded_.flow.rows) {

@@ -180,7 +180,7 @@ Status Applier::recover_catalog() {
     }
     std::vector<NameMap<record::StreamPtr>::Entry> streams;
     for (const auto& [id, stream] : streams_)
-        if (!id.is_null()) streams.push_back({stream->def->name, stream->def});
+        if (!id.is_null() && !is_restoring(stream->def->name)) streams.push_back({stream->def->name, stream->def});
     present_.streams = NameMap<record::StreamPtr>(std::move(streams));
     for (const auto& [id, view] : views_)
         tell_view(*view);

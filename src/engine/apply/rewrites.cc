@@ -162,6 +162,7 @@ std::vector<log::Compact> Applier::Rewrites::due_compactions(std::int64_t now_ms
     std::vector<log::Compact> all;
     for (const auto& [id, stream] : self_.streams_) {
         if (!stream->def->schema.needs_keys() || Flows::build_that_needs(*stream) != nullptr) continue;
+        if (is_restoring(stream->def->name)) continue;
         const Compaction compaction = compaction_of(*stream, now_ms);
         for (PartitionNo p = 0; p < std::ssize(stream->partitions); p++) {
             const log::PartitionState& state = stream->partition(p).state();

@@ -5,6 +5,7 @@
 #include "apply/detail/dedup_ids.h"
 #include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
+#include "apply/detail/undo.h"
 #include "apply/flows/flows.h"
 #include "apply/purge.h"
 #include "apply/registry.h"
@@ -87,7 +88,9 @@ class Applier::Sections {
         return {};
     }
 
-    Status operator()(const log::CatalogPut& put) { return answer(self_.put_catalog(put)); }
+    Status operator()(const log::CatalogPut& put) {
+        return answer(self_.put_catalog(put, {self_.options_.shard, self_.applied_}));
+    }
 
     Status operator()(const log::CatalogDrop& drop) {
         self_.drop_catalog(drop.id);
@@ -129,6 +132,16 @@ class Applier::Sections {
     }
 
     Status operator()(const log::Mark&) { return {}; }
+
+    Status operator()(const log::Undo& undo) {
+        Result<Undo::Resent> resent = Undo(self_, append_ms_).apply(undo);
+        if (!resent || !resent.value().bytes) return answer(resent ? Status() : resent.error());
+        TRY((*this)(resent.value().section));
+        self_.held_.push_back(resent_ = resent.value().bytes);
+        if (self_.recovered_ && self_.outputs_.stream_altered)
+            self_.outputs_.stream_altered(self_.facts_of(*find_stream(undo.appends_to), false));
+        return answer({});
+    }
 
     Status operator()(const log::NewProducer&) { return answer({}); }
 
@@ -333,6 +346,7 @@ class Applier::Sections {
     std::size_t next_done_ = 0;
     const log::EntryBuffer::Part* part_ = nullptr;
     Status last_answer_;
+    std::shared_ptr<const std::string> resent_;  // flows read it at the end of the entry
     std::vector<std::pair<log::ControlDone, Status>> answers_;
     // One record for each stream that the entry has events of, in order of first touch; one for each tick and flush.
     std::vector<std::pair<ObjectId, log::JournalRecord>> journal_;

@@ -6,6 +6,7 @@
 #include "apply/flows/flows.h"
 #include "apply/registry.h"
 #include "apply/schema_columns.h"
+#include "apply/tables.h"
 #include "base/utf8.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
@@ -76,7 +77,7 @@ Status Applier::put_in_registry(const log::ObjectPut& put, std::int64_t append_m
 
 Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
     const record::StreamPtr def = stream.def;
-    if (def->id.is_null() || def->is_derived || def->is_table()) return {};
+    if (def->id.is_null() || def->is_derived || def->is_table() || is_restoring(def->name)) return {};
     const FindObject find = find_in(objects_.snapshot());
     const ObjectName name = StreamBinding::name_of(def->id);
     const auto before = TRY(find(name));

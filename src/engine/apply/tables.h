@@ -114,6 +114,19 @@ inline std::string replacement_name(std::string_view name) {
     return lower_ascii(name) + " (replacement)";
 }
 
+// What the checkpoint calls a stream that an undo is filling. The catalog and _objects do not have it.
+constexpr std::string_view restoring_suffix = " (restoring)";
+inline std::string restoring_name(std::string_view name) {
+    return concat(name, restoring_suffix);
+}
+inline bool is_restoring(std::string_view name) {
+    return name.ends_with(restoring_suffix);
+}
+// The rows that an undo has brought, until their table or view takes them. Its columns are those of view_table().
+inline std::string saved_rows_table(ObjectId id) {
+    return "saved_" + id.file_text();
+}
+
 // After the name of a table: in SQL, its stream of changes. No object can have such a name.
 constexpr std::string_view changes_suffix = " (changes)";
 // After the name of a flow or of its late rows: those rows and the flow's keys_table(), with two more columns. _row_key

@@ -105,7 +105,7 @@ class Comparison {
         WantedTable table{"_objects",
                           {"id", "kind", "name", "stream", "version", "statement", "created_at", "state", "progress"}};
         for (const auto& [id, stream] : records_.streams) {
-            if (id.is_null()) continue;  // the answers are nobody's to read
+            if (id.is_null() || is_restoring(stream.name)) continue;  // nobody reads these
             const auto flow = records_.views.find(id);
             const bool is_flow = flow != records_.views.end();
             Fields& row = table.rows[fields_of(id)];

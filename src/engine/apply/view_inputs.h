@@ -20,6 +20,7 @@ struct Past {
     bool has_deletions = false;
     std::int64_t first_arrival_ms = INT64_MIN, last_arrival_ms = INT64_MIN;  // INT64_MIN: none, or it is not known
     std::vector<std::int64_t> start_offsets = {};                            // by partition, for a trial
+    std::vector<std::int64_t> end_offsets = {};                              // for an undo
 };
 using FindPast = std::function<Past(ObjectId)>;
 

@@ -2,6 +2,7 @@
 
 #include "apply/catalog_kind.h"
 #include "apply/tables.h"
+#include "apply/undo_step.h"
 #include "query/groups.h"
 #include "query/row_source.h"
 #include "query/transactions.h"
@@ -183,8 +184,9 @@ std::vector<StoredTable> make_stored_tables() {
     };
     for (const apply::CatalogKind& kind : apply::catalog_kinds()) {
         if (kind.plural.empty()) continue;
-        StoredTable table{"sys." + kind.plural, RowsFrom::first_shard, Access::unlimited, typed_columns("name TEXT"),
-                          apply::select_objects(kind)};
+        StoredTable table{"sys." + kind.plural,
+                          kind.name == apply::undo_kind_name ? RowsFrom::every_shard : RowsFrom::first_shard,
+                          Access::unlimited, typed_columns("name TEXT"), apply::select_objects(kind)};
         for (const apply::CatalogKind::Member& member : kind.members)
             table.columns.emplace_back(member.name, member.is_json ? "JSON" : "TEXT");
         table.columns.insert(table.columns.end(), {{"created_at", "TIMESTAMP"}, {"updated_at", "TIMESTAMP"}});

@@ -1,5 +1,6 @@
 #include "http/detail/call.h"
 
+#include "apply/undo_step.h"
 #include "auth/activity.h"
 #include "base/check.h"
 #include "base/text.h"
@@ -50,6 +51,21 @@ bool changes_nothing(const Call& call, const Parameters& parameters, const Answe
     }
 }
 
+// An undo is many requests. These are the ones that change what clients see.
+void audit_undo(auth::Activity& activity, const Call& call, bool is_unknown) {
+    const Result<apply::UndoStep> step = apply::UndoStep::decode(call.body);
+    if (!step) return;
+    const apply::UndoStep::Body& body = step.value().body;
+    const char* const what = std::holds_alternative<apply::UndoShow>(body)     ? "restored it"
+                             : std::holds_alternative<apply::UndoResend>(body) ? "stored deleted events again"
+                                                                               : nullptr;
+    if (what == nullptr) return;
+    activity.note_change(
+        call.caller, call.route->name, printable(step.value().name),
+        concat(is_unknown ? "outcome unknown: " : "", what, ", as of index ", step.value().moment.value));
+    if (!is_unknown) activity.store();
+}
+
 // Decides what goes into sys.audit; statements are audited where they run (statement/execute.h). Called before the
 // answer is sent. After a change, it waits briefly until the row is stored.
 void audit_call(const RouteContext& context, const Call& call, const Parameters& parameters, const Answer& answer) {
@@ -62,6 +78,7 @@ void audit_call(const RouteContext& context, const Call& call, const Parameters&
             activity.note_read(call.caller, "read", call.parameter);
         return;
     }
+    if (id == RouteId::undo) return audit_undo(activity, call, is_unknown);
     if (changes_nothing(call, parameters, answer)) return;
     std::string detail = call.method + ' ' + call.path + (call.query.empty() ? "" : '?' + call.query);
     if (id == RouteId::reload) detail = answer.body.substr(0, answer.body.find('\n'));
@@ -174,7 +191,9 @@ void handle_call(const RouteContext& context, const Call& call, Reply& reply) {
                              : parameters    ? call.route->handler(context, call, parameters.value(), reply)
                                              : parameters.error();
     Answer answer = handled ? std::move(handled).value() : refused(handled.error());
-    if (parameters) audit_call(context, call, parameters.value(), answer);
+    // The shard that an undo was passed to has its audit row.
+    if (parameters && !(call.route->id == RouteId::undo && reply.began()))
+        audit_call(context, call, parameters.value(), answer);
     if (reply.began()) return;
     answer.headers += staleness;
     // Browsers take a 408 on a connection that they use again for its end, and send the request once more: a query at

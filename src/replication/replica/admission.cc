@@ -207,6 +207,8 @@ void Admission::alter(StreamState& state, StreamAdmission&& altered) {
         state.index->change_within(from_ms, to_ms);
     state.stream = std::move(altered.stream);
     state.partitions.resize(static_cast<std::size_t>(state.stream->schema.partitions));
+    for (std::size_t p = 0; p < std::min(state.partitions.size(), altered.end_offsets.size()); p++)  // after an undo
+        state.partitions[p].next_offset = std::max(state.partitions[p].next_offset, altered.end_offsets[p]);
     state.bucket_begun = LogIndex(0);
     state.oldest_append_ms = altered.oldest_append_ms;
     state.oldest_bucket = altered.oldest_bucket;
@@ -328,8 +330,10 @@ Error Admission::without_ids(StreamState& state, const Error& why, bool was_begu
 
 Status Admission::check_ids_are_current(const StreamState& state, const IngestRequest& request) const {
     if (state.awaits_ids || applied_ < state.ids_changed_at)
-        return make_error(Errc::recovering, "the ids of stream ", state.stream->name,
-                          " are being rewritten after SET DEDUP KEY or FORGET IDS; nothing was stored: send it again");
+        return make_error(
+            Errc::recovering, "the ids of stream ", state.stream->name,
+            " are being rewritten after SET DEDUP KEY, FORGET IDS or an undo; nothing was stored: send it "
+            "again");
     if (request.stream->version >= state.key_version) return {};
     return make_error(Errc::recovering, "the DEDUP KEY of ", state.stream->name,
                       " has just changed; nothing was stored: send it again");

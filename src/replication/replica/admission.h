@@ -109,7 +109,8 @@ struct Recovered {   // apply: everything before this leadership is applied
 struct StreamDefined {
     StreamAdmission stream;
 };
-// The same stream by another definition. Its offsets are admission's own, and so are its ids unless they were awaited.
+// The same stream by another definition, or with the events of an undo. Its ids are admission's own, unless they were
+// awaited.
 struct StreamAltered {
     StreamAdmission stream;
 };

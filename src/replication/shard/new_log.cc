@@ -94,6 +94,14 @@ Status read_rest_commands(os::Disk& disk, const std::string& dir,
     });
 }
 
+Status read_rest_entries(os::Disk& disk, const std::string& dir,
+                         const std::function<Status(Term, std::optional<std::string_view> command)>& take) {
+    return read_log_rest(disk, concat(dir, '/', log_rest_file), [&take](const RestEntry& entry) {
+        return entry.type == consensus::EntryType::command ? take(entry.term, entry.payload)
+                                                           : take(entry.term, std::nullopt);
+    });
+}
+
 Result<LogIndex> install_backup(os::Disk& disk, const std::string& data_dir, CopyManifest manifest,
                                 std::uint64_t incarnation, std::uint32_t log_number, std::string_view first_entry) {
     const std::string rest = concat(incoming_dir(data_dir), "/files/", log_rest_file);

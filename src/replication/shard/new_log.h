@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,10 @@ Status write_log_rest(os::Disk& disk, const std::string& wal_dir, const std::vec
 // Calls `take` with each command of the file log.rest in `dir`, if there is one. Errors: corrupt, io, those of `take`.
 Status read_rest_commands(os::Disk& disk, const std::string& dir,
                           const std::function<Status(std::string_view entry)>& take);
+
+// The same with every entry and its term. `command` is nullopt for an entry of consensus itself.
+Status read_rest_entries(os::Disk& disk, const std::string& dir,
+                         const std::function<Status(Term, std::optional<std::string_view> command)>& take);
 
 // Makes a single node of the backup in incoming_dir(), with the entries of its log.rest. `data_dir` has no log yet.
 // `log_number` 0: the log keeps its number. `first_entry`, unless it is empty, is the first command of the new log.

@@ -160,7 +160,7 @@ bool Base::lists_all_pieces() const {
 }
 
 const char* Mark::kind_name() const {
-    constexpr std::array names{"drop", "delete", "key"};
+    constexpr std::array names{"drop", "delete", "key", "retain"};
     return names[static_cast<std::size_t>(kind)];
 }
 
@@ -171,7 +171,10 @@ std::vector<Mark> marks_in(const log::Entry& entry, LogIndex index) {
     };
     for (const log::Section& section : entry.sections) {
         if (const auto* mark = std::get_if<log::Mark>(&section))
-            add(mark->kind == log::Mark::Kind::drop ? Mark::Kind::drop : Mark::Kind::deletion, mark->statement);
+            add(mark->kind == log::Mark::Kind::drop       ? Mark::Kind::drop
+                : mark->kind == log::Mark::Kind::deletion ? Mark::Kind::deletion
+                                                          : Mark::Kind::retention,
+                mark->statement);
         if (const auto* drop = std::get_if<log::ObjectDrop>(&section); drop != nullptr && drop->kind == "key")
             add(Mark::Kind::key, drop->name);
     }
@@ -189,7 +192,8 @@ Result<std::vector<Mark>> decode_marks(std::string_view bytes) {
     MessageReader in(bytes);
     std::vector<Mark> marks;
     marks_fields(in, marks);
-    if (!in.is_whole() || std::ranges::any_of(marks, [](const Mark& mark) { return mark.kind > Mark::Kind::key; }))
+    if (!in.is_whole() ||
+        std::ranges::any_of(marks, [](const Mark& mark) { return mark.kind > Mark::Kind::retention; }))
         return unreadable_fields();
     return marks;
 }

@@ -70,6 +70,10 @@ class Catalog {
     virtual Result<Changed> put_object(const apply::CatalogKind& kind, std::string_view name,
                                        apply::ObjectBody body) = 0;
     virtual Result<Changed> drop_object(const apply::CatalogKind& kind, std::string_view name) = 0;  // also not_found
+    // One encoded step of `weir archive undo` (apply/undo_step.h), sent with the API key of this name.
+    virtual Result<Changed> undo(std::string /*step*/, const std::string& /*key*/) {
+        return Error{Errc::unsupported, "this catalog takes no undo"};
+    }
     // The stream of this name, made undeclared when absent and `undeclared` is allowed. `kind` is that of its first
     // event. Several at once get the same stream. Errors as create; not_found.
     virtual Result<record::StreamPtr> ensure_stream(std::string_view name, Undeclared kind) = 0;

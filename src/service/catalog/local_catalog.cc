@@ -14,12 +14,14 @@
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "catalog/stars.h"
+#include "catalog/undo.h"
 #include "log/entry.h"
 #include "obs/log.h"
 #include "os/clock.h"
 #include "record/exact_number.h"
 #include "record/json.h"
 #include "record/subtypes.h"
+#include "record/time.h"
 #include "sql/alter_columns.h"
 #include "sql/alter_view.h"
 #include "sql/row_plan.h"
@@ -337,6 +339,19 @@ log::Author author_of(const sql::Sent& sent, std::string_view otherwise) {
     return {sent.key, std::string(cut_utf8(sent.text.empty() ? otherwise : sent.text, log::Author::text_bytes_max))};
 }
 
+// A shorter RETAIN or MAX removes events, as a DELETE does.
+std::string mark_of_retention(const CatalogSnapshot& present, const record::Stream& stream,
+                              const sql::CreateStream& next) {
+    const bool is_smaller =
+        next.retain_bytes >= 0 && (stream.retain_bytes < 0 || next.retain_bytes < stream.retain_bytes);
+    if (present.format < Format::v6 || (next.retain_ms >= stream.retain_ms && !is_smaller)) return {};
+    const std::string statement =
+        concat(stream.is_table() ? "ALTER TABLE " : "ALTER STREAM ", sql::quoted_if_needed(stream.name), " SET RETAIN ",
+               next.retain_ms == record::retain_forever_ms ? "FOREVER" : record::format_duration(next.retain_ms),
+               next.retain_bytes < 0 ? "" : " MAX " + sql::format_size(next.retain_bytes));
+    return mark_for_archive(present, {log::Mark::Kind::retention, statement});
+}
+
 // Whether a DROP, or the release of an unused claim, came between a claim and its entry.
 bool has_lapsed(const Result<Changed>& changed, std::uint64_t epoch) {
     return epoch != 0 && !changed && changed.error().code == Errc::cancelled;
@@ -416,8 +431,8 @@ bool LocalCatalog::propose(const log::Section& section, std::function<void(LogIn
     // Flows may be opened again for a wider type or a new column, and their state is whole only between entries.
     const bool is_alone =
         std::holds_alternative<log::CatalogPut>(section) || std::holds_alternative<log::RenameStream>(section) ||
-        std::holds_alternative<log::RenameView>(section) || (define != nullptr && define->version > 1) ||
-        (put != nullptr && put->kind == apply::subject_kind_name);
+        std::holds_alternative<log::RenameView>(section) || std::holds_alternative<log::Undo>(section) ||
+        (define != nullptr && define->version > 1) || (put != nullptr && put->kind == apply::subject_kind_name);
     return shard_->propose({mark + log::encode_section(section), std::move(applied), is_alone});
 }
 
@@ -606,6 +621,7 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
                               name, "'");
     }
     const bool has_new_key = sql::has_new_dedup_key(stream.schema, next.schema);
+    const std::string mark = mark_of_retention(*snapshot(), stream, next);
     const std::string statement = sql::definition(std::move(next));
     if (definition_of(stream.statement) == statement) return Changed{false, stream.id, shard_->visible()};
     log::DefineStream define{stream.id, stream.version + 1, stream.name, statement, author_of(sent, statement)};
@@ -621,7 +637,7 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
     }
     if (define.migrates) TRY(require_format(snapshot()->format, Format::v6, "following this migration"));
     if (migration != nullptr && migration->is_dry_run) return Changed{false, stream.id, shard_->visible()};
-    return change(define, stream.id);
+    return change(define, stream.id, {}, mark);
 }
 
 // A stream keeps its events: OR REPLACE does what ALTER can without losing any.
@@ -926,6 +942,29 @@ Result<Changed> LocalCatalog::put_object(const apply::CatalogKind& kind, std::st
             put.claim_epoch = TRY(claim({put.kind, put.name, apply::NameType::object}, is_present, false));
         }
         if (auto changed = change(put); !has_lapsed(changed, put.claim_epoch)) return changed;
+    }
+}
+
+Result<Changed> LocalCatalog::undo(std::string step, const std::string& key) {
+    TRY(may_change());
+    TRY(check_can_undo(*snapshot()));
+    const apply::UndoStep decoded = TRY(apply::UndoStep::decode(step));
+    const auto* const show = std::get_if<apply::UndoShow>(&decoded.body);
+    if (shard_->disk_full() && !std::holds_alternative<apply::UndoCancel>(decoded.body))
+        return Error{Errc::disk_full, "the server's disk is full: free space, then run the undo again"};
+    if (show != nullptr || std::holds_alternative<apply::UndoBegin>(decoded.body))
+        TRY(sql::check_new_name(decoded.name, snapshot()->format));
+    log::Undo section{.step = std::move(step)};
+    if (const auto* resend = std::get_if<apply::UndoResend>(&decoded.body)) section.appends_to = resend->stream;
+    if (show == nullptr) return change(section);
+    section.author = {key,
+                      concat("-- restored by an undo, as of index ", shard_->id().value, ':', decoded.moment.value)};
+    for (;;) {  // again after each DROP that comes between
+        const auto present = snapshot();
+        const bool is_present =
+            present->streams.find(decoded.name) != nullptr || present->views.find(decoded.name) != nullptr;
+        section.claim_epoch = TRY(claim({{}, decoded.name, show->type}, is_present, false));
+        if (auto changed = change(section); !has_lapsed(changed, section.claim_epoch) || is_present) return changed;
     }
 }
 

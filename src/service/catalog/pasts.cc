@@ -21,15 +21,16 @@ Result<Pasts> read_pasts(const shard::Handle& shard, Clock& clock) {
         });
     };
     TRY(tables->begin_snapshot());
-    TRY(
-        read("SELECT stream, start_offset, coalesce(compacted_below, 0), coalesce(gaps_below, 0) FROM _ends LEFT JOIN "
-             "_rewrites USING (stream, partition) WHERE partition >= 0 ORDER BY stream, partition",
-             [](apply::Past& past, const Row& row) {
-                 past.start_offsets.push_back(row[1].integer);
-                 past.has_expired = past.has_expired || row[1].integer > 0;
-                 past.is_compacted = past.is_compacted || row[2].integer > 0;
-                 past.has_deletions = past.has_deletions || row[3].integer > row[2].integer;
-             }));
+    TRY(read(
+        "SELECT stream, start_offset, coalesce(compacted_below, 0), coalesce(gaps_below, 0), end_offset FROM _ends "
+        "LEFT JOIN _rewrites USING (stream, partition) WHERE partition >= 0 ORDER BY stream, partition",
+        [](apply::Past& past, const Row& row) {
+            past.start_offsets.push_back(row[1].integer);
+            past.end_offsets.push_back(row[4].integer);
+            past.has_expired = past.has_expired || row[1].integer > 0;
+            past.is_compacted = past.is_compacted || row[2].integer > 0;
+            past.has_deletions = past.has_deletions || row[3].integer > row[2].integer;
+        }));
     TRY(read("SELECT stream, append_time, state FROM _last_events JOIN _journals USING (stream)",
              [](apply::Past& past, const Row& row) {
                  past.last_arrival_ms = row[1].integer;

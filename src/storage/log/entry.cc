@@ -17,7 +17,7 @@ constexpr std::uint8_t entry_magic = 'E';
 constexpr std::size_t section_head_bytes = 8;
 constexpr std::size_t batch_head_bytes = 8 + 4 + 4 + 4 + 4 + 8 + 8 + 8;
 
-constexpr std::uint8_t batch_type = 1, staging_step_type = 64, mark_type = 72;
+constexpr std::uint8_t batch_type = 1, staging_step_type = 64, mark_type = 72, undo_type = 80;
 // Other forms of ObjectPut and ObjectDrop.
 constexpr std::uint8_t save_query_type = 13, drop_query_type = 14, claimed_object_put_type = 20;
 // The forms of DefineStream and Remove that change dedup ids. Each body begins with its stream.
@@ -66,6 +66,7 @@ constexpr std::array section_types{stored_as<BatchSection>(batch_type),
                                    stored_as<Compact>(66),
                                    stored_as<ActivityRows>(70),
                                    stored_as<Erase>(71),
+                                   stored_as<Undo>(undo_type),
                                    stored_as<Mark>(mark_type)};
 static_assert(section_types.size() == std::variant_size_v<Section>);
 
@@ -285,8 +286,9 @@ struct SectionFields {
     }
     void operator()(Of<Mark>& s) {
         wire(s.kind, s.statement);
-        refuse_if(s.kind > Mark::Kind::deletion, "an entry has a mark of an unknown kind");
+        refuse_if(s.kind > Mark::Kind::retention, "an entry has a mark of an unknown kind");
     }
+    void operator()(Of<Undo>& s) { wire(s.appends_to, s.claim_epoch, s.author.key, s.author.text, s.step); }
     void operator()(Of<Leap>& s) {
         wire(s.to_ms, s.by_ms);
         refuse_if(!s.is_possible(), "an entry has an impossible clock jump");
@@ -390,8 +392,10 @@ std::optional<ObjectId> ids_changed_by(std::string_view section) {
     section.remove_prefix(leading_mark_bytes(section));
     if (section.size() < section_head_bytes + sizeof(le64)) return std::nullopt;
     const auto type = static_cast<std::uint8_t>(section[0]);
-    if (type != new_key_type && type != new_key_from_now_type && type != forgetting_remove_type) return std::nullopt;
-    return ObjectId::from_packed(WireReader(section.substr(section_head_bytes)).u64());
+    const ObjectId stream = ObjectId::from_packed(WireReader(section.substr(section_head_bytes)).u64());
+    const bool changes = type == new_key_type || type == new_key_from_now_type || type == forgetting_remove_type ||
+                         (type == undo_type && !stream.is_null());
+    return changes ? std::optional(stream) : std::nullopt;
 }
 
 // Only the frequent sections are listed, so a new kind of section counts as a change.

@@ -42,6 +42,7 @@
 //   activity:      node | run u64 | number u64 | count u32 | {kind u8 | time i64 | action | key | address | object |
 //                  detail | count i64}... | {key | events, bytes, queries, query us, throttled u64}...
 //   mark:          kind u8 | statement     a DROP or DELETE begins with the next section
+//   undo:          stream u64 | claim epoch u64 | key | text | step
 //   raise format:  format u32     the entries after this one may use it (base/format.h)
 //
 // All little-endian. A section of an unknown type makes the entry unreadable: replicas must not guess.
@@ -271,11 +272,20 @@ struct ActivityRows {
     std::vector<UsageRow> usage;
 };
 
-// Tells the archive where a DROP or DELETE begins. Apply ignores it, and gives it no answer. Needs format 5.
+// Tells the archive where a DROP, a DELETE or a shorter RETAIN or MAX begins. Apply ignores it, and gives it no answer.
+// Needs format 5.
 struct Mark {
-    enum class Kind : std::uint8_t { drop, deletion };
+    enum class Kind : std::uint8_t { drop, deletion, retention };  // the last needs format 6
     Kind kind = Kind::drop;
     std::string statement;  // without its values
+};
+
+// One step of `weir archive undo` (apply/undo_step.h). It is alone in its entry. Needs format 6.
+struct Undo {
+    ObjectId appends_to = {};       // the stream that gets events from apply, and not from admission; null: none does
+    std::uint64_t claim_epoch = 0;  // as that of CatalogPut
+    Author author = {};
+    std::string step;
 };
 
 struct RaiseFormat {
@@ -308,7 +318,7 @@ using Section =
     std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream, DropView,
                  RenameStream, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, Produced,
                  NewProducer, Trim, Remove, Compact, RaiseFormat, GroupGeneration, GroupEpoch, GroupCommit, GroupDrop,
-                 Transaction, StagingStep, ActivityRows, Erase, Mark, RenameView>;
+                 Transaction, StagingStep, ActivityRows, Erase, Mark, Undo, RenameView>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;
@@ -324,7 +334,8 @@ Result<Entry> decode_entry(const EntryBuffer& buffer);
 // What encode_section() has made, if it is a step.
 std::optional<StagingStep> staging_step_in(std::string_view section);
 
-// Returns the stream whose dedup ids an encoded section changes, if there is one. A Mark may stand in front of it.
+// Returns the stream whose dedup ids or offsets apply changes for an encoded section, if there is one. A Mark may stand
+// in front of it.
 std::optional<ObjectId> ids_changed_by(std::string_view section);
 // Returns false if an encoded control section cannot change the rows or columns of a table.
 bool may_change_tables(std::string_view section);

@@ -1,4 +1,6 @@
 // `weir archive ls | verify | restore | resume`. Only `resume` asks a server; the others read the archive itself.
+#include "cli/offline/archive_command.h"
+
 #include "apply/archive_objects.h"
 #include "apply/parts.h"
 #include "archive/lineage.h"
@@ -28,12 +30,6 @@ namespace {
 constexpr std::size_t later_log_objects_max = 10'000;
 constexpr std::uint64_t later_log_bytes_max = 1ull << 30;
 
-struct ArchiveOptions {
-    std::string connection, config, history, to;
-    std::int64_t shard = -1;  // not said
-    bool rejoins = false, is_confirmed = false, detaches = false;
-};
-
 // The damage is the archive's, so the exit code is not that of a failed disk.
 Exit report_archive_error(const Console& console, const Error& error) {
     Problem problem = problem_of(error);
@@ -50,15 +46,6 @@ archive::Reader patient_reader(const connection::Connection& to) {
                 os::Bell().wait_for(std::chrono::milliseconds(retry.pause_ms));
                 return true;
             }};
-}
-
-// Errors: invalid_argument, not_found.
-Result<archive::Reader> open_archive(const Call& call, const ArchiveOptions& options) {
-    const std::string path = options.config.empty() ? call.variable("WEIR_CONFIG") : options.config;
-    const server::ConfigFile file = path.empty() ? server::ConfigFile() : TRY(server::read_config(path));
-    const connection::Connection to = TRY(server::load_connection(call.environment, file, options.connection));
-    TRY(server::check_archive_connection(to));
-    return patient_reader(to);
 }
 
 Result<std::vector<archive::Listing>> find_histories(archive::Reader& reader, const ArchiveOptions& options) {
@@ -169,48 +156,6 @@ Result<Exit> verify_archive(const Console& console, archive::Reader& reader, con
 }
 
 // ---- restore
-
-// Reads --to. An index also says the shard. Errors: invalid_argument.
-Result<archive::Point> read_restore_point(ArchiveOptions& options) {
-    if (options.to.empty()) return archive::Point();
-    for (const char* minutes : {"", ":00"})  // PostgreSQL's clients print an offset without them
-        if (const auto time_ms = record::parse_rfc3339(options.to + minutes)) return archive::Point{.time_ms = time_ms};
-    const std::size_t colon = options.to.find(':');
-    const auto shard = number_from<std::uint16_t>(std::string_view(options.to).substr(0, colon));
-    const auto index = number_from<std::uint64_t>(std::string_view(options.to).substr(colon + 1));
-    if (colon == std::string::npos || !shard || !index)
-        return Error{Errc::invalid_argument,
-                     "--to must be a time with Z or an offset, such as 2026-03-01T14:30:00Z, or an index of "
-                     "`weir archive ls` such as 0:812"};
-    if (options.shard >= 0 && options.shard != *shard)
-        return make_error(Errc::invalid_argument, "--to is an index of shard ", *shard, ", but --shard is ",
-                          options.shard);
-    options.shard = *shard;
-    return archive::Point{.index = LogIndex(*index)};
-}
-
-// Returns the histories that the options leave to choose from. Errors: also not_found, if there is none.
-Result<std::vector<archive::Listing>> restorable_histories(archive::Reader& reader, const ArchiveOptions& options) {
-    std::vector<archive::Listing> chosen, histories = TRY(find_histories(reader, options));
-    for (archive::Listing& history : histories) {
-        if (history.end().value != 0 && (options.shard < 0 || TRY(reader.shard_of(history)).value == options.shard))
-            chosen.push_back(std::move(history));
-    }
-    if (!chosen.empty()) return chosen;
-    return make_error(Errc::not_found, options.history.empty() ? "the archive" : "history " + options.history,
-                      " has nothing to restore", options.shard < 0 ? "" : concat(" of shard ", options.shard));
-}
-
-// Writes the entries after the base to log.rest in `files`, and returns the last one.
-Result<apply::CopyPoint> fetch_log(os::Disk& disk, const std::string& files, archive::Reader& reader,
-                                   const archive::Listing& history, const archive::Base& base,
-                                   const archive::Point& point) {
-    const auto file = TRY(disk.open(concat(files, '/', shard::log_rest_file), os::OpenMode::create_new));
-    std::uint64_t at = 0;
-    return reader.read_log(history, base, point, [&](std::string_view stored) {
-        return file->write_at(std::exchange(at, at + stored.size()), {&stored, 1});
-    });
-}
 
 // What was dropped, deleted or removed after a restored moment.
 struct LaterMarks {
@@ -394,6 +339,53 @@ Exit run_archive_resume(const Asking& ask, bool is_confirmed, bool detaches) {
 
 }  // namespace
 
+Result<archive::Reader> open_archive(const Call& call, const ArchiveOptions& options) {
+    const std::string path = options.config.empty() ? call.variable("WEIR_CONFIG") : options.config;
+    const server::ConfigFile file = path.empty() ? server::ConfigFile() : TRY(server::read_config(path));
+    const connection::Connection to = TRY(server::load_connection(call.environment, file, options.connection));
+    TRY(server::check_archive_connection(to));
+    return patient_reader(to);
+}
+
+Result<archive::Point> read_restore_point(ArchiveOptions& options) {
+    if (options.to.empty()) return archive::Point();
+    for (const char* minutes : {"", ":00"})  // PostgreSQL's clients print an offset without them
+        if (const auto time_ms = record::parse_rfc3339(options.to + minutes)) return archive::Point{.time_ms = time_ms};
+    const std::size_t colon = options.to.find(':');
+    const auto shard = number_from<std::uint16_t>(std::string_view(options.to).substr(0, colon));
+    const auto index = number_from<std::uint64_t>(std::string_view(options.to).substr(colon + 1));
+    if (colon == std::string::npos || !shard || !index)
+        return Error{Errc::invalid_argument,
+                     "--to must be a time with Z or an offset, such as 2026-03-01T14:30:00Z, or an index of "
+                     "`weir archive ls` such as 0:812"};
+    if (options.shard >= 0 && options.shard != *shard)
+        return make_error(Errc::invalid_argument, "--to is an index of shard ", *shard, ", but --shard is ",
+                          options.shard);
+    options.shard = *shard;
+    return archive::Point{.index = LogIndex(*index)};
+}
+
+Result<std::vector<archive::Listing>> restorable_histories(archive::Reader& reader, const ArchiveOptions& options) {
+    std::vector<archive::Listing> chosen, histories = TRY(find_histories(reader, options));
+    for (archive::Listing& history : histories) {
+        if (history.end().value != 0 && (options.shard < 0 || TRY(reader.shard_of(history)).value == options.shard))
+            chosen.push_back(std::move(history));
+    }
+    if (!chosen.empty()) return chosen;
+    return make_error(Errc::not_found, options.history.empty() ? "the archive" : "history " + options.history,
+                      " has nothing to restore", options.shard < 0 ? "" : concat(" of shard ", options.shard));
+}
+
+Result<apply::CopyPoint> fetch_log(os::Disk& disk, const std::string& files, archive::Reader& reader,
+                                   const archive::Listing& history, const archive::Base& base,
+                                   const archive::Point& point) {
+    const auto file = TRY(disk.open(concat(files, '/', shard::log_rest_file), os::OpenMode::create_new));
+    std::uint64_t at = 0;
+    return reader.read_log(history, base, point, [&](std::string_view stored) {
+        return file->write_at(std::exchange(at, at + stored.size()), {&stored, 1});
+    });
+}
+
 Status restore_if_empty(const Console& console, const server::Settings& settings) {
     if (settings.archive.restore.empty()) return {};
     const auto disk = os::make_real_disk();
@@ -406,11 +398,12 @@ Status restore_if_empty(const Console& console, const server::Settings& settings
 void declare_archive(Command& weir) {
     Command& command = weir.add("archive", "list, verify and restore the continuous backup");
     command.help = {
-        "ls NAME | verify NAME | restore NAME | resume",
+        "ls NAME | verify NAME | restore NAME | undo NAME | resume",
         "  weir archive ls vault --config /etc/weir.toml\n"
         "  weir archive restore vault --config /etc/weir.toml --data new --to 0:812\n"
+        "  weir archive undo vault --config /etc/weir.toml --object orders\n"
         "  weir archive resume --yes\n",
-        "NAME is a connection of the settings, as in archive.to. Only resume needs a server. A restored copy is on\n"
+        "NAME is a connection of the settings, as in archive.to. Undo and resume need a server. A restored copy is on\n"
         "hold: it answers queries, but takes no events, expires nothing and runs no source, sink or alert.\n"};
     auto& options = command.keep<ArchiveOptions>();
     Command& list = command.add("ls", "list the bases, DROPs, DELETEs and gaps of each history");
@@ -435,6 +428,7 @@ void declare_archive(Command& weir) {
     restore.option("--shard", &options.shard, "N", "which of several shards").between(0, UINT16_MAX);
     restore.flag("--rejoin", &options.rejoins, "it replaces shard 0 of a cluster whose other shards still run");
     restore.action = [&](const Call& call) { return run_archive_restore(call, options); };
+    declare_undo(command, options);
     Command& resume = command.add("resume", "end the hold of a restored server", Effect::destroy);
     resume.flag("--yes", &options.is_confirmed, "do it; without this, only list what would start");
     resume.flag("--detach", &options.detaches, "for a copy beside the original: pause connectors, silence alerts");

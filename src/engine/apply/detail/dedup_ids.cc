@@ -1,6 +1,7 @@
 #include "apply/detail/dedup_ids.h"
 
 #include "apply/detail/state.h"
+#include "apply/tables.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "dedup/index.h"
@@ -58,6 +59,12 @@ void Applier::DedupIds::add(Stream& stream, const log::BatchSection& section, st
         ids.push_back({section.fingerprints[i], dedup::Place::of(section.partition, section.base_offset + i)});
         recent_count_++;
     }
+}
+
+void Applier::DedupIds::add_former(Stream& stream, const dedup::NewIds& ids) {
+    std::vector<dedup::RunEntry>& recent = stream.recent[ids.bucket];
+    recent.insert(recent.end(), ids.entries.begin(), ids.entries.end());
+    recent_count_ += ids.entries.size();
 }
 
 void Applier::DedupIds::drop_stream(const Stream& stream) {
@@ -144,7 +151,8 @@ StreamRuns Applier::DedupIds::seal(Stream& stream) {
         stream.recent_before = stream.recent_count();
         remove_recent(stream.recent_before);
         runs.fresh = stream.take_recent();
-        if (self_.options_.may_lead_later) stream.sealed = runs.fresh;
+        // Admission may be told of the stream before this checkpoint ends.
+        if (self_.options_.may_lead_later || is_restoring(stream.def->name)) stream.sealed = runs.fresh;
     }
     remove_recent(stream.expired.entries.size());
     runs.expired = std::exchange(stream.expired, {});

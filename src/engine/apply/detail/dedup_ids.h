@@ -31,6 +31,7 @@ class Applier::DedupIds {
 
     // What entries do.
     void add(Stream& stream, const log::BatchSection& section, std::int64_t append_ms);
+    void add_former(Stream& stream, const dedup::NewIds& ids);  // of an undo
     void expire(Stream& stream);
     void drop_past_runs(Stream& stream);
     void change_key(Stream& stream, bool from_now);

@@ -38,6 +38,19 @@ Result<sql::CreateStream> stored_stream(const std::string& name, const std::stri
 std::shared_ptr<record::Stream> stream_of(const log::DefineStream& define, const sql::CreateStream& create,
                                           std::int64_t created_at_ms);
 
+// Makes an error one that ends the process, because other replicas and a replay would not meet it.
+template <class T>
+Result<T> as_failure_of_node(Result<T> result, std::string_view what) {
+    if (result || result.error().code == Errc::disk_full) return result;
+    return make_error(Errc::io, what, result.error().detail);
+}
+
+// Whether a view's windows can take over rows, as with KEEP HISTORY.
+inline bool has_fixed_windows(const sql::CreateView& view) {
+    return !view.is_row_view &&
+           (view.window.kind == sql::WindowKind::tumble || view.window.kind == sql::WindowKind::hop);
+}
+
 // Runs counted to the buckets of another WITHIN.
 void rebucket(std::vector<dedup::RunPtr>& runs, std::int64_t from_ms, std::int64_t to_ms);
 

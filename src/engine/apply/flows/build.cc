@@ -1,5 +1,7 @@
 #include "apply/flows/build.h"
 
+#include "apply/detail/undo.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -106,9 +108,11 @@ Status Applier::Build::feed_index(LogIndex index) {
                 input.arrivals.first_ms = stream.arrivals.first_ms;  // retention may have taken the record that it was
                 input.arrivals.leaps = stream.arrivals.leaps;
                 view_.tick(i, input.arrivals, record.append_time_ms);
-            } else if (record.kind == log::JournalKind::flush && !record.batches.empty() &&
-                       record.batches[0].base_offset == static_cast<std::int64_t>(view_.id.packed())) {
+            } else if (record.kind == log::JournalKind::flush && !record.batches.empty()) {
+                const ObjectId of = ObjectId::from_packed(static_cast<std::uint64_t>(record.batches[0].base_offset));
+                if (of != view_.id && of != Undo::former_id(applier_.objects_.all(), view_.id)) continue;
                 view_.flush();
+                view_.history.has_inherited_flush = view_.history.has_inherited_flush || of != view_.id;
             }
         }
     }

@@ -18,6 +18,7 @@
 //   readers.cc      flows that follow the rows of tables and views
 //   row_times.cc    the clocks of row views, and the KEEP of rollups
 //   erase.cc        what DELETE takes out of them
+//   restored.cc     the saved rows of what an undo brings back
 //   build.cc        the entries that a new flow has missed
 #pragma once
 
@@ -70,7 +71,7 @@ class Applier::Flows {
     // Null: the statement is that of an ordinary stream.
     Result<std::unique_ptr<View>> prepare(const record::StreamPtr& def, const sql::CreateStream& create);
     static bool has_events_to_read(const View& view);
-    Result<View*> add(std::unique_ptr<View> view, bool is_built);
+    Result<View*> add(std::unique_ptr<View> view, bool is_built, LogIndex after);  // a build reads later entries
     Status add_stream_rows(View& view);
     static std::string view_rows_ddl(const View& view, const sql::CreateView& create);  // with index and triggers
     void remove(View& view);
@@ -121,6 +122,7 @@ class Applier::Flows {
     Status check_carried(const View& old, const FlowPlan& next) const;
     Result<FlowPlan> plan_again(const View& view) const;  // as a start would
     Status rename(const log::RenameView& rename);
+    FindPast find_past() const;
 
     // ---- step.cc. Errors end the process.
 
@@ -153,7 +155,18 @@ class Applier::Flows {
     // What flows keep of events that were removed: late rows, and events that wait.
     Status forget_events(const log::Remove& removed);
 
+    // ---- restored.cc. Errors end the process.
+
+    using OnSeedRow = std::function<Status(std::string_view key, const std::vector<store::Value>& row)>;
+    Status for_each_row(View& view, const OnSeedRow& on_row);  // of a table or a view; once in an entry
+    Status fill_table(View& view, std::int64_t append_ms);
+    // Returns the start of the first window that has all its events. INT64_MIN: the view needs no saved rows.
+    std::int64_t saved_before_ms(const sql::CreateView& create, const FlowPlan& plan, const FlowStart& start) const;
+    Status keep_saved_rows(View& view);  // once it is built
+
   private:
+    Result<std::string> take_saved_rows(const View& view);
+
     struct Alteration;
     Result<std::string> obstacle_in(const View& reader, const Alteration& change) const;
     Status check_readers(const Alteration& change) const;
@@ -169,7 +182,7 @@ class Applier::Flows {
     Status keep_flushed_windows(const View& old, View& next);
     // Writes the rows of a seed that are before a key, or all. `kept`: see kept_view_columns().
     Status copy_rows(View& next, const std::string& old_rows, const std::string& before, const std::vector<int>& kept);
-    Status keep_history(View& old, View& next, const std::string& old_rows);
+    Status keep_history(View& next, const std::string& old_rows, const std::vector<int>& kept);
     Status move_reader(View& reader, View& old, View& next, const std::string& old_rows, const std::string& next_rows);
     Status store_sources(View& reader, bool has_new_source);
 
@@ -187,7 +200,6 @@ class Applier::Flows {
     Status rebuild_view(View& view);
 
     Past past_of(ObjectId id) const;
-    FindPast find_past() const;
     static Status check_idle(const View& view);
     static std::int64_t first_whole_window_ms(const View& old, const std::vector<InputChange>& changes);
     Status carry_columns(View& old, View& next, const std::string& old_rows);
@@ -224,7 +236,6 @@ class Applier::Flows {
     bool defers_for(const View& reader) const;
     static Status tell_deferred(View& reader);
     Status publish(View& source);
-    using OnSeedRow = std::function<Status(std::string_view key, const std::vector<store::Value>& row)>;
     Status make_seed(const std::string& name, View& source);
     Status read_seed(const std::string& name, const OnSeedRow& on_row);
     Status tell_seed(View& reader, const View& source, const std::string& name, bool are_gone);

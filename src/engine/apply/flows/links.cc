@@ -213,13 +213,13 @@ void Applier::Flows::end_build(View& view) {
     if (view.output != nullptr) self_.touch(*view.output);
 }
 
-Result<Applier::View*> Applier::Flows::add(std::unique_ptr<View> made, bool is_built) {
+Result<Applier::View*> Applier::Flows::add(std::unique_ptr<View> made, bool is_built, LogIndex after) {
     View& view = *(self_.views_[made->id] = std::move(made));
     view.touched = true;
     TRY(link(view));
     if (is_built) {
         view.state = FlowState::building();
-        TRY(begin_build(view, LogIndex(0)));
+        TRY(begin_build(view, after));
     }
     self_.count_builds();
     for (Stream* stream : view.sources())

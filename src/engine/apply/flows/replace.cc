@@ -213,7 +213,9 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
         if (next.plan.revision > 0)
             TRY(carry_columns(old, next, old_rows));
         else if (next.history.has_kept_rows())
-            TRY(keep_history(old, next, old_rows));
+            TRY(keep_history(next, old_rows,
+                             kept_view_columns(TRY(sql::stored_view(old.statement)),
+                                               TRY(sql::stored_view(next.statement)), self_.format())));
         if (old.readers.empty()) return {};
         TRY(make_seed(next_rows, next));
         TRY(restate(restated, self_.last_append_ms_));
@@ -255,7 +257,7 @@ Status Applier::Flows::keep_flushed_windows(const View& old, View& next) {
 
 // The build has computed the old windows from the events that are left of them. Those rows give way to the old view's.
 // Closing the windows only now keeps these events from being late.
-Status Applier::Flows::keep_history(View& old, View& next, const std::string& old_rows) {
+Status Applier::Flows::keep_history(View& next, const std::string& old_rows, const std::vector<int>& kept) {
     const std::string before = stream::row_key_from(next.history.kept_before_ms);
     std::int64_t from_ms = INT64_MAX;
     TRY(read_seed(old_rows, [&](std::string_view key, const auto&) {
@@ -278,9 +280,7 @@ Status Applier::Flows::keep_history(View& old, View& next, const std::string& ol
     TRY(self_.database_->run(concat("DELETE FROM ", view_table(next.id), " WHERE _k < ?1"),
                              store::Value::of_blob(before)));
     TRY(self_.database_->exec(concat("DELETE FROM _removed_rows WHERE view = ", next.id.packed())));
-    return copy_rows(
-        next, old_rows, before,
-        kept_view_columns(TRY(sql::stored_view(old.statement)), TRY(sql::stored_view(next.statement)), self_.format()));
+    return copy_rows(next, old_rows, before, kept);
 }
 
 Status Applier::Flows::copy_rows(View& next, const std::string& old_rows, const std::string& before,

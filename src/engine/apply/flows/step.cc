@@ -398,6 +398,7 @@ Status Applier::Flows::make_live(View& view) {
     end_build(view);
     if (!view.stopped()) view.state = FlowState::live();
     if (view.replaces != nullptr) return self_.finish_replacement(view);
+    if (view.history.has_kept_rows()) TRY(keep_saved_rows(view));
     self_.tell_view(view);
     return {};
 }

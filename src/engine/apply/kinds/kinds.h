@@ -18,6 +18,7 @@ CatalogKinds key_kinds();
 CatalogKinds archive_kinds();
 CatalogKinds registry_kinds();   // in apply/registry.cc
 CatalogKinds directory_kinds();  // of shards, in apply/claims.cc
+CatalogKinds undo_kinds();       // in apply/undo_step.cc
 CatalogKinds deletion_kinds();   // in apply/purge.cc
 
 // How a saved query or a tile is shown: a JSON object. Errors: invalid_argument.

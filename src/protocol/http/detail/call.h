@@ -104,6 +104,9 @@ std::optional<std::int64_t> sql_deadline_us(const Call& call, const Parameters& 
 
 Result<std::string> answer_streams(const RouteContext& context, std::string_view bytes);  // for another shard's list
 
+// Returns the shard that the request is about, unless it is this node's. Errors: invalid_argument, not_found.
+Result<std::optional<ShardId>> other_shard_asked(const RouteContext& context, const Parameters& parameters);
+
 // Runs the handler of the call's route, and sends its answer.
 void handle_call(const RouteContext& context, const Call& call, Reply& reply);
 

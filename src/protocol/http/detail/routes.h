@@ -66,6 +66,7 @@ enum class RouteId : std::uint8_t {
     scrub,
     backup,
     resume,
+    undo,
     reload,
     test_connection,
     add_key,
@@ -135,7 +136,7 @@ Handler handle_cluster, handle_add_node, handle_remove_node, handle_replace_node
     handle_backup;
 Handler handle_add_shard, handle_remove_shard;
 Handler handle_groups, handle_group, handle_reset_group, handle_drop_group;
-Handler handle_reload, handle_test_connection, handle_resume;
+Handler handle_reload, handle_test_connection, handle_resume, handle_undo;
 Handler handle_add_key, handle_remove_key, handle_first_key_offer, handle_first_key;
 Handler handle_login_ways, handle_log_in, handle_log_out, handle_begin_sso, handle_finish_sso, handle_leave_sso;
 Handler handle_registry, handle_iceberg;
@@ -259,6 +260,8 @@ inline constexpr auto routes = std::to_array<Route>({
     {RouteId::backup, "backup", "POST", "/v1/backup", Permission::admin, Scope::refused, Place::pool, handle_backup,
      limits::kib},
     admin_route(RouteId::resume, "resume", "POST", "/v1/archive/resume", handle_resume),
+    {RouteId::undo, "undo", "POST", "/v1/undo", Permission::admin, Scope::refused, Place::pool, handle_undo,
+     limits::body_bytes_max},
     admin_route(RouteId::reload, "reload", "POST", "/v1/config/reload", handle_reload),
     admin_route(RouteId::test_connection, "test_connection", "POST", "/v1/connections/{name}/test",
                 handle_test_connection),

@@ -15,19 +15,6 @@
 namespace weir::http {
 namespace {
 
-// Returns the shard that the request is about, unless it is this node's. Errors: invalid_argument, not_found.
-Result<std::optional<ShardId>> other_shard_asked(const RouteContext& context, const Parameters& parameters) {
-    const auto number = parse_unsigned(parameter(parameters, "shard").value_or("0"), UINT16_MAX);
-    if (!number) return bad_input("shard must be the number of a shard, such as 0");
-    const ShardId shard(static_cast<std::uint16_t>(*number));
-    if (shard == context.parts.catalog.home().id()) return std::optional<ShardId>();
-    if (cluster::Shards* shards = context.statements.shards) {
-        TRY(shards->refresh());
-        if (std::ranges::count(cluster::other_shards(*shards), shard) > 0) return std::optional(shard);
-    }
-    return make_error(Errc::not_found, "there is no shard ", *number, ": see `weir shard ls`");
-}
-
 std::vector<std::string> names_between_commas(std::string_view list) {
     std::vector<std::string> names;
     while (!list.empty()) {
@@ -39,6 +26,18 @@ std::vector<std::string> names_between_commas(std::string_view list) {
 }
 
 }  // namespace
+
+Result<std::optional<ShardId>> other_shard_asked(const RouteContext& context, const Parameters& parameters) {
+    const auto number = parse_unsigned(parameter(parameters, "shard").value_or("0"), UINT16_MAX);
+    if (!number) return bad_input("shard must be the number of a shard, such as 0");
+    const ShardId shard(static_cast<std::uint16_t>(*number));
+    if (shard == context.parts.catalog.home().id()) return std::optional<ShardId>();
+    if (cluster::Shards* shards = context.statements.shards) {
+        TRY(shards->refresh());
+        if (std::ranges::count(cluster::other_shards(*shards), shard) > 0) return std::optional(shard);
+    }
+    return make_error(Errc::not_found, "there is no shard ", *number, ": see `weir shard ls`");
+}
 
 Result<Answer> handle_definitions(const RouteContext& context, const Call&, const Parameters& parameters,
                                   Reply& reply) {

@@ -1,0 +1,295 @@
+// `weir archive undo`: finds the moment before a DROP or a DELETE, opens a copy of it in a temporary folder
+// (apply/past_shard.h), and brings the object or its events into the running cluster.
+#include "apply/look.h"
+#include "apply/tables.h"
+#include "base/ascii.h"
+#include "cli/offline/archive_command.h"
+#include "cli/offline/offline.h"
+#include "cli/offline/restore.h"
+#include "cli/undo/undo.h"
+#include "record/time.h"
+#include "shard/new_log.h"
+#include "sql/statement.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+namespace weir::cli {
+namespace {
+
+using catalog::LiveShard;
+
+constexpr std::int64_t archive_lag_us_max = 15'000'000;
+constexpr std::size_t deletion_objects_max = 100;  // of the log, that one DELETE is looked for in
+
+// The copy of a moment, in `files` below the temporary folder.
+struct FetchedMoment {
+    shard::CopyManifest copy;
+    std::vector<LiveShard::Deletion> deletions = {};  // after the moment, without the one that is undone
+    LogIndex deletions_end = {};                      // up to here, that list is complete
+    std::optional<std::set<ObjectId>> reached = std::nullopt;
+};
+
+bool is_mark_of(const archive::Mark& mark, const std::string& object) {
+    if (mark.kind != archive::Mark::Kind::drop && mark.kind != archive::Mark::Kind::deletion) return false;
+    const Result<sql::Statement> parsed = sql::parse(mark.what);
+    if (!parsed) return false;
+    const auto* const drop = std::get_if<sql::DropObject>(&parsed.value());
+    const auto* const deletion = std::get_if<sql::DeleteRows>(&parsed.value());
+    return (drop != nullptr && same_text(drop->name, object)) ||
+           (deletion != nullptr && same_text(deletion->name, object));
+}
+
+// Returns the flows that the DELETE after `moment` has changed. nullopt: its end was not found.
+Result<std::optional<std::set<ObjectId>>> flows_reached(archive::Reader& reader, const archive::Listing& history,
+                                                        LogIndex moment) {
+    std::set<ObjectId> reached;
+    bool has_ended = false;
+    const auto add = [&](const archive::LogEntry& entry) -> Status {
+        if (!entry.is_command || entry.index <= moment || has_ended) return {};
+        const log::Entry decoded = TRY(log::decode_entry(entry.payload));
+        for (const log::Section& section : decoded.sections) {
+            if (const auto* erase = std::get_if<log::Erase>(&section); erase && erase->step == log::Erase::Step::rows)
+                reached.insert(erase->flow);
+            if (const auto* remove = std::get_if<log::Remove>(&section); remove && remove->partition >= 0)
+                reached.insert(remove->stream);
+            const auto* const put = std::get_if<log::ObjectPut>(&section);
+            has_ended = has_ended || (put != nullptr && put->kind == apply::deletion_kind_name);
+        }
+        return {};
+    };
+    std::size_t count = 0;
+    for (const archive::LogName& name : history.log) {
+        if (name.last <= moment || has_ended || ++count > deletion_objects_max) continue;
+        TRY(TRY(archive::log_object_of(name, TRY(archive::read_object(reader.store(), name.path)))).for_each(add));
+    }
+    return has_ended ? std::optional(std::move(reached)) : std::nullopt;
+}
+
+class UndoCommand {
+  public:
+    UndoCommand(const Call& call, ArchiveOptions source, const UndoOptions& options, UndoServer& server)
+        : call_(call), source_(std::move(source)), options_(options), server_(server) {}
+
+    Result<Exit> run(const archive::Point& point, std::int64_t retain_ms, OutputFormat format) {
+        if (options_.cancels) return cancel();
+        const os::TempFolder folder = TRY(apply::make_temp_folder());
+        const std::string files = folder.path() + "/files";
+        const FetchedMoment fetched =
+            TRY(options_.backup.empty() ? from_archive(folder.path(), point) : from_backup(folder.path()));
+        const shard::CopyManifest& copy = fetched.copy;
+        const auto past =
+            TRY(apply::PastShard::open(*disk_, *call_.console.clock,
+                                       {files, copy.shard, copy.point.index, {copy.hash_seed}, state_map_bytes, [this] {
+                                            return server_.pause();
+                                        }}));
+        TRY(shard::read_rest_entries(*disk_, files, [&past](Term term, std::optional<std::string_view> command) {
+            return past->replay(term, command);
+        }));
+        TRY(past->end_replay());
+        call_.console.say("The moment is index ", copy.shard.value, ':', past->moment().value, ", of ",
+                          record::format_rfc3339(past->moment_ms()), '.');
+
+        Undoing undo{
+            call_.console,       options_,  server_,        *past, TRY(server_.look(copy.shard)), source_.is_confirmed,
+            !source_.to.empty(), retain_ms, fetched.reached};
+        if (undo.live.cluster_hash != catalog::cluster_hash_of({copy.hash_seed}) || undo.live.index < past->moment())
+            return Error{Errc::conflict, "that moment is not in the past of this cluster: check --server"};
+        add_deletions(undo, fetched);
+        TRY(bring_back(undo));
+        return tell(undo, format);
+    }
+
+  private:
+    std::string name() const { return options_.as.empty() ? options_.object : options_.as; }
+
+    Result<Exit> cancel() {
+        const LiveShard live =
+            TRY(server_.look(ShardId(static_cast<std::uint16_t>(std::max<std::int64_t>(source_.shard, 0)))));
+        for (const LiveShard::Undo& undo : live.undos) {
+            if (!same_text(undo.name, name()) || undo.record.state != apply::UndoRecord::State::filling) continue;
+            if (!options_.is_dry_run) TRY(server_.send(live.shard, {undo.name, {}, 0, 0, apply::UndoCancel()}));
+            call_.console.say("The unfinished undo of ", printable(undo.name),
+                              options_.is_dry_run ? " would be" : " is", " removed.");
+            return Exit::ok;
+        }
+        return make_error(Errc::not_found, "shard ", live.shard.value, " has no unfinished undo of ", name(),
+                          ": see sys.undos");
+    }
+
+    Result<FetchedMoment> from_backup(const std::string& folder) {
+        std::string dir = options_.backup;
+        if (TRY(disk_->exists(dir + "/shard-0"))) append_all(dir, "/shard-", std::max<std::int64_t>(source_.shard, 0));
+        const std::optional<shard::CopyManifest> backup = TRY(shard::read_complete(*disk_, dir));
+        if (!backup) return make_error(Errc::not_found, "there is no complete backup in ", dir);
+        TRY(server_.look(backup->shard));
+        return FetchedMoment{TRY(fetch(folder, [&](const shard::CopyRequest& request) -> Result<std::string> {
+            if (request.kind != shard::CopyRequest::Kind::read) return backup->encode();
+            return shard::read_piece(*disk_, dir + "/files", *backup, request);
+        }))};
+    }
+
+    Result<shard::CopyManifest> fetch(const std::string& folder, const shard::AskSender& ask) {
+        return fetch_copy(call_.console, *disk_, folder, [&](const shard::CopyRequest& request) -> Result<std::string> {
+            TRY(server_.pause());
+            return ask(request);
+        });
+    }
+
+    // Returns the histories that the cluster writes, once they have what it had committed. An archive may also hold
+    // those of its earlier lives, and of copies for tests.
+    Result<std::vector<archive::Listing>> current_histories(archive::Reader& reader) {
+        std::vector<archive::Listing> all = TRY(restorable_histories(reader, source_)), current;
+        for (archive::Listing& history : all) {
+            const Result<LiveShard> live = server_.look(TRY(reader.shard_of(history)));
+            if (!live && server_.was_refused() && all.size() > 1) continue;  // its shard was removed
+            if (!live) return live.error();
+            const bool is_written = live.value().history == history.id;
+            if (!is_written && (all.size() > 1 || (source_.history.empty() && !live.value().history.empty()))) continue;
+            const std::int64_t until_us = call_.console.clock->monotonic_us() + archive_lag_us_max;
+            while (is_written && history.end() < live.value().index && call_.console.clock->monotonic_us() < until_us) {
+                TRY(server_.pause(250));
+                history = TRY(archive::list_history(reader.store(), history.id, ""));
+            }
+            if (is_written && history.end() < live.value().index && source_.to.empty())
+                return make_error(Errc::conflict,
+                                  "the archive is behind the server, so it may lack the last DROP or "
+                                  "DELETE: see sys.archive, or name the moment with --to");
+            current.push_back(std::move(history));
+        }
+        if (!current.empty()) return current;
+        return Error{
+            Errc::not_found,
+            "the server writes no history of this archive: look at `weir archive ls`, and choose one with --history"};
+    }
+
+    Result<FetchedMoment> from_archive(const std::string& folder, archive::Point point) {
+        archive::Reader reader = TRY(open_archive(call_, source_));
+        const std::vector<archive::Listing> histories = TRY(current_histories(reader));
+        if (histories.size() > 1 && !source_.to.empty())
+            return Error{Errc::invalid_argument, "the cluster has several shards: name the object's with --shard"};
+        const archive::Listing* history = histories.data();
+        std::optional<archive::Mark> last;
+        for (const archive::Listing& one : source_.to.empty() ? std::span(histories) : std::span(histories).first(0)) {
+            for (const archive::Mark& mark : TRY(reader.marks(one, {}))) {
+                if (!is_mark_of(mark, options_.object) || (last && mark.time_ms < last->time_ms)) continue;
+                last = mark;
+                history = &one;
+            }
+        }
+        if (source_.to.empty() && !last)
+            return make_error(Errc::not_found, "the archive has no DROP or DELETE of ", options_.object,
+                              ": look at `weir archive ls`, and name a moment with --to. A flow that CASCADE has "
+                              "dropped comes back with the object that the DROP named");
+        if (last) point.index = last->index;
+        const archive::Base base = TRY(reader.base_before(*history, point));
+        FetchedMoment fetched{TRY(fetch(folder, reader.sender_of(*history, base))), {}, history->end()};
+        const LogIndex moment = TRY(fetch_log(*disk_, folder + "/files", reader, *history, base, point)).index;
+        bool is_first = true;
+        for (const archive::Mark& mark : TRY(reader.marks(*history, moment))) {
+            if (mark.kind != archive::Mark::Kind::deletion) continue;
+            if (std::exchange(is_first, false) && mark.index == moment && is_mark_of(mark, options_.object))
+                fetched.reached = TRY(flows_reached(reader, *history, moment));
+            else
+                fetched.deletions.push_back({mark.index, mark.time_ms, mark.what});
+        }
+        return fetched;
+    }
+
+    static void add_deletions(Undoing& undo, const FetchedMoment& fetched) {
+        std::vector<LiveShard::Deletion> later = fetched.deletions;
+        for (const LiveShard::Deletion& deletion : undo.live.deletions)
+            if (deletion.index > std::max(fetched.deletions_end, undo.past.moment())) later.push_back(deletion);
+        for (const LiveShard::Deletion& deletion : later)
+            undo.risks.push_back(concat("this may bring back what was deleted at ",
+                                        record::format_rfc3339(deletion.time_ms),
+                                        ". If that was an erasure, repeat it: ", deletion.statement));
+    }
+
+    Status bring_back(Undoing& undo) const {
+        const record::StreamPtr object = undo.past.definitions().source(options_.object);
+        if (object == nullptr)
+            return make_error(Errc::not_found, "shard ", undo.live.shard.value,
+                              " had no stream, table or materialized view named ", options_.object, " at that moment");
+        const LiveShard::Object* now = options_.as.empty() ? undo.live.find(object->id) : nullptr;
+        if (now != nullptr) return undo_delete(undo, *object, *now);
+        now = undo.live.find(name());
+        if (now == nullptr) return undo_drop(undo, *object);
+        const apply::UndoRecord* const record = undo.live.undo_of(now->id);
+        const bool is_same = record != nullptr && record->former == object->id && now->id != object->id;
+        if (is_same && record->moment == undo.past.moment() && record->state == apply::UndoRecord::State::restored)
+            return undo_drop(undo, *object);  // some of its flows may still be missing
+        if (is_same && options_.as.empty()) return undo_delete(undo, *object, *now);
+        return make_error(Errc::conflict, "another object has the name ", now->name,
+                          " now; nothing was changed: choose a new name with --as");
+    }
+
+    Exit tell(const Undoing& undo, OutputFormat format) const {
+        const Console& console = call_.console;
+        RowSet rows{{"object", "kind", "restored", "note"}};
+        for (const UndoLine& line : undo.lines) {
+            const char* const kind = line.type == apply::NameType::view    ? "view"
+                                     : line.type == apply::NameType::table ? "table"
+                                                                           : "stream";
+            rows.rows.push_back({text_cell(line.name), text_cell(kind), known_number(line.count),
+                                 known_text(join_with(line.notes, "; "))});
+        }
+        print_rows(console, rows, format);
+        for (const std::string& risk : undo.risks)
+            console.say("warning: ", printable(risk));
+        if (options_.is_dry_run) console.say("This was a dry run, so nothing was changed.");
+        if (options_.is_dry_run || undo.may_change()) return undo.is_partial ? Exit::partial : Exit::ok;
+        return console.fail(Exit::conflict, "nothing was changed: read the warnings, and add --yes to go on");
+    }
+
+    const Call& call_;
+    const ArchiveOptions source_;
+    const UndoOptions& options_;
+    UndoServer& server_;
+    const std::unique_ptr<os::Disk> disk_ = os::make_real_disk();
+};
+
+Result<Exit> run_undo(const Call& call, ArchiveOptions source, const UndoOptions& options) {
+    if (options.object.empty()) return Error{Errc::invalid_argument, "say what to bring back with --object"};
+    TRY(sql::check_name(options.object));
+    if (!options.as.empty()) TRY(sql::check_name(options.as));
+    if (source.connection.empty() == options.backup.empty() && !options.cancels)
+        return Error{Errc::invalid_argument, "name either the connection of the archive, or a folder with --backup"};
+    if (!options.backup.empty() && !(source.to.empty() && source.history.empty()))
+        return Error{Errc::invalid_argument, "a backup has only one moment: leave out --to and --history"};
+    const archive::Point point = TRY(read_restore_point(source));
+    const std::int64_t retain_ms = options.retain.empty() ? 0
+                                   : same_text(options.retain, "forever")
+                                       ? record::retain_forever_ms
+                                       : TRY(duration_of(options.retain, "--retain"));
+    const OutputFormat format = TRY(call.format());
+    os::StopSignals stop = TRY(take_stop_signals());
+    UndoServer server(call.console, TRY(call.server()), stop.fd());
+    const Result<Exit> exit = UndoCommand(call, std::move(source), options, server).run(point, retain_ms, format);
+    return unless_stopped(stop, exit ? exit.value() : server.report_error(exit.error()));
+}
+
+}  // namespace
+
+void declare_undo(Command& archive, ArchiveOptions& options) {
+    Command& undo =
+        archive.add("undo", "bring a dropped object or deleted events back into a running server", Effect::write);
+    auto& own = undo.keep<UndoOptions>();
+    undo.optional("NAME", &options.connection, "connection of the archive");
+    undo.option("--object", &own.object, "NAME", "the stream, table or materialized view");
+    undo.option("--to", &options.to, "POINT", "a time or an index; default: before its last DROP or DELETE");
+    undo.option("--as", &own.as, "NAME", "restore it under this name, without its flows");
+    undo.option("--retain", &own.retain, "TIME", "make a shorter RETAIN this long");
+    undo.flag("--old-rows", &own.keeps_old_rows, "save the rows of flows that come out differently");
+    undo.flag("--dry-run", &own.is_dry_run, "only say what would happen");
+    undo.flag("--yes", &options.is_confirmed, "go on in spite of warnings");
+    undo.flag("--cancel", &own.cancels, "remove what an interrupted undo has left");
+    undo.option("--backup", &own.backup, "DIR", "use this backup instead of the archive");
+    undo.option("--config", &options.config, "FILE", "configuration file in TOML (WEIR_CONFIG)");
+    undo.option("--history", &options.history, "ID", "use this history");
+    undo.option("--shard", &options.shard, "N", "which of several shards").between(0, UINT16_MAX);
+    undo.with_output().with_server().action = [&](const Call& call) { return run_undo(call, options, own); };
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,268 @@
+// The events and rows of an earlier moment that a running shard lacks, and the batches that bring them back.
+#include "apply/detail/state.h"
+#include "apply/flows/event_json.h"
+#include "apply/flows/row_values.h"
+#include "apply/flows/terms.h"
+#include "apply/past_shard.h"
+#include "record/json_string.h"
+
+#include <algorithm>
+#include <map>
+#include <span>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+constexpr std::int64_t compared_offsets = 100'000;  // with the running shard, at once
+
+store::Value blob_unless_null(bool is_present, std::string_view bytes) {
+    return is_present ? store::Value::of_blob(bytes.empty() ? "" : bytes) : store::Value();
+}
+
+// Returns a table's row as view.db would hold it, from the values of a change.
+std::string row_of_change(const std::vector<store::Value>& values, const std::vector<ViewColumn>& columns) {
+    std::string row;
+    for (std::size_t c = 0; c < columns.size(); c++)
+        append_row_value(row, as_stored(values[c], columns[c].type));
+    return row;
+}
+
+struct PlacedValue {
+    std::span<const record::PathStep> path;
+    std::string json;
+};
+
+// Returns JSON that has each value at its path. Recurses as deep as the longest path of a definition is long.
+std::string json_with(const std::vector<PlacedValue>& values) {
+    std::map<std::pair<std::int32_t, std::string>, std::vector<PlacedValue>> members;
+    for (const PlacedValue& one : values) {
+        if (one.path.empty()) return one.json;  // it has the others inside
+        members[{one.path[0].index, one.path[0].name}].push_back({one.path.subspan(1), one.json});
+    }
+    const bool is_array = !members.empty() && members.begin()->first.first >= 0;
+    std::string json = is_array ? "[" : "{";
+    std::int32_t count = 0;
+    for (const auto& [step, inside] : members) {
+        if (is_array != (step.first >= 0)) continue;
+        for (; count < step.first; count++)
+            json += count > 0 ? ",null" : "null";
+        if (count++ > 0) json += ',';
+        if (!is_array) record::append_json_string(step.second, json);
+        append_all(json, is_array ? "" : ":", json_with(inside));
+    }
+    return json + (is_array ? ']' : '}');
+}
+
+}  // namespace
+
+Status PastShard::add_live_key(const record::Stream& stream, const std::vector<std::string>& parts) {
+    std::string key = stream.is_table() ? "" : parts.at(0);
+    if (stream.is_table()) {
+        if (key_schema_.columns.empty()) {
+            for (const int c : stream.primary_key) {
+                const record::Column& of = stream.schema.columns[static_cast<std::size_t>(c)];
+                record::Column& column = key_schema_.columns.emplace_back();
+                column.name = concat('c', c);
+                column.path = {{column.name}};
+                column.type = of.type;
+                column.subtype = of.subtype;
+                column.precision = of.precision;
+                column.scale = of.scale;
+                column.keeps_places = of.keeps_places;
+            }
+        }
+        std::string event;
+        for (std::size_t part = 0; part < parts.size(); part++)
+            append_all(event, part == 0 ? "{\"" : ",\"", key_schema_.columns.at(part).name, "\":", parts[part]);
+        event += '}';
+        event.reserve(event.size() + record::JsonDecoder::padding_bytes);
+        record::ColumnBatch columns;
+        columns.reset(key_schema_);
+        applier_->streams_.at(stream.id)->decoder.decode_stored(key_schema_, {event}, columns);
+        std::vector<store::Value> row(stream.schema.columns.size());
+        std::vector<std::string> scratch(parts.size());
+        for (std::size_t part = 0; part < parts.size(); part++)
+            row[static_cast<std::size_t>(stream.primary_key[part])] =
+                cell_value(key_schema_.columns[part], columns, part, 0, scratch[part]);
+        key = key_of_row(stream.id, row);
+    }
+    return TRY(note("INSERT OR IGNORE INTO live VALUES (?1)"))->run(blob_unless_null(true, key));
+}
+
+Result<bool> PastShard::is_live_key(std::string_view key) {
+    store::Statement& find = *TRY(note("SELECT 1 FROM live WHERE key = ?1"));
+    find.bind(1, blob_unless_null(true, key));
+    const bool is_found = TRY(find.step());
+    find.reset();
+    return is_found;
+}
+
+Status PastShard::keep_missing(std::string_view key, PartitionNo partition, const record::Record& event) {
+    return TRY(note("INSERT OR REPLACE INTO missing VALUES (?, ?, ?, ?, ?, ?, ?, ?)"))
+        ->run(blob_unless_null(true, key), partition, event.offset, static_cast<int>(event.reader), event.timestamp_ms,
+              blob_unless_null(event.has_key, event.key), blob_unless_null(event.has_value, event.value),
+              blob_unless_null(true, event.headers));
+}
+
+Result<std::int64_t> PastShard::count_missing() {
+    const auto count = TRY(notes_->prepare("SELECT count(*) FROM missing"));
+    TRY(count->step());
+    return count->column(0).integer;
+}
+
+// A compacted stream gets only the last event of a key, and only if that one is missing.
+Result<PastShard::Missing> PastShard::find_missing_events(ObjectId stream, const std::vector<std::int64_t>& from,
+                                                          const FindOffsets& find) {
+    const bool goes_by_keys = applier_->streams_.at(stream)->def->schema.needs_keys();
+    const std::vector<std::int64_t> ends = end_offsets(stream);
+    bool has_keys = false;
+    const auto compare = [&](PartitionNo p, log::OffsetRange range) -> Status {
+        std::int64_t count = 0;
+        TRY(for_each_record(stream, p, range, [&count](const record::Record&) {
+            count++;
+            return Status();
+        }));
+        const auto live = count == 0 ? std::nullopt : TRY(find(p, range, count));
+        if (!live && !has_keys) return {};
+        return for_each_record(stream, p, range, [&](const record::Record& one) -> Status {
+            const bool is_missing = live && !std::ranges::binary_search(*live, one.offset);
+            if (!goes_by_keys) return is_missing ? keep_missing(concat(p, ' ', one.offset), p, one) : Status();
+            has_keys = has_keys || is_missing;
+            if (is_missing && one.has_value) return keep_missing(one.key, p, one);
+            return TRY(note("DELETE FROM missing WHERE key = ?1"))->run(blob_unless_null(true, one.key));
+        });
+    };
+    for (std::size_t p = 0; p < ends.size(); p++)
+        for (std::int64_t at = from.at(p); at < ends[p]; at += compared_offsets)
+            TRY(compare(static_cast<PartitionNo>(p), {at, std::min(at + compared_offsets, ends[p])}));
+    const std::int64_t all = TRY(count_missing());
+    if (goes_by_keys) TRY(notes_->exec("DELETE FROM missing WHERE key IN (SELECT key FROM live)"));
+    const std::int64_t left = TRY(count_missing());
+    return Missing{left, all - left};
+}
+
+// A row comes back as the event that made it, which also has the members that no column reads. If that has expired,
+// an event is made from the row.
+Result<PastShard::Missing> PastShard::find_missing_rows(ObjectId table) {
+    const std::vector<ViewColumn>& columns = applier_->views_.at(table)->plan.columns;
+    bool has_any = false;
+    TRY(for_each_row(table, [&](std::string_view, const std::vector<store::Value>& row) -> Status {
+        const std::string key = key_of_row(table, row), values = row_of_change(row, columns);
+        if (TRY(is_live_key(key))) return {};
+        has_any = true;
+        return TRY(note("INSERT INTO absent VALUES (?1, ?2)"))
+            ->run(store::Value::of_blob(key), store::Value::of_blob(values));
+    }));
+    if (!has_any) return Missing();
+    store::Statement& same = *TRY(note("SELECT 1 FROM absent WHERE key = ?1 AND row = ?2"));
+    TRY(for_each_change(
+        table, [&](PartitionNo p, const record::Record& change, const std::string& key, const auto& values) -> Status {
+            const std::string row = row_of_change(values, columns);
+            same.bind(1, store::Value::of_blob(key));
+            same.bind(2, store::Value::of_blob(row));
+            const bool is_same = TRY(same.step()) && values.back().integer == 0;
+            same.reset();
+            return is_same ? keep_missing(key, p, change) : Status();
+        }));
+    TRY(notes_->exec("DELETE FROM absent WHERE key IN (SELECT key FROM missing)"));
+    Missing missing;
+    const auto rest = TRY(notes_->prepare("SELECT key, row FROM absent"));
+    while (TRY(rest->step()))
+        missing.altered += TRY(keep_row_as_event(table, rest->column(0).text, rest->column(1).text)) ? 0 : 1;
+    missing.count = TRY(count_missing());
+    return missing;
+}
+
+// Returns whether the event gives exactly that row.
+Result<bool> PastShard::keep_row_as_event(ObjectId table, std::string_view key, std::string_view row) {
+    Applier::Stream& stream = *applier_->streams_.at(table);
+    const record::Schema& schema = stream.def->schema;
+    std::vector<store::Value> values;
+    TRY(read_row(row, values));
+    std::vector<PlacedValue> placed;
+    for (std::size_t c = 0; c < values.size(); c++) {
+        if (schema.columns[c].source != record::ColumnSource::value) continue;
+        placed.push_back({schema.columns[c].path, {}});
+        append_json_value(placed.back().json, schema.columns[c], values[c]);
+    }
+    std::string event = json_with(placed);
+    event.reserve(event.size() + record::JsonDecoder::padding_bytes);
+    record::DecodedEvents decoded;
+    stream.decoder.decode(schema, record::BodyShape::json, event, moment_ms_, {}, nullptr, decoded);
+    if (decoded.raw.size() != 1) return false;
+    std::vector<std::string> scratch(values.size());
+    for (std::size_t c = 0; c < values.size(); c++)
+        values[c] = cell_value(schema.columns[c], decoded.columns, c, 0, scratch[c]);
+    if (key_of_row(table, values) != key) return false;
+    const std::int64_t time_ms = decoded.columns.event_time_ms[0];
+    const record::Slice record_key = decoded.key[0];
+    const record::Record made{0,
+                              record::is_stamped(time_ms) ? moment_ms_ : time_ms,
+                              record_key.size > 0,
+                              std::string_view(decoded.columns.bytes).substr(record_key.offset, record_key.size),
+                              true,
+                              event,
+                              std::string_view("\0", 1),
+                              decoded.reader};
+    TRY(keep_missing(key, std::max(decoded.partition[0], 0), made));
+    return row_of_change(values, stream.flow->plan.columns) == row;
+}
+
+Result<std::int64_t> PastShard::forget_missing(PartitionNo partition, log::OffsetRange offsets) {
+    if (offsets.from >= offsets.to) return 0;
+    const std::int64_t before = TRY(count_missing());
+    TRY(notes_->run("DELETE FROM missing WHERE partition = ?1 AND \"offset\" >= ?2 AND \"offset\" < ?3", partition,
+                    offsets.from, offsets.to));
+    return before - TRY(count_missing());
+}
+
+bool PastShard::has_dead_letters(ObjectId stream) const {
+    const log::PartitionLog& letters = *applier_->streams_.at(stream)->dead;
+    return letters.start_offset() < letters.end_offset();
+}
+
+bool PastShard::loses_deleted_events(ObjectId flow) const {
+    const auto view = applier_->views_.find(flow);
+    return view != applier_->views_.end() && view->second->rows && view->second->rows->reads_clock();
+}
+
+Status PastShard::send_missing(const std::function<Status(UndoResend&&)>& send) {
+    const auto rows = TRY(notes_->prepare(
+        "SELECT partition, \"offset\", reader, time, record_key, value, headers FROM missing ORDER BY 1, 2"));
+    record::BatchBuilder builder;
+    UndoResend step;
+    record::Record event;
+    const auto flush = [&]() -> Status {
+        if (builder.empty()) return {};
+        builder.finish(0, 0, record::Codec::none, event.reader);
+        step.batch = builder.take();
+        return send(std::exchange(step, {}));
+    };
+    while (TRY(rows->step())) {
+        const auto partition = static_cast<PartitionNo>(rows->column(0).integer);
+        const auto reader = static_cast<record::ReaderVersion>(rows->column(2).integer);
+        const store::Value key = rows->column(4), value = rows->column(5);
+        if (partition != step.partition || reader != event.reader ||
+            builder.bytes() + value.text.size() > record::batch_bytes_target)
+            TRY(flush());
+        const auto bytes_of_blob = [](const store::Value& blob) {
+            return blob.type == store::ValueType::null || !blob.text.empty() ? blob.text : std::string_view("");
+        };
+        event = {rows->column(1).integer,
+                 rows->column(3).integer,
+                 key.type != store::ValueType::null,
+                 bytes_of_blob(key),
+                 value.type != store::ValueType::null,
+                 bytes_of_blob(value),
+                 rows->column(6).text,
+                 reader};
+        if (builder.empty()) step.former.from = event.offset;
+        step.former.to = event.offset + 1;
+        step.partition = partition;
+        builder.add_record(event, event.timestamp_ms);
+    }
+    return flush();
+}
+
+}  // namespace weir::apply
