@@ -149,8 +149,9 @@ Result<record::Schema> fresh_columns(sql::CreateStream flow, const sql::FindStre
     for (const int key : std::exchange(flow.primary_key, {}))
         flow.query->primary_key.push_back({flow.schema.columns[static_cast<std::size_t>(key)].name});
     flow.schema = {};
-    // Only format 6 lets a table FROM TOPIC have columns after value_bytes.
-    return TRY(settle_flow(flow, nullptr, find, flow.query->is_from_topic ? Format::v6 : Format::v5)).schema;
+    // Only format 6 has SEMANTICS 7, and lets a table FROM TOPIC have columns after value_bytes.
+    const bool needs_sixth = flow.query->semantics >= 7 || flow.query->is_from_topic;
+    return TRY(settle_flow(flow, nullptr, find, needs_sixth ? Format::v6 : Format::v5)).schema;
 }
 
 // SELECT * keeps the bytes of events, and reads them by columns that were copied from its source.
