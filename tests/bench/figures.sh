@@ -5,13 +5,15 @@
 #
 # Without PART, all parts run. A part that fails is reported, and the others still run. --quick uses small sizes, which
 # only show that each part works. README.md says what must be installed. This is not a test.
+# BEFORE names an earlier program, which the parts kafka and tables also measure.
 # Exit code 1: a part failed, or missed a target of its own.
 set -u -o pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-parts=(ingest kafka queries tpch peers_1 peers_3 failover latency flows tls formats connectors)
+parts=(ingest kafka queries tpch peers_1 peers_3 failover latency flows tables tls formats connectors)
 
 quick=
 weir=$here/../../build/release/weir
+before=${BEFORE:+$(realpath "$BEFORE")}
 chosen=()
 for word in "$@"; do
     if [ "$word" = --quick ]; then
@@ -53,6 +55,10 @@ part_peers_1() { run "$here/peers.sh" $quick --nodes 1 "$weir"; }
 part_peers_3() { run "$here/peers.sh" $quick --nodes 3 "$weir"; }
 part_failover() { run "$here/failover.py" "$weir" "$(size 10 1)"; }
 part_flows() { run "$here/flows.py" "$weir" --events "$(size 300000 12000)" --runs 1; }
+part_tables() {
+    run "$here/upserts.py" "$weir" ${before:+"$before"} --keys "$(size 100000 2000)" "$(size 3000000 10000)" \
+        --seconds "$(size 20 1)" --burst "$(size 500000 3000)"
+}
 part_formats() { run "$here/dialects.py" "$weir" "$(size 200000 5000)"; }
 
 part_latency() {
