@@ -44,7 +44,7 @@ ObjectId busy_day(Bench& b) {
 
 }  // namespace
 
-TEST_CASE("rule: apply never reads SQLite: a live applier takes no row from it and runs no statement that reads",
+TEST_CASE("rule: apply reads SQLite rarely: a live applier takes no row from it and runs no statement that reads",
           "[rule]") {
     StatementTrace trace("/view.db");
     Bench b;
@@ -72,7 +72,7 @@ TEST_CASE("rule: apply never reads SQLite: a live applier takes no row from it a
     CHECK(trace.rows == 0);
 }
 
-TEST_CASE("rule: apply never reads SQLite: what becomes of its tables changes no later row", "[rule]") {
+TEST_CASE("rule: apply reads SQLite rarely: what becomes of its tables changes no later row", "[rule]") {
     auto feed = [](Bench& b, ObjectId id, int from, int to) {
         for (int i = from; i < to; i++) {
             REQUIRE(b.add({b.batch(id, i % 2, i / 2 * 20, 20, t0 + i % 4 * 20'000), log::CountsSection{id, 1, 0}}));
@@ -154,7 +154,7 @@ TEST_CASE("a row that changes keeps its keys: SQLite writes no index again") {
     CHECK(b.rows("PRAGMA integrity_check") == "ok");
 }
 
-TEST_CASE("rule: apply never reads SQLite: dirty bytes of operator state trigger the checkpoint", "[rule]") {
+TEST_CASE("rule: apply reads SQLite rarely: dirty bytes of operator state trigger the checkpoint", "[rule]") {
     std::uint64_t dirty_bytes_max = 20'000;
     auto tune = [&](ApplyOptions& options) {
         options.checkpoint_every_us = INT64_MAX / 4;
@@ -203,7 +203,7 @@ TEST_CASE("a checkpoint is due once so much of the log would have to be applied 
 }
 
 TEST_CASE(
-    "rule: apply never reads SQLite: a view whose newest window is too large stops and says so, the stream goes on",
+    "rule: apply reads SQLite rarely: a view whose newest window is too large stops and says so, the stream goes on",
     "[rule]") {
     CHECK(ApplyOptions{}.groups_max == 10'000'000);
     Bench b([](ApplyOptions& options) { options.groups_max = 10; });

@@ -139,7 +139,7 @@ TEST_CASE("restarts from a checkpoint do not show, with much memory and with non
 }
 
 TEST_CASE(
-    "rule: apply never reads SQLite: groups are a bounded cache over the state store, one of nothing keeps nothing "
+    "rule: apply reads SQLite rarely: groups are a bounded cache over the state store, one of nothing keeps nothing "
     "clean",
     "[rule]") {
     Prng prng(4);

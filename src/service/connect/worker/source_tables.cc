@@ -68,11 +68,11 @@ FoundTable found_table(const sql::ChangeConnector& source, const target::ListedT
     else if (source.publication.empty() && !table.may_publish)
         found.error = concat("only the owner of ", table.name,
                              " may publish it. Let the owner create a publication, and name that with PUBLICATION");
-    if (needs_key && (std::cmp_greater(listed.rows, limits::open_groups_max) ||
-                      std::cmp_greater(listed.bytes, limits::view_state_bytes_max)))
-        found.warning =
-            concat(found.target, " has about ", people_count_of(listed.rows, "row"), " in ",
-                   people_bytes(static_cast<double>(listed.bytes)), ", and a mirror stops at 10 million rows or 4 GiB");
+    if (needs_key && (std::cmp_greater(listed.rows, limits::table_keys_max) ||
+                      std::cmp_greater(listed.bytes, limits::table_bytes_max)))
+        found.warning = concat(found.target, " has about ", people_count_of(listed.rows, "row"), " in ",
+                               people_bytes(static_cast<double>(listed.bytes)),
+                               ", and a mirror stops at 50 million rows or 32 GiB");
     if (needs_key && !table.compared_as_text.empty())
         append_all(
             found.warning, found.warning.empty() ? "" : "; ", "the columns of ", found.target,

@@ -1,0 +1,60 @@
+"""How a table's rows are stored: kills between checkpoints, and what DELETE leaves."""
+import subprocess
+
+import harness
+from harness import Server
+from test_delete import ANN, files_with, send, wait_until_done
+
+PEOPLE = "CREATE TABLE people (id INTEGER PRIMARY KEY, mail TEXT, n INTEGER)"
+TOTAL = "CREATE MATERIALIZED VIEW total AS SELECT count(*) AS people, sum(n) AS n FROM people"
+
+
+def people(ids, n):
+    return [{"id": k, "mail": ANN if k % 10 == 0 else f"p{k}", "n": n} for k in ids]
+
+
+def restart(server):
+    server.kill()
+    server.start()
+
+
+def test_tables_replay_joins_as_before_through_alter_and_kills():
+    with Server() as server:
+        server.sql(PEOPLE)
+        send(server, "people", people(range(500), 0))
+        assert server.stop() == 0
+        server.start()
+        server.sql("CREATE STREAM visits (id INTEGER, round INTEGER) PARTITIONS 1")
+        server.sql("CREATE STREAM seen AS SELECT v.round, p.n FROM visits v JOIN people p ON p.id = v.id")
+        server.sql(TOTAL)
+        for number in range(6):
+            send(server, "visits", [{"id": k, "round": number} for k in range(0, 500, 50)])
+            send(server, "people", people(range(500), number + 1))
+            if number in (1, 2):
+                server.sql(f"ALTER TABLE people ADD COLUMN c{number} INTEGER DEFAULT 7")
+            assert server.sql("SELECT * FROM total") == [[500, 500 * (number + 1)]]
+            if number >= 2:
+                restart(server)
+        assert server.sql("SELECT round, n, count(*) FROM seen GROUP BY 1, 2") == [[n, n, 10] for n in range(6)]
+        assert server.sql("SELECT * FROM people WHERE id = 7") == [[7, "p7", 6, 7, 7]]
+        assert server.sql("SELECT * FROM total") == [[500, 3000]]
+        assert server.stop() == 0
+        checked = subprocess.run([harness.WEIR, "doctor", "--data", f"{server.data}/d"], capture_output=True)
+        assert checked.returncode == 0, checked
+
+
+def test_tables_keep_no_deleted_value_in_their_undo_log_or_in_earlier_columns():
+    with Server() as server:
+        server.sql(PEOPLE)
+        server.sql(TOTAL)
+        for n in (1, 2):
+            send(server, "people", people(range(2000), n))
+            assert server.sql("SELECT * FROM total") == [[2000, 2000 * n]]
+        server.sql("ALTER TABLE people ADD COLUMN note TEXT")
+        assert files_with(server)
+        server.sql(f"DELETE FROM people WHERE mail = '{ANN}' CASCADE", timeout_ms=60_000)
+        restart(server)
+        wait_until_done(server)
+        assert files_with(server) == []
+        assert server.sql("SELECT * FROM total") == [[1800, 3600]]
+        assert server.sql("SELECT count(*) FROM people") == [[1800]]
