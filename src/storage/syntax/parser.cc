@@ -187,6 +187,9 @@ class Parser {
                     reads(tree_.tokens[at + 1], second))
                     fail(at, concat("this clause is not supported: write ", instead), Reason::unsupported_syntax);
         }
+        if (at_ > 0 && sees(".") && tree_.tokens[at_ - 1].is(")"))
+            fail(at_, "for a member of a JSON column, write doc.name or doc ->> 'name', without parentheses",
+                 Reason::unsupported_syntax);
         std::vector<std::size_t> open;
         for (std::size_t i = 0; !fault_ && i < tree_.tokens.size(); ++i) {
             if (tree_.tokens[i].is("(")) open.push_back(i);

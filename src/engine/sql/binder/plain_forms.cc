@@ -45,6 +45,7 @@ class PlainCall {
         if (name_ == "trim" && form != CallForm::plain && args_.size() <= 2)
             return become(trim_function(form) + (args_.size() == 1 ? "($1)" : "($2, $1)"));
         if (name_ == "substring" && (args_.size() == 2 || args_.size() == 3)) return substring();
+        if (name_ == "convert_from" && args_.size() == 2 && typed_.semantics() >= 7) return convert_from();
         if (form == CallForm::in) return become("instr($2, $1)");
         if (!args_.empty() && args_[0]->kind == Kind::field) field(*args_[0]);
         if (const types::Alias* alias = types::find_alias(name_, args_.size())) become(alias->form);
@@ -86,6 +87,12 @@ class PlainCall {
             become("weir_regexp_substring($1, $2)");
         else if (has_from)
             become(args_.size() == 3 ? "substr($1, $2, $3)" : "substr($1, $2)");
+    }
+
+    void convert_from() {
+        const std::string encoding = plain_literal(*args_[1]).value_or("");
+        if (same_word(encoding, "utf8") || same_word(encoding, "utf-8")) return become("CAST($1 AS TEXT)");
+        typed_.fail_near(call_, "convert_from() reads only 'utf8'");
     }
 
     void within_group() {

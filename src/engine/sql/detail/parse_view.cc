@@ -110,7 +110,8 @@ void add_source(const syntax::Tree& tree, const syntax::Table& table, const std:
         !table.args.empty() && table.args[0]->path.size() == 1 && !same_word(table.name, "json_each");
     if (table.form != syntax::Table::Form::name && !is_window) return;
     const std::string& name = is_window ? table.args[0]->path[0].text : table.name;
-    if (!is_window && find_named(with, name)) return;
+    // Before SEMANTICS 7, a window reads a stream even if WITH has a query of that name.
+    if ((!is_window || view.semantics == 0 || view.semantics >= 7) && find_named(with, name)) return;
     const auto position = static_cast<std::int64_t>(tree.begin(table.span));
     if (view.stream.empty()) {
         view.stream = name;
@@ -251,13 +252,13 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
         return traits.is_plain() && !is_ungrouped && query.error().reason != Reason::unsupported_syntax
                    ? grouping.error()
                    : query.error();
-    list_sources(tree, *query.value(), {}, named);
-    if (named.stream.empty()) return grouping;
     named.is_row_view = true;
     named.query = cursor.placed(span);
 
     cursor.back_to(bounds.end);
     if (!TRY(parse_row_view_clauses(cursor, span, named))) return grouping;
+    list_sources(tree, *query.value(), {}, named);
+    if (named.stream.empty()) return grouping;
     if (cursor.at_end()) return named;
     if (traits.is_plain() && !follows_tables &&
         grouping.error().position >= static_cast<std::int64_t>(cursor.token(bounds.end).position))
@@ -403,7 +404,9 @@ class ViewParser {
             return cursor_.unsupported(
                 "GROUP BY ALL is only for queries: in a materialized view, list the terms or their numbers");
         do {
-            TRY(group_term());
+            const syntax::Expr* term = TRY(cursor_.tree("a term after GROUP BY"));
+            for (const syntax::Expr* one : term->kind == syntax::Kind::row ? term->args : std::vector{term})
+                TRY(group_term(one));
         } while (cursor_.accept_op(","));
         const bool windowed =
             std::ranges::any_of(view_.keys, [](const ViewKey& key) { return key.kind != ViewKey::Kind::expression; });
@@ -442,10 +445,9 @@ class ViewParser {
         return {};
     }
 
-    Status group_term() {
-        const Token& where = cursor_.peek();
-        if (view_.keys.size() == limits::columns_max) return cursor_.error("GROUP BY has at most 200 terms");
-        const syntax::Expr* term = TRY(cursor_.tree("a term after GROUP BY"));
+    Status group_term(const syntax::Expr* term) {
+        const Token& where = cursor_.token(term->span.first);
+        if (view_.keys.size() == limits::columns_max) return cursor_.error(where, "GROUP BY has at most 200 terms");
         if (term->kind == syntax::Kind::number)
             term = TRY(ordinal(where))->value;
         else if (term->path.size() == 1)

@@ -94,6 +94,7 @@ Status set_slide(const Cursor& cursor, const Token& where, ViewWindow& window, c
 // `ts,` or `DESCRIPTOR(ts),` behind the stream, if one stands there.
 Status parse_time_column(Cursor& cursor, ViewWindow& window) {
     const bool is_described = cursor.sees({"DESCRIPTOR"}) && cursor.peek(1).is("(");
+    if (cursor.peek().is_name() && cursor.peek(1).is(".") && cursor.peek(3).is(",")) cursor.back_to(cursor.at() + 2);
     if (!is_described && (!cursor.peek().is_name() || !cursor.peek(1).is(","))) return {};
     if (is_described) cursor.back_to(cursor.at() + 2);
     window.time_position = cursor.position();

@@ -33,6 +33,11 @@ class Respeller {
             for (const syntax::Table* table : tables_of(select.from))
                 if (!table->columns.empty() && table->form != syntax::Table::Form::function) TRY(name_columns(*table));
             TRY(move_series(select));
+            for (const syntax::Expr* term : select.group_by) {  // GROUP BY (a, b)
+                if (term->kind != syntax::Kind::row || select.has_rollup) continue;
+                replace({term->span.first, term->span.first + 1}, " ");
+                replace({term->span.last - 1, term->span.last}, " ");
+            }
         }
         for (const syntax::Query& query : tree_.queries)
             if (query.offset != nullptr && tree_.tokens[query.order_end].is_word("OFFSET")) put_limit_first(query);

@@ -198,6 +198,8 @@ Result<TypedTerm> RowViewPlanner::time_of(RowScope& scope, const Expr& value) {
     if (type == Type::timestamp || type == Type::microseconds || type == Type::integer || type == Type::real ||
         term.type == some_time)
         return term;
+    if (type == Type::decimal && expressions_.semantics() >= 7)
+        return bind(scope.rows, {concat("CAST(", TRY(scope.write(value)).sql, "\n AS REAL)")});
     if (type != Type::date && type != Type::text && type != Type::any)
         return refuse(value.span.first, "this is compared with now(), so it must be a time: CAST it to TIMESTAMP");
     return bind(scope.rows, {concat("TRY_CAST(", TRY(scope.write(value)).sql, "\n AS TIMESTAMP)")});

@@ -234,7 +234,7 @@ class RowViewPlanner::EventGroups {
             if (is_json_each(table)) std::ranges::copy(table.args, std::back_inserter(terms));
             std::ranges::copy(syntax::conjuncts(table.on), std::back_inserter(terms));
         }
-        for (const Expr* term : select.group_by)
+        for (const Expr* term : planner_.group_terms(select))
             terms.push_back(TRY(names_.item_or(*term, true)));
         for (const syntax::Item& item : select.items)
             if (!uses.is_grouped && item.value != nullptr) terms.push_back(item.value);
@@ -411,7 +411,7 @@ Status RowViewPlanner::group_events(RowScope& scope, const RowUses& uses, std::s
     const auto is_subquery = [](const Expr* part) { return has_subquery(*part); };
     const bool is_joined = std::ranges::count_if(select.from, std::not_fn(is_json_each)) > 1 ||
                            std::ranges::any_of(where, is_subquery) || std::ranges::any_of(uses.calls, is_subquery) ||
-                           std::ranges::any_of(select.group_by,
+                           std::ranges::any_of(group_terms(select),
                                                [&](const Expr* term) {
                                                    const Result<const Expr*> meant = names.item_or(*term, true);
                                                    return meant && has_subquery(*meant.value());

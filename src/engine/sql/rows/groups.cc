@@ -3,9 +3,19 @@
 #include "sql/rows/planner.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace weir::sql {
+
+Exprs RowViewPlanner::group_terms(const syntax::Select& select) const {
+    Exprs terms;
+    for (const Expr* term : select.group_by) {
+        const bool is_list = term->kind == syntax::Kind::row && expressions_.semantics() >= 7;
+        std::ranges::copy(is_list ? term->args : Exprs{term}, std::back_inserter(terms));
+    }
+    return terms;
+}
 
 bool RowViewPlanner::joins_values(const Expr& call) {
     return call.is_call("string_agg") || call.is_call("group_concat") || call.is_call("array_agg") ||
@@ -141,7 +151,7 @@ Status RowViewPlanner::plan_groups(RowScope& scope, const syntax::Select& select
         grouped.key.push_back(id);
         computed.emplace_back(id, id);
     }
-    for (const Expr* written : select.group_by) {
+    for (const Expr* written : group_terms(select)) {
         const Expr& key = *TRY(scope.item_or(*written, true));
         if (!is_new(key)) continue;
         const TypedTerm term = by_value(TRY(exact_term(scope, key)));

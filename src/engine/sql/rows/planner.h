@@ -239,6 +239,7 @@ class RowViewPlanner {
 
     // ---- groups.cc
 
+    Exprs group_terms(const syntax::Select& select) const;  // GROUP BY (a, b) has two
     static bool joins_values(const Expr& call);
     Status find_aggregates(const Expr& expr, Exprs& found) const;
     // What an aggregate reads, before FILTER.

@@ -16,6 +16,10 @@ Result<ViewWindow> RowViewPlanner::window_of(const syntax::Table& table, std::st
     if (is_json_each(table))
         return refuse(table.span.first,
                       "in a view, json_each follows the table that it reads: FROM t, json_each(t.items) e");
+    if (same_word(name, "generate_series"))
+        return refuse(table.span.first,
+                      "generate_series() is only for queries: join it when you query the view, or store its values in "
+                      "a table");
     if (!same_word(name, "tumble") && !same_word(name, "hop")) {
         return refuse(table.span.first,
                       concat(name, "() cannot stand in such a view: use it in a ",
@@ -27,11 +31,12 @@ Result<ViewWindow> RowViewPlanner::window_of(const syntax::Table& table, std::st
     if (!windowed.window.time_column.empty() || cursor_.token(table.span.first).is_word("TABLE") ||
         cursor_.token(table.span.first + 2).is_word("TABLE"))
         TRY(require_sixth(table.span.first, "this spelling of a window"));
-    const auto has_long_unit = [](const Expr* argument) {
-        return argument->kind == syntax::Kind::string && !record::parse_duration_ms(argument->text);
+    const auto is_new_spelling = [](const Expr* argument) {
+        return argument->path.size() == 2 ||
+               (argument->kind == syntax::Kind::string && !record::parse_duration_ms(argument->text));
     };
-    if (!windowed.window.in_months && std::ranges::any_of(table.args, has_long_unit))
-        TRY(require_seventh(table.span.first, "this spelling of a window's size"));
+    if (!windowed.window.in_months && std::ranges::any_of(table.args, is_new_spelling))
+        TRY(require_seventh(table.span.first, "this spelling of a window"));
     if (windowed.window.in_months)
         return refuse(table.span.first,
                       "here a window is TUMBLE(stream, size) or HOP(stream, size, slide), without "
@@ -71,7 +76,7 @@ Status RowViewPlanner::add_windows(RowRelation& rows, const ViewWindow& window, 
         return refuse(
             token, concat("a window needs a time, and ", column->name, " is ", types::name_of(type),
                           ": GROUP BY bucket(CAST(", quoted_if_needed(column->name), " AS TIMESTAMP), '1h') instead"));
-    plan_.steps[rows.step].used[column->source_column] = true;
+    if (column->source >= 0) plan_.steps[static_cast<std::size_t>(column->source)].used[column->source_column] = true;
     const std::string id = quoted_name(column->id);
     Mapping map = all_of(rows);
     const TypedTerm time = TRY(bind(rows, {type == Type::timestamp ? id : concat("TRY_CAST(", id, " AS TIMESTAMP)")}));
@@ -140,21 +145,31 @@ Result<RowRelation> RowViewPlanner::plan_source(const syntax::Table& table, std:
 Result<RowRelation> RowViewPlanner::plan_table(const syntax::Table& table, const WithNames& with, Exprs conditions) {
     using Form = syntax::Table::Form;
     if (table.form == Form::group) return refuse(table.span.first, "write the joins of a view without parentheses");
-    const auto named = std::find_if(with.rbegin(), with.rend(), [&table](const syntax::CommonTable* one) {
-        return table.form == Form::name && same_word(one->name, table.name);
-    });
     std::string name = table.name;
+    const ViewWindow window =
+        table.form == Form::function && expressions_.semantics() >= 7 ? TRY(window_of(table, name)) : ViewWindow();
+    const bool has_window = window.kind != WindowKind::none;
+    const auto named = std::find_if(with.rbegin(), with.rend(), [&](const syntax::CommonTable* one) {
+        return (table.form == Form::name || has_window) && same_word(one->name, name);
+    });
+    if (named == with.rend()) name = table.name;
     const OuterConditions outer{table.alias.value_or(name), std::move(conditions), nullptr, true};
     const std::vector<std::string>& names =
         table.columns.empty() && named != with.rend() ? (*named)->columns : table.columns;
-    const OuterConditions& seen = names.empty() ? outer : OuterConditions();
+    const OuterConditions& seen = names.empty() && !has_window ? outer : OuterConditions();
     RowRelation rows = TRY(table.form == Form::query ? plan_query(*table.query, with, seen)
                            : named != with.rend() ? plan_query(*(*named)->query, {with.begin(), named.base() - 1}, seen)
                                                   : plan_source(table, name));
-    for (std::size_t c = 0; c < rows.columns.size(); ++c) {
-        rows.columns[c].table = table.alias.value_or(name);
-        if (c < names.size()) rows.columns[c].name = names[c];
+    for (std::size_t c = 0; c < std::min(names.size(), rows.columns.size()); ++c)
+        rows.columns[c].name = names[c];
+    if (has_window && named != with.rend()) {
+        if (rows.is_events)
+            return refuse(table.span.first, concat("a window reads the events of a stream directly: put it into ", name,
+                                                   ", or GROUP BY bucket(its time, '1h')"));
+        TRY(add_windows(rows, window, name, table.span.first));
     }
+    for (RowColumn& column : rows.columns)
+        column.table = table.alias.value_or(name);
     return rows;
 }
 
