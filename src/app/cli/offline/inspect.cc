@@ -127,6 +127,7 @@ struct SectionWords {
         return concat("remove ", people_count_of(std::ssize(s.offsets), "range"), " of offsets from partition ",
                       s.partition, " of ", s.stream.file_text());
     }
+    std::string operator()(const log::Undo& s) const { return concat("a step of an undo, ", s.step.size(), " bytes"); }
     std::string operator()(const log::Compact& s) const { return "compact " + s.stream.file_text(); }
     std::string operator()(const log::Erase& s) const {
         return concat("delete ", s.keys.size(), " keys of ", s.flow.file_text());
