@@ -74,7 +74,7 @@ def test_text_logs_match_works_with_alter_delete_and_derived_streams():
         wait_for(lambda: server.sql("SELECT who FROM slow ORDER BY 1") == [["Bob"], ["Cy"]], "the derived stream")
         server.sql("DELETE FROM app WHERE who = 'Bob' CASCADE")
         assert server.sql("SELECT who FROM slow") == [["Cy"]]
-        assert server.sql("SELECT count(*) FROM sys.dead_letters") == [[0]]
+        assert server.sql("SELECT count(*) FROM app_dead_letters") == [[0]]
         for pattern, why in [("(a", "invalid"), ("a", "exactly one pair"), ("(a)(b)", "exactly one pair")]:
             answer = server.sql_answer(f"CREATE STREAM bad (a TEXT FROM '$.m' MATCH '{pattern}')")
             assert why in str(answer), answer

@@ -89,6 +89,17 @@ test("a file whose rows do not fit stores nothing until it is sent again; an exi
   await end();
 });
 
+test("a text log is loaded with its times, its levels and whole stack traces", async () => {
+  const { page, click, upload, shows, closed, end } = await visitor("/s/");
+  await upload("shop.log", "2026-03-05T09:15:00+01:00 ERROR failed\n\tat shop.Cart\n2026-03-05T10:15:00+01:00 INFO done\n");
+  await shows("EVENT TIME");
+  await looks(page, "upload-log");
+  await click("Send");
+  await closed();
+  assert.deepEqual(await rows("SELECT time, level FROM shop ORDER BY 1"), [["2026-03-05T08:15:00.000Z", "ERROR"], ["2026-03-05T09:15:00.000Z", "INFO"]]);
+  await end();
+});
+
 test("a Parquet file, an envelope and a budget with future months are loaded", async () => {
   const { page, click, choose, upload, shows, closed, end } = await visitor("/s/");
   await upload("orders.parquet", fs.readFileSync(new URL("../../tests/system/files/dictionary.parquet", import.meta.url)));

@@ -230,7 +230,7 @@ std::vector<std::string_view> json_events(const Sample& sample, std::string_view
 }
 
 // Adds a field for the time and one for the level, if the lines of a text log have them.
-void add_log_fields(const MemberValues& message, SampledValues& sampled, Proposal& proposal) {
+void add_log_fields(const Sample& sample, const MemberValues& message, SampledValues& sampled, Proposal& proposal) {
     std::vector<std::string> lines;
     lines.reserve(message.rows.size());
     for (const auto& row : message.rows)
@@ -251,9 +251,9 @@ void add_log_fields(const MemberValues& message, SampledValues& sampled, Proposa
     };
     add("time", layout.time);
     add("level", layout.level);
-    if (!layout.time.empty() && !layout.has_zone)
+    if (!layout.time.empty() && !layout.has_zone && sample.time_zone.empty())
         proposal.notes.emplace_back(
-            "the times of these lines name no zone. If they are not in UTC, give the column time a ZONE");
+            "the times of these lines name no zone, so they are read as UTC unless you choose one (--time-zone)");
     if (layout.has_only_clock)
         proposal.notes.emplace_back(
             "the times of these lines lack the day or the year, so the lines get their time of arrival. To keep their "
@@ -269,7 +269,7 @@ SampledValues sample_json(const Sample& sample, std::string_view text, Proposal&
     std::ranges::move(members_within(events, sampled_members_max), std::back_inserter(open));
     SampledValues sampled;
     if (sample.has_format_6 && open.size() == 1 && open[0].path[0].name == "message")
-        add_log_fields(open[0], sampled, proposal);
+        add_log_fields(sample, open[0], sampled, proposal);
     while (!open.empty()) {
         const MemberValues member = std::move(open.front());
         open.pop_front();

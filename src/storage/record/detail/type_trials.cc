@@ -302,7 +302,7 @@ void note_other_readings(const SampledField& field, const Trials& trials, bool i
                          std::vector<std::string>& notes) {
     static const TextPattern date(
         R"(^\D{0,12}(\d+[-/. ]\w+[-/. ,]+\d+.{1,3}\d:\d\d|\d+[-/]\w+[-/]\d\d+$|\d+,? \d{4}\b.{0,5}\d:\d\d))");
-    if (trials.rows == 0) return;
+    if (trials.rows == 0 || field.label == "message") return;
     const std::string first = plain_text(field.values[0].text, is_table);
     const bool is_recent_serial = std::ranges::all_of(field.values, [](const SampledField::Value& value) {
         const auto days = leading_number<double>(value.text);
