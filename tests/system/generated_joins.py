@@ -82,6 +82,41 @@ class Generator:
             f"{self.equal(x, y)}{self.pick('', f' GROUP BY {y}.t')})",
             lambda: "{}.{} >= {}".format(x, *self.scalar(x)))
 
+    def ranged(self, x, y):
+        """Returns comparisons that put a value of x into a range of y, or make two ranges overlap."""
+        below, above = self.pick("<", "<="), self.pick(">", ">=")
+        return self.pick(
+            f"{x}.n {above} {y}.k AND {x}.n {below} {y}.n", f"{x}.m BETWEEN {y}.m - 0.2 AND {y}.n",
+            f"{y}.n / 2.0 {below} {x}.m AND {x}.m {below} {y}.id", f"{x}.n BETWEEN {y}.n - 1 AND {y}.n + 1",
+            f"{x}.d {above} {y}.d AND {x}.d {below} {y}.d + INTERVAL '2 days'",
+            f"{x}.d {above} {y}.d AND {x}.d {below} coalesce(date({y}.d, '+' || {y}.k || ' days'), '9999-12-31')",
+            f"{x}.n {above} {y}.k AND ({y}.n IS NULL OR {x}.n {below} {y}.n)",
+            f"({x}.m {above} {y}.k OR {y}.k IS NULL) AND ({y}.t IS NULL OR {x}.m {below} {y}.n)",
+            f"{x}.k {below} {y}.n AND {y}.k {below} {x}.n", f"{x}.t BETWEEN {y}.t AND {y}.t || 'z'",
+            f"{x}.n {above} '0' || {y}.k AND {x}.d {below} {y}.d", f"{x}.{self.pick('n', 'm')} {below} {y}.m")
+
+    def range_view(self):
+        (left, x), (right, y) = self.source(), self.source()
+        ranged = self.pick(self.ranged(x, y), self.ranged(y, x))
+        on = self.pick(ranged, ranged, f"{x}.t = {y}.t AND {ranged}", f"{ranged} AND {x}.id <> {y}.id")
+        if self.rng.random() < 0.2:
+            return f"SELECT * FROM {left} {x} WHERE {self.pick('', 'NOT ')}EXISTS (SELECT 1 FROM {right} {y} WHERE {on})"
+        kind = self.pick("JOIN", "JOIN", "LEFT JOIN", "RIGHT JOIN", "FULL JOIN")
+        return f"SELECT {x}.id, {x}.m, {y}.id AS other, {y}.d FROM {left} {x} {kind} {right} {y} ON {on}"
+
+    def asof_view(self):
+        """Of right rows with one time, a query takes any. So the view shows only the time, unless that is the id."""
+        (left, x), y = self.source(), "y"
+        time, value = self.pick(("id", "n"), ("id", "m"), ("d", "d"), ("m", "m"), ("n", "m"), ("t", "t"),
+                                ("d", "d + INTERVAL '12 hours'"))
+        on = [f"{y}.{time} {self.pick('<', '<=', '<=', '>', '>=')} {x}.{value}"]
+        on += self.pick([], [f"{y}.k = {x}.k"], [f"{x}.t = {y}.t"], [f"{y}.k = 1"])
+        on += self.pick([], [f"{y}.n <> 2"], [f"{x}.n <> 2"]) if time == "id" else []
+        self.rng.shuffle(on)
+        return (f"SELECT {x}.id, {y}.{time} AS found{f', {y}.m' if time == 'id' else ''} FROM {left} {x} "
+                f"ASOF {self.pick('', 'LEFT ')}JOIN {self.pick('a', 'b')} {y} ON {' AND '.join(on)}"
+                + self.pick("", "", f" WHERE {y}.{time} IS NULL OR {x}.n > 1"))
+
     def view(self):
         table, first = self.source()
         names, tables, where = [first], f"{table} {first}", []
@@ -119,3 +154,8 @@ class Generator:
 
 def views(seed, count):
     return {f"v{seed}_{i}": Generator(1000 * seed + i).view() for i in range(count)}
+
+
+def range_views(seed, count):
+    forms = (Generator.range_view, Generator.asof_view, Generator.range_view)
+    return {f"r{seed}_{i}": forms[i % len(forms)](Generator(1000 * seed + i)) for i in range(count)}

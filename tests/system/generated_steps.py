@@ -37,6 +37,16 @@ def changes(seed, count, now_ms):
             for name in "abs"}
 
 
+class Windowed(str):
+    """The SELECT of a view that a query cannot run. `query` gives the same rows."""
+    query: str
+
+    def __new__(cls, select, query):
+        made = super().__new__(cls, select)
+        made.query = query
+        return made
+
+
 class Generator:
     def __init__(self, seed):
         self.rng = random.Random(seed)
@@ -89,6 +99,34 @@ class Generator:
         return self.pick(select, select, select + " QUALIFY w0 IS NOT NULL",
                          f"SELECT k, max(w0) AS w FROM ({select}) GROUP BY k")
 
+    def measured(self):
+        """Returns a view with RANGE and a distance."""
+        value, near, far = self.pick(("n", "1", "2.5"), ("m", "0.2", "2"), ("n / 4.0", "0.25", "1"),
+                                     ("at", "INTERVAL '1 second'", "INTERVAL '1 hour'"), ("fine", "500ms", "2h"),
+                                     ("d", "INTERVAL '1 day'", "INTERVAL '3' DAY"))
+        frame = self.pick(f"{far} PRECEDING", f"BETWEEN {near} PRECEDING AND {far} FOLLOWING",
+                          f"BETWEEN {far} PRECEDING AND {near} PRECEDING", f"BETWEEN CURRENT ROW AND {near} FOLLOWING",
+                          f"BETWEEN UNBOUNDED PRECEDING AND {near} PRECEDING",
+                          f"BETWEEN {near} FOLLOWING AND UNBOUNDED FOLLOWING")
+        return (f"SELECT id, {self.pick('count(*)', 'sum(m)', 'max(t)', 'avg(n)')} OVER "
+                f"({self.pick('', 'PARTITION BY k ')}ORDER BY {value}{self.pick('', ' DESC', ' NULLS LAST')} "
+                f"RANGE {frame}) AS w FROM {self.pick('a', 'b')}")
+
+    def windowed(self):
+        """Returns a view with a window over a table, and a query with the same rows."""
+        table, time = self.pick("a", "b"), self.pick("at", "at", "fine", "d")
+        start = f"bucket(CAST({time} AS TIMESTAMP), '1h')"
+        window, rows = self.pick(
+            (f"TUMBLE({table}, {time}, 1h)",
+             f"(SELECT *, {start} AS window_start, {start} + 1h AS window_end FROM {table})"),
+            (f"HOP({table}, {time}, INTERVAL '1' HOUR, INTERVAL '2' HOUR)",
+             f"(SELECT *, {start} AS window_start, {start} + 2h AS window_end FROM {table} UNION ALL "
+             f"SELECT *, {start} - 1h, {start} + 1h FROM {table} WHERE {time} IS NOT NULL)"))
+        select = self.pick("SELECT window_start, k, count(*) AS many, sum(m) AS total FROM {} GROUP BY window_start, k",
+                           "SELECT id, window_start, window_end FROM {} WHERE " + self.condition(),
+                           "SELECT w.window_end, max(y.d) AS d FROM {} w JOIN b y ON y.id = w.k GROUP BY 1")
+        return Windowed(select.format(window), select.format(rows))
+
     def union(self):
         x = self.pick("n", "m", "d", "t")
 
@@ -128,3 +166,8 @@ class Generator:
 def views(seed, count):
     forms = (Generator.windows, Generator.recent, Generator.union, Generator.windows, Generator.elements)
     return {f"v{seed}_{i}": forms[i % len(forms)](Generator(1000 * seed + i)) for i in range(count)}
+
+
+def time_views(seed, count):
+    forms = (Generator.measured, Generator.windowed)
+    return {f"t{seed}_{i}": forms[i % len(forms)](Generator(1000 * seed + i)) for i in range(count)}

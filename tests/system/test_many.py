@@ -107,7 +107,7 @@ def test_a_wrong_expression_is_shown_where_it_stands_in_the_statement():
                 (view.format("sum( n + nope ) AS c", "a", "", ""), "nope", "no such column: nope"),
                 (view.format("count(*) AS c", "a", "", "HAVING c > 1 AND  nope(c) = 2"), "nope", "no such function: nope"),
                 (view.format("count(*) AS c", "a", "WHERE _partition = 1", ""), "_partition", "cannot be read here"),
-                (view.format("count(*) AS c", "v", "", ""), "TUMBLE(v", "the rows of v can change, and windows need a stream"),
+                (view.format("count(*) AS c", "v", "", ""), "TUMBLE(v", "its window must name a column"),
                 ("CREATE STREAM x (a INTEGER,\n  b INTEGER CHECK (a > 1 AND  nope < 3))", "nope", "no such column: nope"),
                 ("CREATE STREAM x (a INTEGER,\n  b INTEGER DEFAULT (1 +  nope(2)))", "nope", "no such function: nope"),
                 ("ALTER STREAM a ADD COLUMN b INTEGER CHECK (n > 1 OR  nope)", "nope", "no such column: nope")):

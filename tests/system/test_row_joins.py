@@ -97,7 +97,7 @@ def test_row_joins_other_spellings_equal_their_queries():
 
 
 def test_row_joins_are_the_same_on_three_nodes_over_a_leader_change():
-    views = generated_joins.views(2, 12)
+    views = generated_joins.views(2, 12) | generated_joins.range_views(2, 6)
     with Cluster() as cluster:
         cluster.start()
         leader, follower, _ = cluster.roles()
@@ -186,7 +186,6 @@ def test_row_joins_refusals_say_where_why_and_what_works():
                 ("SELECT a.id FROM a LEFT JOIN b ON a.k + b.k IN (SELECT n FROM c)", "IN (", "one side"),
                 ("SELECT a.id FROM a, b WHERE k = 1", "k = 1", "ambiguous"),
                 ("SELECT a.id FROM a JOIN b USING (nothing_here)", "USING", "both sides"),
-                ("SELECT a.id FROM a ASOF JOIN b ON a.id >= b.id", "ASOF", "over a stream"),
                 ("SELECT count(*) AS n FROM s WHERE k IN (SELECT id FROM a)", "IN (", "CREATE STREAM"),
                 ("SELECT id FROM a ORDER BY nothing_here", "nothing_here", "no such column"),
                 ("SELECT max(n) AS n FROM (SELECT count(*) AS n FROM TUMBLE(s, k, 1m) GROUP BY window_start)", "k, 1m",
@@ -204,7 +203,7 @@ def reason_for_stop(server, view):
 def test_row_joins_with_too_many_pairs_stop_and_name_the_join():
     with Server() as server:
         define(server, {"pairs": "SELECT count(*) AS n FROM a JOIN b AS partners ON partners.k = a.k",
-                        "tested": "SELECT id FROM a WHERE EXISTS (SELECT 1 FROM b WHERE b.id > a.id)",
+                        "tested": "SELECT id FROM a WHERE EXISTS (SELECT 1 FROM b WHERE b.id > a.id) SEMANTICS 6",
                         "fine": "SELECT count(*) AS n FROM a JOIN b ON b.id = a.k"})
         for table in "ab":
             send(server, table, [{"id": i, "k": 1} for i in range(1001)])

@@ -53,7 +53,7 @@ def check(ask, views):
         with_clock = ask(f"SELECT c.clock, v.* FROM sys.views c LEFT JOIN (SELECT 1 AS is_row, * FROM {name}) v "
                          f"ON true WHERE c.name = '{name}'")
         got = [row[2:] for row in with_clock if row[1]]
-        wanted = ask(select.replace("now()", f"TIMESTAMP '{with_clock[0][0]}'"))
+        wanted = ask(getattr(select, "query", select).replace("now()", f"TIMESTAMP '{with_clock[0][0]}'"))
         assert sorted(got, key=repr) == sorted(wanted, key=repr), (select, with_clock[0][0], got, wanted)
         filled += bool(got)
     return filled
@@ -67,12 +67,16 @@ def test_row_steps_generated_views_equal_their_queries():
     follow_changes(generated_steps.views(1, 60))
 
 
+def test_row_steps_generated_windows_and_ranges_equal_their_queries():
+    follow_changes(generated_steps.time_views(4, 30))
+
+
 def test_row_steps_other_spellings_equal_their_queries():
     follow_changes(SPELLINGS)
 
 
 def test_row_steps_are_the_same_on_three_nodes_over_a_leader_change():
-    views = generated_steps.views(2, 10)
+    views = generated_steps.views(2, 10) | generated_steps.time_views(2, 4)
     with Cluster() as cluster:
         cluster.start()
         leader, follower, _ = cluster.roles()
@@ -191,8 +195,7 @@ def test_row_steps_refusals_say_where_why_and_what_works():
                 ("SELECT count(*) AS n FROM s WHERE at > now() FROM NOW", "FROM NOW", "reads the clock"),
                 ("SELECT id, rank() OVER (ORDER BY n) AS r FROM s", "rank", "all events"),
                 ("SELECT id, ntile(2) OVER (ORDER BY n) AS r FROM a", "ntile", "dense_rank"),
-                ("SELECT id, sum(n) OVER (ORDER BY n RANGE 2 PRECEDING) AS r FROM a", "sum",
-                 "RANGE without a distance"),
+                ("SELECT id, sum(n) OVER (ORDER BY n GROUPS 2 PRECEDING) AS r FROM a", "sum", "or RANGE"),
                 ("SELECT id, median(n) OVER (ORDER BY n) AS r FROM a", "median", "whole partition"),
                 ("SELECT id, lag(n, k) OVER (ORDER BY n) AS r FROM a", "k)", "whole number"),
                 ("SELECT " + " + ".join(f"rank() OVER (ORDER BY n + {i})" for i in range(60)) + " AS r FROM a",

@@ -231,4 +231,44 @@ TEST_CASE("readers: the pairs of a join count towards the limit of its view, and
         "stopped: too many pairs: the join with y takes the view"));
 }
 
+TEST_CASE("readers: a build gives the same view however far it was when its table changed") {
+    for (const bool is_slow : {false, true}) {
+        ReaderBench b([](ApplyOptions& options) { options.groups_max = 20; }, Format::v6);
+        const auto send_nine = [&b](const std::string& to, bool have_one_n) {
+            for (int k = 1; k <= 9; ++k)
+                b.send(to, {{k, have_one_n ? 0 : k}});
+        };
+        send_nine("s", true);
+        if (is_slow) b.applier->pause();
+        b.view("pairs", "SELECT count(*) AS n, max(t.k) AS k FROM (SELECT DISTINCT k, n FROM s) g JOIN t ON t.n = g.n "
+                        "SEMANTICS 6");
+        for (int i = 0; !is_slow && b.caught_up.empty() && i < 1000; ++i)
+            b.settle();
+        send_nine("t", true);  // too many pairs, if the build had all events and took these at once
+        while (!b.jobs.empty())
+            b.run_job();
+        b.checkpoint();
+        send_nine("t", false);
+        b.send("t", {{2, 0}});
+        if (is_slow) b.reopen_and_replay();
+        b.make_live();
+        CHECK(b.definitions->flow("pairs")->state.text() == "live");
+        CHECK(b.table("pairs") == "9|2");
+    }
+}
+
+TEST_CASE("readers: with SEMANTICS 7, only the pairs that pass count towards the limit of a view") {
+    ReaderBench b([](ApplyOptions& options) { options.groups_max = 30; }, Format::v6);
+    b.view("pairs", "SELECT count(*) AS n, max(x.k) AS k FROM t x JOIN t y ON y.n <> x.n SEMANTICS 7");
+    for (int round = 0; round < 20; ++round)
+        for (int k = 1; k <= 12; ++k)
+            b.send("t", {{k, k == 1 ? round % 2 : 0}});
+    CHECK(b.table("pairs") == "22|12");
+    for (int k = 1; k <= 12; ++k)
+        b.send("t", {{k, k}});
+    b.settle();
+    CHECK(b.definitions->flow("pairs")->state.text().starts_with(
+        "stopped: too many pairs: the join with y takes the view"));
+}
+
 }  // namespace weir::apply

@@ -50,6 +50,7 @@ TEST_CASE("A result that lacks acknowledged events says so, in every format") {
         INFO(query << r.head << r.body);
         CHECK(r.status == 200);
         CHECK(r.field("X-Behind") == "true");
+        CHECK(has(r.head + r.body, "this node is behind, so the result may lack the newest events"));
         CHECK(has(r.body, "\"behind\":true") == (query.empty() || query == "?format=JSON"));
     }
 }
