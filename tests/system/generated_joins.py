@@ -100,7 +100,8 @@ class Generator:
         ranged = self.pick(self.ranged(x, y), self.ranged(y, x))
         on = self.pick(ranged, ranged, f"{x}.t = {y}.t AND {ranged}", f"{ranged} AND {x}.id <> {y}.id")
         if self.rng.random() < 0.2:
-            return f"SELECT * FROM {left} {x} WHERE {self.pick('', 'NOT ')}EXISTS (SELECT 1 FROM {right} {y} WHERE {on})"
+            negation = self.pick("", "NOT ")
+            return f"SELECT * FROM {left} {x} WHERE {negation}EXISTS (SELECT 1 FROM {right} {y} WHERE {on})"
         kind = self.pick("JOIN", "JOIN", "LEFT JOIN", "RIGHT JOIN", "FULL JOIN")
         return f"SELECT {x}.id, {x}.m, {y}.id AS other, {y}.d FROM {left} {x} {kind} {right} {y} ON {on}"
 

@@ -106,8 +106,8 @@ def test_row_ranges_a_window_over_a_view_replaces_its_bounds():
     with Server() as server:
         server.sql("CREATE STREAM s (n INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1")
         create(server, "hours", "SELECT window_start, sum(n) AS n FROM TUMBLE(s, 1h) GROUP BY window_start")
-        create(server, "days", "SELECT window_start, window_end, max(n) AS n "
-                               "FROM TABLE(TUMBLE(TABLE hours, DESCRIPTOR(window_start), INTERVAL '1' DAY)) GROUP BY 1, 2")
+        create(server, "days", "SELECT window_start, window_end, max(n) AS n FROM "
+                               "TABLE(TUMBLE(TABLE hours, DESCRIPTOR(window_start), INTERVAL '1' DAY)) GROUP BY 1, 2")
         send(server, "s", [{"n": n, "ts": f"{day(n // 3)}T0{n % 2}:30:00Z"} for n in range(5)])
         assert server.sql("SELECT CAST(window_start AS DATE), CAST(window_end AS DATE), n FROM days ORDER BY 1") == [
             [day(0), day(1), 2], [day(1), day(2), 4]]
