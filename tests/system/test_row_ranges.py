@@ -41,8 +41,8 @@ def test_row_ranges_convert_values_as_their_conditions_do():
     times = ["{}.at", "{}.fine", "{}.d", "{}.j ->> 'at'", "CAST({}.at AS TEXT)"]
     numbers = ["{}.n", "{}.m", "{}.n / 2.0", "{}.j ->> 'a'", "CAST({}.k AS TEXT)"]
     pairs = [(x, y) for values in (times, numbers) for x in values for y in values]
-    views = {f"v{i}": f"SELECT x.id, y.id AS other FROM a x JOIN b y ON {x.format('x')} <= {y.format('y')} "
-                      f"AND {x.format('x')} >= {pairs[i - i % 5 + (2 * i + 1) % 5][1].format('y')}"
+    views = {f"v{i}": f"SELECT x.id, y.id AS other FROM a x JOIN b y ON {x.format('x')} <= {y.format('y')}"
+                      + (f" AND {x.format('x')} >= {pairs[i - 1][1].format('y')}" if i % 3 == 2 else "")
              for i, (x, y) in enumerate(pairs)}
     with Server() as server:
         test_row_steps.define(server, {})

@@ -240,8 +240,9 @@ TEST_CASE("readers: a build gives the same view however far it was when its tabl
         };
         send_nine("s", true);
         if (is_slow) b.applier->pause();
-        b.view("pairs", "SELECT count(*) AS n, max(t.k) AS k FROM (SELECT DISTINCT k, n FROM s) g JOIN t ON t.n = g.n "
-                        "SEMANTICS 6");
+        b.view("pairs",
+               "SELECT count(*) AS n, max(t.k) AS k FROM (SELECT DISTINCT k, n FROM s) g JOIN t ON t.n = g.n "
+               "SEMANTICS 6");
         for (int i = 0; !is_slow && b.caught_up.empty() && i < 1000; ++i)
             b.settle();
         send_nine("t", true);  // too many pairs, if the build had all events and took these at once
