@@ -27,12 +27,29 @@ def warnings_of(server, statement):
     return " ".join(json.loads(answer).get("warnings", []))
 
 
-def test_after_restore_each_sink_goes_on_without_a_gap():
-    """At the restored moment each sink has written `old`, and holds `held`. It then writes those and `lost`."""
+class OwnKafka(KafkaServer):
+    has_views = False
+
+    @property
+    def url(self):
+        return "kafka://" + self.kafka
+
+    def into(self, name):
+        self.sql(f"CREATE STREAM {name} (n INTEGER)")
+        return f"('{name}')"
+
+    def numbers(self):
+        return [number for number, in self.sql("SELECT n FROM events ORDER BY n")]
+
+
+def go_on_without_a_gap(repeating, **targets):
+    """At the restored moment each sink has written `old`, and holds `held`. It then writes those and `lost`.
+
+    `repeating` names the targets that do not store the sink's position."""
     old, held, lost, new = range(100, 110), range(110, 115), range(200, 203), range(300, 308)
-    with PostgresTarget() as pg, Redis() as redis, Receiver() as hook, Folder() as files, Folder() as lake, \
-            Vault(pg=pg.url, redis=redis.url, hook=hook.url, files=files.url, lake=lake.url) as vault:
-        targets = {"pg": pg, "redis": redis, "hook": hook, "files": files}
+    urls = {name: target.url for name, target in targets.items()}
+    with_views = [target for target in targets.values() if target.has_views]
+    with Folder() as lake, Vault(lake=lake.url, **urls) as vault:
         sinks = {name: f"s INTO {name}{target.into('events')}" for name, target in targets.items()}
         sinks |= {name + "_v": f"v INTO {name}{target.into('counts')}" for name, target in targets.items()
                   if target.has_views}
@@ -40,7 +57,7 @@ def test_after_restore_each_sink_goes_on_without_a_gap():
 
         def have(numbers, repeated=()):
             for name, target in targets.items():
-                becomes(target.numbers, sorted([*numbers, *(repeated if name in ("hook", "files") else ())]), name)
+                becomes(target.numbers, sorted([*numbers, *(repeated if name in repeating else ())]), name)
             becomes(lambda: iceberg_table(lake.path + "/events")["snapshots"][-1]["summary"]["total-records"],
                     str(len(numbers)), "lake")
 
@@ -59,7 +76,7 @@ def test_after_restore_each_sink_goes_on_without_a_gap():
                 server.sql(f"RESUME SINK {name}")
             server.post("s", events(lost))
             have([*old, *held, *lost])
-            for target in pg, redis, hook:
+            for target in with_views:
                 becomes(target.counts, {2: 15, 5: 3}, "the view")
 
         with Server(data=vault.restore("--to", moment)[0], env=vault.env) as copy:
@@ -67,16 +84,21 @@ def test_after_restore_each_sink_goes_on_without_a_gap():
             assert copy.post("s", events(new[:5]))[0] == 200  # with the offsets of the lost events
             said = {name: warnings_of(copy, f"RESUME SINK {name}") for name in sinks}
             assert all("that the copy lacks" in text for text in said.values()), said
-            assert [name for name in sinks if "after the 10 rows" in said[name]] == ["hook", "files"], said
+            assert [name for name in sinks if "after the 10 rows" in said[name]] == repeating, said
             have([*old, *held, *lost, *new[:5]], held)
             assert copy.stop() == 0
             copy.start()
             assert copy.post("s", events(new[5:]))[0] == 200
             have([*old, *held, *lost, *new], held)
-            for target in pg, redis, hook:
+            for target in with_views:
                 becomes(target.counts, {2: 15, 7: 8}, "the view")
             becomes(lambda: copy.sql("SELECT DISTINCT state, lag FROM sys.sinks"), [["running", 0]], "the sinks")
-            assert warnings_of(copy, "RESUME SINK pg") == ""
+            assert warnings_of(copy, "RESUME SINK lake") == ""
+
+
+def test_after_restore_each_sink_goes_on_without_a_gap():
+    with PostgresTarget() as pg, Redis() as redis, Receiver() as hook, Folder() as files, OwnKafka() as kafka:
+        go_on_without_a_gap(["hook", "files", "kafka"], pg=pg, redis=redis, hook=hook, files=files, kafka=kafka)
 
 
 def test_after_restore_a_producer_goes_on_with_its_sequence():

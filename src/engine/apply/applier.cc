@@ -599,8 +599,8 @@ StreamFacts Applier::facts_of(const Stream& stream, bool with_recent) const {
             facts.oldest_append_ms = std::min(facts.oldest_append_ms, segments.front().last_append_ms);
         can_cut = can_cut || segments.size() > 1;
     }
-    // MAX keeps the last segment: without another there is nothing to ask for.
-    if (!can_cut) facts.bytes = 0;
+    // Before format 6, MAX keeps the last segment also on a full disk: without another there is nothing to ask for.
+    if (!can_cut && format() < Format::v6) facts.bytes = 0;
     facts.dead_end_offset = stream.dead->end_offset();
     const std::vector<log::SegmentState> dead = stream.dead->state().stated_segments();
     if (!dead.empty()) facts.oldest_append_ms = std::min(facts.oldest_append_ms, dead.front().last_append_ms);

@@ -280,10 +280,11 @@ void Admission::on_message(AdmissionMessage&& any) {
             if (!m.runs.empty()) self.next_share_us_ = 0;
             if (state->index) state->index->adopt(std::move(m.runs), m.covered);
             state->told_unreadable = false;
+            // A last segment can stay above MAX, and asking again would not change that.
+            if (state->bytes != m.bytes || state->oldest_append_ms != m.oldest_append_ms) state->bytes_asked = false;
             state->oldest_append_ms = m.oldest_append_ms;
             state->oldest_bucket = m.oldest_bucket;
             state->bytes = m.bytes;
-            state->bytes_asked = false;
         }
         void operator()(message::StreamNeeds&& m) const {
             auto* state = self.find(m.stream);
@@ -303,7 +304,8 @@ void Admission::on_message(AdmissionMessage&& any) {
             }
         }
         void operator()(message::DiskState&& m) const {
-            if (self.board_->disk_full.exchange(m.full) || !m.full) return;
+            self.board_->disk_full = m.full;
+            if (!m.full) return;
             for (auto& [id, state] : self.streams_)
                 state->bytes_asked = false;
         }
