@@ -3,7 +3,8 @@
 
 usage: archive.py path/to/weir [name-part ...]
 
-It needs SeaweedFS's `weed` in PATH (conda-forge: seaweedfs) and boto3 from PyPI. Without them it is skipped.
+It needs SeaweedFS's `weed` in PATH (conda-forge: seaweedfs) and boto3 from PyPI. One test needs `mongod` and pymongo.
+What is missing is skipped.
 """
 import os
 import signal
@@ -14,9 +15,10 @@ import harness  # noqa: E402
 import run as runner  # noqa: E402
 from archives import (Vault, loses_only_the_last_uploads, survives_a_drop_and_the_loss_of_all_disks,  # noqa: E402
                       wait_for_alert, wait_for_state)
-from connectors import S3  # noqa: E402
+from connectors import S3, Mongo  # noqa: E402
 from harness import Server, wait_for  # noqa: E402
 from networks import FlakyHttp  # noqa: E402
+from test_after_restore import go_on_without_a_gap  # noqa: E402
 from three_nodes import STREAM, events  # noqa: E402
 
 COUNT = "SELECT count(*) FROM s"
@@ -84,6 +86,11 @@ def test_an_entry_of_60_mib_that_does_not_compress_well():
             assert server.post("s", events)[0] == 200
             vault.wait_for(server)
         assert vault.restored("SELECT sum(length(text)) FROM s") == [[60_000_000]]
+
+
+def test_a_sink_to_mongodb_goes_on_after_a_restore():
+    with Mongo() as mongo:
+        go_on_without_a_gap([], mongo=mongo)
 
 
 if __name__ == "__main__":
