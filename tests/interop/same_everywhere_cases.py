@@ -109,6 +109,8 @@ class Role(NamedTuple):
 ROLES = {
     "plain": Role(),
     "computed": Role("a.id, coalesce(a.{v}, a.{v}) AS v"),
+    "moved": Role("a.id, a.{v} + INTERVAL '16 hours' AS v"),
+    "hour": Role("a.id, a.{v} AS v, CAST(extract(hour FROM DATE '2026-03-05' + a.{v}) AS INTEGER) AS n"),
     "dedup-key": Role(key="dedup"),
     "primary-key": Role(key="primary"),
     "group-key": Role("min(a.id) AS id, a.{v} AS v, count(*) AS n", group="a.{v}"),
@@ -198,6 +200,7 @@ class Case(NamedTuple):
 
 NOT_APPLICABLE = {
     "only numbers have a sum": lambda c: c.role == "sum" and not re.match("INTEGER|REAL|DECIMAL", c.type),
+    "these are the arithmetic of TIME": lambda c: c.role in ("moved", "hour") and c.type != "TIME",
     "a window function needs rows that can change":
         lambda c: c.role == "partition-key" and c.carrier in ("derived-stream", "derived-table", "view"),
     "JSON has no min and max": lambda c: c.role == "min-max" and c.type == "JSON",

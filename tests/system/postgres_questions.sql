@@ -176,6 +176,11 @@ SELECT t::timestamptz(3), t::timestamp(3), t::timestamptz(2) FROM (VALUES ('2026
 
 SELECT t::time FROM (VALUES ('2026-01-01 08:00:00+09:00'), ('23:30:00.5'), ('23:30+02')) v(t) ORDER BY 1;
 
+SELECT t + interval '90 minutes', interval '1 day 1 hour' + t, t - interval '1 month 1 second', t - time '9:30', t - '9:30',
+  t + '1 hour', date '2026-03-29' + t, t + date '2026-03-29', (date '2026-03-29' + t) AT TIME ZONE 'Asia/Tokyo', t * 2,
+  extract(hour from t), extract(epoch from t)::float8, to_char(t, 'HH12:MI AM'), t::interval, t > '1:00 PM'
+  FROM (VALUES (time '00:10'), (time '23:30:00.5')) v(t) ORDER BY t;
+
 SELECT at::timestamp(0), at::timestamptz(1), CAST(at AS timestamp(2) with time zone), '2026-01-01 10:00:00.5'::timestamp(0),
   '10:00:00.67'::time(0), '1.5 seconds'::interval(0), name::char, name::varchar(2) FROM kinds WHERE id <> 2 ORDER BY id;
 

@@ -26,6 +26,7 @@ const sqlOptions = [
   query("max_rows", "The row limit. A JSON body has it as a member instead.", count(1)),
   query("min_index", "Waits until the server has applied this applied_index. A JSON body has it as a member instead."),
   query("require_current", "Fails with 409 instead of warning if the rows are not current.", flag()),
+  query("time_zone", "The zone of days, hours and times without an offset, such as Europe/Berlin. The default is UTC."),
 ];
 const sqlResult = {
   200: response(
@@ -143,6 +144,8 @@ export const dataPaths: Paths = {
         stream,
         query("cut", "The body is only the beginning of the file.", flag()),
         query("date_order", "How to read a date such as 3/5/2026.", choice(["", "dmy", "mdy"])),
+        query("dates", "Proposes DATE for days, and TIME for times of day.", flag()),
+        query("time_zone", "The ZONE for times without an offset."),
         query("each", "The path of the array that has the events, such as $.Records."),
         query("types", "The body's first line is a JSON object with the SQL types of members, as /v1/unpack gives it.", flag()),
         query("follow", "The file is a log that grows, so its events are kept for 30 days.", flag()),
@@ -296,7 +299,7 @@ export const dataPaths: Paths = {
       id: "openSharedDashboard",
       summary: "Open a dashboard by its link",
       role: "none",
-      parameters: [dashboard, query("link!", "The link's secret."), query("tile", "Returns this tile's result instead.", count(0))],
+      parameters: [dashboard, query("link!", "The link's secret."), query("tile", "Returns this tile's result instead.", count(0)), query("time_zone", "The viewer's zone, for a dashboard that follows it.")],
       responses: ok({ anyOf: [ref("Dashboard"), ref("SqlResult")] }),
       fails: [404, 504],
     }),

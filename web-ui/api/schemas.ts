@@ -9,11 +9,13 @@ const counters = { received: integer(), stored: integer(), duplicate: integer(),
 const optional = (members: Record<string, Part>) => Object.fromEntries(Object.entries(members).map(([name, schema]) => [`${name}?`, schema]));
 const stamps = { created_at: time(), updated_at: time() };
 const savedQuery = { sql: text("A statement that only reads.", { examples: ["SELECT 1"] }), "description?": text(), "display?": ref("Display") };
+const bucket = { "bucket?": text("The size of the buckets that its values start, such as 1d or 3mo."), "time_zone?": text("The zone in which they were cut.") };
 const dashboard = {
   title: label,
   "columns?": count(1, 6),
   tiles: list(ref("Tile"), undefined, { maxItems: 24 }),
   "range?": text("A duration such as 1h.", { examples: ["1h"] }),
+  "time_zone?": text("A zone's name, or viewer. The default is UTC.", { examples: ["Europe/Berlin"] }),
   "variables?": list(closed({ name: text(undefined, { pattern: "^[a-z0-9_]+$" }), "default?": label, "sql?": label }), undefined, { maxItems: 8 }),
 };
 const group = {
@@ -53,6 +55,7 @@ export const schemas: Record<string, Part> = {
     "ambiguous_date?": text("A date whose own column does not show its order."),
     "date_order?": choice(["dmy", "mdy"]),
     "event_time?": text(),
+    "event_clock?": text("The TIME column that completes the day in event_time."),
     "id?": text(),
     retain: text(),
     notes: list(text()),
@@ -107,9 +110,10 @@ export const schemas: Record<string, Part> = {
     "timeout_ms?": count(1, undefined, 10_000),
     "max_rows?": count(1, undefined, 10_000),
     "require_current?": flag("Fails with 409 instead of warning if the rows are not current."),
+    "time_zone?": text("The zone of days, hours and times without an offset. The default is UTC.", { examples: ["Europe/Berlin"] }),
   }),
   SqlResult: object({
-    columns: list(object({ name: text(), type: text("Empty for an expression whose type is not known."), "declared?": text() })),
+    columns: list(object({ name: text(), type: text("Empty for an expression whose type is not known."), "declared?": text(), ...bucket })),
     rows: list(list({}), "Integers have all their digits, so use a parser that keeps 64 bits."),
     truncated: flag("Whether there were more rows than max_rows."),
     "warnings?": list(text()),
@@ -120,7 +124,7 @@ export const schemas: Record<string, Part> = {
   }),
   SqlObjects: object(
     {
-      meta: list(object({ name: text(), type: text(), "declared?": text() })),
+      meta: list(object({ name: text(), type: text(), "declared?": text(), ...bucket })),
       data: list(anyObject()),
       rows: integer(),
       truncated: flag(),
@@ -165,7 +169,7 @@ export const schemas: Record<string, Part> = {
       on_error: text(),
       undeclared: flag(),
       statement: text("The CREATE statement."),
-      ...optional({ partition_by: text(), retain_bytes: integer(), event_time: text(), delay: text(), idle_after: text(), max_future: text() }),
+      ...optional({ partition_by: text(), retain_bytes: integer(), event_time: text(), event_clock: text(), event_zone: text(), delay: text(), idle_after: text(), max_future: text() }),
       ...optional({ dedup_key: list(text()), dedup_within: text(), cleanup_policy: text(), schema: text(), derived: flag(), table: flag() }),
     }),
     counters: object(counters),

@@ -157,13 +157,14 @@ export interface SqlAnswer {
 interface How {
   params?: (string | null)[];
   timeoutMs?: number;
+  zone?: string;
   signal?: AbortSignal;
 }
 // The page's own queries begin with this, so that the query log can tell them from what people run.
 export const pageMark = "/* page */";
-export function answerTo(statement: string, { params, timeoutMs, signal: abort }: How) {
+export function answerTo(statement: string, { params, timeoutMs, zone, signal: abort }: How) {
   const query = /^\s*(select|with|explain)\b/i.test(statement) ? `${pageMark} ${statement}` : statement;
-  return text("/v1/sql", { body: JSON.stringify({ query, params, timeout_ms: timeoutMs }), type: "application/json", signal: abort });
+  return text("/v1/sql", { body: JSON.stringify({ query, params, timeout_ms: timeoutMs, time_zone: zone }), type: "application/json", signal: abort });
 }
 
 // One statement. Numbers that a double would change are Exact.
@@ -178,10 +179,8 @@ export async function tokens(statement: string, how: How = {}): Promise<{ column
 }
 
 // Rows as objects by column name.
-export async function rows<T>(statement: string, how: How = {}): Promise<T[]> {
-  const answer = await sql(statement, how);
-  return answer.rows.map((row) => Object.fromEntries(row.map((v, i) => [answer.columns[i]!.name, v])) as T);
-}
+export const recordsOf = <T>(answer: SqlAnswer) => answer.rows.map((row) => Object.fromEntries(row.map((v, i) => [answer.columns[i]!.name, v])) as T);
+export const rows = async <T>(statement: string, how: How = {}) => recordsOf<T>(await sql(statement, how));
 
 export const quote = (value: string) => `'${value.replaceAll("'", "''")}'`;
 export { ident } from "./sql/ident.ts";

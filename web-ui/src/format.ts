@@ -135,15 +135,15 @@ const pad = (n: number, width = 2) => String(n).padStart(width, "0");
 // Minutes that the chosen zone is ahead of UTC at a time. A named one is asked for once an hour of time, as it changes on
 // the hour or its quarters at most: four thousand answers are kept.
 const known = new Map<string, number>();
-export function minutesAhead(ms: number): number {
-  if (zone.value === "utc") return 0;
-  if (place.value === "") return -new Date(ms).getTimezoneOffset();
-  const key = `${place.value} ${Math.floor(ms / 900_000)}`;
+export const minutesAhead = (ms: number) => (zone.value === "utc" ? 0 : place.value === "" ? -new Date(ms).getTimezoneOffset() : minutesAheadIn(place.value, ms));
+export function minutesAheadIn(timeZone: string, ms: number): number {
+  if (timeZone === "UTC") return 0;
+  const key = `${timeZone} ${Math.floor(ms / 900_000)}`;
   let minutes = known.get(key);
   if (minutes === undefined) {
-    const name = new Intl.DateTimeFormat("en", { timeZone: place.value, timeZoneName: "longOffset" }).formatToParts(ms).find((p) => p.type === "timeZoneName")!.value;
-    const found = /([+-])(\d+):(\d+)/.exec(name);
-    minutes = found ? (found[1] === "-" ? -1 : 1) * (Number(found[2]) * 60 + Number(found[3])) : 0;
+    const name = new Intl.DateTimeFormat("en", { timeZone, timeZoneName: "longOffset" }).formatToParts(ms).find((p) => p.type === "timeZoneName")!.value;
+    const found = /([+-])(\d+):(\d+)(?::(\d+))?/.exec(name);
+    minutes = found ? (found[1] === "-" ? -1 : 1) * (Number(found[2]) * 60 + Number(found[3]) + Number(found[4] ?? 0) / 60) : 0;
     if (known.size > 4000) known.clear();
     known.set(key, minutes);
   }
@@ -155,7 +155,7 @@ const shifted = (ms: number) => new Date(ms + minutesAhead(ms) * 60_000);
 function offsetOf(ms: number): string {
   if (zone.value === "utc") return "UTC";
   const minutes = minutesAhead(ms);
-  return `${minutes < 0 ? "−" : "+"}${pad(Math.floor(Math.abs(minutes) / 60))}:${pad(Math.abs(minutes) % 60)}`;
+  return `${minutes < 0 ? "−" : "+"}${pad(Math.floor(Math.abs(minutes) / 60))}:${pad(Math.floor(Math.abs(minutes) % 60))}`;
 }
 
 export const zoneName = (ms = Date.now()) => offsetOf(ms);

@@ -42,7 +42,7 @@ export interface Win {
 export interface Stream {
   name: string;
   partitions: { partition: number; start_offset: number; end_offset: number }[];
-  columns: { name: string; type: string; path: string }[];
+  columns: { name: string; type: string; path: string; declared?: string }[];
   settings: { event_time?: string; delay?: string; idle_after?: string };
 }
 export interface Standing {

@@ -59,7 +59,7 @@ test("a spreadsheet with dates and money becomes a chart of sums", async () => {
   await click("Add to dashboard");
   await click("Add");
   await page.locator(".board-tile[data-state=fresh]").getByRole("img", { name: /North/ }).waitFor();
-  assert.deepEqual(await rows("SELECT sum(amount), max(sold_on), min(shop_s_b_id_b) FROM sales_2025"), [[204_006, "2025-12-02T00:00:00.000Z", "000"]]);
+  assert.deepEqual(await rows("SELECT sum(amount), max(sold_on), min(shop_s_b_id_b) FROM sales_2025"), [[204_006, "2025-12-02", "000"]]);
   assert.equal((await settings("sales_2025")).retain, "FOREVER");
   await end();
 });

@@ -47,7 +47,7 @@ void settle_date_order(const std::vector<TimeFormats>& formats, DateOrder given,
 }
 
 // An event without its time is rejected, so the column must have one in each row, unless it has a MATCH.
-void choose_event_time(const Sample& sample, Proposal& proposal) {
+void choose_event_time(Proposal& proposal) {
     constexpr auto usual =
         std::to_array<std::string_view>({"timestamp", "event_time", "time", "ts", "datetime", "created_at", "date"});
     constexpr std::int64_t future_days_max = 36'500;  // of MAX FUTURE
@@ -55,7 +55,7 @@ void choose_event_time(const Sample& sample, Proposal& proposal) {
     for (std::size_t c = 0; c < proposal.columns.size(); ++c) {
         const ProposedColumn& column = proposal.columns[c];
         const std::string& type = column.choices[column.chosen].type;
-        if (type != "TIMESTAMP" && (type != "DATE" || !sample.has_format_6)) continue;
+        if (type != "TIMESTAMP" && type != "DATE") continue;
         if (column.values < proposal.rows && column.pattern.empty()) continue;
         if (column.future_days > future_days_max) continue;
         const std::tuple rank{column.future_days > 0, std::ranges::find(usual, column.name) - usual.begin()};
@@ -147,7 +147,7 @@ Result<Proposal> propose_from(const Sample& sample) {
     }
     if (sampled.table) note_units(sampled, proposal);
     propose_days(sample, sampled, proposal);
-    choose_event_time(sample, proposal);
+    choose_event_time(proposal);
     propose_event_clock(sample, proposal);
     choose_id(sample, sampled, proposal);
     return proposal;

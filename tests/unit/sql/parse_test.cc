@@ -172,7 +172,7 @@ TEST_CASE("CREATE STREAM: what is wrong, and where") {
     invalid_columns("_PARTITION INTEGER)", "_PARTITION", "reserved");
     invalid_columns("a TEXT, EVENT TIME ts)", "ts)", "there is no column ts");
     invalid_columns("tstamp TIMESTAMP, EVENT TIME tsamp)", "tsamp", "did you mean tstamp?");
-    invalid_columns("ts TEXT, EVENT TIME ts)", "ts)", "needs a TIMESTAMP column; ts is TEXT");
+    invalid_columns("ts TEXT, EVENT TIME ts)", "ts)", "needs a TIMESTAMP or DATE column; ts is TEXT");
     invalid_columns("ts TIMESTAMP, EVENT TIME ts DELAY 30)", "30", "expected a duration after DELAY");
     invalid_columns("ts TIMESTAMP, EVENT TIME ts DELAI 30m)", "DELAI", "did you mean DELAY?");
     invalid_columns("ts TIMESTAMP, EVENT TIME ts DELAY 1m DELAY 2m)", "DELAY 2m", "DELAY is given twice");

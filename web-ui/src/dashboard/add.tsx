@@ -6,35 +6,37 @@ import { go } from "../router.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Shown } from "../ui/states.tsx";
 import { Check, Field, FormDialog } from "../ui/form.tsx";
-import { change, create, dashboardPath, listDashboards, type Tile } from "./model.ts";
+import { change, create, dashboardPath, listDashboards, type Tile, zoneOf } from "./model.ts";
 import { followingRange } from "./parameters.ts";
 
 // The dashboard that was open last in this tab: new tiles go there by default.
 export const recent = { name: "" };
 
-export function AddToDashboard({ tile, label }: { tile: () => Tile; label?: string }) {
+// `zone`: in which the statement has run, if not in UTC.
+export function AddToDashboard({ tile, label, zone }: { tile: () => Tile; label?: string; zone?: string }) {
   const adding = useSignal<Tile | undefined>(undefined);
   if (!may("save")) return null;
   return (
     <>
       <button type="button" class="button small" aria-label={label} onClick={() => (adding.value = tile())}><Icon name="dashboard" /> Add to dashboard</button>
-      {adding.value && <AddDialog tile={adding.value} close={() => (adding.value = undefined)} />}
+      {adding.value && <AddDialog tile={adding.value} zone={zone} close={() => (adding.value = undefined)} />}
     </>
   );
 }
 
-function AddDialog({ tile, close }: { tile: Tile; close: () => void }) {
+function AddDialog({ tile, zone, close }: { tile: Tile; zone: string | undefined; close: () => void }) {
   const list = useResource(listDashboards);
   const chosen = useSignal<string | undefined>(undefined); // "": a new one
   const all = list.data.value ?? [];
   const target = chosen.value ?? (all.find((d) => d.name === recent.name) ?? all[0])?.name ?? "";
+  const zoneThere = target ? zoneOf({ time_zone: all.find((d) => d.name === target)?.time_zone || undefined }) : zone;
   const following = followingRange(tile.sql);
   const add = async (field: (name: string) => string) => {
     if (!list.data.value) throw new Error("The list of dashboards has not loaded yet. Try again.");
     const follows = field("follow") ? following : undefined;
     const added = { ...tile, sql: follows?.sql ?? tile.sql, title: field("title"), display: { ...tile.display, unit: field("unit") || undefined } };
     if (target) await change(target, (now) => ({ ...now, tiles: [...now.tiles, added] }));
-    go(dashboardPath(target || (await create(field("dashboard"), [added], all, follows?.span))));
+    go(dashboardPath(target || (await create(field("dashboard"), [added], all, follows?.span, zone))));
   };
   return (
     <FormDialog title="Add to dashboard" verb="Add" submit={add} close={close}>
@@ -55,6 +57,7 @@ function AddDialog({ tile, close }: { tile: Tile; close: () => void }) {
           </div>
         )}
       </Shown>
+      {(zoneThere ?? "UTC") !== (zone ?? "UTC") && <p class="status warn">This result has the days of {zone ?? "UTC"}, and the dashboard has those of {zoneThere ?? "UTC"}.</p>}
     </FormDialog>
   );
 }

@@ -4,7 +4,7 @@ import * as f from "../format.ts";
 import { plain } from "../json.ts";
 import { setQuery } from "../router.tsx";
 import { serverNow } from "../views.ts";
-import { type Dashboard, ranges, usualRange, type Variable } from "./model.ts";
+import { type Dashboard, ranges, usualRange, type Variable, zoneOf } from "./model.ts";
 import { namesIn, usesRange, type Values } from "./parameters.ts";
 
 const choicesMost = 200;
@@ -49,7 +49,7 @@ export function Choices({ of, chosen }: { of: Dashboard; chosen: Chosen }) {
   return (
     <div class="row board-choices" role="group" aria-label="Time range and variables">
       {hasRange(of) && <Range range={chosen.range} usual={of.range ?? usualRange} />}
-      {of.variables?.map((v, i) => <VariableChoice key={JSON.stringify(v)} of={v} value={chosen.variables[i]![1]} />)}
+      {of.variables?.map((v, i) => <VariableChoice key={`${JSON.stringify(v)} ${zoneOf(of)}`} of={v} zone={zoneOf(of)} value={chosen.variables[i]![1]} />)}
     </div>
   );
 }
@@ -79,8 +79,8 @@ function Range({ range, usual }: { range: Chosen["range"]; usual: string }) {
   );
 }
 
-function VariableChoice({ of: { name, sql, default: usual = "" }, value }: { of: Variable; value: string }) {
-  const listed = useResource((signal) => (sql ? tokens(sql, { signal }) : undefined), 60_000);
+function VariableChoice({ of: { name, sql, default: usual = "" }, value, zone }: { of: Variable; value: string; zone: string | undefined }) {
+  const listed = useResource((signal) => (sql ? tokens(sql, { zone, signal }) : undefined), 60_000);
   const found = listed.data.value?.rows.filter(([first]) => first !== "null").map(([first]) => plain(first!)) ?? [];
   // An empty value has to stand in the address too, if the default is another.
   const set = (next: string) => setQuery({ [`v.${name}`]: next === usual ? undefined : [next] }, { replace: false });

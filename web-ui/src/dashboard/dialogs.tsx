@@ -2,6 +2,7 @@
 import { useSignal } from "@preact/signals";
 import { text } from "../api.ts";
 import { parse } from "../json.ts";
+import { places } from "../prefs.ts";
 import { go, link } from "../router.tsx";
 import { charts, type Display, displayPath, refreshes } from "../sql/display.ts";
 import { Copy } from "../ui/copy.tsx";
@@ -13,7 +14,7 @@ import { type Values, withLiterals } from "./parameters.ts";
 
 const upTo = (n: number) => Array.from({ length: n }, (_, i) => String(i + 1));
 
-export function TileDialog({ name, tile, values, close }: { name: string; tile: Tile; values: Values; close: () => void }) {
+export function TileDialog({ name, tile, values, zone, close }: { name: string; tile: Tile; values: Values; zone: string | undefined; close: () => void }) {
   const save = (field: (name: string) => string) => {
     const limit = field("warn_above");
     const display: Display = { ...tile.display, chart: (field("chart") || undefined) as Display["chart"], unit: field("unit") || undefined, refresh: field("refresh"), warn_above: limit ? Number(limit) : undefined };
@@ -22,7 +23,7 @@ export function TileDialog({ name, tile, values, close }: { name: string; tile: 
   const move = (by: number) => () => moveTile(name, tile, by);
   return (
     <FormDialog title="Edit the tile" verb="Save" submit={save} close={close} more={[
-      ["Open in SQL", async () => go(displayPath(withLiterals(tile.sql, values), tile.display ?? {}))],
+      ["Open in SQL", async () => go(displayPath(withLiterals(tile.sql, values), tile.display ?? {}) + (zone ? `&zone=${encodeURIComponent(zone)}` : ""))],
       ["Move back", move(-1)],
       ["Move forward", move(1)],
       ["Remove", () => changeTile(name, tile, (tiles, at) => tiles.splice(at, 1))],
@@ -44,10 +45,10 @@ export function TileDialog({ name, tile, values, close }: { name: string; tile: 
 
 export function SettingsDialog({ name, of, close }: { name: string; of: Dashboard; close: () => void }) {
   const field = useFields();
-  const places = Array.from({ length: variablesMost }, (_, i) => i);
-  const named = places.filter((i) => field(`name ${i}`));
+  const slots = Array.from({ length: variablesMost }, (_, i) => i);
+  const named = slots.filter((i) => field(`name ${i}`));
   const variables = named.map((i) => ({ name: field(`name ${i}`), default: field(`default ${i}`) || undefined, sql: field(`sql ${i}`) || undefined }));
-  const save = () => change(name, (now) => ({ ...now, title: field("title"), columns: Number(field("columns")) || undefined, range: field("range"), variables }));
+  const save = () => change(name, (now) => ({ ...now, title: field("title"), columns: Number(field("columns")) || undefined, range: field("range"), time_zone: field("zone") || undefined, variables }));
   const range = of.range ?? usualRange;
   return (
     <FormDialog title="Dashboard settings" verb="Save" fields={field} submit={save} close={close}>
@@ -55,10 +56,11 @@ export function SettingsDialog({ name, of, close }: { name: string; of: Dashboar
       <div class="fields">
         <Select label="Columns" name="columns" value={of.columns} of={[["", "Automatic"], ...upTo(6)]} />
         <Select label="Time range" name="range" value={range} of={[...new Set([...ranges, range])].map((r) => [r, rangeLabel(r)])} />
+        <Select label="Time zone of its days" name="zone" value={of.time_zone} of={[["", "UTC"], ["viewer", "The viewer's"], ...places()]} />
       </div>
       <div class="form-rows" role="group" aria-label="Variables">
         <div aria-hidden="true"><span>Variable</span><span>Default</span><span>Query for its choices</span></div>
-        {places.slice(0, Math.max(of.variables?.length ?? 0, (named.at(-1) ?? -1) + 1) + 1).map((i) => (
+        {slots.slice(0, Math.max(of.variables?.length ?? 0, (named.at(-1) ?? -1) + 1) + 1).map((i) => (
           <div key={i}>
             <Field isBare label={`Name of variable ${i + 1}`} name={`name ${i}`} value={of.variables?.[i]?.name} pattern="[a-z0-9_]+" title="Small letters, digits and _" placeholder="country" />
             <Field isBare label={`Default of variable ${i + 1}`} name={`default ${i}`} value={of.variables?.[i]?.default} placeholder="All" />

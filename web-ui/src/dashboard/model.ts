@@ -1,5 +1,6 @@
 // Dashboards as the API has them.
 import { get, Problem, text } from "../api.ts";
+import { shownZone } from "../calendar.ts";
 import type { Display } from "../sql/display.ts";
 
 export interface Tile {
@@ -18,6 +19,7 @@ export interface Dashboard {
   title: string;
   columns?: number;
   range?: string;
+  time_zone?: string; // a name, or "viewer"; UTC by default
   variables?: Variable[];
   tiles: Tile[];
   shared?: boolean; // a link opens it
@@ -26,6 +28,7 @@ export interface Listed {
   name: string;
   title: string;
   tiles: Tile[];
+  time_zone?: string | null;
   updated_at: string;
 }
 
@@ -33,24 +36,27 @@ export const usualRange = "1h";
 export const ranges = ["5m", "15m", "1h", "6h", "1d", "7d", "30d", "365d"];
 export const variablesMost = 8;
 
+// The zone in which its queries run. Nothing: UTC.
+export const zoneOf = ({ time_zone }: Pick<Dashboard, "time_zone">) => (time_zone === "viewer" ? shownZone() : time_zone);
+
 export const dashboardPath = (name: string) => `/dashboards/${encodeURIComponent(name)}`;
 export const dashboardApi = (name: string) => `/v1${dashboardPath(name)}`;
 export const sharedApi = (name: string, link: string) => `${dashboardApi(name)}/shared?link=${encodeURIComponent(link)}`;
 export const listDashboards = async (signal?: AbortSignal) => (await get<{ dashboards: Listed[] }>("/v1/dashboards", { signal })).dashboards;
 
-const save = (name: string, { title, columns, range, variables, tiles }: Dashboard) =>
-  // Defaults are left out, because these two members need data format 4.
-  text(dashboardApi(name), { method: "PUT", type: "application/json", body: JSON.stringify({ title, columns, range: range === usualRange ? undefined : range, variables: variables?.length ? variables : undefined, tiles }) });
+const save = (name: string, { title, columns, range, time_zone, variables, tiles }: Dashboard) =>
+  // Defaults are left out, because older data formats lack these members.
+  text(dashboardApi(name), { method: "PUT", type: "application/json", body: JSON.stringify({ title, columns, range: range === usualRange ? undefined : range, time_zone, variables: variables?.length ? variables : undefined, tiles }) });
 
 // Reads it again first, so that what a colleague changed a moment ago is kept.
 export const change = async (name: string, edit: (now: Dashboard) => Dashboard) => save(name, edit(await get<Dashboard>(dashboardApi(name))));
 
 // Returns the name, which is made from the title and is not one of `taken`.
-export async function create(title: string, tiles: Tile[], taken: Listed[], range?: string): Promise<string> {
+export async function create(title: string, tiles: Tile[], taken: Listed[], range?: string, zone?: string): Promise<string> {
   const stem = title.toLowerCase().replace(/[^a-z0-9]+/g, "_").replace(/^[^a-z]+|_$/g, "").slice(0, 60) || "dashboard";
   let name = stem;
   for (let n = 2; taken.some((d) => d.name.toLowerCase() === name); n++) name = `${stem}_${n}`;
-  await save(name, { title, range, tiles });
+  await save(name, { title, range, time_zone: zone, tiles });
   return name;
 }
 

@@ -3,6 +3,7 @@ import type { Signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { node, type Resource, useResource } from "../api.ts";
+import { labelIn, wallLabel } from "../calendar.ts";
 import * as f from "../format.ts";
 import { plain } from "../json.ts";
 import { listen, socketBlocked, type Subscription } from "../live.ts";
@@ -11,6 +12,7 @@ import { AnswerReader, apart, cells, isNumber } from "../sql/answer.ts";
 import type { Column } from "../sql/catalog.ts";
 import { draw, rolesOf } from "../sql/drawing.ts";
 import { Figure } from "../sql/figure.tsx";
+import { calendarsOf } from "../sql/shape.ts";
 import { Icon } from "../ui/icons.tsx";
 import { Time } from "../ui/values.tsx";
 import { serverNow } from "../views.ts";
@@ -97,7 +99,7 @@ export function TileBox({ tile, run, views, polls, columns, now, isPast, handle,
     : isOffline || isOverdue ? ["old", `Not updated since ${since(result.at.value)}`]
     : answer.unhealthy ? ["old", answer.unhealthy]
     // A series of days is a record, such as an uploaded file, and is not expected to be live.
-    : hasEnded ? [drawn.stepMs < 86_400_000 ? "old" : "fresh", `No new data since ${since(end)}`]
+    : hasEnded ? [drawn.stepMs < 86_400_000 ? "old" : "fresh", `No new data since ${drawn.calendar ? wallLabel(drawn.times.at(-1)!, drawn.calendar.unit) : since(end)}`]
     : ["fresh", ""];
   const left = drawn?.kind === "bars" || (drawn?.kind === "series" && display.chart !== "columns") ? drawn.left : drawn ? 0 : (answer?.rows.length ?? 0) - tableRowsMax;
   return (
@@ -119,6 +121,7 @@ export function TileBox({ tile, run, views, polls, columns, now, isPast, handle,
 
 function Table({ answer: { columns, rows }, name }: { answer: Answer; name: string }) {
   const read = rows.slice(0, tableRowsMax).map(cells);
+  const calendars = calendarsOf(columns, read);
   const side = (c: number) => (read.some((row) => isNumber(row[c]!)) ? "right num" : "");
   return (
     <div class="board-table" tabIndex={0} role="region" aria-label={`Rows of ${name}`}>
@@ -127,7 +130,7 @@ function Table({ answer: { columns, rows }, name }: { answer: Answer; name: stri
         <tbody>
           {read.map((row, r) => (
             <tr key={r}>
-              {row.map((v, c) => <td key={c} class={side(c)}>{v === "null" ? "–" : columns[c]!.type === "TIMESTAMP" ? <Time at={plain(v)} short /> : isNumber(v) && v.includes(".") ? f.amount(v)[0] : plain(v)}</td>)}
+              {row.map((v, c) => <td key={c} class={side(c)}>{v === "null" ? "–" : columns[c]!.type === "TIMESTAMP" ? labelIn(calendars[c], plain(v)) ?? <Time at={plain(v)} short /> : isNumber(v) && v.includes(".") ? f.amount(v)[0] : plain(v)}</td>)}
             </tr>
           ))}
         </tbody>

@@ -6,7 +6,7 @@ import { recent } from "../dashboard/add.tsx";
 import { Choices, chosenOf, ChosenText, keyOf, valuesOf } from "../dashboard/choices.tsx";
 import { SettingsDialog, ShareDialog, TileDialog } from "../dashboard/dialogs.tsx";
 import { Handle } from "../dashboard/handle.tsx";
-import { columnsOf, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, moveTile, sharedApi, type Tile } from "../dashboard/model.ts";
+import { columnsOf, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, moveTile, sharedApi, type Tile, zoneOf } from "../dashboard/model.ts";
 import { bound, usesRange } from "../dashboard/parameters.ts";
 import { TileBox } from "../dashboard/tile.tsx";
 import * as f from "../format.ts";
@@ -119,10 +119,11 @@ function One({ name, link }: { name: string; link: string | null }) {
   const button = (what: typeof open.value, label: string) => <button type="button" class="button small" onClick={() => (open.value = what)}>{label}</button>;
   const columns = columnsOf(d);
   const chosen = chosenOf(d, link ? new URLSearchParams() : query.value);
+  const zone = zoneOf(d);
   const run = async (tile: Tile, at: number, signal: AbortSignal) => {
-    if (link) return text(`${sharedApi(name, link)}&tile=${at}`, { signal });
+    if (link) return text(`${sharedApi(name, link)}&tile=${at}${zone ? `&time_zone=${encodeURIComponent(zone)}` : ""}`, { signal });
     const { query: statement, params } = bound(tile.sql, untracked(() => valuesOf(chosen)));
-    return answerTo(statement, { params, signal });
+    return answerTo(statement, { params, zone, signal });
   };
   // The screen moves at once. The server gets the moves one after the other.
   const move = (from: number, to: number) => {
@@ -138,6 +139,7 @@ function One({ name, link }: { name: string; link: string | null }) {
     <>
       <div class="page-head board-head">
         <h1>{d.title}</h1>
+        {zone && <span class="dim">days in {zone}</span>}
         {wall && <ChosenText of={d} chosen={chosen} />}
         <span class="spring" />
         {wall ? (
@@ -161,14 +163,14 @@ function One({ name, link }: { name: string; link: string | null }) {
       {d.tiles.length === 0 ? <Empty title="This dashboard has no tiles yet" icon="dashboard">{!wall && <Sources />}</Empty> : (
         <div class="board" style={{ "--columns": columns }}>
           {d.tiles.map((tile, i) => (
-            <TileBox key={`${link ? i : texts.slice(0, i).filter((t) => t === texts[i]).length} ${texts[i]} ${keyOf(tile.sql, chosen)}`} tile={tile} views={(d.views[i] ?? []).slice(0, 2)}
+            <TileBox key={`${link ? i : texts.slice(0, i).filter((t) => t === texts[i]).length} ${texts[i]} ${keyOf(tile.sql, chosen)} ${zone}`} tile={tile} views={(d.views[i] ?? []).slice(0, 2)}
               polls={link !== null} columns={columns} now={now} run={(signal) => run(tile, i, signal)} isPast={typeof chosen.range !== "string" && usesRange(tile.sql)}
               handle={mayEdit && d.tiles.length > 1 && <Handle title={tile.title} at={i} count={d.tiles.length} move={(to) => move(i, to)} />}
               edit={mayEdit ? () => (open.value = tile) : undefined} />
           ))}
         </div>
       )}
-      {typeof open.value === "object" && <TileDialog name={name} tile={open.value} values={valuesOf(chosen)} close={close} />}
+      {typeof open.value === "object" && <TileDialog name={name} tile={open.value} values={valuesOf(chosen)} zone={zone} close={close} />}
       {open.value === "add" && <Dialog title="Add a tile" onClose={close}><div class="form"><Sources /></div></Dialog>}
       {open.value === "settings" && <SettingsDialog name={name} of={d} close={close} />}
       {open.value === "share" && <ShareDialog name={name} of={d} close={close} />}

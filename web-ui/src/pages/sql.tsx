@@ -3,6 +3,7 @@ import { useSignal } from "@preact/signals";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { isCallerKnown, may, me } from "../me.ts";
 import { apiKey, get, usePart, useResource } from "../api.ts";
+import { shownZone } from "../calendar.ts";
 import { AddToDashboard } from "../dashboard/add.tsx";
 import { clock, day, durationMs, full, seconds, withUnit, zoneName } from "../format.ts";
 import { plain } from "../json.ts";
@@ -22,7 +23,7 @@ import { cancel, type Result, result, run } from "../sql/run.ts";
 import { SaveDialog } from "../sql/saved.tsx";
 import { isDrawable, shapeOf, titleOf } from "../sql/shape.ts";
 import { Choice } from "../ui/choice.tsx";
-import { cliOf, CopyAs, curlOf, formsOf, shell } from "../ui/copy.tsx";
+import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { Icon } from "../ui/icons.tsx";
@@ -59,7 +60,8 @@ export default function Sql() {
   const running = now?.state === "running";
   const linked = useRef<string | null>(null); // the statement of the address that was seen last
 
-  const limits = { maxRows: rows === "10000" ? undefined : Number(rows), timeoutMs: time === 10_000 ? undefined : time };
+  const zone = query.value.get("zone") || undefined;
+  const limits = { zone, maxRows: rows === "10000" ? undefined : Number(rows), timeoutMs: time === 10_000 ? undefined : time };
   const { refresh } = displayOf(query.value);
 
   const start = async (statement: Statement) => {
@@ -104,6 +106,10 @@ export default function Sql() {
     }
   }, [text.value, isCallerKnown.value]);
   useEffect(() => () => cancel(), []);
+  const chooseZone = (name: string) => {
+    setQuery({ zone: name });
+    if (now && onlyReads(now.statement)) void run(now.statement, now.source, now.offset, { ...limits, zone: name || undefined });
+  };
   useEffect(() => {
     if (!refresh || !visible.value || now?.state !== "done" || !onlyReads(now.statement)) return;
     const timer = setTimeout(() => void run(now.statement, now.source, now.offset, { ...limits, quietly: true }), Math.min(durationMs(refresh)!, 86_400_000));
@@ -129,14 +135,16 @@ export default function Sql() {
   const one = () => statementAt(text.value, editor.current?.caret() ?? 0)?.text ?? "";
   const copied = () => {
     const sql = one();
-    if (!now?.truncated || now.statement !== sql || !mayTakeAll(now)) return formsOf(sql);
-    // It was cut: all of its rows, and the time for them.
+    // If it was cut: all of its rows, and the time for them.
+    const isCut = now?.truncated && now.statement === sql && mayTakeAll(now);
+    const parameters = [isCut && "max_rows=1000000000&timeout_ms=600000", zone && `time_zone=${encodeURIComponent(zone)}`].filter(Boolean).join("&");
     return {
-      curl: curlOf("/v1/sql?max_rows=1000000000&timeout_ms=600000", { sql }),
-      cli: cliOf(`sql ${shell(sql)} --max-rows 1000000000 --timeout 10m`),
+      curl: curlOf(`/v1/sql${parameters && `?${parameters}`}`, { sql }),
+      cli: cliOf(`sql ${shell(sql)}${isCut ? " --max-rows 1000000000 --timeout 10m" : ""}${zone ? ` --time-zone ${shell(zone)}` : ""}`),
       sql,
     };
   };
+  const zones = [...new Set([shownZone(), zone ?? "UTC"])].filter((name) => name !== "UTC");
   const danger = ask.value && dangerOf(ask.value.text);
   return (
     <>
@@ -161,6 +169,15 @@ export default function Sql() {
               <button type="button" class="button" onClick={() => go("EXPLAIN ")} disabled={running} title="Show the query plan">Explain</button>
               {may("save") && <button type="button" class="button" onClick={() => (saving.value = one())} disabled={text.value.trim() === ""}><Icon name="saved" /> Save</button>}
               <span class="spring" />
+              {zones.length > 0 && (
+                <label class="row tight" title="The time zone of current_date, date_trunc() and times without an offset">
+                  <span class="dim">days in</span>
+                  <select value={zone ?? ""} onChange={(e) => chooseZone(e.currentTarget.value)}>
+                    <option value="">UTC</option>
+                    {zones.map((name) => <option key={name}>{name}</option>)}
+                  </select>
+                </label>
+              )}
               <label class="row tight">
                 <span class="dim">refresh</span>
                 <select value={refresh ?? ""} onChange={(e) => setQuery({ refresh: e.currentTarget.value })}>
@@ -222,7 +239,7 @@ function Answer({ now, located }: { now: Result; located: boolean }) {
               <Choice name="Show as" of={[["table", "Table"], ["chart", "Chart"]]} now={asChart ? "chart" : "table"} set={(v) => setQuery({ view: v === "chart" ? v : undefined })} />
             )}
             {now.state === "done" && onlyReads(now.statement) && (
-              <AddToDashboard tile={() => ({ title: title().slice(0, 60), sql: now.statement, display: displayOf(query.value) })} />
+              <AddToDashboard zone={query.value.get("zone") || undefined} tile={() => ({ title: title().slice(0, 60), sql: now.statement, display: displayOf(query.value) })} />
             )}
             {now.state !== "running" && now.rows.length > 0 && (
               <div class="row tight" role="group" aria-label="Download">

@@ -3,6 +3,7 @@ import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { get, ident, quote, usePart, useResource } from "../api.ts";
+import { shownZone } from "../calendar.ts";
 import * as f from "../format.ts";
 import { unquote } from "../json.ts";
 import { useKeys } from "../keys.ts";
@@ -18,6 +19,7 @@ import { type Field, fieldsOf, sampleSize } from "../stream/fields.ts";
 import { Histogram } from "../stream/histogram.tsx";
 import { Produce } from "../stream/produce.tsx";
 import { Chip, RangeChip, RangeChoice } from "../stream/range.tsx";
+import { hasEventDays } from "../stream/cells.ts";
 import { addChip, allOf, chips, eventsName, eventTimeSql, isNarrowed, partsOf, rangeSql, setChips, shownOf, timeNow, whereOf } from "../stream/scope.ts";
 import { filterSql, hitsOf } from "../stream/search.ts";
 import type { Measure } from "../stream/statements.ts";
@@ -192,7 +194,7 @@ function Events({ info, fields, declare, chosen }: { info: StreamInfo; fields: F
     <div class="events-tab">
       <Filter info={info} fields={fields} />
       <div class="over-time">
-        <Histogram key={where} info={info} />
+        <Histogram key={`${where} ${shownZone()}`} info={info} />
         {query.value.has("compare") && <Later>{({ Compare }) => <Compare key={`${names} ${where}`} info={info} shown={shown} />}</Later>}
       </div>
       <div class={`events ${chosen ? "with-event" : ""}`}>
@@ -218,7 +220,7 @@ function Events({ info, fields, declare, chosen }: { info: StreamInfo; fields: F
             </Later>
           )}
         </Tail>
-        {counting.value && <Later>{({ CountBy }) => <CountBy stream={name} {...counting.value!} onClose={() => (counting.value = undefined)} />}</Later>}
+        {counting.value && <Later>{({ CountBy }) => <CountBy stream={name} hasDays={hasEventDays(info, fields)} {...counting.value!} onClose={() => (counting.value = undefined)} />}</Later>}
         {chosen && <EventPanel key={chosen} stream={name} sqlName={eventsName(info)} id={chosen} known={opened.value && `${opened.value.partition}/${opened.value.offset}` === chosen ? opened.value : undefined} hits={hits} onClose={close} onPick={pick} onAround={() => setQuery({ around: "1" })} />}
         {chosen && query.value.has("around") && <Later>{({ Around }) => <Around key={`${chosen} ${fields.length}`} info={info} fields={fields} id={chosen} hits={hits} onClose={() => setQuery({ around: undefined })} />}</Later>}
       </div>
@@ -232,7 +234,7 @@ function condition({ path, token }: Pick, info: StreamInfo | undefined): string 
   const text = isText ? unquote(token) : token;
   if (text.includes("\0")) return `_value -> ${quote(path)} = ${quote(token)}`; // at which a text of SQL ends
   const isOther = (c: StreamInfo["columns"][0]) =>
-    c.type === "BLOB" || (token === "null" && c.default !== undefined) || (c.type === "TIMESTAMP" && info!.settings.undeclared); // null where it was no time
+    c.type === "BLOB" || (token === "null" && c.default !== undefined) || (c.type === "TIMESTAMP" && info!.settings.undeclared) || (c.type === "TEXT" && c.format !== undefined); // null where it was no time
   const column = info?.columns.find((c) => c.path === path && !isOther(c));
   const left = column ? ident(column.name) : `_value ->> ${quote(path)}`;
   if (token === "null") return `${left} IS NULL`;

@@ -13,6 +13,8 @@ export interface Column {
   name: string;
   type: string;
   declared?: string; // of a DECIMAL or a TIMESTAMP(6) in a result
+  bucket?: string; // the size of the buckets that its values start, such as 1d or 3mo
+  time_zone?: string; // in which those were cut
 }
 export interface Catalog {
   tables: Table[];

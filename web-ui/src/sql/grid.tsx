@@ -1,30 +1,34 @@
 // The rows: of a hundred thousand only those in sight are in the document. A row opens to its whole values.
 import { useSignal } from "@preact/signals";
-import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
+import { type Calendar, labelIn } from "../calendar.ts";
 import { clock, day, finerDigits, millis, zoneName } from "../format.ts";
 import { plain, pretty } from "../json.ts";
 import { Copy } from "../ui/copy.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import type { Column } from "./catalog.ts";
 import { cells, isNumber } from "./answer.ts";
+import { calendarsOf } from "./shape.ts";
 
 const rowHeight = 28;
 const spare = 8;
 const shownMax = 300; // characters of a value in the table
 
-function shown(token: string, type: string): string {
+function shown(token: string, type: string, calendar: Calendar | undefined): string {
   const text = plain(token.length > 8 * shownMax && token.startsWith('"') ? `${token.slice(0, shownMax).replace(/\\[^]?[^]{0,4}$/, "")}…"` : token);
   if (type === "TIMESTAMP") {
     const ms = millis(text);
-    if (ms !== undefined) return `${day(ms)} ${clock(ms)}${finerDigits(text)}`;
+    if (ms !== undefined) return labelIn(calendar, text) ?? `${day(ms)} ${clock(ms)}${finerDigits(text)}`;
   }
   return (text.length > shownMax ? `${text.slice(0, shownMax)}…` : text).replace(/\r?\n/g, " ↵ ");
 }
 
+const zoneOf = (column: Column, calendar: Calendar | undefined) => (calendar ? (column.time_zone ?? "") : zoneName());
+
 // In characters, by the first rows.
-function widths(columns: Column[], rows: string[]): number[] {
-  const out = columns.map((c) => c.name.length + 2 + (c.type === "TIMESTAMP" ? zoneName().length + 1 : 0));
-  for (const row of rows.slice(0, 200)) cells(row).forEach((v, i) => (out[i] = Math.max(out[i] ?? 4, shown(v, columns[i]?.type ?? "").length + 1)));
+function widths(columns: Column[], rows: string[], calendars: (Calendar | undefined)[]): number[] {
+  const out = columns.map((c, i) => c.name.length + 2 + (c.type === "TIMESTAMP" ? zoneOf(c, calendars[i]).length + 1 : 0));
+  for (const row of rows.slice(0, 200)) cells(row).forEach((v, i) => (out[i] = Math.max(out[i] ?? 4, shown(v, columns[i]?.type ?? "", calendars[i]).length + 1)));
   return out.map((n) => Math.min(Math.max(n, 6), 48));
 }
 
@@ -36,8 +40,9 @@ export function Grid({ columns, rows }: { columns: Column[]; rows: string[] }) {
   const open = useSignal<number | undefined>(undefined);
   const wide = useRef<{ key: string; all: number[] }>({ key: "", all: [] });
   const numeric = rows.length > 0 ? cells(rows[0]!).map(isNumber) : [];
-  const key = `${columns.map((c) => c.name).join()} ${Math.min(rows.length, 200)} ${zoneName()}`;
-  if (wide.current.key !== key) wide.current = { key, all: widths(columns, rows) };
+  const calendars = useMemo(() => calendarsOf(columns, rows.slice(0, 200).map(cells)), [columns, rows]);
+  const key = `${columns.map((c, i) => `${c.name} ${calendars[i]?.unit} ${c.time_zone}`).join()} ${Math.min(rows.length, 200)} ${zoneName()}`;
+  if (wide.current.key !== key) wide.current = { key, all: widths(columns, rows, calendars) };
   useEffect(() => {
     const watch = new ResizeObserver(() => (height.value = box.current?.clientHeight ?? 440));
     watch.observe(box.current!);
@@ -80,7 +85,7 @@ export function Grid({ columns, rows }: { columns: Column[]; rows: string[] }) {
               <th scope="col"><span class="offscreen">Row</span></th>
               {columns.map((c, i) => (
                 <th key={i} scope="col" class={numeric[i] ? "right" : undefined} title={c.declared ?? (c.type || undefined)}>
-                  {c.name} {c.type === "TIMESTAMP" && <small>{zoneName()}</small>}
+                  {c.name} {c.type === "TIMESTAMP" && <small>{zoneOf(c, calendars[i])}</small>}
                 </th>
               ))}
               <td />
@@ -96,7 +101,7 @@ export function Grid({ columns, rows }: { columns: Column[]; rows: string[] }) {
                     <button type="button" data-row={n} tabIndex={n === tabbable ? 0 : -1} aria-label={`Row ${n + 1}, open`} onFocus={() => (active.value = n)} onClick={() => (open.value = n)}>{n + 1}</button>
                   </th>
                   {cells(row).map((token, c) => {
-                    const text = shown(token, columns[c]?.type ?? "");
+                    const text = shown(token, columns[c]?.type ?? "", calendars[c]);
                     return <td key={c} class={token === "null" ? "null" : isNumber(token) ? "right" : undefined} title={text.length > 24 ? text : undefined}>{token === "null" ? "NULL" : text}</td>;
                   })}
                   <td />

@@ -30,6 +30,7 @@ export const cancel = () => abort?.abort();
 export interface Limits {
   maxRows?: number;
   timeoutMs?: number;
+  zone?: string; // of the statement; UTC by default
   quietly?: boolean; // the result before stays until this one is complete
 }
 
@@ -48,7 +49,7 @@ export async function run(statement: string, source: string, offset: number, lim
   show();
   const ticker = setInterval(show, 100);
   try {
-    const body = JSON.stringify({ query: statement, max_rows: limits.maxRows, timeout_ms: limits.timeoutMs });
+    const body = JSON.stringify({ query: statement, max_rows: limits.maxRows, timeout_ms: limits.timeoutMs, time_zone: limits.zone });
     const response = await ask("/v1/sql", { body, type: "application/json", signal: mine.signal });
     if (!response.ok) throw await problemOf(response);
     const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();

@@ -1,6 +1,7 @@
 // Keeping a query on the server, under a name.
 import { useSignal } from "@preact/signals";
 import { get, Problem, text } from "../api.ts";
+import { query } from "../router.tsx";
 import { say } from "../say.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { type Display, displayPath } from "./display.ts";
@@ -48,6 +49,7 @@ export function SaveDialog({ from, close, saved }: { from: { name?: string; sql:
         )}
         <label>Description<input type="text" autocomplete="off" value={about.value} onInput={(e) => (about.value = e.currentTarget.value)} /></label>
         <label>SQL<textarea rows={6} spellcheck={false} value={sql.value} onInput={(e) => (sql.value = e.currentTarget.value)} /></label>
+        {query.value.get("zone") && <p class="status warn">A saved query runs in UTC. To keep the days of {query.value.get("zone")}, name that zone in the SQL, as the last argument of date_trunc() or with AT TIME ZONE.</p>}
         {replaces && <p class="status warn" role="alert">A query with this name exists. Saving replaces it.</p>}
         {failed.value && <p class="status err" role="alert">{failed.value}</p>}
         <div class="row">

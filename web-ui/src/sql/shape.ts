@@ -1,4 +1,6 @@
 // What a result's columns are to a picture, by their types and values. The picture itself is loaded when one is shown.
+import { type Calendar, calendarOf } from "../calendar.ts";
+import { plain } from "../json.ts";
 import { cells, isNumber } from "./answer.ts";
 import type { Column } from "./catalog.ts";
 
@@ -8,7 +10,12 @@ export interface Shape {
   label: number[];
 }
 
-const looksLikeTime = /^"\d{4}-\d\d-\d\dT\d\d:\d\d/;
+const looksLikeTime = /^"\d{4}-\d\d-\d\d("$|T\d\d:\d\d)/;
+
+// By the first rows, for each column whose values stand for days.
+export function calendarsOf(columns: Column[], rows: string[][]): (Calendar | undefined)[] {
+  return columns.map((c, i) => calendarOf(c, rows.map((r) => r[i]!).filter((v) => v !== "null").map((v) => (v.length < 40 ? plain(v) : ""))));
+}
 
 export function shapeOf(columns: Column[], rows: string[]): Shape {
   const shape: Shape = { time: [], number: [], label: [] };

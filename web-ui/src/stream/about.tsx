@@ -104,6 +104,8 @@ const words: Record<string, [string, string]> = {
   retain: ["Retention", "counted from arrival"],
   retain_bytes: ["Maximum size", "the oldest events are deleted first"],
   event_time: ["Event time", "the column that assigns events to windows"],
+  event_clock: ["Time of day", "completes the day of the event time"],
+  event_zone: ["Time zone", "of that day and time"],
   delay: ["Delay", "how long to wait for out-of-order events"],
   idle_after: ["Idle after", "how long until a silent partition no longer keeps windows open"],
   max_future: ["Max future", "events dated later become dead letters"],

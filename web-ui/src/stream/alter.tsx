@@ -43,7 +43,8 @@ export function RetentionDialog({ info, ...rest }: Props) {
 }
 
 const typeOf = (c: Column) => (c.format && /^(money|percent|excel)$/.test(c.format) ? `${c.declared ?? c.type} FORMAT '${c.format}'` : (c.declared ?? c.type));
-const formatOf = (c: Column) => (/^TIMESTAMP(\(6\))?$/.test(typeOf(c)) ? (c.format ?? "") : "");
+const takesFormat = (type: string) => /^(TIMESTAMP(\(6\))?|DATE|TIME)$/.test(type);
+const formatOf = (c: Column) => (takesFormat(typeOf(c)) ? (c.format ?? "") : "");
 const typeSql = (type: string, format: string, zone: string) => `${type}${format && ` FORMAT ${quote(format)}`}${zone && ` ZONE ${quote(zone)}`}`;
 const pathOf = (member: string) => (member.startsWith("$") ? member : `$${member.split(".").map(step).join("")}`);
 // Commas separate them, except within a quoted name.
@@ -100,10 +101,10 @@ export function ColumnDialog({ info, column, ...rest }: Props & { column?: Colum
             <Field label="Read from" name="path" value={column?.path} placeholder="the member of this name" />
           </div>
           {column && /^\$./.test(column.path) && <Field label="Further paths, for events without that member" name="further" value={column.further_paths?.join(", ")} placeholder="none, or $.distance, $.trip.km" />}
-          {field("type").startsWith("TIMESTAMP") && (
+          {/^(TIME|DATE)/.test(field("type")) && (
             <div class="fields">
-              {/^TIMESTAMP(\(6\))?$/.test(field("type")) && <Field label="Format" name="format" value={column && formatOf(column)} placeholder="any clear one, or %d/%m/%Y" />}
-              <Field label="Time zone" name="zone" value={column?.zone} placeholder="UTC, or Europe/Berlin" />
+              {takesFormat(field("type")) && <Field label="Format" name="format" value={column && formatOf(column)} placeholder="any clear one, or %d/%m/%Y" />}
+              {field("type").startsWith("TIMESTAMP") && <Field label="Time zone" name="zone" value={column?.zone} placeholder="UTC, or Europe/Berlin" />}
             </div>
           )}
           <div class="fields">

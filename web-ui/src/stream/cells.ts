@@ -1,4 +1,5 @@
 // The cells of one row of the live list. Rows are reused, so this sets text and never makes markup.
+import { dayMs, wallLabel } from "../calendar.ts";
 import { clock, day, millis } from "../format.ts";
 import { excerpt, setMarked } from "../ui/marked.tsx";
 import type { StreamInfo } from "./about.tsx";
@@ -9,23 +10,30 @@ export interface Layout {
   shown: Field[]; // empty: the event as JSON
   hidden: Set<string>; // paths that the last column leaves out
   timePath: string | undefined; // where an event has its time; none: its arrival counts
+  hasDays: boolean; // that time is only a day
   levelPath: string | undefined; // where a log has its level
   hits: RegExp | undefined; // what the filter searches for
 }
 
 const lineChars = 600;
 
+export function hasEventDays({ settings, columns }: StreamInfo, all: Field[]): boolean {
+  const column = columns.find((c) => c.name === settings["event_time"]);
+  return !settings["event_clock"] && !column?.zone && all.some((f) => f.hasDays && f.path === column?.path);
+}
+
 export const layoutOf = (info: StreamInfo, all: Field[], shown: Field[], hits: RegExp | undefined): Layout => ({
   shown: [...shown.filter((f) => !f.isMessage), ...shown.filter((f) => f.isMessage)],
   hits,
+  hasDays: hasEventDays(info, all),
   levelPath: all.find((f) => f.isLevel)?.path,
   hidden: new Set([...shown, ...all.filter((f) => f.isIdentity)].flatMap(pathsOf)),
   timePath: info.columns.find((c) => c.name === info.settings["event_time"])?.path,
 });
 
 // An event that came live has only its bytes. A time that the server may read in its own way is shown as it was sent.
-function timeOf(e: ListEvent, path: string | undefined): string {
-  const show = (ms: number) => `${day(ms)} ${clock(ms)}`;
+function timeOf(e: ListEvent, path: string | undefined, hasDays: boolean): string {
+  const show = (ms: number) => (hasDays && ms % dayMs === 0 ? wallLabel(ms, "day") : `${day(ms)} ${clock(ms)}`);
   if (e.time !== undefined) return show(e.time);
   const token = path?.startsWith("$") ? tokenAt(e.value, path) : undefined;
   const arrival = millis(e.append_time) ?? 0;
@@ -64,8 +72,8 @@ export function makeCells({ shown }: Layout): HTMLElement[] {
   return [cell("t"), ...shown.map((f) => (f.isIdentity ? cell("s id") : f.kind === "number" ? cell(f.isMeasure ? "n measure" : "n", f.name) : cell(f.isMessage ? "s said" : f.isLevel ? "s level" : "s"))), cell("r")];
 }
 
-export function fillCells(cells: HTMLElement[], { shown, hidden, timePath, levelPath, hits }: Layout, e: ListEvent) {
-  cells[0]!.textContent = timeOf(e, timePath);
+export function fillCells(cells: HTMLElement[], { shown, hidden, timePath, hasDays, levelPath, hits }: Layout, e: ListEvent) {
+  cells[0]!.textContent = timeOf(e, timePath, hasDays);
   if (shown.length === 0) {
     cells[1]!.textContent = `${e.partition}:${e.offset}`;
     setMarked(cells[2]!, excerpt(e.value, hits, lineChars), hits);

@@ -3,7 +3,7 @@ import * as f from "../format.ts";
 import { place } from "../prefs.ts";
 import { ident } from "../sql/ident.ts";
 import { Field, type Fields, need, Select } from "../ui/form.tsx";
-import { type Candidate, type Choice, type Proposal, types } from "./columns.ts";
+import { type Candidate, type Choice, otherTypes, type Proposal, types } from "./columns.ts";
 import { literal } from "./fields.ts";
 
 const valuesShown = 3;
@@ -13,11 +13,11 @@ const idOf = (what: string, c: Candidate) => `${what} ${(!c.match && c.path) || 
 export const nameNow = (field: Fields, c: Candidate) => field(idOf("name", c));
 export const typeNow = (field: Fields, c: Candidate) => field(idOf("type", c));
 const choiceNow = (field: Fields, c: Candidate) => c.choices.find((choice) => choice.type === typeNow(field, c));
-const labelOf = ({ type }: Choice) => types.find(([id]) => id === type)?.[1] ?? (type === "DECIMAL" ? "Exact number" : type);
-const openDate = (proposal: Proposal, field: Fields) => (proposal.columns.some((c) => typeNow(field, c) === "TIMESTAMP") ? proposal.ambiguous_date : undefined);
+const labelOf = ({ type }: Choice) => types.find(([id]) => id === type)?.[1] ?? otherTypes[type] ?? type;
+const openDate = (proposal: Proposal, field: Fields) => (proposal.columns.some((c) => /^(TIMESTAMP|DATE)$/.test(typeNow(field, c))) ? proposal.ambiguous_date : undefined);
 
 function Values({ of, choice }: { of: Candidate; choice: Choice | undefined }) {
-  const shown = choice?.type === "TIMESTAMP" && of.first_dates.length > 0 ? of.first_dates : of.first_values.filter(Boolean);
+  const shown = /^(TIMESTAMP|DATE)$/.test(choice?.type ?? "") && of.first_dates.length > 0 ? of.first_dates : of.first_values.filter(Boolean);
   return (
     <span>
       <span class="mono dim">{shown.slice(0, valuesShown).map((v) => v.slice(0, 40)).join(" · ") || (of.values > 0 ? "empty in the first rows" : "no values")}</span>
@@ -29,6 +29,7 @@ function Values({ of, choice }: { of: Candidate; choice: Choice | undefined }) {
 // `all`: those of the proposal's columns that are offered.
 export function ColumnFields({ proposal, all, field }: { proposal: Proposal; all: Candidate[]; field: Fields }) {
   const here = place.value || Intl.DateTimeFormat().resolvedOptions().timeZone;
+  const hasClock = all.some((c) => typeNow(field, c).startsWith("TIMESTAMP")) || field("clock") !== "";
   return (
     <>
       <div class="form-rows" role="group" aria-label="Columns">
@@ -41,10 +42,10 @@ export function ColumnFields({ proposal, all, field }: { proposal: Proposal; all
           </div>
         ))}
       </div>
-      {all.some((c) => typeNow(field, c).startsWith("TIMESTAMP")) && (
+      {(hasClock || openDate(proposal, field)) && (
         <div class="fields">
           {openDate(proposal, field) && <Select label="Date order" name="order" value={proposal.date_order} of={[["", "Choose"], ["dmy", "Day first"], ["mdy", "Month first"]]} />}
-          <Select label="Time zone of times without one" name="zone" of={[["", "UTC"], ...(here === "UTC" ? [] : [here])]} />
+          {hasClock && <Select label="Time zone of times without one" name="zone" of={[["", "UTC"], ...(here === "UTC" ? [] : [here])]} />}
         </div>
       )}
     </>

@@ -30,6 +30,7 @@ export interface Proposal {
   ambiguous_date?: string;
   date_order?: string;
   event_time?: string;
+  event_clock?: string;
   id?: string;
   retain: string;
   notes: string[];
@@ -37,8 +38,11 @@ export interface Proposal {
 
 export const types = [
   ["TEXT", "Text"], ["INTEGER", "Whole number"], ["REAL", "Number"], ["REAL FORMAT 'money'", "Money"], ["REAL FORMAT 'percent'", "Percentage"],
-  ["TIMESTAMP", "Date or time"], ["TIMESTAMP FORMAT 'excel'", "Date as a serial number"], ["BOOLEAN", "True or false"], ["JSON", "JSON"],
+  ["TIMESTAMP", "Date and time"], ["TIMESTAMP FORMAT 'excel'", "Date as a serial number"], ["BOOLEAN", "True or false"], ["JSON", "JSON"],
 ] as const;
+
+// These are only offered where all values fit.
+export const otherTypes: Record<string, string> = { DECIMAL: "Exact number", DATE: "Date", TIME: "Time of day" };
 
 // The name of a stream is in ASCII.
 export function streamNameOf(file: string): string {

@@ -12,6 +12,7 @@ export interface Field {
   isDeclared: boolean;
   isUsual: boolean; // shown unless the address chooses columns
   isIdentity: boolean; // the dedup key or the event time
+  hasDays: boolean; // the values have no time of day, or all are midnight
   isMeasure: boolean; // a number whose mean has a meaning: a duration, not a status code
   isLong: boolean; // many of its values need more than `chars`
   isMessage: boolean; // a log's line of text
@@ -21,6 +22,9 @@ export interface Field {
   fallback?: string; // the column's DEFAULT
   furtherPaths?: string[]; // where the column reads if an event has nothing at `path`
 }
+
+// Numbers of up to eight digits are a spreadsheet's days, or days such as 20260301.
+const namesOnlyDay = (token: string) => (/^\d+$/.test(token) ? token.length <= 8 || Number(token) % 86_400 === 0 : !/:|\d{9}|^[\d.]+$/.test(token.replace(/[T ]00:00(:00(\.0+)?)?Z?"$/, "")));
 
 export const sampleSize = 200;
 const usualMost = 10;
@@ -115,7 +119,8 @@ export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
   }
   const make = (name: string, path: string, sql: string, type: string, isDeclared: boolean): Field => {
     const tokens = seen.get(path) ?? [];
-    const kind = type === "INTEGER" || type === "REAL" ? "number" : type === "TIMESTAMP" ? "time" : "text";
+    const isDate = isDeclared && info.columns.some((c) => c.name === name && c.declared === "DATE");
+    const kind = type === "INTEGER" || type === "REAL" ? "number" : type === "TIMESTAMP" || isDate ? "time" : "text";
     const numbers = tokens.map((t) => Math.abs(Number(shortText(t)))).filter(Number.isFinite);
     const chars = nearTop(tokens.map((t) => shortText(t).length), kind === "text" ? 0.95 : 1);
     const charsShown = identity.has(path) ? 20 : 36;
@@ -124,6 +129,7 @@ export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
       isLong: kind === "text" && !identity.has(path) && chars > charsShown,
       isMessage: kind === "text" && /^(message|msg|body|log|line)$/i.test(name),
       isLevel: /^((log)?[._]?level|lvl|levelname|severity(_?text)?)$/i.test(name),
+      hasDays: isDate || (kind === "time" && tokens.length > 0 && tokens.every(namesOnlyDay)),
       isUsual: false,
       isIdentity: identity.has(path),
       isMeasure: kind === "number" && !isCode(name) && !identity.has(path),

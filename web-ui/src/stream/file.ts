@@ -42,7 +42,7 @@ export function mediaType(source: Source, detected: string, header = ""): string
 }
 
 export async function proposalFor(stream: string, source: Source, { header = "", order = "", each = "" }: Wishes, signal: AbortSignal): Promise<Proposal> {
-  const query = new URLSearchParams({ cut: String(source.rows.size > sampleBytes), types: String(Boolean(source.types)), date_order: order, each });
+  const query = new URLSearchParams({ cut: String(source.rows.size > sampleBytes), types: String(Boolean(source.types)), date_order: order, dates: "true", each });
   const body = new Blob([source.types ? `${source.types}\n` : "", source.rows.slice(0, sampleBytes)]);
   const type = mediaType(source, header === "" ? "application/octet-stream" : "text/csv", header);
   return parse(await text(`/v1/streams/${encodeURIComponent(stream)}/proposal?${query}`, { body, type, signal })) as unknown as Proposal;

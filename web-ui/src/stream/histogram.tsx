@@ -3,19 +3,23 @@
 import { untracked, useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import { sql, useResource } from "../api.ts";
+import { dayMs, instantOf, shownZone, wallLabel, wallOf } from "../calendar.ts";
 import { ago, clock, day, durationMs, full, noun, period, withUnit, zoneName } from "../format.ts";
 import { useKeys } from "../keys.ts";
+import { literal } from "./fields.ts";
 import { query, setQuery } from "../router.tsx";
 import { Loading } from "../ui/states.tsx";
 import { Status } from "../ui/values.tsx";
 import { serverNow } from "../views.ts";
 import type { StreamInfo } from "./about.tsx";
-import { ageNow, chips, isNarrowed, narrow, partsOf, setAge, timeNow, unionOf } from "./scope.ts";
+import { ageNow, areDays, chips, eventTimeSql, isNarrowed, narrow, partsOf, setAge, timeNow, unionOf } from "./scope.ts";
 
 interface Counts {
   from: number; // the range, with both of its ends
   to: number;
-  start: number; // of the first bucket
+  zone: string; // in which the buckets are cut
+  hasDays: boolean; // the times stand for days
+  start: number; // of the first bucket, on that zone's clock
   bucketMs: number;
   buckets: number[];
   newest: number | undefined; // event time in the range, whatever the filter
@@ -23,7 +27,6 @@ interface Counts {
 }
 
 const bucketsMost = 120;
-const dayMs = 86_400_000;
 const silentMs = 60_000;
 const sizesMs = [1, 5, 20, 100, 500, ...[1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600, 43_200].map((s) => s * 1000)];
 
@@ -42,16 +45,19 @@ async function count(info: StreamInfo, signal: AbortSignal): Promise<Counts> {
   const ends = await sql(unionOf(all, ({ time, from }) => `SELECT epoch_ms(min(${time})), epoch_ms(max(${time})) ${from}`), { signal });
   const times = ends.rows.flat().filter((t) => t !== null).map(Number).sort((a, b) => a - b);
   const newest = times.at(-1);
+  const hasDays = await areDays(info, eventTimeSql(info), times, signal);
   const last = until ?? (since === undefined && newest !== undefined ? newest : Math.max(serverNow(), newest ?? -Infinity));
   // At least a minute: all that came at once would be a bar as wide as the page.
-  const first = since ?? Math.min(times[0] ?? last, last - 60_000);
-  const bucketMs = bucketMsFor(last - first);
-  const { rows } = await sql(unionOf(matching, ({ time, from }) => `SELECT bucket(${time}, '${bucketMs}ms'), count(*) ${from} GROUP BY 1`), { signal });
-  const start = Math.floor(first / bucketMs) * bucketMs;
-  const buckets = new Array<number>(Math.max(Math.floor((last - start) / bucketMs), 0) + 1).fill(0);
+  const first = since ?? Math.min(times[0] ?? last, last - (hasDays ? 0 : 60_000));
+  const bucketMs = Math.max(bucketMsFor(last - first), hasDays ? dayMs : 0);
+  // Short buckets are the same in most zones, and are counted faster without one.
+  const zone = hasDays || (bucketMs <= 3_600_000 && (wallOf(last, shownZone()) - last) % bucketMs === 0) ? "UTC" : shownZone();
+  const { rows } = await sql(unionOf(matching, ({ time, from }) => `SELECT bucket(${time}, '${bucketMs}ms'${zone === "UTC" ? "" : `, ${literal(zone)}`}), count(*) ${from} GROUP BY 1`), { signal });
+  const start = Math.floor(wallOf(first, zone) / bucketMs) * bucketMs;
+  const buckets = new Array<number>(Math.max(Math.floor((wallOf(last, zone) - start) / bucketMs), 0) + 1).fill(0);
   // What has arrived between the two queries can lie outside. It counts in the nearest bar until the next look.
-  for (const [at, n] of rows) buckets[Math.min(Math.max(Math.floor((Date.parse(String(at)) - start) / bucketMs), 0), buckets.length - 1)]! += Number(n);
-  return { from: first, to: last, start, bucketMs, buckets, newest, tookMs: performance.now() - began };
+  for (const [at, n] of rows) buckets[Math.min(Math.max(Math.floor((wallOf(Date.parse(String(at)), zone) - start) / bucketMs), 0), buckets.length - 1)]! += Number(n);
+  return { from: first, to: last, zone, hasDays, start, bucketMs, buckets, newest, tookMs: performance.now() - began };
 }
 
 // Its parent gives it a new key whenever the range or the filter changes.
@@ -87,7 +93,7 @@ function Bars({ c }: { c: Counts }) {
   const high = some.at(-1) ?? 0;
   const far = 10 * (some[Math.floor(some.length * 0.75)] ?? 0);
   const top = high > far ? 1.25 * some.findLast((n) => n <= far)! : high;
-  const startOf = (i: number) => Math.max(c.start + i * c.bucketMs, c.from);
+  const startOf = (i: number) => Math.max(instantOf(c.start + i * c.bucketMs, c.zone), c.from);
   const indexOf = (e: PointerEvent) => {
     const r = box.current!.getBoundingClientRect();
     return Math.min(Math.max(Math.floor(((e.clientX - r.left) / r.width) * n), 0), n - 1);
@@ -105,8 +111,9 @@ function Bars({ c }: { c: Counts }) {
   ]);
   const pointed = drag.value ? drag.value[1] : at.value;
   const now = pointed === undefined ? undefined : Math.min(pointed, n - 1);
-  const moment = (ms: number) => `${day(ms)} ${clock(ms, { withMs: c.bucketMs < 1000 })}`;
-  const say = (i: number) => `${moment(startOf(i))} ${zoneName(startOf(i))}: ${full(c.buckets[i], "events")}`;
+  const moment = (ms: number) => (c.hasDays ? wallLabel(ms, "day") : `${day(ms)} ${clock(ms, { withMs: c.bucketMs < 1000 })}`);
+  const withZone = (ms: number) => (c.hasDays ? moment(ms) : `${moment(ms)} ${zoneName(ms)}`);
+  const say = (i: number) => `${withZone(startOf(i))}: ${full(c.buckets[i], "events")}`;
   const isIn = (i: number) => drag.value !== undefined && i >= Math.min(...drag.value) && i <= Math.max(...drag.value);
   const firstBar = c.buckets.findIndex((events) => events > 0);
   return (
@@ -158,7 +165,7 @@ function Bars({ c }: { c: Counts }) {
             `${chips().length > 0 && firstBar > 0 ? `none before ${moment(startOf(firstBar))}; ` : ""}up to ${withUnit(high, "events")} in ${c.bucketMs < 1000 ? `${c.bucketMs} ms` : period(c.bucketMs)}${high > top ? ", cut off" : ""}`
           )}
         </span>
-        <span>{moment(c.to)} {zoneName(c.to)}</span>
+        <span>{withZone(c.to)}</span>
       </div>
     </>
   );

@@ -28,6 +28,7 @@ function exampleOf(info: StreamInfo, { id, time }: Marks): Json {
   const root: { [name: string]: Json } = {};
   const example: Record<string, () => Json> = {
     TEXT: () => "text", INTEGER: () => 1, REAL: () => 1.5, BOOLEAN: () => true, TIMESTAMP: () => time, JSON: () => ({}), BLOB: () => "aGVsbG8=",
+    DATE: () => time.slice(0, 10), TIME: () => time.slice(11, 19),
   };
   for (const c of info.columns) {
     const steps = [...c.path.matchAll(/\.([A-Za-z_][A-Za-z0-9_]*)|\."((?:[^"\\]|\\.)*)"/g)].map((m) => m[1] ?? m[2]!);
@@ -37,7 +38,7 @@ function exampleOf(info: StreamInfo, { id, time }: Marks): Json {
     const last = steps.at(-1)!;
     const keyed = (info.settings["dedup_key"] as string[] | undefined)?.includes(c.name);
     const bound = /BETWEEN\s+(-?\d+)|>=\s*(-?\d+)/i.exec(c.check ?? "");
-    at[last] ??= keyed && c.type === "TEXT" ? id : bound && c.type === "INTEGER" ? Number(bound[1] ?? bound[2]) : (example[c.type] ?? (() => null))();
+    at[last] ??= keyed && c.type === "TEXT" ? id : bound && c.type === "INTEGER" ? Number(bound[1] ?? bound[2]) : (example[c.declared ?? ""] ?? example[c.type] ?? (() => null))();
   }
   return info.settings.undeclared ? { event_id: id, event_type: "test", hello: "world" } : root;
 }

@@ -1,5 +1,6 @@
 // Dialogs that propose a statement from the newest events: "Count by" and "Declare columns".
 import { ident, useResource } from "../api.ts";
+import { shownZone } from "../calendar.ts";
 import { full } from "../format.ts";
 import { go, viewPath } from "../router.tsx";
 import { Field as TextField, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
@@ -10,18 +11,18 @@ import { proposalFor, sentenceOf } from "./file.ts";
 import { chips, whereOf } from "./scope.ts";
 import { type Measure, viewName, viewSql } from "./statements.ts";
 
-export function CountBy({ stream, by, measure, onClose }: { stream: string; by: Field; measure: Measure; onClose: () => void }) {
+export function CountBy({ stream, hasDays, by, measure, onClose }: { stream: string; hasDays: boolean; by: Field; measure: Measure; onClose: () => void }) {
   const field = useFields();
   const write = () => {
     need(field("name"), "Enter a name.");
-    return [viewSql(field("name"), stream, field("window"), whereOf(chips()), by, measure)];
+    return [viewSql(field("name"), stream, field("window"), whereOf(chips()), by, measure, hasDays ? "UTC" : shownZone())];
   };
   return (
     <SqlDialog title={`Count by ${by.name}`} verb="Create view" fields={field} write={write} done={() => go(viewPath(field("name")))} close={onClose}>
       <p>A view counts the stored events, and stays up to date as new ones arrive.</p>
       <div class="fields">
         <TextField label="Name" name="name" value={viewName(stream, by)} />
-        <Select label="Window" name="window" value="1m" of={["10s", "1m", "10m", "1h", "1d"]} />
+        <Select label="Window" name="window" value={hasDays ? "1d" : "1m"} of={["10s", "1m", "10m", "1h", "1d"]} />
       </div>
     </SqlDialog>
   );

@@ -1,4 +1,6 @@
 // Which events of a stream the address asks for: filters, a range of event time, and the columns to show.
+import { sql } from "../api.ts";
+import { dayMs } from "../calendar.ts";
 import { millis } from "../format.ts";
 import { query, setQuery } from "../router.tsx";
 import { ident } from "../sql/ident.ts";
@@ -30,10 +32,25 @@ export const isNarrowed = () => timeNow("from_ms") !== undefined || timeNow("to_
 export const narrow = (from?: number, to?: number) => setQuery({ from_ms: from?.toFixed(), to_ms: to?.toFixed(), from: undefined }, { replace: false });
 export const setAge = (age: Age) => setQuery({ range: age, from_ms: undefined, to_ms: undefined, from: undefined }, { replace: false });
 
+// Returns the event time as a TIMESTAMP, also if it is a DATE, or a day and a time of day.
+export function declaredTimeSql({ settings, columns }: { settings: Record<string, unknown>; columns: { name: string; declared?: string }[] }): string {
+  const { event_time: name = "_append_time", event_clock: clock, event_zone: zone } = settings;
+  const time = ident(String(name));
+  if (clock) return zone ? `((${time} + ${ident(String(clock))})::timestamp AT TIME ZONE ${literal(String(zone))})` : `(${time} + ${ident(String(clock))})`;
+  return columns.find((c) => c.name === name)?.declared === "DATE" ? `CAST(${time} AS TIMESTAMP)` : time;
+}
+
+// Whether the times are all midnight UTC, and so stand for days. Their first and last mostly show that they are not.
+export async function areDays(info: StreamInfo, time: string, ends: number[], signal?: AbortSignal): Promise<boolean> {
+  if (ends.length === 0 || ends.some((ms) => ms % dayMs !== 0)) return false;
+  if (time.startsWith("CAST(")) return true;
+  return (await sql(`SELECT 1 FROM ${ident(eventsName(info))} WHERE epoch_ms(${time}) % ${dayMs} <> 0 LIMIT 1`, { signal })).rows.length === 0;
+}
+
 // Where events have their time, and which events have it there. One without an event time counts at its arrival, as in views.
 // A query for each of these is much faster than one over coalesce(), which cannot skip files.
-export function timeColumns({ settings }: StreamInfo): { time: string; only: string[] }[] {
-  const time = ident(String(settings["event_time"] ?? "_append_time"));
+export function timeColumns(info: StreamInfo): { time: string; only: string[] }[] {
+  const { settings } = info, time = declaredTimeSql(info);
   const mayLack = settings["event_time"] && (settings.undeclared || settings["on_error"] === "KEEP");
   return mayLack ? [{ time, only: [`${time} IS NOT NULL`] }, { time: "_append_time", only: [`${time} IS NULL`] }] : [{ time, only: [] }];
 }

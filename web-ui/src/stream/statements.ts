@@ -1,7 +1,8 @@
 // The SQL that the page writes for people: a chart, and a view that counts.
 import { ident } from "../sql/ident.ts";
 import type { StreamInfo } from "./about.tsx";
-import type { Field } from "./fields.ts";
+import { type Field, literal } from "./fields.ts";
+import { declaredTimeSql } from "./scope.ts";
 
 // What is computed for each group; without a field, the number of events.
 export interface Measure {
@@ -22,23 +23,24 @@ const fieldItem = (f: Field) => (f.isDeclared ? f.sql : `${f.sql} AS ${ident(col
 export function timeSql(info: StreamInfo, fields: Field[]): string {
   const { event_time: declared, undeclared } = info.settings;
   const field = fields.find((f) => f.kind === "time" && f.isIdentity) ?? fields.find((f) => f.kind === "time");
-  if (declared && !undeclared) return ident(String(declared));
+  if (declared && !undeclared) return declaredTimeSql(info);
   if (declared && fields.some((f) => f.path === info.columns.find((c) => c.name === declared)?.path)) return `coalesce(${ident(String(declared))}, _append_time)`;
   return !field ? "_append_time" : field.isDeclared ? field.sql : `epoch_ms(${field.sql})`;
 }
 
-const buckets = [["1s", 1e3], ["10s", 1e4], ["1m", 6e4], ["10m", 6e5], ["1h", 36e5], ["1d", 864e5], ["7d", 6048e5], ["1mo", 26e8]] as const;
+const buckets = [["1s", 1e3], ["10s", 1e4], ["1m", 6e4], ["10m", 6e5], ["1h", 36e5], ["1d", 864e5], ["7d", 6048e5], ["1mo", 26e8], ["12mo", 316e8]] as const;
 
-// Lines over time if the events span some time, otherwise bars. `by`: one line or bar for each of its values.
-export function chartSql(stream: string, where: string, time: string, spanMs: number, by: Field | undefined, measure: Measure): string {
+// Lines over time if the events span some time, otherwise bars. `by`: one line or bar for each of its values. `zone`: in
+// which buckets are cut; nothing if the times stand for days.
+export function chartSql(stream: string, where: string, time: string, spanMs: number, by: Field | undefined, measure: Measure, zone: string | undefined): string {
   const from = `\nFROM ${ident(stream)}${where.replace(" WHERE", "\nWHERE")}`;
   if (by && spanMs < 10_000) return `SELECT ${by.kind === "number" ? `CAST(${by.sql} AS TEXT) AS ${ident(columnName(by.name))}` : fieldItem(by)}, ${measureItem(measure)}${from}\nGROUP BY 1 ORDER BY 2 DESC LIMIT 40`;
-  const [bucket] = buckets.find(([, ms]) => spanMs / ms <= (ms < 864e5 ? 150 : 45)) ?? buckets.at(-1)!;
-  return `SELECT bucket(${time}, '${bucket}') AS time, ${by ? `${fieldItem(by)}, ` : ""}${measureItem(measure)}${from}\nGROUP BY ${by ? "1, 2" : "1"} ORDER BY 1`;
+  const [bucket, sizeMs] = buckets.find(([size, ms]) => (zone || ms >= 864e5) && spanMs / ms <= (ms < 864e5 || size === "1mo" ? 150 : 45)) ?? buckets.at(-1)!;
+  return `SELECT bucket(${time}, '${bucket}'${zone && zone !== "UTC" && sizeMs >= 36e5 ? `, ${literal(zone)}` : ""}) AS time, ${by ? `${fieldItem(by)}, ` : ""}${measureItem(measure)}${from}\nGROUP BY ${by ? "1, 2" : "1"} ORDER BY 1`;
 }
 
 export const viewName = (stream: string, by: Field) => `${stream}_by_${columnName(by.name)}`.slice(0, 240);
-export function viewSql(name: string, stream: string, window: string, where: string, by: Field, measure: Measure): string {
+export function viewSql(name: string, stream: string, window: string, where: string, by: Field, measure: Measure, zone = "UTC"): string {
   const items = ["window_start", fieldItem(by), measureItem(events), ...(measure.of ? [measureItem(measure)] : [])];
-  return `CREATE MATERIALIZED VIEW ${ident(name)} AS\nSELECT ${items.join(", ")}\nFROM TUMBLE(${ident(stream)}, ${window})${where.replace(" WHERE", "\nWHERE")}\nGROUP BY window_start, ${by.isDeclared ? by.sql : ident(columnName(by.name))}`;
+  return `CREATE MATERIALIZED VIEW ${ident(name)} AS\nSELECT ${items.join(", ")}\nFROM TUMBLE(${ident(stream)}, ${window})${window === "1d" && zone !== "UTC" ? ` ZONE ${literal(zone)}` : ""}${where.replace(" WHERE", "\nWHERE")}\nGROUP BY window_start, ${by.isDeclared ? by.sql : ident(columnName(by.name))}`;
 }

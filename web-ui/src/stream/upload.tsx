@@ -1,7 +1,7 @@
 // A file for a stream: its first rows, the columns of a new stream, what a dry run says, and a button that sends it.
 import { useSignal } from "@preact/signals";
 import { useMemo, useRef } from "preact/hooks";
-import { get, ident, type Problem, sendEvents, sql, useResource } from "../api.ts";
+import { get, quote, ident, type Problem, sendEvents, sql, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { may } from "../me.ts";
 import { go, streamPath } from "../router.tsx";
@@ -32,9 +32,10 @@ const total = (o: Outcome) => o.accepted + o.duplicates + o.rejected;
 const counts = (o: Outcome) => [o.duplicates > 0 && f.full(o.duplicates, "duplicates"), o.rejected > 0 && `${f.full(o.rejected)} rejected`].filter(Boolean).map((part) => `, ${part}`).join("");
 
 function streamSql(name: string, proposal: Proposal, field: Fields): string {
-  const [time, id] = ["time", "id"].map((what) => proposal.columns.find((c) => c.label === field(what)));
+  const [time, clock, id] = ["time", "clock", "id"].map((what) => proposal.columns.find((c) => c.label === field(what)));
   const lines = columnsSql(proposal, proposal.columns, field);
-  if (time) lines.push(`EVENT TIME ${ident(nameNow(field, time))}${time.max_future ? ` MAX FUTURE ${time.max_future}` : ""}`);
+  const names = [time, clock].flatMap((c) => (c ? [ident(nameNow(field, c))] : [])).join(", ");
+  if (time) lines.push(`EVENT TIME ${clock ? `(${names})${field("zone") && ` ZONE ${quote(field("zone"))}`}` : names}${time.max_future ? ` MAX FUTURE ${time.max_future}` : ""}`);
   if (id) lines.push(`DEDUP KEY (${ident(nameNow(field, id))}) WITHIN ${field("retain") === "1d" ? "1d" : "7d"}`);
   return `CREATE STREAM ${ident(name)} (\n  ${lines.join(",\n  ")}\n) PARTITIONS 1 RETAIN ${field("retain")}`;
 }
@@ -94,7 +95,9 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
     onSent();
   };
 
-  const times = all.filter((c) => typeNow(field, c).startsWith("TIMESTAMP"));
+  const times = all.filter((c) => /^(TIMESTAMP|DATE)/.test(typeNow(field, c)));
+  const isByDay = times.some((c) => c.label === field("time") && typeNow(field, c) === "DATE");
+  const clocks = all.filter((c) => isByDay && typeNow(field, c) === "TIME");
   const ids = all.filter((c) => c.unique && /^(TEXT|INTEGER)$/.test(typeNow(field, c)));
   const labelOf = (column: string | undefined, among: Candidate[]) => among.find((c) => c.name === column)?.label;
   const future = times.find((c) => c.label === field("time"))?.max_future;
@@ -117,6 +120,7 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
           {proposal.notes.map((note) => <Status key={note} tone="warn">{sentenceOf(note)}</Status>)}
           <div class="fields">
             <Select label="Time column" name="time" value={labelOf(proposal.event_time, times)} of={[["", "None: the time of the upload"], ...times.map((c) => c.label)]} />
+            {clocks.length > 0 && <Select label="Its time of day" name="clock" value={labelOf(proposal.event_clock, clocks)} of={[["", "None: only the day"], ...clocks.map((c) => c.label)]} />}
             {ids.length > 0 && <Select label="Id column" name="id" value={labelOf(proposal.id, ids)} of={[["", "None: keep every row"], ...ids.map((c) => c.label)]} />}
             <Select label="Keep the rows" name="retain" value={proposal.retain} of={retentions} />
           </div>

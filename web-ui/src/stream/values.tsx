@@ -3,6 +3,7 @@ import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { ident, type Problem, sql, tokens, useResource } from "../api.ts";
+import { shownZone } from "../calendar.ts";
 import * as f from "../format.ts";
 import { may } from "../me.ts";
 import { go, query, sqlPath } from "../router.tsx";
@@ -11,7 +12,7 @@ import { Icon } from "../ui/icons.tsx";
 import { Shown } from "../ui/states.tsx";
 import type { StreamInfo } from "./about.tsx";
 import { conditionOf, type Field, measuresOf, shortText } from "./fields.ts";
-import { addChip, chips, eventsName, rangeSql, shownOf, toggleColumn, whereOf } from "./scope.ts";
+import { addChip, areDays, chips, eventsName, rangeSql, shownOf, toggleColumn, whereOf } from "./scope.ts";
 import { chartSql, events, type Measure, measureLabel, measureSql, numberSql, timeSql } from "./statements.ts";
 
 const valuesMost = 8;
@@ -85,17 +86,18 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
   });
   const chart = async (by: Field | undefined, what: Measure) => {
     const time = timeSql(info, fields);
-    const spansOf = async (scope: string[]) => (await sql(`SELECT max(epoch_ms(${time})) - min(epoch_ms(${time})), max(epoch_ms(_append_time)) - min(epoch_ms(_append_time)) FROM ${from}${whereOf([...chips(), ...scope])}`)).rows[0]!;
+    const spansOf = async (scope: string[]) => (await sql(`SELECT max(epoch_ms(${time})) - min(epoch_ms(${time})), max(epoch_ms(_append_time)) - min(epoch_ms(_append_time)), min(epoch_ms(${time})) FROM ${from}${whereOf([...chips(), ...scope])}`)).rows[0]!;
     try {
       let scope = rangeSql(info);
-      const [spanInRange, arrivingMs] = await spansOf(scope);
+      const [spanInRange, arrivingMs, first] = await spansOf(scope);
       let span = spanInRange;
       // A file arrives all at once, and a range that moves with the clock would soon leave its chart empty.
       if (Number(arrivingMs) < 60_000 && /\bago\(/.test(scope.join()) && !query.value.has("range")) [span] = await spansOf((scope = []));
+      const zone = (await areDays(info, time, first === null ? [] : [Number(first), Number(first) + Number(spanInRange)])) ? undefined : shownZone();
       const rows = found.data.value?.rows ?? [];
       // Lines for the values that are listed: a chart has room for no more.
       const listed = by && Number(span) >= 10_000 && Number(rows[0]?.[4]) > valuesMost ? [rows.map(([token]) => conditionOf(by, token)).join(" OR ")] : [];
-      go(`${sqlPath(chartSql(eventsName(info), whereOf([...scope, ...chips(), ...listed]), time, Number(span), by, what))}&view=chart${what.of && what.how === "sum" && !(by && Number(span) < 10_000) ? "&chart=columns" : ""}`);
+      go(`${sqlPath(chartSql(eventsName(info), whereOf([...scope, ...chips(), ...listed]), time, Number(span), by, what, zone))}&view=chart${what.of && what.how === "sum" && !(by && Number(span) < 10_000) ? "&chart=columns" : ""}`);
     } catch (e) {
       say(`The chart failed: ${(e as Problem).detail}`);
     }

@@ -3,6 +3,7 @@
 import { useSignal } from "@preact/signals";
 import { useEffect, useId, useRef } from "preact/hooks";
 import type uPlot from "uplot";
+import { type Calendar, wallLabel } from "../calendar.ts";
 import { axisLabels, clock, day, minutesAhead, withUnit, zoneName } from "../format.ts";
 import { useKeys } from "../keys.ts";
 import { isDark, place, zone } from "../prefs.ts";
@@ -26,6 +27,7 @@ interface Props {
   legend?: "total" | "last"; // what the legend shows unasked, and says that it shows; by default the present
   // `times` are the starts of windows. Those from `filling` on still get events: they are hatched, and not what the legend says.
   windows?: { ends: number[]; filling: number | undefined; stacked: boolean };
+  calendar?: Calendar; // `times` stand for days, months or years, and are those of its zone's clock
 }
 
 let library: Promise<typeof uPlot> | undefined;
@@ -77,6 +79,17 @@ const timesText = (ticks: number[], step: number) => {
     return step >= 86_400 || (days && time === "00:00") ? day(t * 1000).slice(5) : time;
   });
 };
+// Each tick of a calendar is at a bar or a point and has its label. As many are left out as the labels need room.
+function calendarTicks(u: uPlot, props: Props, gap: number): number[] {
+  const ticks: number[] = [];
+  const share = gap / (u.bbox.width / devicePixelRatio), [low, high] = [u.scales["x"]!.min!, u.scales["x"]!.max!];
+  for (const at of data(props)[0]) if (ticks.length === 0 || at - ticks.at(-1)! >= share * (high - low)) ticks.push(at);
+  return ticks;
+}
+function calendarLabels(props: Props, ticks: number[]): string[] {
+  const places = Array.from(data(props)[0]);
+  return ticks.map((at) => (props.calendar && places.includes(at) ? wallLabel(props.times[places.indexOf(at)]!, props.calendar.unit) : ""));
+}
 // A single time stands in the middle of an hour: the library would show years behind it. Few windows leave room for ten.
 function xRange({ times, windows }: Props, low: number, high: number): [number, number] {
   if (times.length === 0) return [low, high];
@@ -103,7 +116,8 @@ const latestOf = (props: Props, line: Line) =>
 const unasked = (props: Props, line: Line) => (props.legend === "total" ? line.values.reduce<number>((sum, v) => sum + (v ?? 0), 0) : latestOf(props, line));
 
 // A time has its day unless the whole chart is within one day of the present.
-const when = ({ times }: Props, at: number) => `at ${Math.abs(Date.now() - times[0]!) < 86_400_000 ? "" : `${day(at)} `}${clock(at, { withMs: false })} ${zoneName(at)}`;
+const when = ({ times, calendar }: Props, at: number) =>
+  calendar ? wallLabel(at, calendar.unit) : `at ${Math.abs(Date.now() - times[0]!) < 86_400_000 ? "" : `${day(at)} `}${clock(at, { withMs: false })} ${zoneName(at)}`;
 
 // Says what the legend's numbers are while nobody points at the chart.
 function legendNote(props: Props): string {
@@ -126,7 +140,7 @@ export function sentence(props: Props): string {
 }
 
 export function Chart(props: Props) {
-  const { title, unit, times, lines, height = 160, area = false, windows } = props;
+  const { title, unit, times, lines, height = 160, area = false, windows, calendar } = props;
   const fills = height === "fill";
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
@@ -135,7 +149,7 @@ export function Chart(props: Props) {
   const attempt = useSignal(0);
   const at = useSignal<number | undefined>(undefined);
   const id = useId();
-  const labels = `${windows?.stacked} ${lines.map((l) => l.label).join("\n")}`;
+  const labels = `${windows?.stacked} ${calendar?.unit} ${lines.map((l) => l.label).join("\n")}`;
   const theme = `${isDark()} ${zone.value} ${place.value}`;
   const steps = stepsOf(props);
   const latest = useRef(props);
@@ -163,17 +177,19 @@ export function Chart(props: Props) {
         const [low, high] = latest.current.windows?.stacked ? stackRange(latest.current.lines) : [least ?? 0, most ?? 0];
         return [Math.min(0, low), Math.max(high > 0 ? high * 1.1 : 1, steps === whole ? 1 : 0)];
       };
+      const labelWidth = now.calendar ? (wallLabel(0, now.calendar.unit).length * 6.5 + 20) * scale : 0;
+      const byCalendar: uPlot.Axis = now.calendar ? { space: 1, splits: (u) => calendarTicks(u, latest.current, labelWidth), values: (_u, ticks) => calendarLabels(latest.current, ticks) } : {};
       const made = new Plot(
         {
           ...room(),
           // It reads a Date's local fields: they are to be the chosen zone's.
           tzDate: (s) => new Date(s * 1000 + (minutesAhead(s * 1000) + new Date(s * 1000).getTimezoneOffset()) * 60_000),
           legend: { show: false },
-          padding: [8 * scale, fills ? 16 * scale : 28, 0, 0],
+          padding: [8 * scale, Math.max(fills ? 16 * scale : 28, labelWidth / 2 - 8), 0, 0],
           cursor: { sync: fills ? undefined : { key: "page" }, y: false, drag: { x: false, y: false }, points: now.windows ? { show: false } : { size: 6 } },
           scales: { x: { range: (_u, low, high) => xRange(latest.current, low, high) }, y: { range: yRange } },
           axes: [
-            { ...axis, grid: { ...axis.grid, show: !fills && !now.windows }, size: 26 * scale, space: 70 * scale, incrs: timeSteps.flatMap(([unit, steps]) => steps.map((n) => n * unit)), values: (_u, ticks, _axis, _space, step) => timesText(ticks, step) },
+            { ...axis, grid: { ...axis.grid, show: !fills && !now.windows }, size: 26 * scale, space: 70 * scale, incrs: timeSteps.flatMap(([unit, steps]) => steps.map((n) => n * unit)), values: (_u, ticks, _axis, _space, step) => timesText(ticks, step), ...byCalendar },
             { ...axis, size: (u, labels) => axisWidth(u, labels, axis.font, (fills ? 40 : 72) * scale), space: 34 * scale, incrs: steps, values: (_u, ticks) => axisLabels(ticks, latest.current.unit) },
           ],
           series: [
@@ -245,14 +261,14 @@ export function Chart(props: Props) {
           <table class="table">
             <thead>
               <tr>
-                <th>Time ({zoneName()})</th>
+                <th>{calendar ? { year: "Year", month: "Month", day: "Day", minute: "Time" }[calendar.unit] : `Time (${zoneName()})`}</th>
                 {lines.map((l) => <th class="right" key={l.label}>{l.label}</th>)}
               </tr>
             </thead>
             <tbody>
               {times.slice(-120).map((t, i, all) => (
                 <tr key={t}>
-                  <td>{day(t)} {clock(t, { withMs: false })}{isFilling(props, times.length - all.length + i) && ", still filling"}</td>
+                  <td>{calendar ? wallLabel(t, calendar.unit) : `${day(t)} ${clock(t, { withMs: false })}`}{isFilling(props, times.length - all.length + i) && ", still filling"}</td>
                   {lines.map((l) => <td class="right num" key={l.label}>{withUnit(l.values[times.length - all.length + i], unit)}</td>)}
                 </tr>
               )).reverse()}

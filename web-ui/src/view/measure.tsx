@@ -1,8 +1,9 @@
 // One column of a view as a chart: window by window, or in total for each value of a key.
 import { useSignal } from "@preact/signals";
-import { ident, rows, useResource } from "../api.ts";
+import { ident, recordsOf, sql, useResource } from "../api.ts";
 import { AddToDashboard } from "../dashboard/add.tsx";
 import type { Tile } from "../dashboard/model.ts";
+import { bucketEnds, calendarOf, wallOf } from "../calendar.ts";
 import * as f from "../format.ts";
 import { query, setQuery } from "../router.tsx";
 import type { Column } from "../sql/catalog.ts";
@@ -63,7 +64,7 @@ export function Measure({ s, columns, d, tick }: { s: Standing; columns: Column[
   const data = useResource((signal) => {
     void tick.value; // loads again when it changes
     const asked = chosen.value;
-    return asked ? rows<Record<string, string | f.Num>>(statementOf(JSON.parse(asked) as Asked), { signal }).then((list) => ({ asked, list })) : undefined;
+    return asked ? sql(statementOf(JSON.parse(asked) as Asked), { signal }).then((answer) => ({ asked, first: answer.columns[0]!, list: recordsOf<Record<string, string | f.Num>>(answer) })) : undefined;
   });
   if (y === undefined) return null;
 
@@ -71,12 +72,15 @@ export function Measure({ s, columns, d, tick }: { s: Standing; columns: Column[
   const unit = /bytes/i.test(y) ? "bytes" : "";
   const isCombined = keys.length > (by ? 1 : 0) || (isTotal && hasWindows);
   const title = `${how === "" && isCombined ? `highest ${y}` : y}${by ? ` by ${by}` : ""}`;
-  const points = list.map((r) => ({ at: f.millis(r["window_start"] as string)!, label: by ? String(r[by] ?? "NULL") : y, value: r[y] === null ? null : Number(r[y]) }));
+  const calendar = list.length > 0 && !isTotal ? calendarOf(data.data.value!.first, list.map((r) => String(r["window_start"]))) : undefined;
+  const onAxis = (ms: number) => (Number.isFinite(ms) ? wallOf(ms, calendar?.zone ?? "UTC") : ms);
+  const points = list.map((r) => ({ at: onAxis(f.millis(r["window_start"] as string)!), label: by ? String(r[by] ?? "NULL") : y, value: r[y] === null ? null : Number(r[y]) }));
   const { times, lines } = linesOf(isTotal ? [] : points);
   const isRest = (line: { label: string }) => Number(lines.length > 8 && line.label === "others");
   const sizeMs = f.durationMs(d.size) ?? 60_000;
+  const ends = calendar ? bucketEnds(calendar, times) : windowEnds(times, sizeMs);
   const newest = Math.max(...s.marks.map((m) => f.millis(m.max_event_time) ?? -Infinity));
-  const filling = times.find((t) => t >= (f.millis(s.firstOpen?.window_start) ?? Infinity) && t + sizeMs > newest);
+  const filling = times.find((t, i) => t >= onAxis(f.millis(s.firstOpen?.window_start) ?? Infinity) && Math.max(t + sizeMs, ends[i]!) > onAxis(newest));
   const stacked = how === "sum" || lines.length === 1;
   const tile = (): Tile => ({
     title: isTotal && hasWindows ? `${title}, newest ${windowsShown} windows` : title,
@@ -100,7 +104,7 @@ export function Measure({ s, columns, d, tick }: { s: Standing; columns: Column[
       {data.error.value && list.length === 0 ? <Failed problem={data.error.value} what="The chart" /> : isTotal ? (
         <Bars name={title} bars={list.filter((r) => r[y] !== null).map((r) => ({ label: by ? String(r[by] ?? "NULL") : title, value: Number(r[y]), text: f.amount(r[y], unit).join(" ").trim() }))} />
       ) : (
-        <Chart title={title} unit={unit} times={times} height={200} windows={{ ends: windowEnds(times, sizeMs), filling, stacked }}
+        <Chart title={title} unit={unit} times={times} height={200} windows={{ ends, filling, stacked }} calendar={calendar}
           lines={lines.sort((a, b) => isRest(a) - isRest(b) || b.sum - a.sum).map((line) => (isRest(line) ? { ...line, color: 0 } : line))} />
       )}
     </section>

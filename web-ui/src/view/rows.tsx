@@ -2,7 +2,9 @@
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import { ident, quote, tokens, useResource } from "../api.ts";
+import { type Calendar, labelIn } from "../calendar.ts";
 import * as f from "../format.ts";
+import { calendarsOf } from "../sql/shape.ts";
 import { plain } from "../json.ts";
 import { useKeys } from "../keys.ts";
 import { linkState, listen } from "../live.ts";
@@ -120,10 +122,10 @@ const topOf = (p: Page) => {
   return i < 0 ? undefined : plain(p.rows[0]![i]!);
 };
 
-function Cell({ token, type }: { token: string; type: string }) {
+function Cell({ token, type, calendar }: { token: string; type: string; calendar: Calendar | undefined }) {
   if (token === "null") return <span class="dim">NULL</span>;
   const text = plain(token);
-  if (type.startsWith("TIMESTAMP")) return <Time at={text} short />;
+  if (type.startsWith("TIMESTAMP")) return <>{labelIn(calendar, text) ?? <Time at={text} short />}</>;
   if (type === "REAL" && /\.\d{4,}$/.test(text)) return <span title={text}>{Number(text).toFixed(3)}</span>;
   return <>{type === "INTEGER" ? f.full(text) : text}</>;
 }
@@ -131,20 +133,21 @@ function Cell({ token, type }: { token: string; type: string }) {
 function RowTable({ p, d, name, linksWindows }: { p: Page; d: Definition; name: string; linksWindows: boolean }) {
   const before = useRef<Set<string> | undefined>(undefined);
   const shown = p.rows.map((r) => r.join());
+  const calendars = calendarsOf(p.columns, p.rows);
   const fresh = before.current ? shown.map((t) => !before.current!.has(t)) : [];
   useEffect(() => { before.current = new Set(shown); }, [p]);
   return (
     <Wide name="Rows">
       <table class="table live-rows">
         <thead>
-          <tr>{p.columns.map((c) => <th key={c.name} class={isNumber(c.type) ? "right" : ""} title={c.declared ?? c.type}>{c.name}{c.type === "TIMESTAMP" && ` (${f.zoneName()})`}{isKey(d, c.name) && <span class="dim"> (key)</span>}</th>)}</tr>
+          <tr>{p.columns.map((c, i) => <th key={c.name} class={isNumber(c.type) ? "right" : ""} title={c.declared ?? c.type}>{c.name}{c.type === "TIMESTAMP" && !calendars[i] && ` (${f.zoneName()})`}{isKey(d, c.name) && <span class="dim"> (key)</span>}</th>)}</tr>
         </thead>
         <tbody>
           {p.rows.map((row, i) => (
             <tr key={i} class={fresh[i] ? "fresh" : ""}>
               {row.map((v, c) => {
                 const column = p.columns[c]!;
-                const inner = <Cell token={v} type={column.declared ?? column.type} />;
+                const inner = <Cell token={v} type={column.declared ?? column.type} calendar={calendars[c]} />;
                 return <td key={c} class={isNumber(column.type) ? "right" : ""}>{linksWindows && column.name === "window_start" && v !== "null" ? <Link to={windowPath(name, plain(v))}>{inner}</Link> : inner}</td>;
               })}
             </tr>

@@ -7,13 +7,14 @@ import { Copy } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Empty } from "../ui/states.tsx";
 import { Count, Status, Wide } from "../ui/values.tsx";
+import { declaredTimeSql } from "../stream/scope.ts";
 import { about, type Mark, moment, openCount, span, type Standing, type Win, windowsOf } from "../views.ts";
 
 // The events of a window, as SQL.
-const within = (when: string, w: Win) => `${ident(when)} >= ${quote(w.window_start)} AND ${ident(when)} < ${quote(w.window_end)}`;
+const within = (when: string, w: Win) => `${when} >= ${quote(w.window_start)} AND ${when} < ${quote(w.window_end)}`;
 function eventsOf(s: Standing, w: Win) {
-  const when = s.stream?.settings.event_time ?? "_append_time";
-  return `SELECT *, _partition, _offset FROM ${ident(s.view.stream)} WHERE ${within(when, w)} ORDER BY ${ident(when)} LIMIT 1000`;
+  const when = s.stream ? declaredTimeSql(s.stream) : "_append_time";
+  return `SELECT *, _partition, _offset FROM ${ident(s.view.stream)} WHERE ${within(when, w)} ORDER BY ${when} LIMIT 1000`;
 }
 
 export function OneWindow({ s, start }: { s: Standing; start: string }) {

@@ -25,7 +25,7 @@ Exit run_dashboard_export(const Asking& ask, const std::string& name) {
     if (!member(dashboard, "tiles").is_array())
         return ask.console.fail(Exit::failed, "the server's answer is not a dashboard");
     Json file = Json::object();
-    for (const char* key : {"title", "columns", "range", "variables", "tiles"})
+    for (const char* key : {"title", "columns", "range", "time_zone", "variables", "tiles"})
         if (!member(dashboard, key).is_null()) file[key] = member(dashboard, key);
     // A terminal gets ASCII only: text that somebody else saved must not move the cursor.
     return print_lines(ask.console, json_text(file, 2, ask.console.out_is_terminal));

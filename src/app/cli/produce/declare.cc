@@ -69,7 +69,9 @@ std::string open_question(const Json& proposal, const InputOptions& options) {
     return concat("nothing shows whether ", date, " begins with the day or the month. Add --date-order dmy or mdy");
 }
 
-void tell_consequences(const Console& console, const Json& proposal) {
+void tell_consequences(const Console& console, const Declaration& wanted, const Json& proposal) {
+    if (const std::string clock = string_of(member(proposal, "event_clock")); !clock.empty() && wanted.time_zone.empty())
+        console.say("note: ", printable(clock), " is read as UTC. If it has local times, name their zone with --time-zone");
     for (const Json& note : member(proposal, "notes"))
         console.say("note: ", printable(string_of(note)));
     for (const Json& column : member(proposal, "columns"))
@@ -109,7 +111,7 @@ std::optional<Exit> declare_stream_for(const Console& console, Client& client, c
     const std::string statement = string_of(member(proposal, "statement"));
     if (wanted.dry_run) {
         console.write(statement + ";\n");
-        tell_consequences(console, proposal);
+        tell_consequences(console, wanted, proposal);
         return Exit::ok;
     }
     const Client::Outcome created = client.post("/v1/sql", "application/json", to_text(Json{{"query", statement}}));
@@ -119,7 +121,7 @@ std::optional<Exit> declare_stream_for(const Console& console, Client& client, c
         console.say(printable(line));
         left.remove_prefix(std::min(line.size() + 1, left.size()));
     }
-    tell_consequences(console, proposal);
+    tell_consequences(console, wanted, proposal);
     if (member(member(proposal, "table"), "header") == false) options.table.has_header = false;
     return std::nullopt;
 }

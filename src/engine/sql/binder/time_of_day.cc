@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -57,6 +58,7 @@ class TimesOfDay {
             if (first == nullptr && !term.is_taken) first = term.value;
         }
         if (std::ranges::none_of(terms, is_time_of_day, &Term::value)) return;
+        if (adds_time_to_date(node)) local_times_.insert(&node);
         if (has_number)
             typed_.warn("a number beside a time of day is milliseconds; for other units write INTERVAL '2 hours'");
         Node* start = nullptr;
@@ -97,6 +99,8 @@ class TimesOfDay {
     void call(Node& node) {
         Node& first = *node.args[0];
         if (node.text == "weir_time_of_day") return cast(node);
+        if (node.text == "weir_local" && local_times_.contains(&first))
+            return TypedTree::replace(node, *typed_.call("weir_utc", node, node.args));
         if (node.text == "date_part" && node.args.size() == 2 && is_time_of_day(node.args[1])) {
             const auto field = record::time_field(literal_of(first).value_or("hour"));
             if (field && *field < record::TimeField::hour)
@@ -122,6 +126,7 @@ class TimesOfDay {
     }
 
     TypedTree& typed_;
+    std::set<const Node*> local_times_;
 };
 
 }  // namespace
@@ -130,6 +135,12 @@ void convert_times_of_day(TypedTree& typed, Node& root) {
     if (typed.semantics() < 7 || !has_time_of_day(&root)) return;
     TimesOfDay times(typed);
     walk_typed(typed, root, [&](Node& node) { times.step(node); });
+}
+
+bool adds_time_to_date(const Node& sum) {
+    const std::vector<Term> terms = terms_of(sum);
+    const auto is_date = [](const Node* value) { return value->type.is(of::date); };
+    return std::ranges::any_of(terms, is_date, &Term::value) && std::ranges::any_of(terms, is_time_of_day, &Term::value);
 }
 
 void time_of_day_to_interval(TypedTree& typed, Node& value) {

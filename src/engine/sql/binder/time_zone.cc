@@ -4,6 +4,7 @@
 #include "record/time.h"
 #include "record/time_math.h"
 #include "sql/binder/inference.h"
+#include "sql/binder/time_of_day.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -39,9 +40,11 @@ class QueryZone {
   public:
     QueryZone(TypedTree& typed, record::SessionZone zone) : typed_(typed), zone_(std::move(zone)) {}
 
-    // In x::timestamp AT TIME ZONE 'y', x is a time of that other zone.
+    // In x::timestamp AT TIME ZONE 'y' and (d + t) AT TIME ZONE 'y', the operand is a time of that other zone.
     void before(const Node& node) {
-        if (node.calls({"weir_utc"}) && !node.args.empty()) in_other_zone_.insert(node.args[0]);
+        if (node.args.empty()) return;
+        if (node.calls({"weir_utc"}) || (node.calls({"weir_local"}) && is_sum(*node.args[0])))
+            in_other_zone_.insert(node.args[0]);
     }
 
     void step(Node& node) {
@@ -83,7 +86,8 @@ class QueryZone {
     void cast(Node& node) {
         const TypeSet given = node.args[0]->type;
         if (given.has(of::local) && is_any_timestamp(node.args[0])) return node.give_type(node.type | of::local);
-        if (!in_other_zone_.contains(&node)) add_offset(*node.args[0]);
+        if (!in_other_zone_.contains(&node)) return add_offset(*node.args[0]);
+        if (is_instant(node.args[0])) to_wall_clock(*node.args[0]);
     }
 
     void bucket(Node& node) {
@@ -121,6 +125,7 @@ class QueryZone {
             else
                 has_only_days = has_only_days && term.value->counts_days;
         }
+        if (in_other_zone_.contains(&node) && adds_time_to_date(node)) return;
         if (times.size() != 1) return beside_instants(times);
         Node& time = *times[0];
         if (!has_length || time.type.has(of::local) || time.type.is_null()) return;
@@ -208,7 +213,7 @@ TimeBucket bucket_of(const Node& node) {
     if (!node.calls({"weir_local", "weir_utc", "weir_date"})) return {};
     const TimeBucket inner = bucket_of(*args[0]);
     const std::string zone = args.size() == 2 ? literal_of(*args[1]).value_or("") : "";
-    if (inner.size.empty()) return {};
+    if (inner.size.empty() || (node.text == "weir_date" && !inner.size.ends_with("mo"))) return {};
     if (node.text == "weir_utc")
         return inner.zone.empty() && !zone.empty() ? TimeBucket{inner.size, zone} : TimeBucket();
     const bool keeps_start = node.text == "weir_local" ? inner.zone == zone : inner.zone.empty() || inner.zone == "UTC";

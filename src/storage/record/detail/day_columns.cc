@@ -88,14 +88,14 @@ void propose_days(const Sample& sample, const SampledValues& sampled, Proposal& 
         const bool is_day = add_date_choice(sample, texts, column);
         if (is_day) days.push_back(column.name);
         if (!is_day && !sample.time_zone.empty() && column.zone.empty() && is_proposed_as(column, "TIMESTAMP"))
-            column.choices[column.chosen].sql += concat(" ZONE '", sample.time_zone, "'");
+            column.zone = sample.time_zone;
         const bool is_time = add_time_choice(sample, texts, column) && name_without(column, {"time", "zeit", "_at"});
-        if (sample.wants_dates && (is_day || is_time)) column.chosen = column.choices.size() - 1;
+        if (sample.wants_dates && sample.has_format_6 && (is_day || is_time)) column.chosen = column.choices.size() - 1;
     }
-    if (days.empty() || sample.wants_dates) return;
+    if (days.empty() || (sample.wants_dates && sample.has_format_6)) return;
     proposal.notes.push_back(concat(days.size() == 1 ? "column " : "columns ", cut_utf8(join_with(days, ", "), 200),
                                     days.size() == 1 ? " has" : " have",
-                                    " only days, which a TIMESTAMP stores as midnight UTC. --dates declares a DATE"));
+                                    " only days, which a TIMESTAMP stores as midnight UTC. ", sample.has_format_6 ? "--dates declares a DATE" : "Proposing a DATE needs data format 6"));
 }
 
 void propose_event_clock(const Sample& sample, Proposal& proposal) {
@@ -107,10 +107,6 @@ void propose_event_clock(const Sample& sample, Proposal& proposal) {
         if (!choice || clock.values < proposal.rows || !is_clock_of(day, clock)) continue;
         clock.chosen = *choice;
         proposal.event_clock = c;
-        if (sample.time_zone.empty())
-            proposal.notes.push_back(concat(day.name, " and ", clock.name,
-                                            " are read as UTC. If they are local times, name their zone, as in "
-                                            "--time-zone Europe/Berlin"));
         return;
     }
 }
