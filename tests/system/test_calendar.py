@@ -35,7 +35,7 @@ t + INTERVAL '90 minutes' | INTERVAL '12 hours' + t | t - INTERVAL '1 day 1 seco
 d + t | t + d | d + t + INTERVAL '1 hour' | ts + t | extract(hour FROM t) | extract(minute FROM t)
 extract(second FROM t) | extract(epoch FROM t) | to_char(t, 'HH12:MI AM') | t > '1:00 PM' | t = '23:59:59.500'
 t BETWEEN '9:05:07' AND '17:00' | t IN ('0:00', '12:00') | t > INTERVAL '12 hours' | (t + INTERVAL '2 hours') - t
-(d + t) AT TIME ZONE 'Europe/Berlin' | t * 2
+(d + t) AT TIME ZONE 'Europe/Berlin' | t * 2 | t - '9:30'
 greatest(t, '12:30') | ts::time | fine::time | fine::time + INTERVAL '1 hour' | t::text::time
 (ts - d::timestamptz)::time
 """
@@ -196,15 +196,16 @@ def test_a_derived_stream_declares_its_own_event_time() -> None:
             ["2025-03-01T10:00:00.000Z", 2], ["2025-03-01T11:00:00.000Z", 1]]
         assert server.sql("SELECT id FROM timed WHERE ts < '2025-03-01 10:30'") == [[1]]
         assert server.sql("SELECT reason FROM timed_dead_letters") == [["bad_event_time"], ["future_event_time"]]
-        server.sql("DELETE FROM raw WHERE id = 1")
+        server.sql("DELETE FROM raw WHERE id <= 2 CASCADE")
         assert server.sql("SELECT id FROM timed") == [[4], [5]]
-        exported = server.cli("export").stdout.decode()
+        assert server.sql("SELECT reason FROM timed_dead_letters") == [["future_event_time"]]
+        exported = server.cli("definitions").stdout.decode()
         assert "EVENT TIME ts DELAY 2h" in " ".join(exported.split()), exported
         path = os.path.join(folder, "all.sql")
         with open(path, "w") as file:
             file.write(exported)
         planned = server.cli("apply", "--dry-run", path)
-        assert planned.returncode == 0 and b"timed" not in planned.stdout, planned
+        assert planned.returncode == 0 and b"the server matches the file" in planned.stderr, planned
         assert "CAST it" in refusal(server, "CREATE STREAM bad AS SELECT said FROM raw EVENT TIME said")
         assert "windows depend on it" in refusal(
             server, timed.replace("CREATE", "CREATE OR REPLACE").removesuffix("EVENT TIME ts DELAY 2h"))
@@ -232,6 +233,8 @@ def test_result_columns_tell_their_buckets() -> None:
             ("SELECT bucket(ts, '1d') FROM s UNION ALL SELECT ts FROM s", (None, None)),
             ("SELECT * FROM w LIMIT 5", ("1mo", "Asia/Tokyo")), ("SELECT max(m) FROM r", ("1mo", "Asia/Tokyo")),
             ("SELECT y FROM k", ("12mo", "UTC")),
+            ("SELECT g FROM generate_series(bucket(now(), '1d', 'Asia/Tokyo'), now(), INTERVAL '1 day') AS g",
+             ("1d", "Asia/Tokyo")),
         ]:
             assert told(query) == want, query
         assert told("SELECT bucket(ts, '1d') FROM s", time_zone="America/Lima") == ("1d", "America/Lima")

@@ -1,1 +1,1 @@
-import{a as s}from"./shared-8.js";import{a,b as t}from"./shared-31.js";import{G as n,K as o,M as p}from"./shared-1.js";var r=Object.keys(s),i=()=>r.find(e=>e===o.value.get("span"))??"1h",c=()=>n(t,{name:"Time range",keys:"t",of:a(r),now:i(),set:e=>p({span:e==="1h"?void 0:e})});export{i as a,c as b};
+function n(c,o){let t=URL.createObjectURL(c),e=document.createElement("a");e.href=t,e.download=o,e.click(),setTimeout(()=>URL.revokeObjectURL(t),6e4)}export{n as a};

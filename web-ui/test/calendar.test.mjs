@@ -31,7 +31,7 @@ async function barsOf(page, heading, name) {
   await shot(page, name.replace(/\W/g, "-"));
   await page.getByRole("button", { name: /as table$/ }).click();
   await page.getByRole("columnheader", { name: new RegExp(`^${heading}$`, "i") }).waitFor();
-  return page.locator(".chart-table tbody tr").evaluateAll((rows) => rows.map((row) => [...row.cells].map((cell) => cell.textContent).join(" ")));
+  return page.locator(".chart-table tbody tr").evaluateAll((rows) => rows.map((row) => [...row.cells].map((cell) => cell.textContent.trim()).join(" ")));
 }
 
 test("each bar has PostgreSQL's label and value for the browser's zone", async () => {
@@ -52,7 +52,7 @@ test("each bar has PostgreSQL's label and value for the browser's zone", async (
 });
 
 test("west of UTC, days stay as they were written, and a dashboard has its own zone", async () => {
-  const page = await tab(`${node.url}/streams`, { zone: "America/Los_Angeles" });
+  const page = await tab(`${node.url}/s/`, { zone: "America/Los_Angeles", expectErrors: true }); // the upload asks whether the stream exists
   await page.locator("input[type=file]").setInputFiles({ name: "sales.csv", mimeType: "text/csv", buffer: Buffer.from("Sold on,Amount\n3/2/2025,5\n3/2/2025,6\n3/14/2025,7\n") });
   await page.getByText("sold_on DATE FORMAT '%m/%d/%Y'").waitFor({ state: "attached" });
   await page.getByRole("button", { name: "Send", exact: true }).click();

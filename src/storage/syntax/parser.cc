@@ -934,7 +934,7 @@ class Parser {
         if (token.is_one_of({"current_date", "current_time", "current_timestamp"})) return leaf(Kind::clock);
         if (has_additions_ && sees("INTERVAL") && sees_interval()) return interval();
         if (has_additions_ && peek(1).kind == TokenKind::string &&
-            token.is_one_of({"date", "timestamp", "timestamptz"}))
+            (token.is_one_of({"date", "timestamp", "timestamptz"}) || sees_time_literal()))
             return typed_literal();
         if (is_postgres_ && sees("ARRAY")) return array();
         if (is_postgres_ &&
@@ -998,6 +998,11 @@ class Parser {
         node.type = type_since(first);
         expect(")");
         return add(node);
+    }
+
+    // In `time 'start'`, the string is the alias of a column.
+    bool sees_time_literal() const {
+        return peek().is_word("time") && peek(1).text.find(':') != std::string_view::npos;
     }
 
     const Expr* typed_literal() {

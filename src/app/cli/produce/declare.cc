@@ -70,8 +70,10 @@ std::string open_question(const Json& proposal, const InputOptions& options) {
 }
 
 void tell_consequences(const Console& console, const Declaration& wanted, const Json& proposal) {
-    if (const std::string clock = string_of(member(proposal, "event_clock")); !clock.empty() && wanted.time_zone.empty())
-        console.say("note: ", printable(clock), " is read as UTC. If it has local times, name their zone with --time-zone");
+    if (const std::string clock = string_of(member(proposal, "event_clock"));
+        !clock.empty() && wanted.time_zone.empty())
+        console.say("note: ", printable(clock),
+                    " is read as UTC. If it has local times, name their zone with --time-zone");
     for (const Json& note : member(proposal, "notes"))
         console.say("note: ", printable(string_of(note)));
     for (const Json& column : member(proposal, "columns"))

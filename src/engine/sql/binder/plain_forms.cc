@@ -1,4 +1,5 @@
 // The first step of steps.h: other dialects' syntax and function names become SQLite's.
+#include "record/subtypes.h"
 #include "record/time.h"
 #include "record/time_math.h"
 #include "sql/binder/early_rules.h"
@@ -326,6 +327,11 @@ class PlainForms {
     Plain sum(Node& node) {
         Node *left = node.args[0], *right = node.args[1];
         Plain first = lower(*left), second = lower(*right);
+        // As in PostgreSQL, t - '9:30' subtracts a time of day.
+        if (typed_.semantics() >= 7 && node.op == Op::subtract && right->kind == Kind::string &&
+            (left->type.is(of::clock) || left->calls({"weir_time_of_day"})) &&
+            record::time_of_day_of_literal(right->text))
+            become(*right, "weir_time_of_day($1)", {typed_.detach(*right)});
         if (right->kind == Kind::string && right->parentheses == 0 && record::parse_interval(right->text))
             second = interval_of(*right, right->text, *right);
         const bool is_swapped =
@@ -469,6 +475,8 @@ class PlainForms {
             return {};
         }
         const syntax::CastForm written = node.written->cast_form;
+        if (type == types::Type::time && written == syntax::CastForm::literal && typed_.semantics() < 7)
+            typed_.fail_near(node, "this needs SEMANTICS 7");
         if (type == types::Type::json) {
             node.source = "($1)";  // SQLite has no such type
             node.holes = {{node.source.substr(1, 2), &value}};

@@ -55,6 +55,7 @@ class Resolver {
                     continue;
                 node_.source = typed_.leaf(Kind::column, node_, source.series_column())->source;
                 node_.give_type(source.columns[0].type);
+                node_.bucket = source.columns[0].bucket;
                 return true;
             }
         }

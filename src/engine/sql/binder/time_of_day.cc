@@ -140,7 +140,8 @@ void convert_times_of_day(TypedTree& typed, Node& root) {
 bool adds_time_to_date(const Node& sum) {
     const std::vector<Term> terms = terms_of(sum);
     const auto is_date = [](const Node* value) { return value->type.is(of::date); };
-    return std::ranges::any_of(terms, is_date, &Term::value) && std::ranges::any_of(terms, is_time_of_day, &Term::value);
+    return std::ranges::any_of(terms, is_date, &Term::value) &&
+           std::ranges::any_of(terms, is_time_of_day, &Term::value);
 }
 
 void time_of_day_to_interval(TypedTree& typed, Node& value) {

@@ -93,9 +93,10 @@ void propose_days(const Sample& sample, const SampledValues& sampled, Proposal& 
         if (sample.wants_dates && sample.has_format_6 && (is_day || is_time)) column.chosen = column.choices.size() - 1;
     }
     if (days.empty() || (sample.wants_dates && sample.has_format_6)) return;
-    proposal.notes.push_back(concat(days.size() == 1 ? "column " : "columns ", cut_utf8(join_with(days, ", "), 200),
-                                    days.size() == 1 ? " has" : " have",
-                                    " only days, which a TIMESTAMP stores as midnight UTC. ", sample.has_format_6 ? "--dates declares a DATE" : "Proposing a DATE needs data format 6"));
+    proposal.notes.push_back(
+        concat(days.size() == 1 ? "column " : "columns ", cut_utf8(join_with(days, ", "), 200),
+               days.size() == 1 ? " has" : " have", " only days, which a TIMESTAMP stores as midnight UTC. ",
+               sample.has_format_6 ? "--dates declares a DATE" : "Proposing a DATE needs data format 6"));
 }
 
 void propose_event_clock(const Sample& sample, Proposal& proposal) {
