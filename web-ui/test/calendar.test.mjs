@@ -28,6 +28,7 @@ await node.send("visits", times.map((ts) => ({ ts, shop: "north" })));
 const chartPath = (statement) => `/sql?q=${encodeURIComponent(statement)}&view=chart&chart=columns`;
 async function barsOf(page, heading, name) {
   await page.locator(".chart-box canvas").waitFor();
+  await page.locator(".chart-box").scrollIntoViewIfNeeded();
   await shot(page, name.replace(/\W/g, "-"));
   await page.getByRole("button", { name: /as table$/ }).click();
   await page.getByRole("columnheader", { name: new RegExp(`^${heading}$`, "i") }).waitFor();

@@ -135,7 +135,7 @@ export function Tail({ asked, isFiltered, chosen, layout, heading, tools, childr
       <div class="popover-anchor">{children}</div>
       <div class="tail-table scroll-x" style={tracksOf(layout)}>
         <div class={`tail-head ${layout.shown.length === 0 ? "json" : ""}`}>
-          <span>{layout.timePath ? "Event time" : "Arrived"} {zoneName()}</span>
+          <span>{layout.timePath ? "Event time" : "Arrived"} {!layout.hasDays && zoneName()}</span>
           {layout.shown.length === 0 ? <><span>Partition:offset</span><span>Event</span></> : [...layout.shown.map((c) => headingFor(c, c.name, c.kind === "number" && !c.isIdentity ? "n" : "")), headingFor("columns", "other fields")]}
         </div>
         <div

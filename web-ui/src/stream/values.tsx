@@ -97,7 +97,7 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
       const rows = found.data.value?.rows ?? [];
       // Lines for the values that are listed: a chart has room for no more.
       const listed = by && Number(span) >= 10_000 && Number(rows[0]?.[4]) > valuesMost ? [rows.map(([token]) => conditionOf(by, token)).join(" OR ")] : [];
-      go(`${sqlPath(chartSql(eventsName(info), whereOf([...scope, ...chips(), ...listed]), time, Number(span), by, what, zone))}&view=chart${what.of && what.how === "sum" && !(by && Number(span) < 10_000) ? "&chart=columns" : ""}`);
+      go(`${sqlPath(chartSql(eventsName(info), whereOf([...scope, ...chips(), ...listed]), time, Number(span), by, what, zone))}${zone && zone !== "UTC" ? `&zone=${encodeURIComponent(zone)}` : ""}&view=chart${what.of && what.how === "sum" && !(by && Number(span) < 10_000) ? "&chart=columns" : ""}`);
     } catch (e) {
       say(`The chart failed: ${(e as Problem).detail}`);
     }
