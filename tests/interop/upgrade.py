@@ -71,6 +71,8 @@ NEW_STATEMENTS = [
     "ALTER STREAM {}prices ADD COLUMN day DATE FORMAT '%d/%m/%Y'",
     "CREATE STREAM {}later AS SELECT to_timestamp(price) AS due FROM {}prices EVENT TIME due",
     "ALTER STREAM {}prices ADD COLUMN initial TEXT FROM '$.note' MATCH '^(.)'",
+    "ALTER STREAM {}prices ADD COLUMN owner INTEGER FROM KEY '$.id'",
+    "CREATE TABLE {}mirrored (id INTEGER PRIMARY KEY) FOLLOW MIGRATIONS ON",
     "ALTER MATERIALIZED VIEW {}sums ADD COLUMN largest AS max(n)",
     "ALTER MATERIALIZED VIEW {}hops RENAME COLUMN part TO quarter",
     "ALTER STREAM {}prices ALTER COLUMN price ADD FROM '$.cost'",

@@ -10,6 +10,7 @@ import random
 from ageing import Pipeline
 from archives import wait_for_state
 from harness import wait_for
+from migrations import Application
 from targets import becomes
 from three_nodes import PATIENCE
 
@@ -70,6 +71,25 @@ def migration(p):
     p.change_shop("ALTER TABLE products RENAME COLUMN note TO remark")
     new_prices(p)
     becomes(lambda: p.sql("SELECT DISTINCT remark FROM products")["rows"], [["new"]], "the new column")
+
+
+def generated_migrations(p):
+    """Either side may be killed in the middle of a migration. MIGRATIONS says how many there are."""
+    def kill_leader():
+        p.cluster.leader().kill()
+        p.cluster.start()
+
+    def crash_postgres():
+        p.postgres.crash()
+        p.postgres.start()
+
+    application = Application(p.postgres, lambda statement: p.sql(statement).get("rows"), p.chance)
+    application.open()
+    application.check()
+    for number in range(int(os.environ.get("MIGRATIONS", 4))):
+        application.migrate([kill_leader, application.wait_until_seen, crash_postgres, lambda: None][number % 4])
+        application.check()
+    application.close()
 
 
 def growth(p):
@@ -176,7 +196,7 @@ def restore(p):
 
 
 STEPS = [killed_leader, absent_follower, outage, pause, replaced_table, migration, growth, deletion, dropped_column,
-         replaced_column, filter_in_front, changed_columns, renamed_field, new_schema, restore]
+         replaced_column, filter_in_front, changed_columns, renamed_field, new_schema, restore, generated_migrations]
 
 
 def ages(steps, seed):

@@ -1,11 +1,15 @@
 """Migrations that give a name or a number to another column: the mirror and its views must get the right values."""
+import concurrent.futures
+import json
 import os
+import random
 import subprocess
 
 from harness import Server
+from migrations import Application
 from targets import becomes, settings
 from test_mirror_sources import agrees, begin, columns_of, table_is, table_of, verified
-from test_mirrors import Case, LogicalPostgres, side_by_side
+from test_mirrors import Case, LogicalPostgres, open_transaction, side_by_side
 
 ORDERS = "CREATE TABLE a (id int PRIMARY KEY, total {}); INSERT INTO a VALUES (1, 4), (2, 6)"
 REPLACE = ["ALTER TABLE @.a ADD total_new {}; UPDATE @.a SET total_new = total::int + 250",
@@ -93,6 +97,202 @@ def swapped_names(t):
 
 def test_mirror_migrations_give_readers_the_column_that_takes_a_name():
     side_by_side(same_type, other_type, in_one_transaction, reader_in_the_way, own_table, swapped_names)
+
+
+def sink_has(t, table, query):
+    want = t.postgres.table(query.format(f"{t.name}.a"))
+    becomes(lambda: t.postgres.table(query.format(f"{t.name}_{table}_out")), want, f"the sink of {table}")
+
+
+def add_sink(t, table):
+    t.here(f"CREATE SINK @_{table}_out FROM @_{table} INTO pg('@_{table}_out')")
+
+
+def new_types(t):
+    """A view of a view, a star, a stream that only compares the column, and sinks follow each type."""
+    begin_with_view(t)
+    t.here("CREATE MATERIALIZED VIEW @_all AS SELECT * FROM @_a")
+    t.here("CREATE MATERIALIZED VIEW @_top AS SELECT max(total) AS total FROM @_all")
+    t.here("CREATE STREAM @_clicks (id INTEGER)")
+    t.here("CREATE STREAM @_large AS SELECT c.id FROM @_clicks c JOIN @_a a ON a.id = c.id WHERE a.total > 6")
+    t.here("INSERT INTO @_clicks VALUES (2)")
+    for table in "a", "all":
+        add_sink(t, table)
+        sink_has(t, table, "SELECT id, total FROM {} ORDER BY id")
+    for kind, value, total, top in [("numeric(10, 2)", "total + 0.25", 10.5, 6.25), ("numeric(10, 4)", "total", 10.5, 6.25),
+                                    ("int", "total * 4", 42, 25)]:
+        t.there(f"ALTER TABLE @.a ALTER total TYPE {kind} USING {value}")
+        becomes(lambda: t.here("DESCRIBE @_a")[1][1].replace("DECIMAL", "numeric").replace("INTEGER", "int"), kind, kind)
+        has_sum(t, "sum", total)
+        has_sum(t, "top", top)
+        for table in "a", "all":
+            sink_has(t, table, "SELECT id, total, pg_typeof(total) = 'numeric'::regtype FROM {} ORDER BY id")
+    t.here("INSERT INTO @_clicks VALUES (1)")
+    becomes(lambda: t.here("SELECT id FROM @_large"), [[1]], "the events after the migration")
+    assert verified(t) == EQUAL and t.here("SELECT count(*) FROM sys.sink_errors WHERE sink LIKE '@%'") == [[0]]
+
+
+def no_null(t):
+    """An open transaction holds the copy up, so the time between the migration and the switch can be seen."""
+    begin(t, "CREATE TABLE a (id int PRIMARY KEY, size text); INSERT INTO a VALUES (1, 'S'), (2, 'XL')")
+    add_sink(t, "a")
+    sink_has(t, "a", "SELECT id, size FROM {} ORDER BY id")
+    t.pause()
+    t.there("ALTER TABLE @.a ALTER size TYPE int USING length(size), ADD tier text DEFAULT 'gold'")
+    with open_transaction(t, "INSERT INTO @.a VALUES (4, 4)"):
+        t.here("RESUME SOURCE @")
+        t.there("INSERT INTO @.a VALUES (3, 3)")
+        becomes(lambda: "waits until these transactions" in table_of(t, "a", "warning")[0], True, "the reason")
+        assert t.here("SELECT id, size FROM @_a ORDER BY id") == [[1, "S"], [2, "XL"]] and "tier" not in columns_of(t, "a")
+    agrees(t, "a")
+    sink_has(t, "a", "SELECT id, size, tier FROM {} ORDER BY id")
+    assert columns_of(t, "a") == ["id", "size", "tier"]
+    assert t.there("SELECT count(*) FROM pg_attribute WHERE attrelid = '@_a_out'::regclass AND attnum > 0") == ["4"]
+
+
+def new_keys(t):
+    begin_with_view(t)
+    t.here("CREATE MATERIALIZED VIEW @_all AS SELECT id, total FROM @_a")
+    for table in "a", "all":
+        add_sink(t, table)
+    for migration in ["ALTER id TYPE text USING 'k' || id",
+                      "DROP CONSTRAINT a_pkey, ADD n serial PRIMARY KEY; INSERT INTO @.a VALUES ('k1', 0)"]:
+        t.there("ALTER TABLE @.a " + migration)
+        for table in "a", "all":
+            want = t.postgres.table(t.own("SELECT id, total FROM @.a ORDER BY total"))
+            becomes(lambda: t.here(f"SELECT id, total FROM @_{table} ORDER BY total"), want, table)
+            sink_has(t, table, "SELECT id, total FROM {} ORDER BY total")
+    has_sum(t, "sum", 10)
+    t.there("ALTER TABLE @.a DROP CONSTRAINT a_pkey")
+    table_is(t, "a", "stopped", "has no key")
+    t.there("ALTER TABLE @.a ADD PRIMARY KEY (total)")
+    table_is(t, "a", "running")
+    assert verified(t) == EQUAL
+
+
+def test_mirror_migrations_change_types_and_keys_under_views_and_sinks():
+    side_by_side(new_types, no_null, new_keys)
+
+
+def targets_of(t):
+    return [name.split(".")[1] for name, in t.here("SELECT target FROM sys.source_tables WHERE source = '@' ORDER BY 1")]
+
+
+def other_tables(t):
+    begin(t, "; ".join(f"CREATE TABLE {name} (id int PRIMARY KEY); INSERT INTO {name} VALUES (1)" for name in "abc"),
+          "EXCEPT ('@.c')")
+    t.here("ALTER SOURCE @ ADD TABLE '@.c', DROP TABLE '@.b'")
+    assert columns_of(t, "c") == ["id"] and t.own("EXCEPT ('@.b')") in t.source("statement")[0]
+    becomes(lambda: targets_of(t), ["a", "c"], "the tables")
+    t.there("INSERT INTO @.b VALUES (2); ALTER TABLE @.c ADD v int; INSERT INTO @.c VALUES (2, 2)")
+    agrees(t, "c")
+    assert t.here("SELECT id FROM @_b") == [[1]] and table_of(t, "a", "copies") == [1]
+    t.is_refused("has rows", "OVERWRITE", statement="ALTER SOURCE @ ADD TABLE '@.b'")
+    t.is_refused("no table left", statement="ALTER SOURCE @ DROP TABLE '@.*'")
+    file = os.path.join(t.postgres.folder, "pipeline.sql")
+    with open(file, "w") as out:
+        out.write(t.own("CREATE SOURCE @ FROM pg('@.a', '@.b') PREFIX @_ OVERWRITE ON REPLACE COPY"))
+    for words in [], ["--dry-run"]:
+        done = t.server.cli("apply", file, *words)
+        assert done.returncode == 0, done.stdout + done.stderr
+    agrees(t, "b")
+    assert targets_of(t) == ["a", "b"]
+
+    t.there("DROP TABLE @.a")
+    table_is(t, "a", "stopped", "has no table")
+    assert verified(t) == ["different", 0, 0, 0, [t.own("stopped @.a")]]
+    t.there("CREATE TABLE @.a (v text, id int PRIMARY KEY); INSERT INTO @.a VALUES ('new', 5)")
+    agrees(t, "a", "id, v")
+    t.there("DROP TABLE @.a")
+    t.here("DROP TABLE @_a")
+    becomes(lambda: targets_of(t), ["b"], "the tables")
+    assert verified(t) == EQUAL and t.source("warning") == [None]
+
+
+def next_source(t):
+    begin(t, "CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY); INSERT INTO a VALUES (1)")
+    t.here("ALTER TABLE @_b SET FOLLOW MIGRATIONS OFF")
+    t.here("DROP SOURCE @")
+    t.there("ALTER TABLE @.a ADD v int DEFAULT 1; ALTER TABLE @.b ADD v int")
+    t.here("CREATE SOURCE @ FROM pg('@.*') PREFIX @_ OVERWRITE")
+    agrees(t, "a")
+    t.is_in("running")
+    assert columns_of(t, "b") == ["id"] and [table_of(t, name, "follows_migrations") for name in "ab"] == [[True], [False]]
+    t.here("ALTER TABLE @_b SET FOLLOW MIGRATIONS ON")
+    t.there("ALTER TABLE @.b ADD w int")
+    becomes(lambda: columns_of(t, "b"), ["id", "w"], "the new column")
+
+
+def column_list(t):
+    if int(t.there("SHOW server_version_num")[0]) < 150000:
+        return
+    t.there("CREATE SCHEMA @; CREATE TABLE @.a (id int PRIMARY KEY, email text, city text, zip text);"
+            "INSERT INTO @.a VALUES (1, 'secret', 'Bern', '3000'); CREATE PUBLICATION @_keyless FOR TABLE @.a (city)")
+    t.is_refused("column list", "lacks id", statement="CREATE SOURCE @ FROM pg('@.a') PUBLICATION '@_keyless'")
+    t.there("DROP PUBLICATION @_keyless; CREATE PUBLICATION @ FOR TABLE @.a (id, city)")
+    t.here("CREATE SOURCE @ FROM pg('@.*') PUBLICATION '@' PREFIX @_")
+    t.is_in("running")
+    t.there("UPDATE @.a SET city = 'Basel'; INSERT INTO @.a VALUES (2, 'secret', 'Chur', '7000')")
+    agrees(t, "a", "id, city")
+    assert columns_of(t, "a") == ["id", "city"] and verified(t) == EQUAL
+    t.there("ALTER PUBLICATION @ SET TABLE @.a (id, zip)")
+    agrees(t, "a", "id, zip")
+    assert columns_of(t, "a") == ["id", "zip"]
+
+
+def values_and_advice(t):
+    warnings = begin(t, "CREATE TYPE mood AS ENUM ('ok'); CREATE TABLE a (code char(4) PRIMARY KEY, name char(20), m mood);"
+                        "INSERT INTO a VALUES ('en', 'English'); CREATE TABLE pairs (x int NOT NULL, y int NOT NULL);"
+                        "CREATE UNIQUE INDEX \"Both\" ON pairs (x, y)")
+    assert "as plain text here: m" in warnings and 'REPLICA IDENTITY USING INDEX "Both"' in warnings, warnings
+    t.there("INSERT INTO @.a VALUES ('de', ' German'), ('x', ''); DELETE FROM @.a WHERE code = 'x'")
+    becomes(lambda: t.here("SELECT code, name FROM @_a ORDER BY 1"), [["de", " German"], ["en", "English"]], "the rows")
+    assert verified(t) == EQUAL
+
+
+def keys_of_events(t):
+    t.there("CREATE TABLE @ (id int, mail text, v int, PRIMARY KEY (id, mail)); INSERT INTO @ VALUES (1, 'a', 0)")
+    t.here("CREATE STREAM @ (op TEXT, id INTEGER FROM KEY '$.id') PARTITIONS 1 MASK ('$.after.mail' AS HASH, "
+           "'$.before.mail' AS HASH)")
+    t.here("CREATE MATERIALIZED VIEW @_n AS SELECT id, count(*) AS n FROM @ GROUP BY id")
+    t.begin()
+    t.there("UPDATE @ SET v = 1; DELETE FROM @; TRUNCATE @")
+    becomes(lambda: t.here("SELECT op, id FROM @ ORDER BY _offset"), [["r", 1], ["u", 1], ["d", 1], ["t", None]], "events")
+    (key, mail), = t.here("SELECT DISTINCT _key, (SELECT _value ->> '$.after.mail' FROM @ WHERE op = 'r') FROM @ WHERE id = 1")
+    assert json.loads(key) == {"id": 1, "mail": mail} and mail != "a"
+    assert t.here("SELECT n FROM @_n WHERE id = 1") == [[3]]
+
+
+def first_sources_at_once(t):
+    """The slot waits for the open transaction, and the source says so."""
+    t.there("CREATE SCHEMA @; CREATE TABLE @.a (id int PRIMARY KEY); CREATE TABLE @.b (id int PRIMARY KEY)")
+    with open_transaction(t, "INSERT INTO @.a VALUES (1)"), concurrent.futures.ThreadPoolExecutor(2) as pool:
+        list(pool.map(lambda name: t.here(f"CREATE SOURCE @_{name} FROM pg('@.{name}') PREFIX @_"), "ab"))
+        becomes(lambda: t.here("SELECT count(*) > 0 FROM sys.sources WHERE name LIKE '@%' AND warning LIKE '%waits until%'"),
+                [[1]], "the reason")
+    agrees(t, "a")
+    assert t.here("SELECT count(DISTINCT slot) FROM sys.sources WHERE name LIKE '@%'") == [[1]]
+    assert t.there("SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'weir_@%'") == ["1"]
+
+
+def test_mirror_migrations_change_the_tables_of_a_source():
+    side_by_side(other_tables, next_source, column_list, values_and_advice, keys_of_events, alone=[first_sources_at_once])
+
+
+def test_mirror_migrations_from_a_generator_survive_kills():
+    """SEED and MIGRATIONS choose others."""
+    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        def restart():
+            server.kill()
+            server.start()
+        chance = random.Random(int(os.environ.get("SEED", 1)))
+        application = Application(postgres, server.sql, chance)
+        application.open()
+        for _ in range(int(os.environ.get("MIGRATIONS", 12))):
+            application.migrate(chance.choice([restart, application.wait_until_seen, lambda: None]))
+            application.check()
+        restart()
+        application.check()
 
 
 def test_mirror_migrations_match_columns_by_name_after_a_dump_and_restore():

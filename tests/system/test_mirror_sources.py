@@ -154,11 +154,11 @@ def columns_follow(t):
     migrate("ALTER TABLE a DROP x", False, "id", "y", "n", "z")
     migrate("ALTER TABLE a ADD x int DEFAULT 5", True, "id", "y", "n", "z", "x")
     migrate("UPDATE a SET z = 'old'; ALTER TABLE a DROP z, ADD z text", True, "id", "y", "n", "x", "z")
-    migrate("ALTER TABLE a ALTER n TYPE numeric(9, 2) USING n / 4.0", True, "id", "y", "x", "z", "n")
+    migrate("ALTER TABLE a ALTER n TYPE numeric(9, 2) USING n / 4.0", True, "id", "y", "n", "x", "z")
     t.pause()
     t.there("SET search_path = @; UPDATE a SET y = 'later'; ALTER TABLE a DROP x; ALTER TABLE a RENAME y TO w")
     t.here("RESUME SOURCE @")
-    migrate("UPDATE a SET z = 'last'", None, "id", "w", "z", "n")
+    migrate("UPDATE a SET z = 'last'", None, "id", "w", "n", "z")
     assert verified(t) == ["equal", 0, 0, 0, []] and table_of(t, "a", "warning") == [None]
 
 
@@ -180,6 +180,7 @@ def migrated_at_once(t):
 
 def columns_stay(t):
     t.here("CREATE TABLE @_a (id INTEGER PRIMARY KEY, old TEXT, gone TEXT, n INTEGER)")
+    t.here("CREATE TABLE @_b (id INTEGER PRIMARY KEY, other INTEGER)")
     begin(t, "CREATE TABLE a (id int PRIMARY KEY, old text, gone text, n int); INSERT INTO a VALUES (1, 'o', 'g', 1);"
              "CREATE TABLE b (id int PRIMARY KEY, other int NOT NULL)")
     t.there("SET search_path = @; ALTER TABLE a RENAME old TO new; ALTER TABLE a DROP gone, ADD more int;"

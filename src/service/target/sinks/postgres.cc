@@ -456,7 +456,7 @@ class PostgresTarget final : public Target {
     Status widen(const Field& field, const Column& column) {
         if (!is_own_)
             return unusable(
-                concat("was not created by this sink, and its column ", field.name, " may not hold the new type"));
+                concat("was not created by this sink, and its column ", field.name, " may not hold a new or wider type"));
         const char* const is_bigint =
             "SELECT 1 FROM pg_attribute WHERE attrelid = to_regclass($1) AND '\"' || replace(attname, '\"', '\"\"') || "
             "'\"' = $2 "
