@@ -45,8 +45,10 @@ class Application:
             self.sql(f"CREATE SINK {name}_out FROM {name} INTO pg('app_out.{name}')")
 
     def close(self):
-        for statement in *(f"DROP SINK {name}_out" for name in SINKS), "DROP SOURCE app", "DROP TABLE app_ledger CASCADE":
-            self.sql(statement)
+        for name in SINKS:
+            self.sql(f"DROP SINK {name}_out")
+        self.sql("DROP SOURCE app")
+        self.sql("DROP TABLE app_ledger CASCADE")
         self.there("DROP SCHEMA app, app_out CASCADE")
 
     def add(self):
@@ -94,8 +96,9 @@ class Application:
 
     def replace_table(self):
         return ["CREATE TABLE app_out.staging AS TABLE ledger; UPDATE app_out.staging SET amount = amount + 1; "
-                "DROP TABLE ledger", "ALTER TABLE app_out.staging RENAME TO ledger; ALTER TABLE app_out.ledger SET SCHEMA "
-                "app; ALTER TABLE ledger ADD CONSTRAINT k PRIMARY KEY (id)"]
+                "DROP TABLE ledger",
+                "ALTER TABLE app_out.staging RENAME TO ledger; ALTER TABLE app_out.ledger SET SCHEMA app; "
+                "ALTER TABLE ledger ADD CONSTRAINT k PRIMARY KEY (id)"]
 
     def write(self):
         number = next(self.numbers)
@@ -141,7 +144,8 @@ class Application:
                 rows, got = plain(self.postgres.table(query)), plain(self.sql(f"SELECT {read} FROM {name}"))
                 assert got == rows, f"{name} is running with {got}, not {rows}"
                 if name in SINKS:
-                    becomes(lambda: plain(self.postgres.table(f"SELECT {read} FROM app_out.{name}")), rows, name + "_out")
+                    written = f"SELECT {read} FROM app_out.{name}"
+                    becomes(lambda: plain(self.postgres.table(written)), rows, f"the sink of {name}")
             assert len(self.sql("DESCRIBE app_ledger")) == 4 + len(self.others), self.sql("DESCRIBE app_ledger")
         except AssertionError as error:
             sinks = self.sql("SELECT name, state, error, warning FROM sys.sinks WHERE name LIKE 'app%'")

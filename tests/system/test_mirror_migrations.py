@@ -119,10 +119,11 @@ def new_types(t):
     for table in "a", "all":
         add_sink(t, table)
         sink_has(t, table, "SELECT id, total FROM {} ORDER BY id")
-    for kind, value, total, top in [("numeric(10, 2)", "total + 0.25", 10.5, 6.25), ("numeric(10, 4)", "total", 10.5, 6.25),
-                                    ("int", "total * 4", 42, 25)]:
+    for kind, value, total, top in [("numeric(10, 2)", "total + 0.25", 10.5, 6.25),
+                                    ("numeric(10, 4)", "total", 10.5, 6.25), ("int", "total * 4", 42, 25)]:
         t.there(f"ALTER TABLE @.a ALTER total TYPE {kind} USING {value}")
-        becomes(lambda: t.here("DESCRIBE @_a")[1][1].replace("DECIMAL", "numeric").replace("INTEGER", "int"), kind, kind)
+        own_kind = kind.replace("numeric", "DECIMAL").replace("int", "INTEGER")
+        becomes(lambda: t.here("DESCRIBE @_a")[1][1], own_kind, "the type")
         has_sum(t, "sum", total)
         has_sum(t, "top", top)
         for table in "a", "all":
@@ -143,7 +144,8 @@ def no_null(t):
         t.here("RESUME SOURCE @")
         t.there("INSERT INTO @.a VALUES (3, 3)")
         becomes(lambda: "waits until these transactions" in table_of(t, "a", "warning")[0], True, "the reason")
-        assert t.here("SELECT id, size FROM @_a ORDER BY id") == [[1, "S"], [2, "XL"]] and "tier" not in columns_of(t, "a")
+        assert t.here("SELECT id, size FROM @_a ORDER BY id") == [[1, "S"], [2, "XL"]]
+        assert "tier" not in columns_of(t, "a")
     agrees(t, "a")
     sink_has(t, "a", "SELECT id, size, tier FROM {} ORDER BY id")
     assert columns_of(t, "a") == ["id", "size", "tier"]
@@ -175,7 +177,8 @@ def test_mirror_migrations_change_types_and_keys_under_views_and_sinks():
 
 
 def targets_of(t):
-    return [name.split(".")[1] for name, in t.here("SELECT target FROM sys.source_tables WHERE source = '@' ORDER BY 1")]
+    targets = t.here("SELECT target FROM sys.source_tables WHERE source = '@' ORDER BY 1")
+    return [name.split(".")[1] for name, in targets]
 
 
 def other_tables(t):
@@ -217,7 +220,8 @@ def next_source(t):
     t.here("CREATE SOURCE @ FROM pg('@.*') PREFIX @_ OVERWRITE")
     agrees(t, "a")
     t.is_in("running")
-    assert columns_of(t, "b") == ["id"] and [table_of(t, name, "follows_migrations") for name in "ab"] == [[True], [False]]
+    assert columns_of(t, "b") == ["id"]
+    assert [table_of(t, name, "follows_migrations") for name in "ab"] == [[True], [False]]
     t.here("ALTER TABLE @_b SET FOLLOW MIGRATIONS ON")
     t.there("ALTER TABLE @.b ADD w int")
     becomes(lambda: columns_of(t, "b"), ["id", "w"], "the new column")
@@ -241,7 +245,8 @@ def column_list(t):
 
 
 def values_and_advice(t):
-    warnings = begin(t, "CREATE TYPE mood AS ENUM ('ok'); CREATE TABLE a (code char(4) PRIMARY KEY, name char(20), m mood);"
+    warnings = begin(t, "CREATE TYPE mood AS ENUM ('ok');"
+                        "CREATE TABLE a (code char(4) PRIMARY KEY, name char(20), m mood);"
                         "INSERT INTO a VALUES ('en', 'English'); CREATE TABLE pairs (x int NOT NULL, y int NOT NULL);"
                         "CREATE UNIQUE INDEX \"Both\" ON pairs (x, y)")
     assert "as plain text here: m" in warnings and 'REPLICA IDENTITY USING INDEX "Both"' in warnings, warnings
@@ -257,8 +262,10 @@ def keys_of_events(t):
     t.here("CREATE MATERIALIZED VIEW @_n AS SELECT id, count(*) AS n FROM @ GROUP BY id")
     t.begin()
     t.there("UPDATE @ SET v = 1; DELETE FROM @; TRUNCATE @")
-    becomes(lambda: t.here("SELECT op, id FROM @ ORDER BY _offset"), [["r", 1], ["u", 1], ["d", 1], ["t", None]], "events")
-    (key, mail), = t.here("SELECT DISTINCT _key, (SELECT _value ->> '$.after.mail' FROM @ WHERE op = 'r') FROM @ WHERE id = 1")
+    becomes(lambda: t.here("SELECT op, id FROM @ ORDER BY _offset"), [["r", 1], ["u", 1], ["d", 1], ["t", None]],
+            "the events")
+    (key, mail), = t.here("SELECT DISTINCT _key, (SELECT _value ->> '$.after.mail' FROM @ WHERE op = 'r') "
+                          "FROM @ WHERE id = 1")
     assert json.loads(key) == {"id": 1, "mail": mail} and mail != "a"
     assert t.here("SELECT n FROM @_n WHERE id = 1") == [[3]]
 
@@ -268,15 +275,16 @@ def first_sources_at_once(t):
     t.there("CREATE SCHEMA @; CREATE TABLE @.a (id int PRIMARY KEY); CREATE TABLE @.b (id int PRIMARY KEY)")
     with open_transaction(t, "INSERT INTO @.a VALUES (1)"), concurrent.futures.ThreadPoolExecutor(2) as pool:
         list(pool.map(lambda name: t.here(f"CREATE SOURCE @_{name} FROM pg('@.{name}') PREFIX @_"), "ab"))
-        becomes(lambda: t.here("SELECT count(*) > 0 FROM sys.sources WHERE name LIKE '@%' AND warning LIKE '%waits until%'"),
-                [[1]], "the reason")
+        waiting = "SELECT count(*) > 0 FROM sys.sources WHERE name LIKE '@%' AND warning LIKE '%waits until%'"
+        becomes(lambda: t.here(waiting), [[1]], "the reason")
     agrees(t, "a")
     assert t.here("SELECT count(DISTINCT slot) FROM sys.sources WHERE name LIKE '@%'") == [[1]]
     assert t.there("SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'weir_@%'") == ["1"]
 
 
 def test_mirror_migrations_change_the_tables_of_a_source():
-    side_by_side(other_tables, next_source, column_list, values_and_advice, keys_of_events, alone=[first_sources_at_once])
+    side_by_side(other_tables, next_source, column_list, values_and_advice, keys_of_events,
+                 alone=[first_sources_at_once])
 
 
 def test_mirror_migrations_from_a_generator_survive_kills():

@@ -102,18 +102,24 @@ class MigrationPlanner {
         return sql::definition(std::move(next));
     }
 
+    Result<sql::CreateStream> bound_anew(const sql::CreateStream& flow, const sql::FindStream& find) const {
+        const sql::Statement written = TRY(sql::parse(sql::written_text(flow, false)));
+        return settle_flow(std::get<sql::CreateStream>(written), nullptr, find, present_.format);
+    }
+
     Result<std::string> stream_text(const ViewDefinition& flow) const {
         const sql::CreateStream old = TRY(stored_stream(flow.name, flow.statement));
         sql::CreateStream next = old;
         if (!old.query || old.query->is_from_topic) return keeps_events();
         next.query = TRY(sql::renamed_in_flow(*old.query, before_, renaming_));
-        const sql::Statement written = TRY(sql::parse(sql::written_text(next, false)));
-        sql::CreateStream bound = TRY(settle_flow(std::get<sql::CreateStream>(written), &old, after_, present_.format));
-        if (!std::ranges::equal(old.schema.columns, bound.schema.columns, {}, &record::Column::stored_type,
+        // Without the stored definition, each column gets the type of its expression.
+        const sql::CreateStream was = TRY(bound_anew(old, before_)), bound = TRY(bound_anew(next, after_));
+        if (!std::ranges::equal(was.schema.columns, bound.schema.columns, {}, &record::Column::stored_type,
                                 &record::Column::stored_type))
             return Error{Errc::conflict, "its own columns would need other types"};
-        next.query->printed = std::move(bound.query->printed);
-        next.query->semantics = bound.query->semantics;
+        next.query->printed.clear();
+        if (next.query->semantics < 4) return Error{Errc::conflict, "it keeps the rules of an earlier version"};
+        next.query->printed = TRY(plan_flow(next, after_)).printed;
         return sql::definition(std::move(next));
     }
 

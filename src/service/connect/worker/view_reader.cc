@@ -297,7 +297,12 @@ class ShardViewReader final : public ViewReader {
         keys_.clear();
     }
 
-    Status end_rows(LogIndex index, Rows& out) const {
+    Status end_rows(LogIndex index, Rows& out) {
+        // A migration can change the key and keep the columns.
+        bool is_altered = false;
+        TRY(select("SELECT version FROM main._objects WHERE id = ?1",
+                   [&](const Values& row) { is_altered = row[0].integer != shape_.version; }));
+        if (is_altered) return Error{Errc::recovering, "the view or table was altered"};
         out.point_rows_at_cells();
         out.index = query::Cursor{shape_.id.shard, index, 0, job_.definition.log}.index_text();
         return has_bad_key_ ? Error{Errc::corrupt, "a key of the view cannot be read"} : Status();
