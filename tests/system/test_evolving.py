@@ -405,7 +405,7 @@ def test_evolving_a_tables_sink_and_a_mirror_follow_alter_table():
         becomes(lambda: t.here("SELECT * FROM @"), [[1, 7, "new"]], "the mirror")
         becomes(lambda: t.there("SELECT part, pieces, note FROM out"), ["1|7|new"], "the sink")
         t.here("ALTER TABLE @ ALTER pieces TYPE TEXT")
-        assert "from INTEGER to TEXT" in stops(server, "out")
+        becomes(lambda: t.there("SELECT pieces, pg_typeof(pieces) FROM out"), ["7|text"], "the new type")
 
 
 def test_evolving_stays_within_a_keys_scope_and_works_on_the_postgres_port():

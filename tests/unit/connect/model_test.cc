@@ -38,7 +38,8 @@ TEST_CASE("a definition is read back, and shown as a statement that says the sam
           "CREATE SINK a FROM orders INTO hook FROM NOW", "CREATE SOURCE a FROM lake('*.csv') INTO orders",
           "CREATE SOURCE a FROM db('public.*', 'b.t') EXCEPT ('public.s') PREFIX db_ OVERWRITE",
           "CREATE SOURCE a FROM db('public.*') PUBLICATION 'p' ON ERROR STOP",
-          "CREATE SOURCE a FROM db('t') INTO t PUBLICATION 'p' ON ERROR CONTINUE"}) {
+          "CREATE SOURCE a FROM db('t') INTO t PUBLICATION 'p' ON ERROR CONTINUE",
+          "CREATE SOURCE a FROM db('public.*') ON ERROR STOP ON REPLACE COPY"}) {
         Definition definition;
         definition.said = std::get<sql::ChangeConnector>(test::ok(sql::parse(text)));
         CHECK(decode_definition(encode_definition(definition)).statement() == text);

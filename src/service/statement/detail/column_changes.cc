@@ -156,6 +156,12 @@ class ColumnChangeCheck {
             const char* const stopping = stream_.is_table() ? " AND statement NOT LIKE '%'') FORMAT iceberg%'" : "";
             const std::string sinks = names_of(ask_for_warning(sinks_of(stream_.name) + stopping));
             if (sinks.empty()) return;
+            if (stream_.is_table() && present_.format >= Format::v6) {
+                warnings_.push_back(concat("a PostgreSQL sink that has not created its table stops at the new type of ",
+                                           column.name, ": change that table, then use RESUME SINK. The sinks of ",
+                                           stream_.name, " are ", sinks));
+                continue;
+            }
             if (sql::is_wider(stream_.schema.columns[static_cast<std::size_t>(old)], column)) {
                 warn_of_wider_sinks(stream_.name, sinks);
                 continue;

@@ -455,8 +455,8 @@ class PostgresTarget final : public Target {
     // The sink's own numeric columns have no limit, so only a bigint must change.
     Status widen(const Field& field, const Column& column) {
         if (!is_own_)
-            return unusable(
-                concat("was not created by this sink, and its column ", field.name, " may not hold a new or wider type"));
+            return unusable(concat("was not created by this sink, and its column ", field.name,
+                                   " may not hold a new or wider type"));
         const char* const is_bigint =
             "SELECT 1 FROM pg_attribute WHERE attrelid = to_regclass($1) AND '\"' || replace(attname, '\"', '\"\"') || "
             "'\"' = $2 "
