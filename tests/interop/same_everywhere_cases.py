@@ -110,7 +110,7 @@ ROLES = {
     "plain": Role(),
     "computed": Role("a.id, coalesce(a.{v}, a.{v}) AS v"),
     "moved": Role("a.id, a.{v} + INTERVAL '16 hours' AS v"),
-    "hour": Role("a.id, a.{v} AS v, CAST(extract(hour FROM DATE '2026-03-05' + a.{v}) AS INTEGER) AS n"),
+    "hour": Role("a.id, a.{v} AS v, extract(hour FROM DATE '2026-03-05' + a.{v})::int AS n"),
     "dedup-key": Role(key="dedup"),
     "primary-key": Role(key="primary"),
     "group-key": Role("min(a.id) AS id, a.{v} AS v, count(*) AS n", group="a.{v}"),

@@ -408,7 +408,11 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
     } else if (is_json(type)) {
         sql = "json(" + syntax::quote_string(text) + ")";
     } else if (type == Type::time) {
-        if (const auto ms = record::parse_time_literal("1970-01-01 " + word.substr(0, word.find_first_of("+-")))) {
+        constexpr std::size_t microsecond_chars = 15;  // further digits are cut below
+        if (const auto held = record::time_of_day_of_literal(word); held && held->size() <= microsecond_chars) {
+            sql = syntax::quote_string(*held);
+        } else if (const auto ms =
+                       record::parse_time_literal("1970-01-01 " + word.substr(0, word.find_first_of("+-")))) {
             const std::int64_t us = record::microseconds_of(word, *ms);
             const std::string time = record::format_microseconds(us);
             const std::string clock = time.substr(11, us % 1'000'000 == 0 ? 8 : time.size() - 12);
