@@ -6,7 +6,6 @@ import datetime
 import json
 
 import generated_joins
-import generated_steps
 import test_row_joins
 import test_row_steps
 from harness import Server
@@ -82,7 +81,7 @@ def test_row_ranges_invoices_meet_only_the_rate_of_their_day():
 def test_row_ranges_follow_renamed_and_wider_columns_and_deletions():
     views = {"ranged": "SELECT i.id, r.rate FROM invoices i JOIN rates r ON i.amount BETWEEN r.rate AND r.rate + 1",
              "latest": "SELECT i.id, r.rate FROM invoices i ASOF LEFT JOIN rates r ON r.valid_from < i.at",
-             "weeks": "SELECT window_start, count(*) AS n FROM HOP(invoices, at, 1d, 2d) GROUP BY window_start"}
+             "weeks": "SELECT window_start, count(*) AS n FROM HOP(invoices, invoices.at, 1d, 2d) GROUP BY window_start"}
     with Server() as server:
         define(server)
         send(server, "rates", [{"currency": "EUR", "valid_from": day(d), "rate": d} for d in (1, 3)])
@@ -115,7 +114,7 @@ def test_row_ranges_a_window_over_a_view_replaces_its_bounds():
 
 def test_row_ranges_refusals_say_where_why_and_what_works():
     with Server() as server:
-        server.sql(generated_steps.SOURCES[0])
+        test_row_steps.define(server, {})
         count = "SELECT window_start, count(*) AS n FROM {} GROUP BY window_start"
         over = "SELECT id, {} OVER (ORDER BY {} RANGE {} PRECEDING) AS r FROM a"
         for select, where, words in [
@@ -123,6 +122,9 @@ def test_row_ranges_refusals_say_where_why_and_what_works():
                 ("SELECT x.id FROM a x ASOF FULL JOIN a y ON x.at < y.at", "ASOF", "LEFT JOIN"),
                 ("SELECT x.id FROM a x ASOF JOIN a y ON x.j ->> 'a' < y.j ->> 'a'", "ASOF", "CAST both"),
                 ("SELECT x.id FROM a x ASOF JOIN a y ON x.at < y.at SEMANTICS 6", "ASOF", "SEMANTICS 7"),
+                ("SELECT count(*) AS n FROM a ASOF JOIN s ON s.at < a.at", "s ON", "CREATE TABLE"),
+                (count.format("TUMBLE(a, at, 1mo)"), "TUMBLE", "date_trunc"),
+                (count.format("TUMBLE(a, at, 1h)") + " KEEP 1d", "a, at", "KEEP"),
                 (count.format("TUMBLE(a, 1h)"), "TUMBLE", "TUMBLE(a, ts, 1h)"),
                 (count.format("TUMBLE(a, nope, 1h)"), "TUMBLE", "no such column: nope"),
                 (count.format("TUMBLE(a, n, 1h)"), "TUMBLE", "needs a time"),

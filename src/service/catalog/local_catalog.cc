@@ -142,11 +142,11 @@ Result<sql::CreateView> as_row_view(sql::CreateView view) {
                             "SEMANTICS: leave that out"),
                      0, view.stream_position};
     }
-    if (view.lateness_ms || view.emit != sql::EmitMode::changes || view.window.offset_ms || !view.window.zone.empty())
+    if (view.lateness_ms || view.keep_ms >= 0 || view.emit != sql::EmitMode::changes || view.window.offset_ms || !view.window.zone.empty())
         return Error{
             Errc::unsupported,
             concat("the rows of ", view.stream,
-                   " can change, so their windows cannot have LATENESS, EMIT FINAL, ZONE or OFFSET: leave that "
+                   " can change, so their windows cannot have LATENESS, KEEP, EMIT FINAL, ZONE or OFFSET: leave that "
                    "out, or GROUP BY bucket(its time, '1d', 'Europe/Berlin')"),
             0, view.stream_position};
     view.window.kind = sql::WindowKind::none;  // the query has it

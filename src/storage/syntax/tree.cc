@@ -121,7 +121,7 @@ const Expr* window_time_column(const Table& table) {
     if (table.args.size() < 3 || (!same_word(table.name, "tumble") && !same_word(table.name, "hop"))) return nullptr;
     const Expr* const time = table.args[1];
     const Expr* const name = time->is_call("descriptor") && time->args.size() == 1 ? time->args[0] : time;
-    return name->path.size() == 1 ? name : nullptr;
+    return name->path.empty() ? nullptr : name;
 }
 
 std::vector<SelectedName> names_selected_as_values(const Tree& tree) {

@@ -901,8 +901,8 @@ class Binder {
     Source window_source(const Table& table, Node& owner) {
         Source found = named_source({.span = table.args[0]->span, .name = dotted_name(table.args[0]->path)}, owner);
         if (const Expr* time = found.is_stream ? nullptr : syntax::window_time_column(table)) {
-            if (const Column* column = found.find(time->path[0].text))
-                note_read(found, *column, ColumnRead::By::name, time->span);
+            if (const Column* column = found.find(time->path.back().text))
+                note_read(found, *column, ColumnRead::By::name, {time->span.last - 1, time->span.last});
             std::erase_if(found.columns, [](const Column& own) {
                 return same_word(own.name, "window_start") || same_word(own.name, "window_end");
             });
