@@ -142,7 +142,8 @@ Result<sql::CreateView> as_row_view(sql::CreateView view) {
                             "SEMANTICS: leave that out"),
                      0, view.stream_position};
     }
-    if (view.lateness_ms || view.keep_ms >= 0 || view.emit != sql::EmitMode::changes || view.window.offset_ms || !view.window.zone.empty())
+    if (view.lateness_ms || view.keep_ms >= 0 || view.emit != sql::EmitMode::changes || view.window.offset_ms ||
+        !view.window.zone.empty())
         return Error{
             Errc::unsupported,
             concat("the rows of ", view.stream,

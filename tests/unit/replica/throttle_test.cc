@@ -97,9 +97,9 @@ TEST_CASE("throttle: a delayed request gets its entry's outcome, also when the l
         REQUIRE(b.proposals.size() == 2);
         if (commits_first) b.commit(1);
         CHECK(b.outcomes.size() == 1);
-        CHECK(b.admission.counters().delayed == 1);
+        CHECK(b.admission.counters().delayed.load() == 1);
         b.admission.resign();
-        CHECK(b.outcomes.size() == (commits_first ? 2 : 1));
+        CHECK(b.outcomes.size() == (commits_first ? 2u : 1u));
         if (!commits_first) b.commit(1);
         REQUIRE(b.outcomes.size() == 2);
         CHECK(b.outcomes[1].accepted == 1);

@@ -23,7 +23,8 @@ Result<ViewWindow> RowViewPlanner::window_of(const syntax::Table& table, std::st
     if (!same_word(name, "tumble") && !same_word(name, "hop")) {
         return refuse(table.span.first,
                       concat(name, "() cannot stand in such a view: use it in a ",
-                             same_word(name, "session") ? "view of its own over a stream" : "derived stream of its own", ", and read that"));
+                             same_word(name, "session") ? "view of its own over a stream" : "derived stream of its own",
+                             ", and read that"));
     }
     Cursor cursor(cursor_.tokens_before(table.span.last));
     cursor.back_to(table.span.first);
