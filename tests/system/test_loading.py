@@ -140,7 +140,7 @@ def test_loading_proposes_a_type_for_each_kind_of_values():
             "2024",
             "2025",
         ]
-        assert "are not stored: 2, 3." in proposal(server, "a,a,,\n1,2,3,\n")["notes"][0]
+        assert "are not stored: 3." in proposal(server, "a,a,,\n1,2,3,\n")["notes"][0]
         for text, query, want in [
             ("x7\nb,x8", "", "order_id"),
             ("x7\nb,x7", "", None),

@@ -16,6 +16,12 @@ LAYOUTS = {
     "nginx": ("2026/03/05 08:15:00 [error] 71#71: *1 open() failed", "08:15:00.000", "error"),
     "apache": ("[Thu Mar 05 08:15:00.123000 2026] [core:notice] [pid 71] AH00094", "08:15:00.123", "notice"),
     "tomcat": ("05-Mar-2026 08:15:00.123 SEVERE [main] org.apache.Startup failed", "08:15:00.123", "SEVERE"),
+    "mysql": ("2026-03-05T08:15:00.123000Z 0 [Warning] [MY-010068] [Server] slow", "08:15:00.123", "Warning"),
+    "laravel": ("[2026-03-05 08:15:00] shop.EMERGENCY: no disk", "08:15:00.000", "EMERGENCY"),
+    "gin": ('[GIN] 2026/03/05 - 08:15:00 | 200 | 1.2ms | ::1 | GET "/cart"', "08:15:00.000", None),
+    "compose": ("shop-payments-worker-europe-west-1  | 2026-03-05 08:15:00 INFO paid", "08:15:00.000", "INFO"),
+    "evening": ("2026-03-05 08:15:00 PM INFO closed", "20:15:00.000", "INFO"),
+    "request": ('Started GET "/cart" for 192.0.2.7 at 2026-03-05 09:15:00 +0100', "08:15:00.000", None),
 }
 
 
@@ -59,6 +65,12 @@ def test_text_logs_say_when_their_times_are_not_used():
         said = declare(server, "clock", "08:15:00.123 [main] INFO  shop.Cart - a\n", "--multiline")
         assert "lack the day or the year" in said and "EVENT TIME" not in said, said
         assert server.sql("SELECT level FROM clock") == [["INFO"]]
+        for name, line in [("short_year", "26/03/05 08:15:00 INFO Executor: a"), ("late", "INFO a, at 1772698500")]:
+            said = declare(server, name, line + "\n", "--multiline")
+            assert "no time in a known layout" in said and "lack the day" not in said, said
+        request = LAYOUTS["request"][0] + "\nProcessing by CartController#show\nRedirected\nCompleted 302 Found\n"
+        assert "only the Started line" in declare(server, "rails", request, "--multiline")
+        assert server.sql("SELECT count(*) FROM rails WHERE time = _append_time") == [[3]]
 
 
 def test_text_logs_match_works_with_alter_delete_and_derived_streams():
@@ -103,6 +115,26 @@ def test_declare_reads_exports_without_misreading_them():
         assert "looks like a time" in load("odd", "n,due\n5,5 janv 2026 10:30\n")[0]
         assert "If it holds units" in load("units", "speed,load\nm/s,kg\n1.5,2\n2.5,3\n")[0]
         assert "FORMAT 'excel'" in load("serials", "order date,n\n46086,1\n46087,2\n")[0]
+
+
+def test_declare_tells_ids_from_times_and_says_why_days_stay_text():
+    with Server() as server:
+        def load(name, text):
+            return declare(server, name, text, "--format", "csv"), server.sql(f"SELECT * FROM {name} ORDER BY _offset")
+
+        assert load("ids", "ref,mobile,Created by\n2394000000000000001,0171234567,1583396100\n"
+                           "0574000000000000002,0179876543,1583396101\n")[1] == [
+            ["2394000000000000001", "0171234567", 1583396100], ["0574000000000000002", "0179876543", 1583396101]]
+        said, rows = load("bank", "Buchungstag;Valutadatum;due;order\n22.02.18;23.02.18;24.02.18;112-1635210-7125801\n")
+        assert rows == [["2018-02-22T00:00:00.000Z", "2018-02-23T00:00:00.000Z", "24.02.18", "112-1635210-7125801"]]
+        assert said.count("looks like a time") == 1 and '"24.02.18" looks like a time' in said, said
+        said = load("card", "booked,sent,n\nPending,2026-03-05,1\n12-Dec-2025,open,2\n13-Dec-2025,2026-03-06,3\n")[0]
+        for word in "Pending", "open":
+            assert f'TIMESTAMP would reject 1 of its 3 values, such as "{word}"' in said, said
+        assert load("padded", "who,amount\nAnn,0171234567.50\n")[1] == [["Ann", "0171234567.50"]]
+        statement = b"Account:,Main\n\nday,text,out,in\n" + b"2026-03-05,fee,,1\n,,more,\n,,more,\n"
+        told = server.cli("produce", "titled", "--declare", "--format", "csv", input=statement)
+        assert told.returncode == 1 and b"--title-rows" in told.stderr, told.stderr
 
 
 def test_json_inside_a_string_gets_a_warning_with_a_way_to_read_it():

@@ -17,15 +17,21 @@ constexpr auto log_times = std::to_array<std::string_view>({
     R"(\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?)",                         // most loggers
     R"(\d\d?[-/. ](?:\d\d|[A-Z][a-z]{2})[-/. ]\d{4}[ :]\d\d:\d\d:\d\d(?:[.,]\d+)?)",  // Tomcat, Redis and PHP
     R"([A-Z][a-z]{2} [A-Z][a-z]{2} +\d+ \d\d:\d\d:\d\d(?:\.\d+)? \d{4})",             // Apache's error log
+    R"(\d{4}/\d\d/\d\d - \d\d:\d\d:\d\d)",                                            // Gin
 });
-// What stands before the time: nothing, a mark such as "I, [" or "time=", or a level or an address.
-constexpr auto log_time_places = std::to_array<std::string_view>({"^", R"(^.{0,8}?\b)", R"(^.{0,32}?\b)"});
+// What stands before the time: nothing, a mark such as "I, [" or "time=", a level or an address, or the name of a
+// file or a container.
+constexpr auto log_time_places =
+    std::to_array<std::string_view>({"^", R"(^.{0,8}?\b)", R"(^.{0,32}?\b)", R"(^\S+[ |]+)"});
+constexpr std::string_view rails_request_time = R"(\bStarted [A-Z]+ "\S*" for \S+ at (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)";
 
 constexpr auto log_levels = std::to_array<std::string_view>({
     R"(\blevel=(\w+))",                                           // slog and logfmt
     R"([\[:](debug|info|notice|warn|error|crit|alert|emerg)\])",  // nginx and Apache
     R"(\b([A-Z]{3,9}\d?):  )",                                    // PostgreSQL
-    R"(\b(TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|SEVERE|CRITICAL|FATAL)\b)",
+    R"(\b(TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|SEVERE|CRITICAL|FATAL|ALERT|EMERGENCY)\b)",
+    R"(\[(System|Note|Warning|ERROR)\])",  // MySQL and MariaDB
+    R"(^([IWEF])\d{4,8} \d\d:)",           // glog and Kubernetes
 });
 
 std::size_t matching_lines(const std::vector<std::string_view>& lines, const std::string& expression) {
@@ -34,15 +40,18 @@ std::size_t matching_lines(const std::vector<std::string_view>& lines, const std
         std::ranges::count_if(lines, [&pattern](std::string_view line) { return pattern.find(line).has_value(); }));
 }
 
-// Adds the zone that follows the time in nearly all of the `count` lines. In fewer, it is a part of their messages.
-void add_log_time(const std::vector<std::string_view>& lines, const std::string& opened, std::size_t count,
+// Adds the AM or PM and the zone that follow the time in nearly all of the `count` lines. In fewer, they are a part of
+// the messages.
+void add_log_time(const std::vector<std::string_view>& lines, std::string opened, std::size_t count,
                   LogLayout& layout) {
+    const auto follows = [&](const std::string& part) {
+        return matching_lines(lines, concat(opened, part, R"()\b)")) * 10 >= count * 9;
+    };
+    if (const std::string half = " ?[AaPp][Mm]"; follows(half)) opened += half;
     std::vector<std::string> zones{R"((?:Z|[+-]\d\d:?\d\d))", R"( [+-]\d\d(?::?\d\d)?)", " (?:UTC|GMT)"};
     for (const detail::ZoneAbbreviations& zone : detail::zone_abbreviations)
         zones.push_back(concat(" (?:", zone.winter, "|", zone.summer, ")"));
-    const auto zone = std::ranges::find_if(zones, [&](const std::string& one) {
-        return matching_lines(lines, concat(opened, one, R"()\b)")) * 10 >= count * 9;
-    });
+    const auto zone = std::ranges::find_if(zones, follows);
     layout.has_zone = zone != zones.end();
     layout.time = concat(opened, layout.has_zone ? *zone : "", ")");
 }
@@ -67,8 +76,14 @@ LogLayout log_layout_of(const std::vector<std::string>& lines) {
             opened = concat(place, "(", time);
         }
     }
-    if (is_usual(most)) add_log_time(heads, opened, most, layout);
-    layout.has_only_clock = layout.time.empty() && is_usual(matching_lines(heads, R"(^.{0,16}?(\d\d:\d\d:\d\d))"));
+    if (is_usual(most)) {
+        add_log_time(heads, opened, most, layout);
+    } else if (const std::size_t requests = matching_lines(heads, concat(rails_request_time, ")")); requests > 0) {
+        add_log_time(heads, std::string(rails_request_time), requests, layout);
+        layout.is_rails = true;
+    }
+    layout.has_only_clock = layout.time.empty() && is_usual(matching_lines(heads, R"(^.{0,16}?(\d\d:\d\d:\d\d))")) &&
+                            !is_usual(matching_lines(heads, R"(^\D{0,8}(\d\d?[-/.]\d\d?[-/.]\d\d+)\D+\d\d?:)"));
     most = 0;
     for (const std::string_view level : log_levels) {
         const std::size_t count = matching_lines(heads, std::string(level));

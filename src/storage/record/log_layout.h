@@ -12,6 +12,7 @@ struct LogLayout {
     std::string time;
     bool has_zone = false;        // of `time`
     bool has_only_clock = false;  // without `time`: the lines begin with a time that has no day, or no year
+    bool is_rails = false;        // only the first line of each request has `time`
     std::string level;
 };
 

@@ -113,8 +113,11 @@ Result<SampledValues> sample_table(const Sample& sample, std::string_view text, 
         if (!again) return read ? again.error() : read.error();
         proposal.notes.emplace_back("the first row looks like data, so the table is read without a header");
     }
+    const bool may_have_titles = events.faults > std::ssize(events.lines) && !sample.table.title_rows;
     if (events.faults > 0)
-        proposal.notes.push_back(concat(people_count_of(events.faults, "malformed row"), "; ", events.first_fault));
+        proposal.notes.push_back(
+            concat(people_count_of(events.faults, "malformed row"), "; ", events.first_fault,
+                   may_have_titles ? ". If the header is further down, skip the rows above it (--title-rows)" : ""));
     SampledValues sampled;
     if (!proposal.layout) return sampled;
     const CsvLayout& layout = *proposal.layout;
@@ -258,6 +261,14 @@ void add_log_fields(const Sample& sample, const MemberValues& message, SampledVa
         proposal.notes.emplace_back(
             "the times of these lines lack the day or the year, so the lines get their time of arrival. To keep their "
             "own, add the whole date to the log's layout");
+    else if (layout.time.empty())
+        proposal.notes.emplace_back(
+            "no time in a known layout begins these lines, so they get their time of arrival. If they have one, "
+            "declare a TIMESTAMP with a FORMAT and a MATCH as the EVENT TIME");
+    if (layout.is_rails)
+        proposal.notes.emplace_back(
+            "only the Started line of each request has a time, so the other lines get their time of arrival. To give "
+            "each line a time, use Logger::Formatter in Rails");
 }
 
 SampledValues sample_json(const Sample& sample, std::string_view text, Proposal& proposal) {

@@ -5,6 +5,7 @@
 #include "base/number_text.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "record/detail/decimal.h"
 #include "record/detail/number_format.h"
 #include "record/detail/zone_abbreviations.h"
 #include "record/exact_number.h"
@@ -58,8 +59,10 @@ bool has_name_word(const std::string& label, std::initializer_list<std::string_v
 }
 
 bool names_time(const std::string& label) {
-    return has_name_word(label,
-                         {"time", "timestamp", "ts", "date", "datetime", "day", "at", "created", "updated", "epoch"});
+    if (has_name_word(label, {"id", "by"})) return false;
+    return has_name_word(label, {"time", "timestamp", "ts", "date", "datetime", "day", "at", "created", "updated",
+                                 "epoch", "fecha", "buchungstag", "wertstellung"}) ||
+           snake_name(label).ends_with("datum");
 }
 
 std::shared_ptr<const TimeRule> rule_of(const std::string& format, const std::string& zone = {}) {
@@ -90,7 +93,7 @@ FormatFit best_format(const std::vector<std::string>& texts, const std::vector<s
     for (const std::string& day : days) {
         for (const char* clock :
              {"", " %H:%M", " %H:%M:%S", " %H:%M:%S.%f", " %I:%M %p", " %I:%M:%S %p", " %I:%M%p", ", %H:%M",
-              ", %H:%M:%S", ", %I:%M %p", ", %I:%M:%S %p", " %H:%M:%S %z", " %H:%M:%S,%f"}) {
+              ", %H:%M:%S", ", %I:%M %p", ", %I:%M:%S %p", " %H:%M:%S %z", " %H:%M:%S,%f", " - %H:%M:%S"}) {
             const std::string format = concat(day, clock, zone.empty() ? "" : " %Z");
             const auto rule = rule_of(format, zone);
             if (!rule || !rule->read(texts[0])) continue;
@@ -107,14 +110,13 @@ struct Shapes {
     bool has_containers = false, has_json_numbers = false, has_fractions = false, has_long_fractions = false;
     bool has_money = false, has_percent = false, has_microseconds = false;
     bool has_codes = false;  // 5E10, +4930123456 and numbers beyond 64 bits, whose spelling may matter
-    bool are_booleans = true, are_numbers = true, are_digits = true;
+    bool are_booleans = true, are_digits = true;
 
     void add(const std::string& value, const std::string& text, bool is_table) {
         const bool is_token = !is_table && value[0] != '"';
         has_containers = has_containers || (is_token && (value[0] == '{' || value[0] == '['));
         has_json_numbers = has_json_numbers || (is_token && (is_digit(value[0]) || value[0] == '-'));
         are_booleans = are_booleans && (is_table || is_token) && boolean_of(text).has_value();
-        are_numbers = are_numbers && is_plain_number(text);
         are_digits = are_digits && is_digits(text);
         if (text.size() > 2 * time_bytes_max || has_containers) return;
         const bool is_marked = !digits_of_formatted(text).empty();
@@ -192,6 +194,7 @@ class Trials {
                 choices[c].rejected += value.rows;
             }
             if (batch.columns[as_time].present[0] == 0) continue;
+            has_written_times = has_written_times || !detail::Decimal::parse(text);
             earliest_ms = std::min(earliest_ms, batch.columns[as_time].number[0]);
             latest_ms = std::max(latest_ms, batch.columns[as_time].number[0]);
         }
@@ -201,6 +204,7 @@ class Trials {
     Shapes shapes;
     std::int64_t rows = 0;
     std::int64_t earliest_ms = INT64_MAX, latest_ms = INT64_MIN;
+    bool has_written_times = false;  // some value is a time other than a bare number
 
   private:
     Column& add(const std::string& type, ColumnType held_as, NumberFormat format = NumberFormat::plain) {
@@ -245,8 +249,8 @@ std::size_t suggested_type(const SampledField& field, const Trials& trials, bool
     if (trials.rows == 0) return as_text;
     if (shapes.has_containers) return as_json;
     if (shapes.are_booleans) return as_boolean;
-    // A number may also be a count or a duration, so its name has to speak of time.
-    const bool is_numeric = shapes.are_numbers || fits(as_real);
+    // A number may also be a count, a duration or an id, so its name has to speak of time.
+    const bool is_numeric = !trials.has_written_times || fits(as_real);
     const bool is_recent = trials.earliest_ms >= century_begin_ms && trials.latest_ms < century_end_ms;
     if (fits(as_time) && (!is_numeric || (is_recent && names_time(field.label)))) return as_time;
     // A sender that puts all numbers in quotes means text.
@@ -262,6 +266,14 @@ std::size_t suggested_type(const SampledField& field, const Trials& trials, bool
     }
     if (shapes.has_money && fits(as_money)) return as_money;
     return shapes.has_percent && fits(as_percent) ? as_percent : as_text;
+}
+
+// Returns the type that reads most values, or else text. Times get more tolerance, because exports often have a word
+// such as "pending" in their place.
+std::size_t nearest_type(const SampledField& field, const Trials& trials, bool is_table) {
+    const std::size_t nearly = suggested_type(field, trials, is_table, trials.rows / 10);
+    if (nearly != as_text) return nearly;
+    return suggested_type(field, trials, is_table, trials.rows / 2) == as_time ? as_time : as_text;
 }
 
 // Says whether numbers such as 1.10 are versions. The column's name may say so. Unless it speaks of an amount, it is
@@ -300,8 +312,8 @@ void check_meaning(const SampledField& field, bool is_table, bool has_doubtful_c
 // Tells of values that may mean more than their type says: times in an unknown form, and date serials.
 void note_other_readings(const SampledField& field, const Trials& trials, bool is_table, const ProposedColumn& column,
                          std::vector<std::string>& notes) {
-    static const TextPattern date(
-        R"(^\D{0,12}(\d+[-/. ]\w+[-/. ,]+\d+.{1,3}\d:\d\d|\d+[-/]\w+[-/]\d\d+$|\d+,? \d{4}\b.{0,5}\d:\d\d))");
+    static const TextPattern date(R"(^\D{0,12}(\d+[-/. ]\w+[-/. ,]+\d+.{1,3}\d:\d\d|\d+,? \d{4}\b.{0,5}\d:\d\d|)"
+                                  R"(\d{1,4}[-/](?:\d\d?|\pL{3,9})[-/]\d{2,4}$|[0-3]\d\.[01]\d\.\d\d$))");
     if (trials.rows == 0 || field.label == "message") return;
     const std::string first = plain_text(field.values[0].text, is_table);
     const bool is_recent_serial = std::ranges::all_of(field.values, [](const SampledField::Value& value) {
@@ -353,14 +365,18 @@ std::string snake_name(std::string_view label) {
 }
 
 TimeFormats time_formats_of(const SampledField& field, bool is_table) {
+    constexpr std::size_t leading_words_max = 3;
+    std::size_t leading_words = 0;  // such as "pending", above the first time
     std::vector<std::string> texts;
     for (const SampledField::Value& value : field.values) {
         std::string text = plain_text(value.text.substr(0, 2 * time_bytes_max), is_table);
         if (is_absent(text, is_table)) continue;
-        if (texts.empty() && (text.size() > time_bytes_max || std::ranges::none_of(text, is_digit))) return {};
+        const bool may_be_time = text.size() <= time_bytes_max && std::ranges::any_of(text, is_digit);
+        if (texts.size() == leading_words && !may_be_time && ++leading_words > leading_words_max) return {};
         texts.push_back(std::move(text));
     }
-    if (texts.empty()) return {};
+    if (texts.size() == leading_words) return {};
+    std::swap(texts[0], texts[leading_words]);
     const std::string& first = texts[0];
     const std::string zone = abbreviated_zone(texts);
     const auto read_freely = static_cast<std::size_t>(
@@ -409,7 +425,7 @@ void try_types(const SampledField& field, const SampledValues& sampled, const Ti
     const bool is_stated = stated != trials.choices.end() && stated->rejected == 0;
     column.chosen = is_stated ? static_cast<std::size_t>(stated - trials.choices.begin())
                               : suggested_type(field, trials, is_table, 0);
-    if (const std::size_t nearly = suggested_type(field, trials, is_table, trials.rows / 10);
+    if (const std::size_t nearly = nearest_type(field, trials, is_table);
         column.chosen == as_text && nearly != as_text && !is_stated)
         notes.push_back(concat("column ", column.name, " is TEXT, because ", trials.choices[nearly].type,
                                " would reject ", people_count(trials.choices[nearly].rejected), " of its ",
