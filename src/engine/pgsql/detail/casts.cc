@@ -304,6 +304,8 @@ Value Translator::convert(Value value, Type to) {
     }
     if (source == 'S' && target == 'J') return made("json(" + value.sql + ")", to);
     if (source == 'S' && target == 'T') return as("CAST($1 AS INTERVAL)");
+    if (from == Type::time && to == Type::interval) return as("CAST(CAST($1 AS TIME) AS INTERVAL)");
+    if (from == Type::interval && to == Type::time) return as("CAST($1 AS TIME)");
     if (source == 'S' && to == Type::bytea) return made("CAST(" + value.sql + " AS BLOB)", to);
     if (source == 'S' && (target == 'D' || target == 'C'))
         return time_of_text(value.member.empty() ? value.sql : value.member, to);
