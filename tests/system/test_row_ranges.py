@@ -81,7 +81,7 @@ def test_row_ranges_invoices_meet_only_the_rate_of_their_day():
 def test_row_ranges_follow_renamed_and_wider_columns_and_deletions():
     views = {"ranged": "SELECT i.id, r.rate FROM invoices i JOIN rates r ON i.amount BETWEEN r.rate AND r.rate + 1",
              "latest": "SELECT i.id, r.rate FROM invoices i ASOF LEFT JOIN rates r ON r.valid_from < i.at",
-             "weeks": "SELECT window_start, count(*) AS n FROM HOP(invoices, invoices.at, 1d, 2d) GROUP BY window_start"}
+             "weeks": "SELECT window_start, count(*) AS n FROM HOP(invoices, invoices.at, 1d, 2d) GROUP BY 1"}
     with Server() as server:
         define(server)
         send(server, "rates", [{"currency": "EUR", "valid_from": day(d), "rate": d} for d in (1, 3)])
