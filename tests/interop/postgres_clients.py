@@ -121,8 +121,8 @@ def project(tool):
         def run(words, made):
             # Prisma then neither downloads its native engine, nor looks for updates.
             env = os.environ | {"CHECKPOINT_DISABLE": "1", "PRISMA_SCHEMA_ENGINE_BINARY": "/bin/false"}
-            done = subprocess.run([f"{modules}/.bin/{tool}", *words], cwd=folder, env=env, capture_output=True, text=True,
-                                  timeout=300)
+            done = subprocess.run([f"{modules}/.bin/{tool}", *words], cwd=folder, env=env, capture_output=True,
+                                  text=True, timeout=300)
             assert done.returncode == 0, done.stdout + done.stderr
             return " ".join(pathlib.Path(folder, made).read_text().split())
         yield pathlib.Path(folder), url, run

@@ -67,7 +67,8 @@ def go_on_without_a_gap(repeating, **targets):
             server.post("s", events(old))
             for name, clauses in sinks.items():
                 server.sql(f"CREATE SINK {name} FROM {clauses}")
-            becomes(lambda: server.sql("SELECT DISTINCT written FROM sys.sinks WHERE name NOT LIKE '%v'"), [[10]], "all")
+            becomes(lambda: server.sql("SELECT DISTINCT written FROM sys.sinks WHERE name NOT LIKE '%v'"), [[10]],
+                    "the first rows")
             for name in sinks:
                 server.sql(f"PAUSE SINK {name}")
             server.post("s", events(held))

@@ -169,7 +169,8 @@ def restore(p):
         p.sql("INSERT INTO receipts VALUES " + ", ".join(f"({number})" for number in numbers))
 
     def check_receipts(*numbers):
-        becomes(lambda: p.postgres.table("SELECT n FROM reports.receipts ORDER BY n"), [[n] for n in numbers], "receipts")
+        becomes(lambda: p.postgres.table("SELECT n FROM reports.receipts ORDER BY n"), [[n] for n in numbers],
+                "the receipts")
 
     p.sql("CREATE STREAM receipts (n INTEGER)")
     p.sql("CREATE SINK receipts_out FROM receipts INTO pg('reports.receipts')")

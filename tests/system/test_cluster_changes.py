@@ -253,3 +253,10 @@ def test_cluster_replaces_its_secret_node_by_node():
                 node.env |= {"WEIR_CLUSTER_SECRET": first, "WEIR_CLUSTER_SECOND_SECRET": second}
                 cluster.start()  # waits until each node reaches all others
             assert not second or second not in json.dumps(cluster.leader().sql("SELECT * FROM sys.config"))
+        with open(os.open(cluster.folder + "/secret", os.O_WRONLY | os.O_CREAT, 0o600), "w") as file:
+            print(new, end="", file=file, flush=True)
+            node.kill()
+            node.env |= {"WEIR_CLUSTER_SECRET": "", "WEIR_CLUSTER_SECRET_FILE": cluster.folder + "/secret"}
+            cluster.start()
+            print("changed", file=file, flush=True)
+        assert json.loads(node.request("POST", "/v1/config/reload")[2])["at_next_start"] == ["cluster.secret_file"]

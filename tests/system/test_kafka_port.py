@@ -53,7 +53,7 @@ def test_kafka_api_versions_of_the_future_get_the_table_in_version_0() -> None:
     with KafkaServer() as server:
         wire = Wire(server.kafka)
         code, table = wire.ask(kafka.API_VERSIONS, 99, b"\0\0\0", "h[hhh]")
-        assert code == 35 and [18, 0, 4] in table and [1, 4, 12] in table
+        assert code == 35 and [18, 0, 4] in table and [1, 4, 13] in table
         assert wire.ask(kafka.API_VERSIONS, 0, b"", "h[hhh]") == [0, table]
         _, code, _, _, host, port = wire.ask(kafka.FIND_COORDINATOR, 1, pack("Sb", "transaction", 1), "ihSiSi")
         assert code == 0 and f"{host}:{port}" == server.kafka

@@ -38,8 +38,9 @@ def test_postgres_models_find_primary_keys_and_definitions() -> None:
                 ("SELECT pg_get_indexdef(indexrelid) FROM pg_index", []),
                 ("SELECT unnest(ARRAY[7]), generate_subscripts(ARRAY['a', 'b'], 1)", [(7, 1), (None, 2)]),
                 ("SELECT pg_get_viewdef('p'), pg_get_viewdef('t'::regclass, true)", [("SELECT n FROM t", None)]),
-                ("SELECT viewname, definition ILIKE 'select%from s%group by%' FROM pg_views JOIN information_schema.views "
-                 "ON view_definition = definition ORDER BY 1", [("m", True), ("p", False)])):
+                ("SELECT viewname, definition ILIKE 'select%from s%group by%' FROM pg_views "
+                 "JOIN information_schema.views ON view_definition = definition ORDER BY 1",
+                 [("m", True), ("p", False)])):
             assert rows(session, statement) == want, (statement, rows(session, statement))
 
 
