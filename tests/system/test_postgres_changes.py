@@ -304,7 +304,7 @@ def test_postgres_changes_a_script_is_checked_before_it_drops() -> None:
         for first in "DROP STREAM orders", "DELETE FROM orders WHERE n = 1", "ALTER STREAM orders RENAME TO old":
             for later, want in (
                     ("SELECT * FORM s", "42601"), ("CREATE VIEW v AS SELECT * FORM s", "42601"),
-                    ("INSERT INTO s VALUES (1,)", "42601"), ("UPDATE s SET n = 1", "0A000"),
+                    ("INSERT INTO s VALUES (1,)", "42601"), ("UPDATE s SET m = 1", "42703"),
                     ("TABLE absent", "42P01"), ("SELECT m FROM s", "42703"), ("INSERT INTO s (m) VALUES (1)", "42703"),
                     ("DELETE FROM s WHERE m = 1", "42703"), ("ALTER STREAM absent RENAME TO orders", "42P01"),
                     ("CREATE VIEW v AS SELECT * FROM absent", "42P01"), ("DROP SINK nothing", "42P01"),

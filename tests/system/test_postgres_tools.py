@@ -96,8 +96,7 @@ def test_postgres_tools_migrate_a_table() -> None:
                 ("ALTER TABLE t DROP COLUMN a CASCADE", "v reads the column a"),
                 ("ALTER TABLE t ADD COLUMN m INTEGER DEFAULT '1.5'", "'1.5' is not a valid INTEGER"),
                 ("ALTER TABLE t ADD COLUMN m SERIAL", "as INTEGER"),
-                ("INSERT INTO t (id) VALUES (1) ON CONFLICT (id) DO UPDATE SET a = 1", "write a = EXCLUDED.a"),
-                ("UPDATE t SET a = 1", "INSERT the whole row"),
+                ("UPDATE t SET a = 1 FROM v", "use subqueries"),
                 ("TRUNCATE t", "DELETE FROM name WHERE true")):
             try:
                 session.execute(statement)

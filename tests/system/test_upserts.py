@@ -67,25 +67,18 @@ def test_upserts_that_postgres_would_answer_differently_are_refused():
                 (f"{row} ON CONFLICT (lower(shop), id) {SET_ALL}", "only the names"),
                 (f"{row} ON CONFLICT ON CONSTRAINT stock_pkey {SET_ALL}", "list the key's columns"),
                 (f"{row} ON CONFLICT (shop, id) WHERE id > 0 {SET_ALL}", "does not support WHERE"),
-                (f"{row} {UPSERT} WHERE stock.pieces < excluded.pieces", "does not support WHERE"),
-                (f"{row} {UPSERT} + stock.pieces", "write pieces = EXCLUDED.pieces"),
-                (f"{row} ON CONFLICT (shop, id) DO UPDATE SET name = excluded.shop", "write name = EXCLUDED.name"),
-                (f"{row} ON CONFLICT (shop, id) DO UPDATE SET name = excluded.name", "add pieces = EXCLUDED.pieces"),
-                (f"{row} ON CONFLICT DO NOTHING", "WHERE NOT EXISTS"),
+                (f"{row} {UPSERT}, id = 2", "PRIMARY KEY"),
                 (f"{row}, ('a', 2, 'cup', NULL) {UPSERT}", "column pieces"),
                 (f"stock (shop, id, _deleted) VALUES ('a', 1, true) {UPSERT}", "_deleted"),
-                (f"stock SELECT 'a', 1, 'mug', 1 {UPSERT}", "only after VALUES"),
                 ("orders VALUES ('a', 1) ON CONFLICT (id) DO UPDATE SET n = excluded.n", "needs a table"),
                 ("orders VALUES ('a', 1) ON CONFLICT (n) DO NOTHING", "write ON CONFLICT (id)"),
                 ("plain VALUES ('a') ON CONFLICT DO NOTHING", "DEDUP KEY"),
                 ("undeclared (event_id) VALUES ('a') ON CONFLICT DO NOTHING", "declared DEDUP KEY")):
             check_refused(server, session, f"INSERT INTO {rest}", "0A000", advice)
         check_refused(server, session, f"INSERT INTO {row}, ('a', '1', 'cup', 2) {UPSERT}", "21000", "same key")
-        assert "write name = " in failure(
-            session, f"INSERT INTO {row} ON CONFLICT (shop, id) DO UPDATE SET name = %s", ("cup",))[1]
         derived = "INSERT INTO latest VALUES ('a', 1)"
         assert failure(session, f"{derived} ON CONFLICT (id) DO UPDATE SET n = excluded.n") == failure(session, derived)
-        assert failure(session, f"DROP STREAM plain; INSERT INTO {row} {UPSERT} + 1")[0] == "0A000"
+        assert failure(session, f"DROP STREAM plain; INSERT INTO {row} ON CONFLICT ON CONSTRAINT k {SET_ALL}")[0] == "0A000"
         for name in "stock", "orders", "plain":
             assert server.sql(f"SELECT count(*) FROM {name}") == [[0]]
 

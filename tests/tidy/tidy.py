@@ -214,7 +214,6 @@ TOKENIZERS = {
     "storage/syntax/parser.cc": "parses queries and expressions",
     "engine/sql/parse.cc": "parses statements",
     "engine/sql/script.cc": "cuts scripts into statements",
-    "engine/sql/on_conflict.cc": "parses ON CONFLICT",
     "engine/sql/detail/parse_flow.cc": "parses WINDOW, whose text takes the place of its name",
     "engine/query/explain.cc": "parses EXPLAIN and DESCRIBE",
     "engine/query/short_reads.cc": "parses pages of views, without the cost of a tree",

@@ -183,7 +183,7 @@ export const dataPaths: Paths = {
     post: sql({
       id: "runStatement",
       summary: "Run a statement",
-      about: "INSERT needs a writer, and CREATE, ALTER and DROP need an admin.",
+      about: "INSERT and UPDATE need a writer, and CREATE, ALTER and DROP need an admin.",
       role: "reader",
       parameters: sqlOptions,
       body: { ...json(ref("SqlRequest")), "text/plain": text("The statement.", { examples: ["SELECT count(*) FROM orders"] }) },

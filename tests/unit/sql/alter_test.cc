@@ -168,7 +168,7 @@ TEST_CASE("INSERT is a copy only if its query is SELECT * of one name") {
     f("(n) SELECT * FROM a", "");
     f("VALUES (1), (2)", "");
     f("VALUES (1) ON CONFLICT DO NOTHING", "");
-    for (const std::string rest : {"", "(n)", "VALUES (1) RETURNING n", "SELECT 1 ON CONFLICT DO NOTHING",
+    for (const std::string rest : {"", "(n)", "VALUES (1) RETURNING n + 1", "SELECT 1 ON CONFLICT DO",
                                    "SELECT * FROM a WHERE 1) OR (1", "VALUES (1); SELECT 1"})
         CHECK(!parse("INSERT INTO t " + rest));
 }

@@ -67,6 +67,7 @@ export function dangerOf(statement: string): { about: string; name?: string; str
   const found = code(statement);
   if (isWord(found[0], "ALTER") && isWord(found[1], "MATERIALIZED", "VIEW")) return { about: "It changes a view for everybody. A dropped column loses its values, and REBUILD computes all rows again." };
   if (isWord(found[0], "ALTER")) return { about: "It changes a stream for everybody. A shorter RETAIN or a smaller MAX deletes events." };
+  if (isWord(found[0], "UPDATE") && !found.some((t) => isWord(t, "WHERE"))) return { about: "It has no WHERE, so it changes every row." };
   if (isWord(found[0], "DELETE")) return { about: "It deletes for good. Put EXPLAIN before it to count first." };
   if (isWord(found[0], "FLUSH")) return { about: "It closes every window of the view that its furthest watermark has passed: what comes later for them is late." };
   if (isWord(found[0], "CREATE") && isWord(found[1], "OR")) return { about: "It takes the place of what has that name. A view's rows are made anew." };

@@ -8,12 +8,14 @@ import { calendarsOf } from "../sql/shape.ts";
 import { plain } from "../json.ts";
 import { useKeys } from "../keys.ts";
 import { linkState, listen } from "../live.ts";
+import { may } from "../me.ts";
 import { visible } from "../prefs.ts";
 import { Link, query, setQuery, windowPath } from "../router.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { Status, Time, Wide } from "../ui/values.tsx";
 import { type Definition, hasFixedWindows, isKey, type Standing } from "../views.ts";
+import { type Cell as EditedCell, EditRow } from "./edit-row.tsx";
 import { Measure } from "./measure.tsx";
 import { OneWindow } from "./windows.tsx";
 
@@ -37,6 +39,8 @@ export function Rows({ s, d }: { s: Standing; d: Definition }) {
   const ended = useSignal("");
   const asked = useSignal(0);
   const lives = useSignal(0);
+  const edited = useSignal<EditedCell[] | undefined>(undefined); // a copy, because the rows below the dialog stay live
+  const edit = s.view.kind === "table" && s.view.stream === name && may("write") ? (cells: EditedCell[]) => (edited.value = cells) : undefined;
   const windowed = s.view.kind !== "table" && (/\bwindow_start\b/i.test(d.statement) || d.statement === "");
   const page = useResource(async (abort): Promise<Page> => {
     asked.value;
@@ -103,7 +107,7 @@ export function Rows({ s, d }: { s: Standing; d: Definition }) {
           <button type="button" class="button small" aria-pressed={paused.value} onClick={toggle}><Icon name={paused.value ? "play" : "pause"} /> {paused.value ? "Resume" : "Pause"}</button>
         </div>
         <Shown of={page} what="The query">
-          {(p) => p.rows.length === 0 ? <Empty title={window ? "This window has no row" : "There is no row yet"} icon="views" /> : <RowTable p={p} d={d} name={name} linksWindows={hasFixedWindows(s.view)} />}
+          {(p) => p.rows.length === 0 ? <Empty title={window ? "This window has no row" : "There is no row yet"} icon="views" /> : <RowTable p={p} d={d} name={name} linksWindows={hasFixedWindows(s.view)} edit={edit} />}
         </Shown>
         {page.data.value && (at > 1 || page.data.value.more) && (
           <div class="panel-head">
@@ -113,6 +117,7 @@ export function Rows({ s, d }: { s: Standing; d: Definition }) {
           </div>
         )}
       </section>
+      {edited.value && <EditRow table={name} cells={edited.value} done={() => asked.value++} close={() => (edited.value = undefined)} />}
     </>
   );
 }
@@ -130,7 +135,13 @@ function Cell({ token, type, calendar }: { token: string; type: string; calendar
   return <>{type === "INTEGER" ? f.full(text) : text}</>;
 }
 
-function RowTable({ p, d, name, linksWindows }: { p: Page; d: Definition; name: string; linksWindows: boolean }) {
+function EditButton({ p, d, row, edit }: { p: Page; d: Definition; row: string[]; edit: (cells: EditedCell[]) => void }) {
+  const cells = p.columns.map((c, i) => ({ name: c.name, type: c.declared ?? c.type, isKey: isKey(d, c.name), token: row[i]! }));
+  const key = cells.filter((cell) => cell.isKey).map((cell) => plain(cell.token));
+  return key.length === 0 ? null : <button type="button" class="button small quiet" aria-label={`Edit row ${key.join(", ")}`} onClick={() => edit(cells)}>Edit</button>;
+}
+
+function RowTable({ p, d, name, linksWindows, edit }: { p: Page; d: Definition; name: string; linksWindows: boolean; edit?: (cells: EditedCell[]) => void }) {
   const before = useRef<Set<string> | undefined>(undefined);
   const shown = p.rows.map((r) => r.join());
   const calendars = calendarsOf(p.columns, p.rows);
@@ -140,11 +151,12 @@ function RowTable({ p, d, name, linksWindows }: { p: Page; d: Definition; name: 
     <Wide name="Rows">
       <table class="table live-rows">
         <thead>
-          <tr>{p.columns.map((c, i) => <th key={c.name} class={isNumber(c.type) ? "right" : ""} title={c.declared ?? c.type}>{c.name}{c.type === "TIMESTAMP" && !calendars[i] && ` (${f.zoneName()})`}{isKey(d, c.name) && <span class="dim"> (key)</span>}</th>)}</tr>
+          <tr>{edit && <td />}{p.columns.map((c, i) => <th key={c.name} class={isNumber(c.type) ? "right" : ""} title={c.declared ?? c.type}>{c.name}{c.type === "TIMESTAMP" && !calendars[i] && ` (${f.zoneName()})`}{isKey(d, c.name) && <span class="dim"> (key)</span>}</th>)}</tr>
         </thead>
         <tbody>
           {p.rows.map((row, i) => (
             <tr key={i} class={fresh[i] ? "fresh" : ""}>
+              {edit && <td class="row-action"><EditButton p={p} d={d} row={row} edit={edit} /></td>}
               {row.map((v, c) => {
                 const column = p.columns[c]!;
                 const inner = <Cell token={v} type={column.declared ?? column.type} calendar={calendars[c]} />;

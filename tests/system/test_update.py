@@ -1,0 +1,257 @@
+"""UPDATE, upserts that keep old values, and RETURNING."""
+import concurrent.futures
+import glob
+import hashlib
+import http.client
+import json
+import tempfile
+import threading
+
+from harness import Server, wait_for
+from sharded import Sharded
+from targets import becomes, settings
+from test_live import Tail
+from test_postgres_changes import failure, notices_of
+from test_postgres_port import FLAG, PostgresServer, connect, port_in
+from test_upserts import check_refused
+from three_nodes import PATIENCE, Cluster
+
+STOCK = "CREATE TABLE stock (id INTEGER PRIMARY KEY, name TEXT, n INTEGER CHECK (n >= 0))"
+FILL = "INSERT INTO stock VALUES (1, 'Mug', 10), (2, 'mug', 20), (3, NULL, 30)"
+ALL = "SELECT * FROM stock ORDER BY id"
+
+
+def test_update_changes_the_rows_that_select_shows():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql(STOCK)
+        server.sql(FILL)
+        for condition in ("name LIKE 'm%'", "name <> 'mug'", "name IS NULL OR n / 20 = 1", "id = 9",
+                          "n > (SELECT min(o.n) FROM stock o)", "s.id IN (1, 3)"):
+            for ask in server.sql, lambda statement: [list(row) for row in session.execute(statement)]:
+                shown = ask(f"SELECT id, n + 1 FROM stock s WHERE {condition} ORDER BY id")
+                assert sorted(ask(f"UPDATE stock s SET n = n + 1 WHERE {condition} RETURNING id, s.n AS m")) == shown
+        assert server.sql("UPDATE stock SET n = id, name = n * 0") == [[3]]
+        assert server.sql("UPDATE stock SET name = ? WHERE id = ?", params=["cup", 2]) == [[1]]
+        assert session.execute('UPDATE public.stock SET "n" = %s WHERE stock.id = %s', [7, 3]).statusmessage == "UPDATE 1"
+        assert server.sql(ALL) == [[1, "0", 1], [2, "cup", 2], [3, "0", 7]]
+        assert server.sql("SELECT count(*) FROM sys.audit WHERE detail = 'UPDATE stock SET n = id, name = n * ?'") == [[1]]
+
+
+def test_update_keeps_the_values_of_all_types():
+    with PostgresServer() as server, connect(server.postgres, options="-c TimeZone=Asia/Tokyo") as session:
+        server.sql("CREATE TABLE t (u UUID, k DECIMAL(6, 2), at TIMESTAMP(6), n INTEGER, r REAL, d DECIMAL(30, 10), "
+                   "ok BOOLEAN, j JSON, s JSON, b BLOB, day DATE, clock TIME, span INTERVAL, ms TIMESTAMP, "
+                   "city TEXT FROM '$.address.city', share REAL FORMAT 'percent', "
+                   "local TIMESTAMP ZONE 'Europe/Berlin', PRIMARY KEY (u, k, at))")
+        event = ('{"u": "A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11", "k": 1.5, "at": "2026-01-01T00:00:00.000001Z", "n": 1, '
+                 '"r": 0.1, "d": 12345678901234567890.0123456789, "ok": false, "j": {"a": [1, 2.50]}, "s": "12", '
+                 '"b": "AP8=", "day": "2026-03-01", "clock": "23:30:00.250", "span": 1500, "ms": 1700000000123, '
+                 '"address": {"city": "Zo\\u00eb\\n"}, "share": "12.5%", "local": "2026-07-01 12:00"}')
+        assert server.post("t", event)[1]["accepted"] == 1
+        before = session.execute("TABLE t").fetchall()
+        assert server.sql("UPDATE t SET n = n + 1 RETURNING *") == server.sql("SELECT * FROM t")
+        with session.transaction():
+            session.execute("UPDATE t SET n = n + 1")
+            server.sql("UPDATE t SET n = n")  # COMMIT must compare the row
+            session.execute("UPDATE t SET n = n - 1 WHERE k = 1.5 AND d > 1 AND NOT ok AND j -> 'a' ->> 0 = '1'")
+            session.execute("INSERT INTO t (u, k, at) VALUES (%s, 1.50, %s) ON CONFLICT (u, k, at) "
+                            "DO UPDATE SET n = t.n - 1", [before[0][0], before[0][2]])
+        assert session.execute("TABLE t").fetchall() == before
+        session.execute("UPDATE t SET ms = '2026-01-01 09:00', d = d + 0.0000000001, j = '[1]', b = '\\x01', ok = NOT ok")
+        assert server.sql("SELECT ms, CAST(d AS TEXT), j, hex(b), ok FROM t") == [
+            ["2026-01-01T00:00:00.000Z", "12345678901234567890.0123456790", [1], "01", True]]
+
+
+def test_update_changes_all_rows_or_none():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        for statement in (STOCK, FILL, "CREATE STREAM events (id INTEGER)", "CREATE TABLE other (k INTEGER PRIMARY KEY)",
+                          "INSERT INTO other VALUES (1)", "CREATE TABLE latest AS SELECT id FROM events PRIMARY KEY (id)",
+                          "CREATE TABLE keyed (k TEXT FROM KEY PRIMARY KEY, n INTEGER)"):
+            server.sql(statement)
+        before = server.sql(ALL)
+        for statement, sqlstate, advice in (
+                ("UPDATE stock SET n = n - 15", "23514", "CHECK (n >= 0)"),
+                ("UPDATE stock SET n = 'many'", "22P02", "nothing was changed"),
+                ("UPDATE stock SET id = 4 WHERE id = 1", "0A000", "PRIMARY KEY"),
+                ("UPDATE stock SET m = 1", "42703", "no column m"),
+                ("UPDATE stock SET _deleted = true", "42703", "no column _deleted"),
+                ("UPDATE stock SET n = 1, n = 2", "42601", "twice"),
+                ("UPDATE stock SET n = max(n)", "42803", "subquery"),
+                ("UPDATE stock SET n = k FROM other", "0A000", "subqueries"),
+                ("UPDATE stock SET n = 1 RETURNING n + 1", "0A000", "only columns"),
+                ("UPDATE stock SET n = 0 WHERE id IN (SELECT id FROM other)", "42702", "has no column id"),
+                ("UPDATE stock SET n = (SELECT n FROM other)", "42702", "has no column n"),
+                ("DELETE FROM stock WHERE id = (SELECT id FROM other)", "42702", "has no column id"),
+                ("UPDATE events SET id = 1", "0A000", "is a stream"),
+                ("DELETE FROM events WHERE id = 1 RETURNING id", "0A000", "declared table"),
+                ("UPDATE keyed SET n = 1", "0A000", "Send the row again")):
+            check_refused(server, session, statement, sqlstate, advice)
+        assert failure(session, "UPDATE latest SET id = 1") == failure(session, "INSERT INTO latest VALUES (1)")
+        assert failure(session, "UPDATE stock SET n = 0 WHERE id = 2 OR 3").startswith("42804")
+        assert failure(session, 'UPDATE stock SET n = 0 WHERE "nme" <> \'x\'').startswith("42703")
+        assert json.loads(server.sql_answer("UPDATE stock SET n = 1 + nn")[2])["position"] == 25
+        assert server.sql(ALL) == before and server.sql("SELECT count(*) FROM stock_dead_letters") == [[0]]
+
+
+def test_update_never_turns_null_into_the_default():
+    with Server() as server:
+        server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, a INTEGER DEFAULT 5, b INTEGER DEFAULT 6 IF ABSENT, "
+                   "c INTEGER, card TEXT, mail TEXT) MASK ('$.card' AS LAST 2, '$.mail' AS HASH)")
+        server.sql("INSERT INTO t VALUES (1, 1, 1, NULL, '1234', 'a@b')")
+        masked = server.sql("SELECT card, mail FROM t")[0]
+        assert server.sql("UPDATE t SET b = NULL RETURNING a, b, card, mail") == [[1, None, *masked]]
+        assert server.sql("UPDATE t SET a = DEFAULT, b = DEFAULT RETURNING a, b") == [[5, 6]]
+        assert server.sql("UPDATE t SET card = '9934' RETURNING card") == [masked[:1]]
+        assert "IF ABSENT" in json.loads(server.sql_answer("UPDATE t SET a = NULL")[2])["detail"]
+        server.sql("ALTER TABLE t ALTER COLUMN c SET DEFAULT 7")
+        advice = json.loads(server.sql_answer("UPDATE t SET a = 2")[2])["detail"]
+        server.sql(advice[advice.index("ALTER TABLE"):])
+        assert server.sql("UPDATE t SET a = 2 RETURNING a, c") == [[2, None]]
+
+
+def test_update_by_upserts_keeps_the_other_columns():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql(STOCK)
+        server.sql(FILL)
+        add = "ON CONFLICT (id) DO UPDATE SET n = s.n + excluded.n"
+        assert sorted(server.sql(f"INSERT INTO stock AS s VALUES (1, 'x', 1), (4, 'pot', ?) {add} + ? RETURNING *",
+                                 params=[4, 100])) == [[1, "Mug", 111], [4, "pot", 4]]
+        assert session.execute(f"INSERT INTO stock AS s (id, n) SELECT * FROM unnest(%s::int[], %s::int[]) {add} "
+                               "WHERE s.n > %s RETURNING id, n", [[2, 3], [1, 1], 25]).fetchall() == [(3, 31)]
+        assert server.sql("INSERT INTO stock VALUES (1, 'no', 0), (5, 'a', 5), (5, 'b', 6) ON CONFLICT DO NOTHING") == [[1]]
+        session.cursor().executemany(f"INSERT INTO stock AS s VALUES (%s, 'new', %s) {add}", [(6, 1), (6, 2)])
+        session.execute(f"INSERT INTO stock VALUES (7, 'held', 1); INSERT INTO stock AS s VALUES (7, 'x', 1) {add}")
+        check_refused(server, session, f"INSERT INTO stock AS s VALUES (1, '', 1), (1, '', 1) {add}", "21000", "same key")
+        assert failure(session, f"INSERT INTO stock AS s VALUES (8, '', 1), (1, '', 1) {add} - 999").startswith("23514")
+        assert server.sql(ALL) == [[1, "Mug", 111], [2, "mug", 20], [3, None, 31], [4, "pot", 4], [5, "a", 5],
+                                   [6, "new", 3], [7, "held", 2]]
+        assert server.sql("INSERT INTO stock (id) SELECT max(id) + 1 FROM stock RETURNING id AS made, n") == [[8, None]]
+        assert server.sql("DELETE FROM stock WHERE id > 6 AND n > 0 RETURNING name") == [["held"]]
+        assert server.sql("SELECT id FROM stock WHERE id > 6") == [[8]]
+
+
+def check_transactions(server, session):
+    notices = notices_of(session)
+    session.execute("BEGIN; INSERT INTO stock SELECT * FROM unnest('{4}'::int[], '{pot}'::text[], '{40}'::int[])")
+    assert session.execute("UPDATE stock SET n = n + 1 WHERE id IN (1, 4)").rowcount == 2
+    assert session.execute("DELETE FROM stock WHERE n = 20 RETURNING name").fetchall() == [("mug",)]
+    assert "erases no history" in notices[-1]
+    session.execute("SAVEPOINT p; UPDATE stock SET n = 0; ROLLBACK TO p")
+    assert sorted(session.execute("UPDATE stock SET n = n * 2 WHERE id <> 3 RETURNING n")) == [(22,), (82,)]
+    assert server.sql("SELECT sum(n) FROM stock") == [[60]]
+    server.sql("UPDATE stock SET n = 33 WHERE id = 3")
+    server.sql("UPDATE stock SET n = n WHERE id = 1")
+    session.execute("COMMIT")
+    rows = [[1, "Mug", 22], [3, None, 33], [4, "pot", 82]]
+    assert server.sql(ALL) == rows
+    session.execute("BEGIN; DELETE FROM stock WHERE true; ROLLBACK")
+    for own, other in (("UPDATE stock SET name = 'lost' WHERE id = 1", "UPDATE stock SET n = 1 WHERE id = 1"),
+                       ("DELETE FROM stock WHERE id = 1", "INSERT INTO stock VALUES (1, 'Mug', 22)"),
+                       ("INSERT INTO stock VALUES (5, 'lost', 0) ON CONFLICT DO NOTHING", "INSERT INTO stock (id) VALUES (5)"),
+                       ("UPDATE stock SET n = 1 WHERE id = 5", "DELETE FROM stock WHERE id = 5"),
+                       ("UPDATE stock SET n = 1", "ALTER TABLE stock RENAME COLUMN name TO title")):
+        session.execute(f"BEGIN; {own}; INSERT INTO stock (id) VALUES (9)")
+        server.sql(other)
+        assert failure(session, "COMMIT").startswith("40001"), own
+        assert server.sql("SELECT count(*) FROM stock WHERE id = 9") == [[0]]
+    assert server.sql(ALL) == rows
+
+
+def test_update_waits_for_commit():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql(STOCK)
+        server.sql(FILL)
+        check_transactions(server, session)
+        session.execute("BEGIN")
+        assert failure(session, "DELETE FROM stock WHERE id = 1 CASCADE").startswith("25001")
+
+
+def test_update_reaches_another_shard():
+    with Sharded(extra=FLAG) as cluster:
+        cluster.start()
+        node = cluster.shards[0][0]
+        node.sql(STOCK + " SHARD 1")
+        node.sql(FILL)
+        with connect(port_in(node.output())) as session:
+            check_transactions(node, session)
+            assert session.execute("UPDATE stock SET n = 5 WHERE id = 1 RETURNING title").fetchall() == [("Mug",)]
+            assert session.execute("UPDATE stock SET n = n + 1").rowcount == 3
+        assert node.sql("UPDATE stock SET n = n + 1 WHERE id = ? RETURNING n", params=[1]) == [[7]]
+
+
+def test_update_respects_keys():
+    keys = ",".join(f"{name}:{role}:{hashlib.sha256(name.upper().encode()).hexdigest()}{streams}"
+                    for name, role, streams in (("ops", "admin", ""), ("till", "writer", ":sto*"), ("ann", "reader", "")))
+    with PostgresServer(env={"WEIR_AUTH_KEYS": keys}) as server, connect(server.postgres, "ops") as ops, \
+            connect(server.postgres, "till") as till, connect(server.postgres) as ann:
+        ops.execute(f"{STOCK}; {FILL}; CREATE TABLE pay (id INTEGER PRIMARY KEY, n INTEGER)")
+        till.execute("UPDATE stock SET n = 1; BEGIN; DELETE FROM stock WHERE id = 3; COMMIT")
+        till.execute("INSERT INTO stock VALUES (1, '', 2) ON CONFLICT (id) DO UPDATE SET n = excluded.n")
+        for session, statement, want in ((till, "UPDATE {} SET n = 1", "42P01"), (ann, "UPDATE stock SET n = 1", "42501"),
+                                         (till, "UPDATE stock SET n = (SELECT max(n) FROM {})", "42P01"),
+                                         (till, "DELETE FROM {} WHERE true RETURNING id", "42P01"),
+                                         (till, "DELETE FROM stock WHERE true", "42501")):
+            said = failure(session, statement.format("pay"))
+            assert said.startswith(want) and said.replace("pay", "nil") == failure(session, statement.format("nil")), said
+        assert ops.execute(ALL).fetchall() == [(1, "Mug", 2), (2, "mug", 1)]
+
+
+def test_update_is_one_change_for_views_sinks_and_tails():
+    with tempfile.TemporaryDirectory() as folder, Server(env=settings(folder, out="file://" + folder)) as server:
+        for statement in (STOCK, FILL, "CREATE MATERIALIZED VIEW total AS SELECT count(*) AS c, sum(n) AS n FROM stock",
+                          "CREATE SINK copy FROM stock INTO out('rows') FORMAT NDJSON EVERY 100ms FROM BEGINNING"):
+            server.sql(statement)
+        with Tail(server, "/v1/views/stock/tail") as tail:
+            tail.until_live()
+            for n in 11, 12:
+                server.sql("UPDATE stock SET n = n + 1 WHERE id = 1")
+                assert tail.next()[1]["row"] == {"id": 1, "name": "Mug", "n": n}
+        becomes(lambda: server.sql("SELECT * FROM total"), [[3, 62]], "the view")
+        assert server.sql('SELECT n FROM "stock (changes)" ORDER BY _offset') == [[10], [20], [30], [11], [12]]
+        becomes(lambda: sorted(json.loads(line)["n"] for path in glob.glob(folder + "/rows/*/*.ndjson")
+                               for line in open(path)), [10, 11, 12, 20, 30], "the sink")
+
+
+def test_update_loses_no_increment_in_a_failover():
+    with Cluster() as cluster:
+        cluster.start()
+        leader, *followers = cluster.roles()
+        leader.sql(STOCK)
+        leader.sql("INSERT INTO stock VALUES (1, 'count', 0)")
+        acknowledged, unanswered, is_over = [], [], threading.Event()
+        statements = ("UPDATE stock SET n = n + 1 WHERE id = 1 RETURNING n",
+                      "INSERT INTO stock VALUES (1, '', 1) ON CONFLICT (id) DO UPDATE SET n = stock.n + 1 RETURNING n")
+
+        def add(node, statement):
+            while not is_over.is_set():
+                try:
+                    status, _, body = node.sql_answer(statement)
+                except (OSError, http.client.HTTPException):
+                    return unanswered.append(node)
+                if status == 200:
+                    acknowledged.append(json.loads(body)["rows"][0][0])
+                elif json.loads(body)["code"] == "timed_out":
+                    unanswered.append(node)
+                else:
+                    assert status in (409, 503), body
+
+        def send_other_rows():
+            while not is_over.is_set():
+                followers[0].post("stock", '{"id": 2, "n": 0}')
+
+        with concurrent.futures.ThreadPoolExecutor(5) as pool:
+            clients = [pool.submit(add, node, statements[i % 2]) for i, node in enumerate([leader, *followers, leader])]
+            clients.append(pool.submit(send_other_rows))
+            try:
+                wait_for(lambda: len(acknowledged) >= 15, "increments", PATIENCE)
+                leader.kill()
+                enough = len(acknowledged) + 15
+                wait_for(lambda: len(acknowledged) >= enough, "increments after the failover", PATIENCE)
+            finally:
+                is_over.set()
+            for client in clients:
+                client.result()
+        total = followers[0].sql("SELECT n FROM stock WHERE id = 1")[0][0]
+        assert len(set(acknowledged)) == len(acknowledged) <= total <= len(acknowledged) + len(unanswered)
+        assert followers[1].sql('SELECT n FROM "stock (changes)" WHERE id = 1 ORDER BY _offset') == [
+            [n] for n in range(total + 1)]
