@@ -1,16 +1,15 @@
 """UPDATE, upserts that keep old values, and RETURNING."""
 import concurrent.futures
-import glob
 import hashlib
 import http.client
 import json
-import tempfile
 import threading
 
 from harness import Server, wait_for
 from sharded import Sharded
 from targets import becomes, settings
 from test_live import Tail
+from test_mirrors import LogicalPostgres
 from test_postgres_changes import failure, notices_of
 from test_postgres_port import FLAG, PostgresServer, connect, port_in
 from test_upserts import check_refused
@@ -81,6 +80,7 @@ def test_update_changes_all_rows_or_none():
                 ("UPDATE stock SET n = 1 RETURNING n + 1", "0A000", "only columns"),
                 ("UPDATE stock SET n = 0 WHERE id IN (SELECT id FROM other)", "42702", "has no column id"),
                 ("UPDATE stock SET n = (SELECT n FROM other)", "42702", "has no column n"),
+                ("UPDATE stock SET n = (SELECT max(n) FROM other)", "42803", "subquery's own table"),
                 ("DELETE FROM stock WHERE id = (SELECT id FROM other)", "42702", "has no column id"),
                 ("UPDATE events SET id = 1", "0A000", "is a stream"),
                 ("DELETE FROM events WHERE id = 1 RETURNING id", "0A000", "declared table"),
@@ -89,6 +89,9 @@ def test_update_changes_all_rows_or_none():
         assert failure(session, "UPDATE latest SET id = 1") == failure(session, "INSERT INTO latest VALUES (1)")
         assert failure(session, "UPDATE stock SET n = 0 WHERE id = 2 OR 3").startswith("42804")
         assert failure(session, 'UPDATE stock SET n = 0 WHERE "nme" <> \'x\'').startswith("42703")
+        merged = "'{}'::jsonb || '{}'"
+        for statement in "UPDATE stock", "INSERT INTO stock VALUES (1, '', 1) ON CONFLICT (id) DO UPDATE":
+            assert "|| of arrays or of JSON" in failure(session, f"{statement} SET name = {merged}")
         assert json.loads(server.sql_answer("UPDATE stock SET n = 1 + nn")[2])["position"] == 25
         assert server.sql(ALL) == before and server.sql("SELECT count(*) FROM stock_dead_letters") == [[0]]
 
@@ -102,7 +105,7 @@ def test_update_never_turns_null_into_the_default():
         assert server.sql("UPDATE t SET b = NULL RETURNING a, b, card, mail") == [[1, None, *masked]]
         assert server.sql("UPDATE t SET a = DEFAULT, b = DEFAULT RETURNING a, b") == [[5, 6]]
         assert server.sql("UPDATE t SET card = '9934' RETURNING card") == [masked[:1]]
-        assert "IF ABSENT" in json.loads(server.sql_answer("UPDATE t SET a = NULL")[2])["detail"]
+        assert "would replace its NULL" in json.loads(server.sql_answer("UPDATE t SET a = NULL")[2])["detail"]
         server.sql("ALTER TABLE t ALTER COLUMN c SET DEFAULT 7")
         advice = json.loads(server.sql_answer("UPDATE t SET a = 2")[2])["detail"]
         server.sql(advice[advice.index("ALTER TABLE"):])
@@ -126,8 +129,36 @@ def test_update_by_upserts_keeps_the_other_columns():
         assert server.sql(ALL) == [[1, "Mug", 111], [2, "mug", 20], [3, None, 31], [4, "pot", 4], [5, "a", 5],
                                    [6, "new", 3], [7, "held", 2]]
         assert server.sql("INSERT INTO stock (id) SELECT max(id) + 1 FROM stock RETURNING id AS made, n") == [[8, None]]
+        for one, two in ("?1", "?2"), ("$1", "$2"), (":id", ":n"):
+            assert server.sql(f"INSERT INTO stock (id, n) VALUES ({one}, {two}) ON CONFLICT (id) DO UPDATE SET "
+                              f"n = stock.n * 0 + {two} + (SELECT 0) RETURNING n", params=[2, 9]) == [[9]]
         assert server.sql("DELETE FROM stock WHERE id > 6 AND n > 0 RETURNING name") == [["held"]]
         assert server.sql("SELECT id FROM stock WHERE id > 6") == [[8]]
+
+
+def test_update_changes_keys_only_in_a_table_without_other_columns():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE TABLE k (a INTEGER PRIMARY KEY)")
+        server.sql("INSERT INTO k VALUES (1), (2), (5)")
+        for statement in "UPDATE k SET a = 5 WHERE a = 1", "UPDATE k SET a = 9":
+            check_refused(server, session, statement, "21000", "same key")
+        assert server.sql("UPDATE k SET a = a + ? WHERE a < 5", params=[1]) == [[2]]
+        session.execute("BEGIN; INSERT INTO k VALUES (6); SAVEPOINT p")
+        assert failure(session, "UPDATE k SET a = 6 WHERE a = 5").startswith("21000")
+        session.execute("ROLLBACK TO p; UPDATE k SET a = 7 WHERE a = 6; UPDATE k SET a = 6 WHERE a = 5; COMMIT")
+        session.execute("BEGIN; UPDATE k SET a = 8 WHERE a = 7")
+        server.sql("INSERT INTO k VALUES (8)")
+        assert failure(session, "COMMIT").startswith("40001")
+        assert server.sql("SELECT a FROM k ORDER BY a") == [[2], [3], [6], [7], [8]]
+
+
+def test_update_has_a_limit():
+    with Server() as server:
+        server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)")
+        server.sql("INSERT INTO t SELECT value, '' FROM generate_series(1, 40)")
+        status, _, body = server.sql_answer("UPDATE t SET v = printf('%.*c', 500000, 'x')")
+        assert status == 413 and b"at most 100,000 rows or 16" in body, body
+        assert server.sql("SELECT max(length(v)) FROM t") == [[0]]
 
 
 def check_transactions(server, session):
@@ -196,20 +227,26 @@ def test_update_respects_keys():
         assert ops.execute(ALL).fetchall() == [(1, "Mug", 2), (2, "mug", 1)]
 
 
-def test_update_is_one_change_for_views_sinks_and_tails():
-    with tempfile.TemporaryDirectory() as folder, Server(env=settings(folder, out="file://" + folder)) as server:
-        for statement in (STOCK, FILL, "CREATE MATERIALIZED VIEW total AS SELECT count(*) AS c, sum(n) AS n FROM stock",
-                          "CREATE SINK copy FROM stock INTO out('rows') FORMAT NDJSON EVERY 100ms FROM BEGINNING"):
+def test_update_reaches_views_sinks_and_tails_but_no_mirror():
+    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        for statement in (STOCK, FILL, "CREATE SINK copy FROM stock INTO pg('copied')",
+                          "CREATE MATERIALIZED VIEW total AS SELECT count(*) AS c, sum(n) AS n FROM stock"):
             server.sql(statement)
         with Tail(server, "/v1/views/stock/tail") as tail:
             tail.until_live()
             for n in 11, 12:
                 server.sql("UPDATE stock SET n = n + 1 WHERE id = 1")
                 assert tail.next()[1]["row"] == {"id": 1, "name": "Mug", "n": n}
-        becomes(lambda: server.sql("SELECT * FROM total"), [[3, 62]], "the view")
         assert server.sql('SELECT n FROM "stock (changes)" ORDER BY _offset') == [[10], [20], [30], [11], [12]]
-        becomes(lambda: sorted(json.loads(line)["n"] for path in glob.glob(folder + "/rows/*/*.ndjson")
-                               for line in open(path)), [10, 11, 12, 20, 30], "the sink")
+        server.sql("DELETE FROM stock WHERE id = 2 RETURNING id")
+        becomes(lambda: server.sql("SELECT * FROM total"), [[2, 42]], "the view")
+        wait_for(lambda: postgres.rows("SELECT 1 FROM pg_tables WHERE tablename = 'copied'"), "the sink's table")
+        becomes(lambda: postgres.table("SELECT id, n FROM copied ORDER BY id"), [[1, 12], [3, 30]], "the sink")
+        postgres.rows("CREATE TABLE people (id int PRIMARY KEY, n int); INSERT INTO people VALUES (1, 1)")
+        server.sql("CREATE SOURCE people FROM pg('public.people') INTO people")
+        becomes(lambda: server.sql("SELECT * FROM people"), [[1, 1]], "the mirror")
+        for statement in "UPDATE people SET n = 2", "DELETE FROM people WHERE true RETURNING id":
+            assert b"is a mirror" in server.sql_answer(statement)[2]
 
 
 def test_update_loses_no_increment_in_a_failover():

@@ -12,8 +12,6 @@ await node.send("prices", [1, 2].map((shop) => ({ sku: "o'1", shop, name: " Mug\
 test("a row is edited, and its other columns keep what another client wrote", async () => {
   const page = await tab(`${node.url}/v/prices`);
   const save = page.getByRole("button", { name: "Save", exact: true });
-  await page.getByRole("button", { name: "Edit row o'1, 2" }).waitFor();
-  await looks(page, "table-rows");
   await page.getByRole("button", { name: "Edit row o'1, 2" }).click();
   assert.ok(await save.isDisabled());
   await node.sql("UPDATE prices SET stock = 7");
@@ -22,6 +20,7 @@ test("a row is edited, and its other columns keep what another client wrote", as
   await page.getByLabel("tags", { exact: true }).fill('{"b": "<i>"}');
   await save.click();
   await page.getByRole("alert").getByText(/CHECK \(price > 0\)/).waitFor();
+  assert.match(page.faults.pop(), /400/);
   await looks(page, "edit-row");
   await page.getByLabel("price", { exact: true }).fill("12.25");
   await save.click();

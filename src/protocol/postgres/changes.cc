@@ -287,7 +287,7 @@ Checked<std::int64_t> Session::store_held(Engine& engine, const Job& job) {
 
 void Session::notify_of_held_rows() {
     if (held_.count() > 0)
-        notify("NOTICE", "00000", "the rows that this transaction has inserted are not visible before COMMIT");
+        notify("NOTICE", "00000", "the rows that this transaction has written are not visible before COMMIT");
 }
 
 void Session::note_done(const std::string& what, std::int64_t rows) {

@@ -8,6 +8,7 @@
 #include "statement/held_rows.h"
 #include "statement/other_shards.h"
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 #include <variant>
@@ -183,15 +184,23 @@ Checked<pgsql::Relation> describe_relation(const statement::Context& context, co
     return relation;
 }
 
+// With our meaning, SET doc = doc || '{}' would replace a document with a text.
+bool computes_from_rows(const sql::Statement& statement) {
+    const auto* insert = std::get_if<sql::Insert>(&statement);
+    if (insert == nullptr || !insert->on_conflict) return std::holds_alternative<sql::Update>(statement);
+    return !insert->on_conflict->condition.text.empty() ||
+           !std::ranges::all_of(insert->on_conflict->assignments, &sql::Assignment::is_excluded);
+}
+
 }  // namespace
 
 Checked<> check_ours_instead(const std::string& text, const Problem& problem) {
     const pgsql::Fallback fallback = pgsql::fallback_of(problem.reason);
     if (fallback == pgsql::Fallback::never) return problem;
     const Result<sql::Statement> ours = sql::parse_whole(text);
-    const bool has_condition = ours && (std::holds_alternative<sql::DeleteRows>(ours.value()) ||
-                                        std::holds_alternative<sql::Update>(ours.value()));
-    if (has_condition && fallback == pgsql::Fallback::not_for_delete) return problem;
+    const bool is_deletion = ours && std::holds_alternative<sql::DeleteRows>(ours.value());
+    if (is_deletion && fallback == pgsql::Fallback::not_for_delete) return problem;
+    if (ours && computes_from_rows(ours.value())) return problem;
     if (ours) return {};
     return ours.error().code == Errc::unsupported ? problem_of(ours.error()) : problem;
 }

@@ -71,7 +71,7 @@ class NameCheck {
             if (!translated) return only_of_names(translated.error());
             const std::optional<Problem>& problem = translated.value().error;
             if (reads_changed) return {};
-            if (problem && (command.has_query() || problem->state == "42P01")) return only_of_names(*problem);
+            if (problem && (command.has_query() || command.tag == "UPDATE" || problem->state == "42P01")) return only_of_names(*problem);
             if (command.has_query()) return {};
             is_translated_ = !problem;
             if (is_translated_) text = std::move(translated.value().sql);
@@ -199,10 +199,7 @@ class NameCheck {
         TRY(require(update.name));
         for (const sql::Assignment& assignment : update.assignments)
             TRY(require_columns(update.name, {assignment.column}));
-        if (is_translated_ || update.condition.text.empty()) return {};
-        return compile("DESCRIBE ", concat("SELECT 1 FROM ", sql::quoted_name(update.name), " AS ",
-                                           sql::quoted_name(update.alias.empty() ? update.name : update.alias),
-                                           " WHERE ", update.condition.text));
+        return {};
     }
     Checked<> check_names(const sql::DeleteRows& deletion) {
         if (is_translated_) return {};

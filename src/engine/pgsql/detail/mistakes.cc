@@ -109,15 +109,10 @@ std::optional<Problem> mistake_in_deletion(std::string_view text, const Session&
     if (!read) return std::nullopt;
     const std::vector<syntax::Token>& tokens = read.value();
     std::size_t at = tokens[0].is_word("explain") ? 1 : 0;
-    const bool is_update = tokens[at].is_word("update");
-    if (!is_update && (!tokens[at].is_word("delete") || !tokens[at + 1].is_word("from"))) return std::nullopt;
-    at += is_update ? 1 : 2;
+    if (!tokens[at].is_word("delete") || !tokens[at + 1].is_word("from")) return std::nullopt;
     std::string table;
-    for (; tokens[at].kind != syntax::TokenKind::end && (table.empty() || tokens[at - 1].end() == tokens[at].position);
-         ++at)
-        table += syntax::token_value(tokens[at]);
-    for (int depth = 0; tokens[at].kind != syntax::TokenKind::end && (depth > 0 || !tokens[at].is_word("where")); ++at)
-        depth += (tokens[at].is("(") ? 1 : 0) - (tokens[at].is(")") ? 1 : 0);
+    for (at += 2; tokens[at].kind != syntax::TokenKind::end && !tokens[at].is_word("where"); ++at)
+        if (table.empty() || tokens[at - 1].end() == tokens[at].position) table += syntax::token_value(tokens[at]);
     if (tokens[at].kind == syntax::TokenKind::end) return std::nullopt;
     syntax::Tree tree(tokens);
     const Result<const Expr*> condition = syntax::parse_expression_at(tree, syntax::Grammar::weir, at + 1);

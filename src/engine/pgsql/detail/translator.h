@@ -153,7 +153,7 @@ Value length_of_span(const Value& span);  // an interval, with 30 days for each 
 
 // mistakes.cc. Returns what to say in place of a syntax error at `position`, if PostgreSQL has the syntax there.
 std::optional<Problem> missing_syntax(std::span<const syntax::Token> tokens, std::int64_t position);
-// Reads `text` as our own DELETE or UPDATE, and returns the first error in it that has Fallback::not_for_delete.
+// Reads `text` as our own DELETE, and returns the first error in it that has Fallback::not_for_delete.
 std::optional<Problem> mistake_in_deletion(std::string_view text, const Session& session,
                                            std::span<const Parameter> parameters);
 

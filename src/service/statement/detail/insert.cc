@@ -251,8 +251,8 @@ class Inserter {
         request.may_pass = false;
         request.rows_max = INT32_MAX;
         if (purpose == Purpose::look) request.parameters.clear();
-        if (action_ == sql::ConflictAction::merge)
-            request.parameters.resize(std::min(request.parameters.size(), parameters_used_by(insert_.query)));
+        if (const auto begin = static_cast<std::size_t>(insert_.query_position); action_ == sql::ConflictAction::merge)
+            request.parameters = parameters_between(run_.request, begin, begin + insert_.query.size());
         if (is_page) {
             request.arrived_us = run_.context.clock.monotonic_us();
             request.timeout_ms = std::max(request.timeout_ms, copy_page_ms);

@@ -16,8 +16,10 @@
 #include "statement/detail/row_events.h"
 #include "statement/detail/table_rows.h"
 #include "statement/packed_values.h"
+#include "syntax/parser.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -78,6 +80,7 @@ class TableEditor {
         TRY(resolve_assignments());
         const RowEvents events = TRY(make_events());
         TRY(bring_rows());
+        TRY(check_no_aggregate());
         TRY(read(events, false));
         if (has_held_rows_) TRY(read(events, true));
         TRY(add_unmatched());
@@ -86,12 +89,13 @@ class TableEditor {
         if (stored.rows.size() != intended_.size()) return Error{Errc::corrupt, "the new rows could not be read back"};
         for (std::size_t row = 0; row < stored.rows.size(); ++row) {
             const bool deletes = edit_.kind == EditKind::deletion;
-            if (!deletes && !intended_[row].empty()) TRY(validate(intended_[row], stored.rows[row]));
+            if (!intended_[row].empty()) TRY(validate(intended_[row], stored.rows[row]));
             for (const std::size_t place : returned)
                 pack_value(out_.rows.returned,
                            query::borrow((deletes && place < width_ ? intended_ : stored.rows)[row][place]));
             if (out_.rows.returned.size() > HeldRows::bytes_max) return too_much_returned();
         }
+        if (changes_keys()) TRY(replace_keys(stored.rows));
         out_.rows.count = std::ssize(intended_);
         return std::move(out_);
     }
@@ -99,6 +103,8 @@ class TableEditor {
   private:
     const record::Column& column(std::size_t place) const { return table_.schema.columns[place]; }
     bool is_key(std::size_t place) const { return std::ranges::count(table_.primary_key, static_cast<int>(place)) > 0; }
+    // Only a table without other columns can get new keys. Alembic keeps its version in such a table.
+    bool changes_keys() const { return edit_.kind == EditKind::update && table_.primary_key.size() == width_; }
     bool is_wanted() const { return !listed_.is_cancelled() && !run_.context.stopping && run_.sink.wanted(); }
 
     // Decides where each column of a new row gets its value.
@@ -115,7 +121,7 @@ class TableEditor {
                                    make_error(Errc::invalid_argument, table_.name, " has no column ", name), name);
             if (!assigned.insert(place).second) return make_error(Errc::invalid_argument, "SET names ", name, " twice");
             if (is_key(place) && edit_.kind == EditKind::merge && assignment.is_excluded) continue;
-            if (is_key(place))
+            if (is_key(place) && !changes_keys())
                 return make_error(Errc::unsupported, "column ", name, " cannot be updated, because it is part of the ",
                                   "PRIMARY KEY of ", table_.name,
                                   ": insert a row with the new key, and delete the old one");
@@ -221,6 +227,28 @@ class TableEditor {
         return edit_.kind == EditKind::merge ? Status() : check_names(query);
     }
 
+    // In (SELECT max(n) FROM other), n may be a column of this table. The aggregate then belongs to the outer query,
+    // which would give one row for all. Only such a query has a row if its condition is false.
+    Status check_no_aggregate() const {
+        const auto has_query = [](const sql::WrittenExpression* value) {
+            const auto parsed = syntax::read_expression(value->text, syntax::Grammar::weir);
+            return !parsed || !parsed.value().tree.queries.empty();
+        };
+        const bool merges = edit_.kind == EditKind::merge;
+        if (std::ranges::none_of(values_, has_query) && !(merges && !edit_.condition.text.empty() && has_query(&edit_.condition)))
+            return {};
+        EditQuery query = make_query(false);
+        query.add(merges || !edit_.condition.text.empty() ? " AND 0 = 1" : " WHERE 0 = 1");
+        const auto refuse = [this](const std::vector<store::Value>&) -> Status {
+            return with_reason(Reason::misplaced_aggregate,
+                               make_error(Errc::invalid_argument, "an aggregate in a subquery reads only columns of ",
+                                          table_.name, ", so nothing was changed: name a column of the subquery's own table"));
+        };
+        RowTaker rows(refuse, [this] { return is_wanted(); });
+        auto summary = read_table(run_, out_.rows.read_at, query.text(), merges ? &brought_ : nullptr, rows);
+        return summary ? Status() : query.in_statement(std::move(summary).error());
+    }
+
     Status check_names(const EditQuery& query) const {
         Request request = run_.request;
         request.parameters.clear();
@@ -264,6 +292,8 @@ class TableEditor {
             intended.push_back(source ? query::own(row[*source]) : query::OwnedValue());
         for (const query::OwnedValue& value : intended)
             intended_bytes_ += value.text.size();
+        for (std::size_t c = 0; c < width_ && changes_keys(); ++c)
+            old_rows_[key].push_back(query::own(row[c]));
         if (!is_held) add_seen(run_, out_.rows.seen, key, ValueSpan(row).first(width_));
         return check_size();
     }
@@ -275,6 +305,45 @@ class TableEditor {
             intended_.emplace_back();
             if (!held_keys_.contains(proposal.key)) add_seen(run_, out_.rows.seen, proposal.key, {});
         }
+        return check_size();
+    }
+
+    // Checks that the new keys are free, and deletes the rows of the old ones.
+    Status replace_keys(const query::OwnedRows& rows) {
+        std::set<std::string> keys, held;
+        for (const OwnedRow& row : brought_.rows)
+            held.insert(packed_key(table_, borrowed_row(row)));
+        std::string absent;
+        bool are_free = true;
+        for (const OwnedRow& row : rows) {
+            const std::string key = packed_key(table_, borrowed_row(row));
+            are_free = are_free && keys.insert(key).second;
+            if (old_rows_.erase(key) > 0) continue;
+            are_free = are_free && !held.contains(key);
+            if (!held_keys_.contains(key)) add_seen(run_, absent, key, {});
+        }
+        if (!are_free || (!absent.empty() && !TRY(has_seen_rows(run_, table_, absent, out_.rows.read_at))))
+            return with_reason(Reason::repeated_key,
+                               make_error(Errc::invalid_argument, "two rows of ", table_.name,
+                                          " would have the same key, so nothing was changed"));
+        out_.rows.seen += absent;
+        std::vector<std::string> names;
+        std::vector<query::QueryColumn> types;
+        for (const record::Column& one : table_.schema.columns) {
+            names.push_back(one.name);
+            types.push_back({one.name, result_type(one)});
+        }
+        const RowEvents deletions = TRY(RowEvents::make(table_, names, {}));
+        std::string lines;
+        for (auto& [key, row] : old_rows_) {
+            row.push_back(query::number_or_null(1));
+            deletions.append(lines, types, borrowed_row(row));
+        }
+        const DecodedRows deleted = TRY(decode_rows(run_.context, out_.table, lines));
+        for (const OwnedRow& row : deleted.rows)
+            old_rows_.erase(packed_key(table_, borrowed_row(row)));
+        if (!old_rows_.empty()) return deleted.rejection.value_or(reads_differently("a key column"));
+        out_.rows.lines += lines;
         return check_size();
     }
 
@@ -290,17 +359,21 @@ class TableEditor {
     // The columns read a new row as they read any event, so a DEFAULT or a FORMAT could change what was meant.
     Status validate(const OwnedRow& intended, const OwnedRow& stored) const {
         for (std::size_t c = 0; c < width_; ++c) {
+            if (edit_.kind == EditKind::deletion && !is_key(c)) continue;
             const bool is_null = intended[c].type == store::ValueType::null;
             if (!sources_[c] || (!is_null && sources_[c] != c) || is_same_value(column(c), intended[c], stored[c]))
                 continue;
             if (is_null) return refuse_null(column(c));
             // The row is older than the MASK.
             if (!is_key(c) && sql::is_masked(table_.schema.masks, column(c))) continue;
-            return make_error(Errc::unsupported, "column ", column(c).name, " of ", table_.name,
-                              " would read its present value differently, so nothing was changed: send the whole row "
-                              "again, or give the column a value in SET");
+            return reads_differently(concat("column ", column(c).name));
         }
         return {};
+    }
+
+    Error reads_differently(std::string_view what) const {
+        return make_error(Errc::unsupported, what, " of ", table_.name,
+                          " would read its present value differently, so nothing was changed: send the whole row again");
     }
 
     Error refuse_null(const record::Column& refusing) const {
@@ -309,9 +382,8 @@ class TableEditor {
             return with_reason(Reason::null_violation, make_error(Errc::invalid_argument, "column ", name, " of ",
                                                                   table_.name, " is NOT NULL, so nothing was changed"));
         return make_error(Errc::unsupported, "the DEFAULT of column ", name,
-                          " would replace its NULL, so nothing was changed. To store NULL, use ALTER TABLE ",
-                          sql::quoted_if_needed(table_.name), " ALTER COLUMN ", name, " SET DEFAULT ",
-                          refusing.default_sql, " IF ABSENT");
+                          " would replace its NULL, so nothing was changed. Give it a value in SET, or use ALTER TABLE ",
+                          sql::quoted_if_needed(table_.name), " ALTER COLUMN ", name, " DROP DEFAULT");
     }
 
     struct Proposal {
@@ -334,6 +406,7 @@ class TableEditor {
     std::set<std::string> held_keys_;
     bool has_held_rows_ = false;  // that are not deleted
     std::vector<Proposal> proposals_;
+    std::map<std::string, OwnedRow> old_rows_;  // by key, with changes_keys()
     query::OwnedRows intended_;  // for each new event: what its columns should read. Empty: it was proposed
     std::size_t intended_bytes_ = 0;
 };

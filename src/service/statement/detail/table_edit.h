@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <vector>
 
 namespace weir::statement {
@@ -42,6 +41,7 @@ inline bool keeps_history(const Request& request, const sql::DeleteRows& deletio
     return !deletion.is_explained && (request.held != nullptr || !deletion.returning.empty());
 }
 Outcome delete_table_rows(const Run& run, const sql::DeleteRows& deletion);
-std::size_t parameters_used_by(std::string_view text);  // the highest number that one of them has
+// Returns the parameters for a query that has only these bytes of the statement. None: the request has too few.
+std::vector<query::OwnedValue> parameters_between(const Request& request, std::size_t begin, std::size_t end);
 
 }  // namespace weir::statement

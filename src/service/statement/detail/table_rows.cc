@@ -41,29 +41,7 @@ Result<LogIndex> check_seen(const Run& run, const record::Stream& table, const H
     const record::StreamPtr now = run.context.catalog.snapshot()->stream(table.name);
     if (now == nullptr || now->id != table.id) return lost_its_name(table.name);
     if (now->version != held.version) return changed_before_commit(table);
-    query::TableRows keys{brought_table, {}, {}};
-    for (const int place : table.primary_key) {
-        const record::Column& column = table.schema.columns[static_cast<std::size_t>(place)];
-        keys.columns.emplace_back(column.name, result_type(column));
-    }
-    std::vector<record::Fingerprint> before, present;
-    for (WireReader in(held.seen); in.ok() && !in.at_end();) {
-        for (query::OwnedValue& value : keys.rows.emplace_back(keys.columns.size()))
-            value = query::own(unpack_value(in));
-        if (const record::Fingerprint row{in.u64(), in.u64()}; row.has_key()) before.push_back(row);
-    }
-    const auto take = [&](const std::vector<store::Value>& row) {
-        present.push_back(row_fingerprint(run, row));
-        return Status();
-    };
-    RowTaker rows(take, [&run] { return !run.context.stopping; });
-    TRY(read_table(run, read_at,
-                   concat("SELECT ", listed_columns(table, "t"), " FROM ", brought_table, " AS k CROSS JOIN ",
-                          sql::quoted_name(table.name), " AS t WHERE ", same_key(table, "t", "k")),
-                   &keys, rows));
-    std::ranges::sort(before);
-    std::ranges::sort(present);
-    if (before != present) return changed_before_commit(table);
+    if (!TRY(has_seen_rows(run, table, held.seen, read_at))) return changed_before_commit(table);
     return read_at;
 }
 
@@ -183,6 +161,34 @@ Result<query::QuerySummary> read_table(const Run& run, LogIndex read_at, std::st
         read_rows(reading, request.pool != nullptr ? *request.pool : run.context.queries, std::move(text), rows);
     TRY(Status(rows.status));
     return summary;
+}
+
+Result<bool> has_seen_rows(const Run& run, const record::Stream& table, std::string_view seen, LogIndex read_at) {
+    query::TableRows keys{brought_table, {}, {}};
+    for (const int place : table.primary_key) {
+        const record::Column& column = table.schema.columns[static_cast<std::size_t>(place)];
+        keys.columns.emplace_back(column.name, result_type(column));
+    }
+    std::vector<record::Fingerprint> before, present;
+    for (WireReader in(seen); in.ok() && !in.at_end();) {
+        for (query::OwnedValue& value : keys.rows.emplace_back(keys.columns.size()))
+            value = query::own(unpack_value(in));
+        if (const record::Fingerprint row{in.u64(), in.u64()}; row.has_key()) before.push_back(row);
+    }
+    const auto take = [&](const std::vector<store::Value>& row) {
+        present.push_back(row_fingerprint(run, row));
+        return Status();
+    };
+    RowTaker rows(take, [&run] { return !run.context.stopping; });
+    Request request = run.request;
+    request.parameters.clear();
+    TRY(read_table({run.context, run.caller, request, rows}, read_at,
+                   concat("SELECT ", listed_columns(table, "t"), " FROM ", brought_table, " AS k CROSS JOIN ",
+                          sql::quoted_name(table.name), " AS t WHERE ", same_key(table, "t", "k")),
+                   &keys, rows));
+    std::ranges::sort(before);
+    std::ranges::sort(present);
+    return before == present;
 }
 
 Status wait_to_retry(const Run& run, const record::Stream& table, LogIndex changed, int attempt) {

@@ -51,6 +51,8 @@ Result<LogIndex> begin_reading(const Run& run);
 // Runs a query in this shard, as of `read_at` or later. `brought` may be null.
 Result<query::QuerySummary> read_table(const Run& run, LogIndex read_at, std::string text,
                                        const query::TableRows* brought, RowTaker& rows);
+// Says whether the table has exactly the rows of `seen` for its keys.
+Result<bool> has_seen_rows(const Run& run, const record::Stream& table, std::string_view seen, LogIndex read_at);
 // Waits for the change that has refused a request, and a little longer after each further `attempt`.
 // Errors: conflict with Reason::row_changed, if the statement has tried for too long.
 Status wait_to_retry(const Run& run, const record::Stream& table, LogIndex changed, int attempt);

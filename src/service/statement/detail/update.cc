@@ -8,10 +8,27 @@
 #include "statement/detail/table_rows.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 namespace weir::statement {
 namespace {
+
+// Gives parameters their numbers as SQLite does, in the order of the text.
+class ParameterNumbers {
+  public:
+    std::size_t of(std::string_view written) {
+        if (written == "?") return ++highest_;
+        std::size_t& number = named_[written];
+        if (number == 0) number = written[0] == '?' ? leading_number<std::size_t>(written.substr(1)) : highest_ + 1;
+        highest_ = std::max(highest_, number);
+        return number;
+    }
+
+  private:
+    std::map<std::string_view, std::size_t> named_;
+    std::size_t highest_ = 0;
+};
 
 Error not_a_table(const Run& run, const TableEdit& edit, const std::string& name) {
     if (edit.kind != TableEdit::Kind::deletion)
@@ -98,28 +115,27 @@ Outcome run_listed_edit(const Run& run, const TableEdit& edit) {
 
 }  // namespace
 
-std::size_t parameters_used_by(std::string_view text) {
-    std::size_t highest = 0;
-    for (const sql::Token& parameter : sql::parameters_in(text))
-        highest = std::max(highest, number_from<std::size_t>(parameter.text.substr(1)).value_or(highest + 1));
-    return highest;
+std::vector<query::OwnedValue> parameters_between(const Request& request, std::size_t begin, std::size_t end) {
+    if (request.parameters.empty()) return {};
+    ParameterNumbers whole, part;
+    std::vector<query::OwnedValue> values;
+    for (const sql::Token& parameter : sql::parameters_in(request.text)) {
+        const std::size_t given = whole.of(parameter.text);
+        if (parameter.position < begin || parameter.position >= end) continue;
+        const std::size_t own = part.of(parameter.text);
+        if (given == 0 || given > request.parameters.size() || own > request.parameters.size()) return {};
+        values.resize(std::max(values.size(), own));
+        values[own - 1] = request.parameters[given - 1];
+    }
+    return values;
 }
 
-// The query of the INSERT has taken its parameters. Those of the clause go on counting if they have no numbers.
 Outcome merge_into_table(const Run& run, const sql::Insert& insert, std::string proposed,
                          query::QueryLog::Running& listed) {
     const sql::OnConflict clause = insert.on_conflict.value_or(sql::OnConflict());
-    const std::string_view text = std::string_view(run.request.text)
-                                      .substr(static_cast<std::size_t>(insert.query_position) + insert.query.size());
-    const std::vector<sql::Token> own = sql::parameters_in(text);
     Request request = run.request;
-    std::vector<query::OwnedValue>& parameters = request.parameters;
-    if (!own.empty() && !number_from<std::size_t>(own[0].text.substr(1))) {
-        const std::size_t taken = std::min(parameters.size(), parameters_used_by(insert.query));
-        parameters.erase(parameters.begin(), parameters.begin() + static_cast<std::ptrdiff_t>(taken));
-    } else {
-        parameters.resize(std::min(parameters.size(), parameters_used_by(text)));
-    }
+    request.parameters = parameters_between(
+        run.request, static_cast<std::size_t>(insert.query_position) + insert.query.size(), request.text.size());
     return run_edit(
         {run.context, run.caller, request, run.sink},
         {TableEdit::Kind::merge, insert.name, insert.alias, clause.assignments, clause.condition, std::move(proposed)},
