@@ -36,7 +36,8 @@ test("a row is edited, and its other columns keep what another client wrote", as
   await page.getByRole("button", { name: "Cancel" }).click();
 
   await visit(page, "/v/shops");
-  await page.getByRole("columnheader", { name: "n", exact: true }).waitFor();
+  await page.getByRole("heading", { name: "shops" }).waitFor();
+  await page.locator(".live-rows td").first().waitFor();
   assert.equal(await page.getByRole("button", { name: /^Edit row/ }).count(), 0);
   noFaults(page);
   await page.context().close();
