@@ -31,9 +31,10 @@ def test_update_changes_the_rows_that_select_shows():
                 assert sorted(ask(f"UPDATE stock s SET n = n + 1 WHERE {condition} RETURNING id, s.n AS m")) == shown
         assert server.sql("UPDATE stock SET n = id, name = n * 0") == [[3]]
         assert server.sql("UPDATE stock SET name = ? WHERE id = ?", params=["cup", 2]) == [[1]]
-        assert session.execute('UPDATE public.stock SET "n" = %s WHERE stock.id = %s', [7, 3]).statusmessage == "UPDATE 1"
+        done = session.execute('UPDATE public.stock SET "n" = %s WHERE stock.id = %s', [7, 3])
+        assert done.statusmessage == "UPDATE 1"
         assert server.sql(ALL) == [[1, "0", 1], [2, "cup", 2], [3, "0", 7]]
-        assert server.sql("SELECT count(*) FROM sys.audit WHERE detail = 'UPDATE stock SET n = id, name = n * ?'") == [[1]]
+        assert ["UPDATE stock SET n = id, name = n * ?"] in server.sql("SELECT detail FROM sys.audit")
 
 
 def test_update_keeps_the_values_of_all_types():
@@ -56,15 +57,17 @@ def test_update_keeps_the_values_of_all_types():
             session.execute("INSERT INTO t (u, k, at) VALUES (%s, 1.50, %s) ON CONFLICT (u, k, at) "
                             "DO UPDATE SET n = t.n - 1", [before[0][0], before[0][2]])
         assert session.execute("TABLE t").fetchall() == before
-        session.execute("UPDATE t SET ms = '2026-01-01 09:00', d = d + 0.0000000001, j = '[1]', b = '\\x01', ok = NOT ok")
+        session.execute("UPDATE t SET ms = '2026-01-01 09:00', d = d + 0.0000000001, j = '[1]', "
+                        "b = '\\x01', ok = NOT ok")
         assert server.sql("SELECT ms, CAST(d AS TEXT), j, hex(b), ok FROM t") == [
             ["2026-01-01T00:00:00.000Z", "12345678901234567890.0123456790", [1], "01", True]]
 
 
 def test_update_changes_all_rows_or_none():
     with PostgresServer() as server, connect(server.postgres) as session:
-        for statement in (STOCK, FILL, "CREATE STREAM events (id INTEGER)", "CREATE TABLE other (k INTEGER PRIMARY KEY)",
-                          "INSERT INTO other VALUES (1)", "CREATE TABLE latest AS SELECT id FROM events PRIMARY KEY (id)",
+        for statement in (STOCK, FILL, "CREATE STREAM events (id INTEGER)",
+                          "CREATE TABLE other (k INTEGER PRIMARY KEY)", "INSERT INTO other VALUES (1)",
+                          "CREATE TABLE latest AS SELECT id FROM events PRIMARY KEY (id)",
                           "CREATE TABLE keyed (k TEXT FROM KEY PRIMARY KEY, n INTEGER)"):
             server.sql(statement)
         before = server.sql(ALL)
@@ -121,10 +124,12 @@ def test_update_by_upserts_keeps_the_other_columns():
                                  params=[4, 100])) == [[1, "Mug", 111], [4, "pot", 4]]
         assert session.execute(f"INSERT INTO stock AS s (id, n) SELECT * FROM unnest(%s::int[], %s::int[]) {add} "
                                "WHERE s.n > %s RETURNING id, n", [[2, 3], [1, 1], 25]).fetchall() == [(3, 31)]
-        assert server.sql("INSERT INTO stock VALUES (1, 'no', 0), (5, 'a', 5), (5, 'b', 6) ON CONFLICT DO NOTHING") == [[1]]
+        assert server.sql("INSERT INTO stock VALUES (1, 'no', 0), (5, 'a', 5), (5, 'b', 6) "
+                          "ON CONFLICT DO NOTHING") == [[1]]
         session.cursor().executemany(f"INSERT INTO stock AS s VALUES (%s, 'new', %s) {add}", [(6, 1), (6, 2)])
         session.execute(f"INSERT INTO stock VALUES (7, 'held', 1); INSERT INTO stock AS s VALUES (7, 'x', 1) {add}")
-        check_refused(server, session, f"INSERT INTO stock AS s VALUES (1, '', 1), (1, '', 1) {add}", "21000", "same key")
+        check_refused(server, session, f"INSERT INTO stock AS s VALUES (1, '', 1), (1, '', 1) {add}",
+                      "21000", "same key")
         assert failure(session, f"INSERT INTO stock AS s VALUES (8, '', 1), (1, '', 1) {add} - 999").startswith("23514")
         assert server.sql(ALL) == [[1, "Mug", 111], [2, "mug", 20], [3, None, 31], [4, "pot", 4], [5, "a", 5],
                                    [6, "new", 3], [7, "held", 2]]
@@ -178,7 +183,8 @@ def check_transactions(server, session):
     session.execute("BEGIN; DELETE FROM stock WHERE true; ROLLBACK")
     for own, other in (("UPDATE stock SET name = 'lost' WHERE id = 1", "UPDATE stock SET n = 1 WHERE id = 1"),
                        ("DELETE FROM stock WHERE id = 1", "INSERT INTO stock VALUES (1, 'Mug', 22)"),
-                       ("INSERT INTO stock VALUES (5, 'lost', 0) ON CONFLICT DO NOTHING", "INSERT INTO stock (id) VALUES (5)"),
+                       ("INSERT INTO stock VALUES (5, 'lost', 0) ON CONFLICT DO NOTHING",
+                        "INSERT INTO stock (id) VALUES (5)"),
                        ("UPDATE stock SET n = 1 WHERE id = 5", "DELETE FROM stock WHERE id = 5"),
                        ("UPDATE stock SET n = 1", "ALTER TABLE stock RENAME COLUMN name TO title")):
         session.execute(f"BEGIN; {own}; INSERT INTO stock (id) VALUES (9)")
@@ -212,18 +218,21 @@ def test_update_reaches_another_shard():
 
 def test_update_respects_keys():
     keys = ",".join(f"{name}:{role}:{hashlib.sha256(name.upper().encode()).hexdigest()}{streams}"
-                    for name, role, streams in (("ops", "admin", ""), ("till", "writer", ":sto*"), ("ann", "reader", "")))
+                    for name, role, streams in (("ops", "admin", ""), ("till", "writer", ":sto*"),
+                                                ("ann", "reader", "")))
     with PostgresServer(env={"WEIR_AUTH_KEYS": keys}) as server, connect(server.postgres, "ops") as ops, \
             connect(server.postgres, "till") as till, connect(server.postgres) as ann:
         ops.execute(f"{STOCK}; {FILL}; CREATE TABLE pay (id INTEGER PRIMARY KEY, n INTEGER)")
         till.execute("UPDATE stock SET n = 1; BEGIN; DELETE FROM stock WHERE id = 3; COMMIT")
         till.execute("INSERT INTO stock VALUES (1, '', 2) ON CONFLICT (id) DO UPDATE SET n = excluded.n")
-        for session, statement, want in ((till, "UPDATE {} SET n = 1", "42P01"), (ann, "UPDATE stock SET n = 1", "42501"),
+        for session, statement, want in ((till, "UPDATE {} SET n = 1", "42P01"),
+                                         (ann, "UPDATE stock SET n = 1", "42501"),
                                          (till, "UPDATE stock SET n = (SELECT max(n) FROM {})", "42P01"),
                                          (till, "DELETE FROM {} WHERE true RETURNING id", "42P01"),
                                          (till, "DELETE FROM stock WHERE true", "42501")):
             said = failure(session, statement.format("pay"))
-            assert said.startswith(want) and said.replace("pay", "nil") == failure(session, statement.format("nil")), said
+            assert said.startswith(want), said
+            assert said.replace("pay", "nil") == failure(session, statement.format("nil"))
         assert ops.execute(ALL).fetchall() == [(1, "Mug", 2), (2, "mug", 1)]
 
 

@@ -23,7 +23,9 @@ TEST_CASE("a change of a table's row is never missed, and that of another row do
     const auto note = [&](std::uint64_t index, const record::DecodedEvents& events) {
         changes.note(table, &events, LogIndex(index), now_us);
     };
-    const auto last = [&](std::uint64_t hash) { return changes.last_change(table, rows_with_hashes(hash), now_us).value; };
+    const auto last = [&](std::uint64_t hash) {
+        return changes.last_change(table, rows_with_hashes(hash), now_us).value;
+    };
     note(1, rows_with_hashes(7));
     CHECK(last(8) == 1);  // the table was not watched yet
     note(2, rows_with_hashes(7));

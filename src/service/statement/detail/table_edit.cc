@@ -235,14 +235,16 @@ class TableEditor {
             return !parsed || !parsed.value().tree.queries.empty();
         };
         const bool merges = edit_.kind == EditKind::merge;
-        if (std::ranges::none_of(values_, has_query) && !(merges && !edit_.condition.text.empty() && has_query(&edit_.condition)))
+        if (std::ranges::none_of(values_, has_query) &&
+            !(merges && !edit_.condition.text.empty() && has_query(&edit_.condition)))
             return {};
         EditQuery query = make_query(false);
         query.add(merges || !edit_.condition.text.empty() ? " AND 0 = 1" : " WHERE 0 = 1");
         const auto refuse = [this](const std::vector<store::Value>&) -> Status {
-            return with_reason(Reason::misplaced_aggregate,
-                               make_error(Errc::invalid_argument, "an aggregate in a subquery reads only columns of ",
-                                          table_.name, ", so nothing was changed: name a column of the subquery's own table"));
+            return with_reason(
+                Reason::misplaced_aggregate,
+                make_error(Errc::invalid_argument, "an aggregate in a subquery reads only columns of ", table_.name,
+                           ", so nothing was changed: name a column of the subquery's own table"));
         };
         RowTaker rows(refuse, [this] { return is_wanted(); });
         auto summary = read_table(run_, out_.rows.read_at, query.text(), merges ? &brought_ : nullptr, rows);
@@ -323,9 +325,8 @@ class TableEditor {
             if (!held_keys_.contains(key)) add_seen(run_, absent, key, {});
         }
         if (!are_free || (!absent.empty() && !TRY(has_seen_rows(run_, table_, absent, out_.rows.read_at))))
-            return with_reason(Reason::repeated_key,
-                               make_error(Errc::invalid_argument, "two rows of ", table_.name,
-                                          " would have the same key, so nothing was changed"));
+            return with_reason(Reason::repeated_key, make_error(Errc::invalid_argument, "two rows of ", table_.name,
+                                                                " would have the same key, so nothing was changed"));
         out_.rows.seen += absent;
         std::vector<std::string> names;
         std::vector<query::QueryColumn> types;
@@ -372,8 +373,9 @@ class TableEditor {
     }
 
     Error reads_differently(std::string_view what) const {
-        return make_error(Errc::unsupported, what, " of ", table_.name,
-                          " would read its present value differently, so nothing was changed: send the whole row again");
+        return make_error(
+            Errc::unsupported, what, " of ", table_.name,
+            " would read its present value differently, so nothing was changed: send the whole row again");
     }
 
     Error refuse_null(const record::Column& refusing) const {
@@ -381,9 +383,10 @@ class TableEditor {
         if (refusing.not_null)
             return with_reason(Reason::null_violation, make_error(Errc::invalid_argument, "column ", name, " of ",
                                                                   table_.name, " is NOT NULL, so nothing was changed"));
-        return make_error(Errc::unsupported, "the DEFAULT of column ", name,
-                          " would replace its NULL, so nothing was changed. Give it a value in SET, or use ALTER TABLE ",
-                          sql::quoted_if_needed(table_.name), " ALTER COLUMN ", name, " DROP DEFAULT");
+        return make_error(
+            Errc::unsupported, "the DEFAULT of column ", name,
+            " would replace its NULL, so nothing was changed. Give it a value in SET, or use ALTER TABLE ",
+            sql::quoted_if_needed(table_.name), " ALTER COLUMN ", name, " DROP DEFAULT");
     }
 
     struct Proposal {
