@@ -75,6 +75,7 @@ NEW_STATEMENTS = [
     "ALTER STREAM {}prices ADD COLUMN initial TEXT FROM '$.note' MATCH '^(.)'",
     "ALTER STREAM {}prices ADD COLUMN owner INTEGER FROM KEY '$.id'",
     "CREATE TABLE {}mirrored (id INTEGER PRIMARY KEY) FOLLOW MIGRATIONS ON",
+    "CREATE MATERIALIZED VIEW {}either AS SELECT ok FROM {}sums UNION SELECT ok FROM {}sums",
     "ALTER MATERIALIZED VIEW {}sums ADD COLUMN largest AS max(n)",
     "ALTER MATERIALIZED VIEW {}hops RENAME COLUMN part TO quarter",
     "ALTER STREAM {}prices ALTER COLUMN price ADD FROM '$.cost'",

@@ -1,193 +1,253 @@
-"""Joins of two streams against a computation in Python."""
+"""Views that group a stream's events before a join or the clock, each against its own SELECT run as a query."""
 import json
-import random
+import time
 
-from harness import Server, problem, wait_for
+import generated_joins
+import generated_streams
+from harness import Server, wait_for
+from test_row_joins import check, follow_changes
+from test_row_views import START, create, refusal, send
 from three_nodes import Cluster
 
-START, DELAY, LATENESS = 1_711_497_600_000, 1000, 20_000
-STREAMS = [f"CREATE STREAM {name} (id INTEGER, k {kind}, ts TIMESTAMP, EVENT TIME ts DELAY 1s) PARTITIONS 1"
-           for name, kind in (("orders", "INTEGER"), ("payments", "TEXT"))]
-ON = "p.k = o.k AND p.ts BETWEEN o.ts - 5s AND o.ts + 10s AND (o.id + p.id) % 3 <> 0"
-JOINS = {"paid": f"SELECT o.id AS a, p.id AS b FROM orders o JOIN payments p ON {ON}",
-         "every": f"SELECT o.id AS a, p.id AS b FROM orders o LEFT JOIN payments p ON {ON}",
-         "unpaid": f"SELECT o.* FROM orders o LEFT JOIN payments p ON {ON} WHERE p.id IS NULL"}
+DAY = 86_400_000
+SHOP = ["CREATE STREAM o (cust INTEGER, sku TEXT, amt DECIMAL(9, 2), ts TIMESTAMP, EVENT TIME ts)",
+        "CREATE TABLE c (id INTEGER PRIMARY KEY, region TEXT)",
+        "INSERT INTO c VALUES (1, 'north'), (2, 'north'), (3, 'south'), (4, 'west')"]
+TOTALS = "SELECT c.region, sum(o.amt) AS amt FROM o JOIN c ON c.id = o.cust GROUP BY 1"
+SPELLINGS = {
+    "by_name": "SELECT k, count(*) AS n, sum(e.m) AS m FROM e JOIN a USING (k) GROUP BY k",
+    "naturally": "SELECT t, count(*) AS n FROM (SELECT k, t FROM a) NATURAL JOIN (SELECT k, t, n FROM e) GROUP BY 1",
+    "crossed": "SELECT a.t, count(*) AS n FROM a CROSS JOIN e GROUP BY 1",
+    "no_key": "SELECT a.t, count(*) AS n FROM e JOIN a ON a.k = e.k GROUP BY 1",
+    "elements": "SELECT a.t, count(*) AS n, sum(e.m) AS m FROM e, json_each(e.j -> 'list') x JOIN a ON a.id = x.value "
+                "GROUP BY 1",
+    "member": "SELECT a.t, count(*) AS n FROM a JOIN e ON e.j.v = a.id GROUP BY 1",
+    "semi": "SELECT e.t, avg(e.n) AS n FROM e SEMI JOIN a ON a.k = e.k AND e.n < a.n GROUP BY 1",
+    "anti": "SELECT e.t, count(*) AS n FROM e ANTI JOIN f ON f.k = e.k AND f.n = e.n AND f.id = e.id GROUP BY 1",
+    "looked_up": "SELECT (SELECT t FROM a WHERE a.id = e.k + 1) AS t, count(*) AS n FROM e GROUP BY 1",
+    "aliased": "SELECT e.n + a.n AS s, count(*) AS c FROM a, e WHERE a.id = e.k AND s > 1 GROUP BY s",
+    "starred": "SELECT t, count(*) AS c FROM (SELECT e.* FROM e JOIN a ON a.k = e.k) GROUP BY 1",
+    "nested": "SELECT b.t, sum(x.m) AS m FROM b LEFT JOIN (SELECT e.m, a.n FROM e JOIN a ON a.id = e.k) x "
+              "ON x.n = b.n GROUP BY 1",
+    "listed": "SELECT a.t, string_agg(DISTINCT e.t, '' ORDER BY e.t) AS ts FROM a JOIN e ON e.k = a.k GROUP BY 1",
+    "shares": "SELECT a.t, sum(count(*)) OVER () AS n FROM a JOIN e ON e.k = a.k GROUP BY (a.t)",
+    "in_pairs": "SELECT k, t, count(*) AS n FROM e GROUP BY (1, 2)",
+    "latest": "SELECT DISTINCT ON (k) k, n, at FROM e ORDER BY k, at DESC",
+    "latest_two": "SELECT DISTINCT ON (1) k, id FROM a ORDER BY 1, n DESC, id LIMIT 2",
+    "either": "SELECT k, t FROM e UNION ALL SELECT k, t FROM a UNION SELECT k, t FROM f",
+    "second": "SELECT * FROM a ORDER BY 3 DESC, 1 LIMIT 3",
+    "doubled": "SELECT id, n + 1 AS more, more * 2 AS twice FROM a",
+    "ratio": "SELECT t, sum(n) AS s, count(*) AS c, 1.0 * s / c AS mean, mean + s AS rest FROM e GROUP BY t",
+    "summed": "SELECT n + 1 AS more, more * 2 AS twice, count(*) AS c FROM e GROUP BY 1, 2",
+    "candles": "SELECT k, first(n, at) AS open, last(n, at) - first(n, at) AS change FROM e GROUP BY k",
+}
 
 
-def create_joins(server, suffix=""):
-    for name, select in JOINS.items():
-        server.sql(f"CREATE STREAM {name}{suffix} AS {select} LATENESS 20s")
-    for name in JOINS:
-        wait_for(lambda: server.sql(f"SELECT state FROM sys.views WHERE name = '{name}{suffix}'") == [["live"]],
-                 "the join is live", 60)
+def define(server, views):
+    for statement in generated_joins.SOURCES + generated_streams.SOURCES:
+        server.sql(statement)
+    for name, select in views.items():
+        create(server, name, select)
 
 
-def random_events(seed, count=200):
-    """A payment's key is the text of a number. The last event of each stream is far ahead, and ends all waiting."""
-    rng = random.Random(seed)
-
-    def stream(key):
-        return [{"id": i, "k": key(rng.randrange(8)) if rng.random() < 0.9 else None,
-                 "ts": START + 1000 * (i - rng.choice((0, rng.randrange(30))))} for i in range(count)]
-    return {"orders": stream(int), "payments": stream(str) + [{"id": count, "k": None, "ts": START + 3_600_000}]}
+def change(server, seed, count):
+    for name, rows in (generated_joins.changes(seed, count) | generated_streams.events(seed, count)).items():
+        send(server, name, rows)
 
 
-def send(server, stream, events):
-    assert not events or server.post(stream, "\n".join(map(json.dumps, events)))[0] == 200
+def warnings_of(server, statement):
+    status, _, answer = server.sql_answer(statement)
+    assert status == 200, (statement, answer)
+    return " | ".join(json.loads(answer).get("warnings", []))
 
 
-def check_joins(ask, events, suffix=""):
-    taken, late = {"orders": [], "payments": []}, []
-    for stream, kept in taken.items():
-        highest = 0
-        for offset, event in enumerate(events[stream]):
-            if event["ts"] + LATENESS < highest - DELAY:
-                late.append([stream, offset])
-            else:
-                kept.append(event)
-            highest = max(highest, event["ts"])
-    pairs = [[o["id"], p["id"]] for o in taken["orders"] for p in taken["payments"]
-             if str(o["k"]) == p["k"] and -5000 <= p["ts"] - o["ts"] <= 10_000 and (o["id"] + p["id"]) % 3]
-    alone = [o["id"] for o in taken["orders"] if all(o["id"] != a for a, _ in pairs)]
-    assert pairs and alone and len({stream for stream, _ in late}) == 2
-    assert ask(f"SELECT a, b FROM paid{suffix} ORDER BY 1, 2") == pairs
-    assert ask(f"SELECT a, coalesce(b, -1) FROM every{suffix} ORDER BY 1, 2") == \
-        sorted(pairs + [[a, -1] for a in alone])
-    assert ask(f"SELECT id, epoch_ms(ts) FROM unpaid{suffix} ORDER BY _offset") == \
-        sorted(([a, events["orders"][a]["ts"]] for a in alone), key=lambda row: row[::-1])
-    assert ask(f"SELECT stream, offset FROM paid{suffix}_late ORDER BY 1, 2") == late
-    assert ask(f"SELECT seen, late, unmatched FROM sys.views WHERE name = 'every{suffix}'") == \
-        [[sum(map(len, events.values())), len(late), len(alone)]]
+def shop(server, *orders):
+    for statement in SHOP:
+        server.sql(statement)
+    send(server, "o", [{"cust": cust, "amt": amt, "sku": "A", "ts": START} for cust, amt in orders])
 
 
-def test_stream_joins_equal_a_computation_for_any_request_size_over_kills_and_when_built():
-    for size, payments_wait in ((7, False), (90, True)):
-        events = random_events(size)
-        requests = [(stream, events[stream][i:i + size]) for i in range(0, 201, size) for stream in events]
-        if payments_wait:
-            requests.sort(key=lambda request: request[0])
-        with Server() as server:
-            for statement in STREAMS:
-                server.sql(statement)
-            create_joins(server)
-            for i, request in enumerate(requests):
-                send(server, *request)
-                if i == 1:
-                    server.stop()
-                    server.start()
-                if i in (3, 40):
-                    server.kill()
-                    server.start()
-            check_joins(server.sql, events)
-            create_joins(server, "_built")
-            check_joins(server.sql, events, "_built")
-            assert server.sql("SELECT _offset, * FROM every") == server.sql("SELECT _offset, * FROM every_built")
-            server.stop()
-            doctor = server.cli("doctor", "--data", server.data + "/d")
-            assert doctor.returncode == 0 and b"not compared" not in doctor.stdout, doctor.stdout + doctor.stderr
+def rows(server, view):
+    return sorted(server.sql(f"SELECT * FROM {view}"), key=repr)
 
 
-def test_stream_joins_have_the_same_offsets_on_three_nodes_over_a_leader_change():
-    events = random_events(3)
+def kept(server, view):
+    """Returns the view's share of its limit of rows and values."""
+    return server.sql(f"SELECT limit_used FROM sys.views WHERE name = '{view}'")[0][0]
+
+
+def with_clause(views):
+    return {name: select + (" FOLLOW TABLES" if " JOIN " in select else "") for name, select in views.items()}
+
+
+def follow(views):
+    follow_changes(with_clause(views), define, change, lambda ask, _: check(ask, views))
+
+
+def test_stream_joins_generated_views_equal_their_queries():
+    follow(generated_streams.views(1, 60))
+
+
+def test_stream_joins_other_spellings_equal_their_queries():
+    follow(SPELLINGS)
+
+
+def test_stream_joins_are_the_same_on_three_nodes_over_a_leader_change():
+    views = generated_streams.views(2, 10)
     with Cluster() as cluster:
         cluster.start()
         leader, follower, _ = cluster.roles()
-        for statement in STREAMS:
-            follower.sql(statement)
-        create_joins(follower)
-        for stream in events:
-            send(leader, stream, events[stream][:100])
+        define(follower, with_clause(views))
+        change(leader, 1, 20)
         leader.kill()
         cluster.start()
-        for stream in events:
-            send(follower, stream, events[stream][100:])
-        check_joins(cluster.same_rows, events)
-        assert cluster.same_rows("SELECT _offset, _append_time, * FROM every")
+        change(follower, 2, 20)
+        assert check(cluster.same_rows, views) > 4
 
 
-def test_stream_joins_with_a_quiet_stream_wait_for_flush_or_idle_after():
+def test_stream_joins_say_which_meaning_they_have():
     with Server() as server:
-        for statement in STREAMS:
-            server.sql(statement)
-        server.sql("CREATE STREAM unpaid AS SELECT o.id FROM orders o LEFT JOIN payments p "
-                   "ON p.id = o.id AND p.ts >= o.ts AND p.ts < o.ts + INTERVAL '1 second' LATENESS 0")
-        send(server, "orders", [{"id": 1, "ts": START}, {"id": 2, "ts": START + 5000}])
-        send(server, "payments", [{"id": 3, "ts": START}])
-        assert server.sql("SELECT id FROM unpaid") == []
-        explained = str(server.sql("EXPLAIN VIEW unpaid"))
-        assert "2 events wait" in explained and "FLUSH unpaid" in explained, explained
-        server.sql("FLUSH unpaid")
-        assert server.sql("SELECT id FROM unpaid") == [[1]]
-        server.sql("ALTER STREAM payments SET DELAY 0")
-        server.sql("ALTER STREAM payments SET IDLE AFTER 100ms")
-        send(server, "payments", [{"id": 3, "ts": START + 5500}])
-        wait_for(lambda: server.sql("SELECT id FROM unpaid") == [[1], [2]], "time goes on in the quiet stream", 60)
+        shop(server, (1, 1), (3, 2))
+        assert "FOLLOW TABLES" in warnings_of(server, f"CREATE MATERIALIZED VIEW arrived AS {TOTALS}")
+        said = TOTALS.replace("JOIN c", "JOIN c FOR SYSTEM_TIME AS OF PROCTIME()")
+        assert warnings_of(server, f"CREATE MATERIALIZED VIEW said AS {said}") == ""
+        assert warnings_of(server, f"CREATE MATERIALIZED VIEW following AS {TOTALS} FOLLOW TABLES") == ""
+        server.sql("INSERT INTO c VALUES (3, 'north')")
+        assert rows(server, "arrived") == rows(server, "said") == [["north", 1], ["south", 2]]
+        assert rows(server, "following") == [["north", 3]]
+        assert "FOLLOW TABLES" in server.sql("SHOW CREATE MATERIALIZED VIEW following")[0][-1]
+        assert "meaning of arrived changes" in warnings_of(
+            server, f"CREATE OR REPLACE MATERIALIZED VIEW arrived AS {TOTALS} FOLLOW TABLES")
+        wait_for(lambda: rows(server, "arrived") == [["north", 3]], "the new view is live")
+        assert "for each value of ts" in warnings_of(
+            server, "CREATE MATERIALIZED VIEW each AS SELECT o.ts, count(*) AS n FROM c, o WHERE id = cust GROUP BY 1")
 
 
-def test_stream_joins_with_a_stream_that_never_had_an_event_go_on_by_idle_after() -> None:
+def test_stream_joins_refusals_give_a_form_that_works():
     with Server() as server:
-        server.sql(STREAMS[0])
-        server.sql("CREATE STREAM payments (id INTEGER, ts TIMESTAMP, EVENT TIME ts IDLE AFTER 100ms) PARTITIONS 2")
-        server.sql("CREATE STREAM unpaid AS SELECT o.id FROM orders o LEFT JOIN payments p "
-                   "ON p.id = o.id AND p.ts BETWEEN o.ts AND o.ts + 200ms LATENESS 0")
-        send(server, "orders", [{"id": 1, "ts": START}])
-        wait_for(lambda: server.sql("SELECT id FROM unpaid") == [[1]], "time goes on without an event", 60)
-        server.stop()
+        shop(server)
+        for number, select in enumerate(["SELECT sku FROM o WHERE amt > 5", "SELECT sku FROM o UNION ALL SELECT sku FROM o",
+                                         "SELECT o.sku, c.region FROM o JOIN c ON c.id = o.cust",
+                                         "SELECT o.sku FROM o JOIN c FOR SYSTEM_TIME AS OF PROCTIME() ON id = cust"]):
+            detail, _ = refusal(server, f"CREATE MATERIALIZED VIEW v{number} AS {select}")
+            server.sql(detail[detail.index("CREATE STREAM"):])
+        for select, words in [
+                ("SELECT stddev(amt) AS s FROM c JOIN o ON id = cust", "needs each event"),
+                ("SELECT last(amt) AS s FROM c JOIN o ON id = cust", "ORDER BY ts"),
+                ("SELECT amt FROM c JOIN o ON id = cust ORDER BY amt LIMIT 3", "unless it groups"),
+                ("SELECT count(*) AS n FROM o WHERE EXISTS (SELECT 1 FROM c WHERE id = cust)", "write o.cust"),
+                ("SELECT count(*) AS n FROM o, LATERAL (SELECT * FROM c WHERE id = cust) x", "row_number()"),
+                ("SELECT uniq(cust) AS n FROM o", "count(DISTINCT x)"), ("SELECT any(cust) AS n FROM o", "min(x)"),
+                ("SELECT id FROM c UNION SELECT id FROM c UNION ALL SELECT id FROM c", "subquery"),
+                ("SELECT count(*) AS n FROM c JOIN o ON id = cust SEMANTICS 6", "cannot join")]:
+            assert words in refusal(server, f"CREATE MATERIALIZED VIEW v AS {select}")[0], select
+
+
+def test_stream_joins_keep_groups_and_not_events():
+    with Server() as server:
+        shop(server, (1, 1), (3, 2))
+        now = int(time.time() * 1000)
+        create(server, "top", "SELECT region, sum(amt * id) AS amt FROM c JOIN o ON id = cust GROUP BY 1 "
+                              "ORDER BY 2 DESC LIMIT 10")
+        create(server, "recent", "SELECT sku, ts::date AS day, sum(amt) AS amt FROM o "
+                                 "WHERE ts::date > current_date - 30 GROUP BY 1, 2")
+
+        def state_after(count):
+            send(server, "o", [{"cust": 1 + 2 * (i % 2), "amt": i, "sku": "A", "ts": now - i % 2 * DAY - i % 2}
+                               for i in range(count)] + [{"cust": 1, "amt": 1, "ts": now - (40 + count) * DAY}])
+            return kept(server, "top"), kept(server, "recent")
+        assert state_after(2) == state_after(500) != (0, 0)
+
+
+def test_stream_joins_delete_erases_the_groups_that_the_planner_added():
+    with Server() as server:
+        shop(server, (1, 1), (2, 10), (3, 100))
+        create(server, "totals", TOTALS + " FOLLOW TABLES")
+        create(server, "by_id", "SELECT c.id AS cust, count(o.amt) AS n FROM c LEFT JOIN o ON o.cust = c.id GROUP BY 1")
+        send(server, "raw", [{"user": {"id": 2}}, {"user": {"id": 3}}])
+        create(server, "members", "SELECT region, count(*) AS n FROM c JOIN raw ON raw.user.id = c.id GROUP BY 1")
+        answer = {row[0]: row[2:] for row in server.sql("DELETE FROM o WHERE cust = 2 CASCADE")}
+        assert answer["totals"][0] == 1, answer
+        assert rows(server, "totals") == [["north", 1], ["south", 100]]
+        assert rows(server, "by_id") == [[1, 1], [2, 0], [3, 1], [4, 0]]
+        answer = {row[0]: row[2:] for row in server.sql("DELETE FROM o WHERE cust = 1 AND sku IS NOT NULL CASCADE")}
+        assert answer["totals"][1].startswith("not reached"), answer
+        server.sql("DELETE FROM raw WHERE user.id = 3 CASCADE")
+        server.sql("DELETE FROM c WHERE id = 3")
+        server.kill()
         server.start()
-        # Time continues from the first order's, so one that is a day later still waits.
-        send(server, "orders", [{"id": 3, "ts": START + 500}, {"id": 2, "ts": START + 86_400_000}])
-        wait_for(lambda: server.sql("SELECT id FROM unpaid") == [[1], [3]], "also after a restart", 60)
-        assert server.sql(f"SELECT stream, partition, watermark > {START}, epoch_ms(max_event_time) "
-                          "FROM sys.watermarks WHERE view = 'unpaid' ORDER BY 1, 2") == \
-            [["orders", 0, 1, START + 86_400_000], ["payments", 0, 1, None], ["payments", 1, 1, None]]
-        assert [row[:2] for row in server.sql("SHOW WATERMARKS")] == \
-            [["unpaid (orders)", 0], ["unpaid (payments)", 0], ["unpaid (payments)", 1]]
-        server.stop()
-        doctor = server.cli("doctor", "--data", server.data + "/d")
-        assert doctor.returncode == 0, doctor.stdout
+        assert rows(server, "members") == rows(server, "totals") == [["north", 1]]
 
 
-def test_stream_joins_across_partitions_and_with_itself_equal_the_query():
-    events = random_events(5)
-    selects = [f"SELECT o.id AS a, p.id AS b FROM orders o LEFT JOIN {right} p ON {ON}"
-               for right in ("payments", "orders")]
+def test_stream_joins_count_expired_events_and_follow_renamed_columns():
     with Server() as server:
-        for statement, partitions in zip(STREAMS, ("3 BY id", "2 BY id")):
-            server.sql(statement.replace("PARTITIONS 1", "PARTITIONS " + partitions))
-        server.sql(f"CREATE STREAM j0 AS {selects[0]} LATENESS 1m")
-        for stream in events:
-            send(server, stream, events[stream])
-        server.sql(f"CREATE STREAM j1 AS {selects[1]} LATENESS 1m")
-        wait_for(lambda: server.sql("SELECT DISTINCT state FROM sys.views") == [["live"]], "the join is live", 60)
-        send(server, "orders", [{"id": 1000, "ts": START + 3_600_000}])
-        for i, select in enumerate(selects):
-            server.sql(f"FLUSH j{i}")
-            assert server.sql(f"SELECT * FROM j{i} ORDER BY 1, 2") == \
-                server.sql(f"{select} WHERE o.id < 1000 ORDER BY 1, 2")
-        server.stop()
-        doctor = server.cli("doctor", "--data", server.data + "/d")
-        assert doctor.returncode == 0 and b"not compared" not in doctor.stdout, doctor.stdout + doctor.stderr
+        shop(server, (1, 1), (3, 2))
+        create(server, "totals", TOTALS + " FOLLOW TABLES")
+        server.sql("ALTER STREAM o RENAME COLUMN cust TO buyer")
+        server.sql("ALTER TABLE c RENAME COLUMN region TO area")
+        server.sql("ALTER STREAM o RETAIN 1ms")
+        wait_for(lambda: server.sql("SELECT count(*) FROM o") == [[0]], "the events expire")
+        server.kill()
+        server.start()
+        server.sql("INSERT INTO c VALUES (3, 'north')")
+        assert rows(server, "totals") == [["north", 3]]
 
 
-def test_stream_joins_that_cannot_work_are_refused_with_the_reason():
-    interval = "p.ts BETWEEN o.ts AND o.ts + 1h"
-    start = "CREATE STREAM j AS SELECT o.id FROM orders o "
-    join = f"JOIN payments p ON p.id = o.id AND {interval}"
+WHOLE_UNITS = [
+    "ts >= current_date", "ts > current_date - 1", "ts < current_date", "ts <= current_date - INTERVAL '1 day'",
+    "ts::date = current_date", "ts::date > current_date - 30", "ts >= date_trunc('month', now())",
+    "ts BETWEEN date_trunc('month', current_date) - INTERVAL '1 month' AND date_trunc('month', now())",
+    "fine > now()::date", "fine <= today()", "day >= date_trunc('week', now() - 7d)", "date_trunc('day', ts) > now() - 3d",
+    "ts >= date_trunc('day', now(), 'Pacific/Auckland')", "ts < date_trunc('month', now(), 'America/New_York')",
+    "j ->> 'at' >= current_date AND k > 0"]
+
+
+def test_stream_joins_whole_days_and_months_equal_their_queries():
     with Server() as server:
-        for statement in STREAMS + ["CREATE STREAM timeless (id INTEGER)", f"{start}{join} LATENESS 1m",
-                                    "CREATE STREAM copy AS SELECT * FROM j"]:
-            server.sql(statement)
-        other = start.replace(" j ", " k ")
-        for statement, reason in [
-                (other + join, "needs LATENESS"),
-                (f"{other}JOIN payments p ON {interval} LATENESS 1m", "needs an equality"),
-                (f"{other}JOIN payments p ON p.id = o.id AND p.ts > o.ts LATENESS 1m", "AND p.ts BETWEEN o.ts"),
-                (f"{other}JOIN payments p ON p.id = o.id AND p.ts BETWEEN o.ts + 1h AND o.ts LATENESS 1m", "start"),
-                (f"{other}JOIN timeless p ON p.id = o.id LATENESS 1m", "timeless has no EVENT TIME"),
-                (f"{other}{join} JOIN payments q ON q.id = o.id LATENESS 1m", "joins nothing else"),
-                (f"CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM orders o {join}", "derived stream"),
-                (f"{start}{join} LATENESS 2m".replace("CREATE", "CREATE OR REPLACE"), "cannot be replaced"),
-                ("CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM TUMBLE(copy, 1h) GROUP BY window_start EMIT FINAL",
-                 "out of order")]:
-            answer = server.sql_answer(statement)
-            assert 400 <= problem(answer)[0] < 500 and reason in str(answer), (statement, answer)
+        columns = "k INTEGER, ts TIMESTAMP, fine TIMESTAMP(6), day DATE, j JSON"
+        server.sql(f"CREATE STREAM s ({columns})")
+        server.sql(f"CREATE TABLE t (id INTEGER PRIMARY KEY, {columns})")
+        starts = server.sql(
+            "SELECT epoch_ms(date_trunc('day', now())), epoch_ms(date_trunc('month', now())), "
+            "epoch_ms(date_trunc('month', now()) - INTERVAL '1 month'), epoch_ms(date_trunc('week', now())), "
+            "epoch_ms(date_trunc('day', now(), 'Pacific/Auckland')), "
+            "epoch_ms(date_trunc('month', now(), 'America/New_York'))")[0]
+        times = [start + days * DAY + ms for start in starts for days in (-30, -7, -1, 0, 1) for ms in (-1, 0, 1)]
+        texts = [time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(ms // 1000)) + f".{ms % 1000:03}" for ms in times]
+        events = [{"id": i, "k": i % 2, "ts": text + "Z", "fine": f"{text}00{i % 2}Z", "day": text[:10],
+                   "j": {"at": text + "Z"}} for i, text in enumerate(texts)] + [{"id": -1}]
+        views = {}
+        for i, condition in enumerate(WHOLE_UNITS):
+            views[f"s{i}"] = f"SELECT k, count(*) AS n, min(ts) AS low, max(ts) AS high FROM s WHERE {condition} GROUP BY k"
+            views[f"t{i}"] = f"SELECT id FROM t WHERE {condition}"
+        for name, select in views.items():
+            create(server, name, select)
+        send(server, "s", events)
+        send(server, "t", events)
+        assert check(server.sql, views) == len(views)
+
+
+def test_stream_joins_groups_leave_with_the_clock():
+    with Server() as server:
+        server.sql("CREATE STREAM s (k INTEGER, ts TIMESTAMP)")
+        create(server, "v", "SELECT k, max(ts) AS ts FROM s WHERE ts >= date_trunc('second', now()) - 2s GROUP BY k")
+        empty = kept(server, "v")
+        server.sql("INSERT INTO s VALUES (1, now()), (2, now() + 1h)")
+        assert [2] in server.sql("SELECT k FROM v")
+        both = kept(server, "v")
+        wait_for(lambda: server.sql("SELECT k FROM v") == [[2]], "the first group leaves")
+        wait_for(lambda: empty < kept(server, "v") <= both, "its state is erased")
+
+
+def test_stream_joins_a_condition_on_the_raw_time_names_its_limit():
+    with Server() as server:
+        shop(server)
+        said = warnings_of(server, "CREATE MATERIALIZED VIEW v AS SELECT sku, sum(amt) AS amt FROM o "
+                                   "WHERE ts > now() - INTERVAL '30 days' GROUP BY 1")
+        assert "about 16 events a second" in said and said.endswith("WHERE ts::date > current_date - 30"), said
+        assert warnings_of(server, "CREATE MATERIALIZED VIEW w AS SELECT sku, sum(amt) AS amt FROM o "
+                                   "WHERE ts::date > current_date - 30 GROUP BY 1") == ""
+        send(server, "raw", [{"level": 1, "at": START}])
+        wait_for(lambda: server.sql("SELECT 1 FROM sys.fields WHERE stream = 'raw'"), "the members are sampled")
+        assert "levle" in warnings_of(server, "CREATE MATERIALIZED VIEW x AS SELECT levle, count(*) AS n FROM raw "
+                                              "WHERE at > now() - 1m GROUP BY 1")
