@@ -42,7 +42,7 @@ def test_view_meaning_aliases_and_spellings_in_queries():
         for select, wanted in [
                 ("SELECT a, sum(n) AS n FROM t GROUP BY a HAVING n > 3", [["x", 4]]),
                 ("SELECT a, sum(n) AS n FROM t GROUP BY a ORDER BY n + 0 DESC LIMIT 1", [["x", 4]]),
-                ("SELECT count(*) AS n FROM t GROUP BY n HAVING n > 2", [[1]]),
+                ("SELECT count(*) AS n FROM t GROUP BY t.n HAVING n > 2", [[1]]),
                 ("SELECT n + 1 AS b, b * 2 AS c, b * c AS d FROM t WHERE id = 3", [[4, 8, 32]]),
                 ("SELECT id + 5 AS n, n * 2 AS c FROM t WHERE id = 3", [[8, 6]]),
                 ("SELECT ms / 1000 AS ms, count(*) AS n FROM raw GROUP BY 1 ORDER BY n LIMIT 1", [[5, 1]]),

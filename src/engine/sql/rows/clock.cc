@@ -62,8 +62,8 @@ std::optional<std::size_t> time_of_bucket(const syntax::Expr& expr) {
     return expr.is_call("date_trunc") || expr.is_call("time_bucket") ? std::optional<std::size_t>(1) : std::nullopt;
 }
 
-// Returns the length of a literal, also in months, and its text.
-std::optional<std::pair<record::Interval, std::string>> spelled_length_of(const syntax::Expr& written) {
+// Returns the length of a literal or of a unit's name, also in months.
+std::optional<record::Interval> spelled_length_of(const syntax::Expr& written) {
     const syntax::Expr& expr = written.bare();
     const bool is_interval = expr.kind == syntax::Kind::interval;
     const syntax::Expr& literal = is_interval ? *expr.args[0] : expr;
@@ -75,7 +75,7 @@ std::optional<std::pair<record::Interval, std::string>> spelled_length_of(const 
     if (!length) length = record::interval_of_unit(text);
     if (!length || std::abs(length->ms) > duration_ms_max || (length->months != 0 && length->ms != 0))
         return std::nullopt;
-    return std::pair(*length, text);
+    return length;
 }
 
 std::optional<ClockLimit> clock_limit_of(const syntax::Expr& written);
@@ -86,16 +86,16 @@ bool has_whole_days(const record::Interval& length) {
 
 std::optional<ClockLimit> bucket_of_clock(const syntax::Expr& call, std::size_t time) {
     const std::optional<ClockLimit> inner = clock_limit_of(*call.args[time]);
-    const auto unit = spelled_length_of(*call.args[1 - time]);
+    const std::optional<record::Interval> unit = spelled_length_of(*call.args[1 - time]);
     const bool has_zone = call.args.size() == 3;
-    if (!inner || !unit || unit->first.months + unit->first.ms <= 0) return std::nullopt;
-    if (has_zone && (call.args[2]->kind != syntax::Kind::string || !has_whole_days(unit->first))) return std::nullopt;
+    if (!inner || !unit || unit->months + unit->ms <= 0) return std::nullopt;
+    if (has_zone && (call.args[2]->kind != syntax::Kind::string || !has_whole_days(*unit))) return std::nullopt;
     // A day lies within any longer unit, so date_trunc('month', current_date) is that of now().
     if (inner->unit && (inner->unit->ms != clock_day_ms || inner->has_zone || has_zone ||
-                        !has_whole_days(unit->first) || !has_whole_days(inner->after)))
+                        !has_whole_days(*unit) || !has_whole_days(inner->after)))
         return std::nullopt;
-    return ClockLimit{inner->before_ms + inner->after.ms, unit->first,
-                      concat(quote_string(unit->second), has_zone ? ", " + quote_string(call.args[2]->text) : ""),
+    return ClockLimit{inner->before_ms + inner->after.ms, *unit,
+                      concat(quote_string(unit->months > 0 ? concat(unit->months, "mo") : record::format_duration(unit->ms)), has_zone ? ", " + quote_string(call.args[2]->text) : ""),
                       has_zone};
 }
 
@@ -109,7 +109,7 @@ std::optional<ClockLimit> moved_limit_of(const syntax::Expr& sum) {
         if (!days) return std::nullopt;
         by.ms = *days * clock_day_ms;
     } else if (const auto length = spelled_length_of(other); length && other.kind != syntax::Kind::string) {
-        by = length->first;
+        by = *length;
         limit->is_date = false;
     } else {
         return std::nullopt;

@@ -169,7 +169,7 @@ class RowViewPlanner::EventGroups {
         if (divides && types::type_of(column_of_type({}, term.type)) == types::Type::any) {
             const TypedTerm is_real{{-1, concat("typeof(", term.sql, ") = 'real'")}, "INTEGER"};
             const std::size_t flag = add_key(planner_.place(map_, is_real), "typeof(" + name + ")");
-            sql = concat("(", sql, " * CASE WHEN ", quoted_name(key_columns_[flag].id), " = 1 THEN 1.0 ELSE 1 END)");
+            sql = concat("(CASE WHEN ", quoted_name(key_columns_[flag].id), " = 1 THEN CAST(", sql, " AS REAL) ELSE ", sql, " END)");
         }
         if (sql != written) scope_.grouped.replaced[&expr] = std::move(sql);
         return {};
@@ -443,8 +443,14 @@ std::string RowViewPlanner::repeats_of(const RowScope& scope, const Expr* call) 
 
 Error RowViewPlanner::refuse_events(const Error& otherwise) const {
     const std::string derived = concat("CREATE STREAM ", quoted_if_needed(view_.name), " AS ", view_.query.sql);
-    const record::StreamPtr first = find_(view_.stream);
-    if (first == nullptr || first->is_table() || !parse(derived)) return otherwise;
+    const Result<Statement> parsed = parse(derived);
+    const auto is_stream = [this](const std::string& name) {
+        const record::StreamPtr source = find_(name);
+        return source != nullptr && !source->is_table();
+    };
+    if (!parsed || !is_stream(view_.stream) ||
+        std::ranges::any_of(std::get<CreateStream>(parsed.value()).query->joins, is_stream, &Join::name))
+        return otherwise;
     Error error = otherwise;
     error.detail = concat("a view needs an aggregate or GROUP BY if it reads a stream. To filter, reshape or enrich ",
                           "its events, write: ", derived);
