@@ -5,6 +5,7 @@ import time
 import generated_joins
 import generated_streams
 from harness import Server, wait_for
+from test_apply import apply, matches_its_definitions
 from test_row_joins import check, follow_changes
 from test_row_views import START, create, refusal, send
 from three_nodes import Cluster
@@ -72,8 +73,8 @@ def rows(server, view):
 
 
 def kept(server, view):
-    """Returns the view's share of its limit of rows and values."""
-    return server.sql(f"SELECT limit_used FROM sys.views WHERE name = '{view}'")[0][0]
+    """Returns how many rows and values its state has."""
+    return int(server.sql(f"EXPLAIN VIEW {view}")[-1][0].split()[-4])
 
 
 def with_clause(views):
@@ -115,7 +116,13 @@ def test_stream_joins_say_which_meaning_they_have():
         server.sql("INSERT INTO c VALUES (3, 'north')")
         assert rows(server, "arrived") == rows(server, "said") == [["north", 1], ["south", 2]]
         assert rows(server, "following") == [["north", 3]]
-        assert "FOLLOW TABLES" in server.sql("SHOW CREATE MATERIALIZED VIEW following")[0][-1]
+        create(server, "no_key", TOTALS.replace("c.id = o.cust", "c.region = o.sku"))
+        script = matches_its_definitions(server)
+        assert script.count("FOLLOW TABLES") == 2, script
+        changes = apply(server, script.replace("FOLLOW TABLES", ""), "--dry-run")[1]
+        assert [step["name"] for step in changes] == ["following"], changes
+        changes = apply(server, f"CREATE MATERIALIZED VIEW arrived AS {TOTALS} FOLLOW TABLES", "--dry-run")[1]
+        assert [step["name"] for step in changes] == ["arrived"], changes
         assert "meaning of arrived changes" in warnings_of(
             server, f"CREATE OR REPLACE MATERIALIZED VIEW arrived AS {TOTALS} FOLLOW TABLES")
         wait_for(lambda: rows(server, "arrived") == [["north", 3]], "the new view is live")
@@ -166,6 +173,7 @@ def test_stream_joins_delete_erases_the_groups_that_the_planner_added():
         create(server, "by_id", "SELECT c.id AS cust, count(o.amt) AS n FROM c LEFT JOIN o ON o.cust = c.id GROUP BY 1")
         send(server, "raw", [{"user": {"id": 2}}, {"user": {"id": 3}}])
         create(server, "members", "SELECT region, count(*) AS n FROM c JOIN raw ON raw.user.id = c.id GROUP BY 1")
+        assert "not reached" not in str(server.sql("EXPLAIN DELETE FROM o WHERE cust = 2 CASCADE")[:3])
         answer = {row[0]: row[2:] for row in server.sql("DELETE FROM o WHERE cust = 2 CASCADE")}
         assert answer["totals"][0] == 1, answer
         assert rows(server, "totals") == [["north", 1], ["south", 100]]
@@ -231,12 +239,13 @@ def test_stream_joins_groups_leave_with_the_clock():
     with Server() as server:
         server.sql("CREATE STREAM s (k INTEGER, ts TIMESTAMP)")
         create(server, "v", "SELECT k, max(ts) AS ts FROM s WHERE ts >= date_trunc('second', now()) - 2s GROUP BY k")
-        empty = kept(server, "v")
         server.sql("INSERT INTO s VALUES (1, now()), (2, now() + 1h)")
         assert [2] in server.sql("SELECT k FROM v")
-        both = kept(server, "v")
         wait_for(lambda: server.sql("SELECT k FROM v") == [[2]], "the first group leaves")
-        wait_for(lambda: empty < kept(server, "v") <= both, "its state is erased")
+        server.sql("INSERT INTO s VALUES (3, now() - 1h)")
+        create(server, "second", "SELECT k, max(ts) AS ts FROM s WHERE k = 2 AND ts >= date_trunc('second', now()) - 2s "
+                                 "GROUP BY k")
+        assert kept(server, "v") == kept(server, "second")
 
 
 def test_stream_joins_a_condition_on_the_raw_time_names_its_limit():

@@ -58,6 +58,7 @@ def test_view_meaning_aliases_and_spellings_in_queries():
         assert server.sql("SELECT generate_series(1, 3)") == [[1], [2], [3]]
         assert server.sql("SELECT id, 10 * generate_series(2, n) AS g FROM t WHERE id > 1 ORDER BY id, g") == [
             [2, 20], [3, 20], [3, 30]]
+        assert "in FROM" in refusal(server, "SELECT sum(n), generate_series(1, 2) FROM t")[0]
         doubling = ", ".join(f"x{i} + x{i} AS x{i + 1}" for i in range(40))
         assert "too many aliases" in refusal(server, f"SELECT 1 AS x0, {doubling}")[0]
 

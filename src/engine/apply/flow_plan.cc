@@ -1,5 +1,6 @@
 #include "apply/flow_plan.h"
 
+#include "base/reason.h"
 #include "apply/flows/join_plan.h"
 #include "base/limits.h"
 #include "sql/alter_columns.h"
@@ -716,6 +717,20 @@ Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& 
         for (const sql::ViewItem& item : *items)
             planner.use(concat(item.argument_sql, "\n", item.second_sql, "\n", item.filter_sql));
     return plan;
+}
+
+bool needs_steps(const record::Stream& stream, sql::CreateView view, const sql::FindStream& find) {
+    const sql::ViewWindow& window = view.window;
+    if (view.lateness_ms || view.keep_ms >= 0 || view.emit != sql::EmitMode::changes || view.emit_every_ms > 0 ||
+        view.from_now || view.keeps_history || window.offset_ms || !window.zone.empty() ||
+        (view.semantics != 0 && view.semantics < 7 && !view.is_semantics_implied))
+        return false;
+    sql::settle(view, sql::view_semantics);
+    const Result<FlowPlan> grouping = plan_flow(stream, view, find);
+    if (grouping || (view.joins.empty() && (grouping.error().reason != Reason::no_such_column || window.size > 0)))
+        return false;
+    view.is_row_view = true;
+    return static_cast<bool>(plan_flow(stream, view, find));
 }
 
 Status check_decimal_sources(int semantics, const std::vector<sql::ColumnRead>& reads, const sql::FindStream& find) {

@@ -89,4 +89,8 @@ Result<sql::CreateStream> settle_flow(const sql::CreateStream& statement, const 
 // The columns of a table's rows, from those of its stream of changes.
 std::vector<ViewColumn> table_columns(const record::Schema& changes);
 
+// Whether only a row view can do what this view of a stream says: it joins by other columns than a key, or a term of
+// its GROUP BY reads an alias.
+bool needs_steps(const record::Stream& stream, sql::CreateView view, const sql::FindStream& find);
+
 }  // namespace weir::apply

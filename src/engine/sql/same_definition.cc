@@ -125,10 +125,10 @@ ViewDifference grouping_difference(const CreateView& stored, const CreateView& w
     return having_reads_same_columns(stored, wanted) ? ViewDifference::columns : ViewDifference::rows;
 }
 
-// Whether it has a clause behind its query that a row view cannot have.
+// Whether it says something that no row view does: a clause behind its query, or a join on arrival.
 bool has_grouping_clause(const CreateView& view) {
     return !view.is_row_view &&
-           (view.lateness_ms || view.emit != EmitMode::changes || view.emit_every_ms > 0 || view.from_now);
+           (view.lateness_ms || view.emit != EmitMode::changes || view.emit_every_ms > 0 || view.from_now || !view.joins.empty());
 }
 
 }  // namespace

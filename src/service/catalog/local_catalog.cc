@@ -155,23 +155,6 @@ Result<sql::CreateView> as_row_view(sql::CreateView view) {
     return view;
 }
 
-// Whether only a row view can do what this view of a stream says: it joins by other columns than a key, or a term reads
-// an alias.
-bool needs_steps(const CatalogSnapshot& present, const record::Stream& stream, const sql::CreateView& view) {
-    const sql::ViewWindow& window = view.window;
-    if (view.lateness_ms || view.keep_ms >= 0 || view.emit != sql::EmitMode::changes || view.emit_every_ms > 0 ||
-        view.from_now || view.keeps_history || window.offset_ms || !window.zone.empty() ||
-        (view.semantics != 0 && view.semantics < 7 && !view.is_semantics_implied))
-        return false;
-    sql::CreateView settled = view;
-    sql::settle(settled, sql::view_semantics);
-    const Status sound = check_view(present, stream, settled);
-    if (sound || (view.joins.empty() && (sound.error().reason != Reason::no_such_column || window.size > 0)))
-        return false;
-    settled.is_row_view = true;
-    return static_cast<bool>(apply::plan_flow(stream, settled, streams_of(present)));
-}
-
 // The view as it was sent, with bare names of members written out. What PRINTED said does not count.
 Result<sql::CreateView> with_members(const CatalogSnapshot& present, sql::CreateView view) {
     view.printed.clear();
@@ -181,7 +164,7 @@ Result<sql::CreateView> with_members(const CatalogSnapshot& present, sql::Create
     const auto row = sql::JoinedRow::make(view.stream, stream->schema, view.alias, view.joins, streams_of(present));
     sql::CreateView written = view;
     if (row) TRY(sql::write_members(written, row.value()));
-    return needs_steps(present, *stream, written) ? as_row_view(std::move(view)) : written;
+    return apply::needs_steps(*stream, written, streams_of(present)) ? as_row_view(std::move(view)) : written;
 }
 
 // A CHECK that does not compile, or that fails by its constants, would refuse every event of its stream. Errors: as

@@ -9,7 +9,6 @@
 #include "sql/detail/spellings.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
-#include "types/functions.h"
 
 #include <algorithm>
 #include <span>
@@ -22,17 +21,6 @@ namespace {
 
 constexpr std::size_t restructure_steps_max = 64;
 constexpr std::size_t grouping_sets_max = 20;  // SQLite's limit for the SELECTs of a UNION
-
-bool is_aggregate_call(const syntax::Expr& call) {
-    if (call.kind != syntax::Kind::call || call.over != nullptr) return false;
-    if (call.filter != nullptr || !call.order_by.empty()) return true;
-    if (const types::Alias* alias = types::find_alias(call.text, call.args.size())) {
-        const types::Function* meant = types::find_function(first_word(alias->form), 1);
-        return meant != nullptr && meant->kind == types::Kind::aggregate;
-    }
-    const types::Function* function = types::find_function(call.text, call.args.size());
-    return function != nullptr && function->kind == types::Kind::aggregate;
-}
 
 bool is_rollup_call(const syntax::Expr* term) {
     return term->is_call("rollup") || term->is_call("cube");

@@ -3,6 +3,7 @@
 #include "base/reason.h"
 #include "sql/detail/from_columns.h"
 #include "sql/tokens.h"
+#include "types/functions.h"
 #include "types/words.h"
 
 #include <algorithm>
@@ -93,9 +94,13 @@ class Respeller {
         if (calls.empty() || !edits_.empty()) return {};  // the next step moves it
         const syntax::Expr& call = *calls.back();
         const bool has_star = std::ranges::count(select.items, nullptr, &syntax::Item::value) > 0;
-        if (calls.size() > 1 || has_star || !select.group_by.empty() || select.groups_by_all)
+        const auto reads_all_rows = [](const syntax::Expr* clause) {
+            return contains(*clause, is_aggregate_call) || contains(*clause, &syntax::Expr::over);
+        };
+        if (calls.size() > 1 || has_star || !select.group_by.empty() || select.groups_by_all ||
+            std::ranges::any_of(parts_of(select), reads_all_rows))
             return tree_.error(call.token,
-                               "beside *, GROUP BY or another series, write generate_series() in FROM, like a table");
+                               "beside *, an aggregate, OVER or another series, write generate_series() in FROM, like a table");
         edits_ = number_parameters(tree_);
         if (!edits_.empty()) return {};
         const std::string name = concat("\"series ", call.token, "\"");
@@ -162,6 +167,17 @@ class Respeller {
 };
 
 }  // namespace
+
+bool is_aggregate_call(const syntax::Expr& call) {
+    if (call.kind != syntax::Kind::call || call.over != nullptr) return false;
+    if (call.filter != nullptr || !call.order_by.empty()) return true;
+    if (const types::Alias* alias = types::find_alias(call.text, call.args.size())) {
+        const types::Function* meant = types::find_function(first_word(alias->form), 1);
+        return meant != nullptr && meant->kind == types::Kind::aggregate;
+    }
+    const types::Function* function = types::find_function(call.text, call.args.size());
+    return function != nullptr && function->kind == types::Kind::aggregate;
+}
 
 Result<std::vector<Edit>> respell_forms(const syntax::Tree& tree, const FindShape& find) {
     return Respeller(tree, find).run();

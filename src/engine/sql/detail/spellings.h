@@ -1,5 +1,5 @@
 // Forms that SQLite can say with a few other words: names of columns behind an alias, a SELECT in parentheses, OFFSET
-// without LIMIT, and IGNORE NULLS. Private to sql/.
+// without LIMIT, IGNORE NULLS, GROUP BY (a, b), and generate_series() among the items. Private to sql/.
 #pragma once
 
 #include "base/result.h"
@@ -10,6 +10,8 @@
 #include <vector>
 
 namespace weir::sql {
+
+bool is_aggregate_call(const syntax::Expr& call);  // also by another database's name, but not with OVER
 
 // Returns the next edits that remove these forms from a query, or none if it has none left. Errors: invalid_argument
 // with a position.

@@ -246,8 +246,8 @@ class Deletion {
         for (const sql::EventGrouping& grouping : sql::event_groupings(plan_of(view.name))) {
             if (std::ranges::count(reached_, grouping.stream->id) == 0) continue;
             Result<bool> found = false;
-            if (std::ranges::count(streams_, grouping.stream->name) > 0 && !statement_.is_explained) {
-                if (!std::exchange(is_listed, true)) TRY(log_entry(log::Erase{view.id, log::Erase::Step::list_keys}));
+            if (std::ranges::count(streams_, grouping.stream->name) > 0) {
+                if (!std::exchange(is_listed, true) && !statement_.is_explained) TRY(log_entry(log::Erase{view.id, log::Erase::Step::list_keys}));
                 search_.turn_to(grouping.stream->id);
                 found = search_.find_groups(grouping, view);
                 search_.turn_to(view.id);
@@ -354,8 +354,8 @@ class Deletion {
             Doomed doomed{flow->name, apply::flow_kind_name(flow->kind), flow->id};
             const bool may_have_groups = statement_.cascade && !search_.names_places();
             if (const auto others = may_have_groups ? TRY(search_groups(doomed, false)) : std::nullopt) {
-                doomed.count = std::ssize(doomed.keys);
-                doomed.note = concat("groups of events, which its rows no longer count",
+                if (!statement_.is_explained) doomed.count = std::ssize(doomed.keys);
+                doomed.note = concat("the groups of these events, so its rows no longer count them",
                                      *others > 0 ? ". Not reached: its other groups, which lack these columns" : "");
                 parts_.push_back({std::move(doomed)});
                 continue;

@@ -252,6 +252,7 @@ Result<bool> DeleteSearch::find_groups(const sql::EventGrouping& grouping, Doome
             text = type == sql::some_json ? value
                                           : concat("CAST(", value, " AS ", type == sql::some_uuid ? "UUID" : type, ")");
     }
+    if (deletion_.is_explained) return true;  // the keys are not listed
     std::string keys = "(SELECT _row_key";
     for (const auto& [name, text] : columns)
         append_all(keys, ", ", text, " AS ", sql::quoted_name(name));

@@ -204,13 +204,15 @@ sql::CreateView as_stored(const catalog::CatalogSnapshot& present, const sql::Cr
     if (wanted.is_row_view && !stored.is_row_view) wanted = without_parentheses(std::move(wanted));
     const record::StreamPtr source = present.source(wanted.stream);
     wanted.is_row_view = wanted.is_row_view || (source != nullptr && source->is_table());
-    if (source == nullptr || wanted.is_row_view || stored.is_row_view ||
+    if (source == nullptr || wanted.is_row_view || (stored.is_row_view && wanted.joins.empty()) ||
         sql::view_difference(stored, wanted) == sql::ViewDifference::none)
         return wanted;
     const auto row =
         sql::JoinedRow::make(source->name, source->schema, wanted.alias, wanted.joins, sources_in(present));
     sql::CreateView written = wanted;
-    return row && sql::write_members(written, row.value()) ? written : wanted;
+    if (!row || !sql::write_members(written, row.value())) written = wanted;
+    wanted.is_row_view = apply::needs_steps(*source, written, sources_in(present));
+    return wanted.is_row_view ? wanted : written;
 }
 
 sql::ViewDifference view_difference(const catalog::CatalogSnapshot& present, const sql::CreateView& stored,
