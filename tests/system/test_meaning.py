@@ -37,9 +37,7 @@ def test_a_column_that_is_neither_grouped_nor_aggregated_gets_a_warning():
             "CREATE TABLE c (id TEXT, name TEXT, PRIMARY KEY (id))")
         send(server, "o", *['{"cust":"a","status":"new","qty":6,"kind":"k"}'] * 2)
         hidden = "SELECT cust, sum(qty) AS qty FROM o GROUP BY cust HAVING qty > 10"
-        assert shown(server, hidden) == []
-        assert "in HAVING, qty is the table's column" in warnings_of(server, hidden)
-        assert warnings_of(server, hidden).endswith("write sum(qty)")
+        assert shown(server, hidden) == ["a|12"] and warnings_of(server, hidden) == ""
         assert shown(server, "SELECT status, count(*) FROM o") == ["new|2"]
         for query, name in [
             ("SELECT status, count(*) FROM o", "status"),

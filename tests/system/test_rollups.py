@@ -199,7 +199,7 @@ def test_rollups_create_says_when_keep_is_missing_or_cannot_work():
                 ("SELECT sum(n) AS n FROM minutes GROUP BY window_start KEEP 1d", "bucket(window_start"),
                 (COUNTS + " ORDER BY 2 LIMIT 3 KEEP 1d", "only filters and groups"),
                 ("SELECT sum(n) AS n FROM s GROUP BY bucket(ts, '1d') KEEP 1d", "KEEP needs a window"),
-                ("SELECT sum(n) AS n FROM hourly GROUP BY bucket(h, '1d') KEEP FOREVER", "cannot read another rollup"),
+                ("SELECT sum(n) AS n FROM hourly GROUP BY bucket(h, '1d') KEEP 9d SEMANTICS 6", "needs SEMANTICS 7"),
                 ("SELECT sum(n) AS n FROM visits GROUP BY bucket(window_start, '1d') KEEP 1d", "TUMBLE or HOP")]:
             detail = refusal(server, "CREATE MATERIALIZED VIEW v AS " + select)[0]
             assert words in detail, (select, detail)

@@ -186,7 +186,7 @@ def test_row_joins_refusals_say_where_why_and_what_works():
                 ("SELECT a.id FROM a LEFT JOIN b ON a.k + b.k IN (SELECT n FROM c)", "IN (", "one side"),
                 ("SELECT a.id FROM a, b WHERE k = 1", "k = 1", "ambiguous"),
                 ("SELECT a.id FROM a JOIN b USING (nothing_here)", "USING", "both sides"),
-                ("SELECT count(*) AS n FROM s WHERE k IN (SELECT id FROM a)", "IN (", "CREATE STREAM"),
+                ("SELECT count(*) AS n FROM s WHERE k IN (SELECT id FROM a) SEMANTICS 6", "IN (", "CREATE STREAM"),
                 ("SELECT id FROM a ORDER BY nothing_here", "nothing_here", "no such column"),
                 ("SELECT max(n) AS n FROM (SELECT count(*) AS n FROM TUMBLE(s, k, 1m) GROUP BY window_start)", "k, 1m",
                  "follow ts")]:

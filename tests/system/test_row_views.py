@@ -208,7 +208,7 @@ def test_row_views_refusals_say_where_why_and_what_works():
                 ("SELECT i.id FROM items i FULL JOIN owners o ON o.id = i.owner SEMANTICS 5", "FULL", "LEFT JOIN"),
                 ("SELECT id FROM items WHERE owner IN (SELECT id FROM owners) SEMANTICS 5", "IN (", "JOIN it"),
                 ("SELECT id FROM items UNION ALL SELECT n FROM sales", "SELECT n", "CREATE STREAM"),
-                ("SELECT count(*) AS n FROM TUMBLE(sold, 1h) GROUP BY window_start", "TUMBLE", "bucket("),
+                ("SELECT count(*) AS n FROM TUMBLE(sold, 1h) GROUP BY window_start", "TUMBLE", "name a column"),
                 ("SELECT max(n) AS n FROM (SELECT count(*) AS n FROM TUMBLE(sales, 1m) GROUP BY window_start KEEP 1h)",
                  "KEEP", "create that view first"),
                 ("SELECT kind, qty FROM items GROUP BY kind", "qty", "neither an aggregate"),

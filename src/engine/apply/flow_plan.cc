@@ -1,8 +1,8 @@
 #include "apply/flow_plan.h"
 
-#include "base/reason.h"
 #include "apply/flows/join_plan.h"
 #include "base/limits.h"
+#include "base/reason.h"
 #include "sql/alter_columns.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"

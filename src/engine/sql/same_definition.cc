@@ -127,8 +127,8 @@ ViewDifference grouping_difference(const CreateView& stored, const CreateView& w
 
 // Whether it says something that no row view does: a clause behind its query, or a join on arrival.
 bool has_grouping_clause(const CreateView& view) {
-    return !view.is_row_view &&
-           (view.lateness_ms || view.emit != EmitMode::changes || view.emit_every_ms > 0 || view.from_now || !view.joins.empty());
+    return !view.is_row_view && (view.lateness_ms || view.emit != EmitMode::changes || view.emit_every_ms > 0 ||
+                                 view.from_now || !view.joins.empty());
 }
 
 }  // namespace

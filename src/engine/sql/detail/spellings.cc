@@ -99,8 +99,9 @@ class Respeller {
         };
         if (calls.size() > 1 || has_star || !select.group_by.empty() || select.groups_by_all ||
             std::ranges::any_of(parts_of(select), reads_all_rows))
-            return tree_.error(call.token,
-                               "beside *, an aggregate, OVER or another series, write generate_series() in FROM, like a table");
+            return tree_.error(
+                call.token,
+                "beside *, an aggregate, OVER or another series, write generate_series() in FROM, like a table");
         edits_ = number_parameters(tree_);
         if (!edits_.empty()) return {};
         const std::string name = concat("\"series ", call.token, "\"");

@@ -91,12 +91,14 @@ std::optional<ClockLimit> bucket_of_clock(const syntax::Expr& call, std::size_t 
     if (!inner || !unit || unit->months + unit->ms <= 0) return std::nullopt;
     if (has_zone && (call.args[2]->kind != syntax::Kind::string || !has_whole_days(*unit))) return std::nullopt;
     // A day lies within any longer unit, so date_trunc('month', current_date) is that of now().
-    if (inner->unit && (inner->unit->ms != clock_day_ms || inner->has_zone || has_zone ||
-                        !has_whole_days(*unit) || !has_whole_days(inner->after)))
+    if (inner->unit && (inner->unit->ms != clock_day_ms || inner->has_zone || has_zone || !has_whole_days(*unit) ||
+                        !has_whole_days(inner->after)))
         return std::nullopt;
-    return ClockLimit{inner->before_ms + inner->after.ms, *unit,
-                      concat(quote_string(unit->months > 0 ? concat(unit->months, "mo") : record::format_duration(unit->ms)), has_zone ? ", " + quote_string(call.args[2]->text) : ""),
-                      has_zone};
+    return ClockLimit{
+        inner->before_ms + inner->after.ms, *unit,
+        concat(quote_string(unit->months > 0 ? concat(unit->months, "mo") : record::format_duration(unit->ms)),
+               has_zone ? ", " + quote_string(call.args[2]->text) : ""),
+        has_zone};
 }
 
 std::optional<ClockLimit> moved_limit_of(const syntax::Expr& sum) {

@@ -169,7 +169,8 @@ class RowViewPlanner::EventGroups {
         if (divides && types::type_of(column_of_type({}, term.type)) == types::Type::any) {
             const TypedTerm is_real{{-1, concat("typeof(", term.sql, ") = 'real'")}, "INTEGER"};
             const std::size_t flag = add_key(planner_.place(map_, is_real), "typeof(" + name + ")");
-            sql = concat("(CASE WHEN ", quoted_name(key_columns_[flag].id), " = 1 THEN CAST(", sql, " AS REAL) ELSE ", sql, " END)");
+            sql = concat("(CASE WHEN ", quoted_name(key_columns_[flag].id), " = 1 THEN CAST(", sql, " AS REAL) ELSE ",
+                         sql, " END)");
         }
         if (sql != written) scope_.grouped.replaced[&expr] = std::move(sql);
         return {};

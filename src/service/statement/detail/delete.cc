@@ -247,7 +247,8 @@ class Deletion {
             if (std::ranges::count(reached_, grouping.stream->id) == 0) continue;
             Result<bool> found = false;
             if (std::ranges::count(streams_, grouping.stream->name) > 0) {
-                if (!std::exchange(is_listed, true) && !statement_.is_explained) TRY(log_entry(log::Erase{view.id, log::Erase::Step::list_keys}));
+                if (!std::exchange(is_listed, true) && !statement_.is_explained)
+                    TRY(log_entry(log::Erase{view.id, log::Erase::Step::list_keys}));
                 search_.turn_to(grouping.stream->id);
                 found = search_.find_groups(grouping, view);
                 search_.turn_to(view.id);
