@@ -79,8 +79,8 @@ class Generator(generated_joins.Generator):
             "SELECT g, count(*) AS c, sum(m) AS m, avg(n) AS n FROM w GROUP BY g",
             f"SELECT id, t FROM a WHERE n IN (SELECT {s}.n {rest})",
             f"SELECT {s}.k {rest} GROUP BY 1 UNION SELECT n FROM b",
-            f"SELECT DISTINCT ON (a.t) a.t, w.g, w.c FROM a JOIN (SELECT {s}.k AS g, count(*) AS c {rest} GROUP BY 1) w "
-            "ON w.g = a.k ORDER BY a.t, w.c DESC, w.g")
+            f"SELECT DISTINCT ON (a.t) a.t, w.g, w.c FROM a JOIN (SELECT {s}.k AS g, count(*) AS c {rest} GROUP BY 1) "
+            "w ON w.g = a.k ORDER BY a.t, w.c DESC, w.g")
 
 
 def views(seed, count):

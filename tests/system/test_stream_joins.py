@@ -133,7 +133,8 @@ def test_stream_joins_say_which_meaning_they_have():
 def test_stream_joins_refusals_give_a_form_that_works():
     with Server() as server:
         shop(server)
-        for number, select in enumerate(["SELECT sku FROM o WHERE amt > 5", "SELECT sku FROM o UNION ALL SELECT sku FROM o",
+        for number, select in enumerate(["SELECT sku FROM o WHERE amt > 5",
+                                         "SELECT sku FROM o UNION ALL SELECT sku FROM o",
                                          "SELECT o.sku, c.region FROM o JOIN c ON c.id = o.cust",
                                          "SELECT o.sku FROM o JOIN c FOR SYSTEM_TIME AS OF PROCTIME() ON id = cust"]):
             detail, _ = refusal(server, f"CREATE MATERIALIZED VIEW v{number} AS {select}")
@@ -205,7 +206,8 @@ WHOLE_UNITS = [
     "ts >= current_date", "ts > current_date - 1", "ts < current_date", "ts <= current_date - INTERVAL '1 day'",
     "ts::date = current_date", "ts::date > current_date - 30", "ts >= date_trunc('month', now())",
     "ts BETWEEN date_trunc('month', current_date) - INTERVAL '1 month' AND date_trunc('month', now())",
-    "fine > now()::date", "fine <= today()", "day >= date_trunc('week', now() - 7d)", "date_trunc('day', ts) > now() - 3d",
+    "fine > now()::date", "fine <= today()", "day >= date_trunc('week', now() - 7d)",
+    "date_trunc('day', ts) > now() - 3d",
     "ts >= date_trunc('day', now(), 'Pacific/Auckland')", "ts < date_trunc('month', now(), 'America/New_York')",
     "j ->> 'at' >= current_date AND k > 0"]
 
@@ -226,7 +228,7 @@ def test_stream_joins_whole_days_and_months_equal_their_queries():
                    "j": {"at": text + "Z"}} for i, text in enumerate(texts)] + [{"id": -1}]
         views = {}
         for i, condition in enumerate(WHOLE_UNITS):
-            views[f"s{i}"] = f"SELECT k, count(*) AS n, min(ts) AS low, max(ts) AS high FROM s WHERE {condition} GROUP BY k"
+            views[f"s{i}"] = f"SELECT k, count(*), min(ts), max(ts) FROM s WHERE {condition} GROUP BY k"
             views[f"t{i}"] = f"SELECT id FROM t WHERE {condition}"
         for name, select in views.items():
             create(server, name, select)
@@ -243,8 +245,8 @@ def test_stream_joins_groups_leave_with_the_clock():
         assert [2] in server.sql("SELECT k FROM v")
         wait_for(lambda: server.sql("SELECT k FROM v") == [[2]], "the first group leaves")
         server.sql("INSERT INTO s VALUES (3, now() - 1h)")
-        create(server, "second", "SELECT k, max(ts) AS ts FROM s WHERE k = 2 AND ts >= date_trunc('second', now()) - 2s "
-                                 "GROUP BY k")
+        create(server, "second", "SELECT k, max(ts) AS ts FROM s WHERE k = 2 "
+                                 "AND ts >= date_trunc('second', now()) - 2s GROUP BY k")
         assert kept(server, "v") == kept(server, "second")
 
 

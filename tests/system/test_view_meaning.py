@@ -5,7 +5,8 @@ from test_stream_joins import DAY, rows, warnings_of
 
 HOUR = 3_600_000
 HOURS = ["CREATE STREAM s (k TEXT, v INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1",
-         "CREATE MATERIALIZED VIEW hours AS SELECT window_start, k, sum(v) AS v FROM TUMBLE(s, 1h) GROUP BY 1, 2 KEEP 2h"]
+         "CREATE MATERIALIZED VIEW hours AS SELECT window_start, k, sum(v) AS v FROM TUMBLE(s, 1h) "
+         "GROUP BY 1, 2 KEEP 2h"]
 
 
 def test_view_meaning_a_number_from_json_equals_a_text_key_after_a_flow():
@@ -18,10 +19,12 @@ def test_view_meaning_a_number_from_json_equals_a_text_key_after_a_flow():
         for number, (rest, wanted) in enumerate([
                 ("users u JOIN by_uid v ON u.id = v.uid", "ac"), ("by_uid v JOIN users u ON v.uid = u.id", "ac"),
                 ("users u JOIN copied v ON u.id = v.uid", "ac"), ("users u JOIN by_uid v ON v.uid IS u.id", "ac"),
-                ("users u JOIN by_uid v ON v.uid IN (u.id, u.name)", "ac"), ("users u JOIN by_uid v ON v.number = u.id", "a"),
+                ("users u JOIN by_uid v ON v.uid IN (u.id, u.name)", "ac"),
+                ("users u JOIN by_uid v ON v.number = u.id", "a"),
                 ("users u JOIN by_uid v ON CASE v.uid WHEN u.id THEN true END", "ac"),
                 ("users u JOIN by_uid v ON (v.uid, 1) = (u.id, v.n)", "ac"),
-                ("users u WHERE id IN (SELECT uid FROM by_uid)", "ac"), ("users u WHERE id NOT IN (SELECT uid FROM by_uid)", "b"),
+                ("users u WHERE id IN (SELECT uid FROM by_uid)", "ac"),
+                ("users u WHERE id NOT IN (SELECT uid FROM by_uid)", "b"),
                 ("users u WHERE id IN (SELECT number FROM by_uid)", "a"),
                 ("users u WHERE id = (SELECT uid FROM by_uid ORDER BY uid LIMIT 1)", "a"),
                 ("users u WHERE EXISTS (SELECT 1 FROM by_uid v WHERE v.uid = u.id)", "ac")]):
@@ -122,4 +125,5 @@ def test_view_meaning_a_rollup_groups_by_date_and_reads_a_rollup():
             server, "CREATE OR REPLACE MATERIALIZED VIEW days AS SELECT k, window_start::date AS day, sum(v + 0) AS v "
                     "FROM hours GROUP BY 1, 2 KEEP 2d FROM RETAINED")[0]
         assert "bucket of days" in refusal(
-            server, "CREATE MATERIALIZED VIEW v AS SELECT bucket(k, '1d') AS b, sum(v) AS v FROM days GROUP BY 1 KEEP 9d")[0]
+            server, "CREATE MATERIALIZED VIEW v AS SELECT bucket(k, '1d') AS b, sum(v) AS v FROM days "
+                    "GROUP BY 1 KEEP 9d")[0]
