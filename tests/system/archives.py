@@ -37,6 +37,19 @@ class Vault:
         assert done.returncode == code, done
         return done.stdout + done.stderr
 
+    def undo(self, server: Server, name: str, *words: str, code: int = 0) -> tuple[str, dict[str, list[Any]]]:
+        """Returns what the command said, and for each object how much it has got back, and its note."""
+        done = subprocess.run(self.undo_words(server, name, *words), capture_output=True, text=True, timeout=300,
+                              env=dict(os.environ, TMPDIR=self.folder, **self.env))
+        assert done.returncode == code, (done.returncode, done.stdout, done.stderr)
+        rows = [json.loads(line) for line in done.stdout.splitlines()]
+        return done.stderr, {row["object"]: [row["restored"], row["note"]] for row in rows}
+
+    @staticmethod
+    def undo_words(server: Server, name: str, *words: str) -> list[str]:
+        return [harness.WEIR, "archive", "undo", *([] if "--backup" in words else ["vault"]), "--object", name,
+                "--server", f"http://127.0.0.1:{server.port}", "-o", "ndjson", *words]
+
     def rows(self, *kinds: str) -> list[dict[str, Any]]:
         found = [json.loads(line) for line in self.run("ls", "-o", "ndjson").splitlines()]
         return [row for row in found if row["kind"] in kinds]

@@ -7,7 +7,7 @@ import contextlib
 import os
 import random
 
-from ageing import Pipeline
+from ageing import DAY, Pipeline
 from archives import wait_for_state
 from harness import wait_for
 from migrations import Application
@@ -163,6 +163,25 @@ def new_schema(p):
     p.use_schema("double")
 
 
+def mistakes(p):
+    """Somebody drops the payments, and then the hours, whose sales have expired. Only the oldest days are lost."""
+    p.sql("DROP STREAM payments CASCADE")
+    count = len(p.model.payments)
+    assert p.vault.undo(p.node(), "payments")[1]["payments"] == [count, None]
+    with p.till.paused():
+        becomes(lambda: p.sql("SELECT count(*) FROM sales")["rows"], [[0]], "the expiry of all sales")
+        query, rows = p.model.relations["daily"]
+        p.sql("DROP MATERIALIZED VIEW hourly CASCADE")
+        listed = p.vault.undo(p.node(), "hourly", "--old-rows")[1]
+        assert "because" not in listed["hourly"][1] and "KEEP has removed" in listed["daily"][1], listed
+        saved = p.sql(query.replace("FROM daily", "FROM daily_before_undo"))["rows"]
+        assert sorted(saved) == rows(p.model.sales)
+    first = p.model.sales[-1].ts // DAY * DAY
+    p.model.relations["daily"] = (f"{query} WHERE unixepoch(day) * 1000 >= {first}",
+                                  lambda sales: [row for row in rows(sales) if row[0] >= first])
+    p.sql("DROP TABLE daily_before_undo")
+
+
 def restore(p):
     """All disks are lost, with receipts that a sink has written. New ones get their offsets, and each arrives once."""
     def add_receipts(*numbers):
@@ -197,7 +216,8 @@ def restore(p):
 
 
 STEPS = [killed_leader, absent_follower, outage, pause, replaced_table, migration, growth, deletion, dropped_column,
-         replaced_column, filter_in_front, changed_columns, renamed_field, new_schema, restore, generated_migrations]
+         replaced_column, filter_in_front, changed_columns, renamed_field, new_schema, mistakes, restore,
+         generated_migrations]
 
 
 def ages(steps, seed):

@@ -37,6 +37,18 @@ export const serverPaths: Paths = {
       fails: [404, 409],
     }),
   },
+  "/v1/undo": {
+    post: cluster({
+      id: "sendUndoStep",
+      summary: "Send one step of an undo",
+      about: "It serves `weir archive undo`, and its format is internal.",
+      role: "admin",
+      parameters: [query("shard", "The shard of the object.")],
+      body: { "application/octet-stream": bytes },
+      responses: { 200: response("Nothing, or the state of the shard if the request has no body.", { "application/octet-stream": bytes }) },
+      fails: [404, 409, 504],
+    }),
+  },
   "/v1/archive/resume": {
     post: cluster({
       id: "resumeShard",

@@ -20,8 +20,6 @@ namespace {
 
 constexpr std::size_t undo_step_bytes = 2 * limits::mib;
 constexpr std::size_t undo_step_ids = undo_step_bytes / sizeof(dedup::RunEntry);
-// The event time of a row whose change has expired. Any later change wins over it.
-constexpr std::int64_t unknown_change_ms = record::event_time_ahead + 1;
 
 std::string change_time_key(std::int64_t time_ms) {
     std::string key;
@@ -225,34 +223,24 @@ Status PastShard::send_events(ObjectId id, const Send& send) {
     return steps.flush();
 }
 
-// In a table AS SELECT the latest event time wins, so its rows and its deleted keys need theirs. Only its changes have
-// those.
+// In a table AS SELECT the latest event time wins. So its rows keep their times, and it learns again which keys were
+// deleted.
 Status PastShard::send_table_rows(ObjectId id, const Send& send) {
-    const record::Stream& def = *applier_->streams_.at(id)->def;
-    TRY(notes_->exec("DELETE FROM latest"));
-    const auto put = TRY(notes_->prepare(
-        "INSERT INTO latest VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET time = ?2, row = ?3 WHERE ?2 >= time"));
-    const OnChange note_latest = [&](PartitionNo, const record::Record& change, const std::string& key,
-                                     const auto& values) {
-        const std::string row = values.back().integer != 0 ? encoded_values(values) : "";
-        return put->run(store::Value::of_blob(key), change.timestamp_ms,
-                        row.empty() ? store::Value() : store::Value::of_blob(row));
-    };
-    if (def.is_derived && !def.is_from_topic) TRY(for_each_change(id, note_latest));
-    const auto take = TRY(notes_->prepare("DELETE FROM latest WHERE key = ?1 RETURNING time"));
+    Table& table = *applier_->views_.at(id)->table;
+    const bool has_times = goes_by_time(table.definition());
     RowSteps steps(send);
+    const OnChange add_deletion = [&](PartitionNo, const record::Record& change, const auto&, const auto& values) -> Status {
+        const std::optional<TableKey> key = table_key_of(table, values);
+        if (values.back().integer == 0 || !TRY(table.find(*key, false, nullptr)).empty()) return {};
+        return steps.add(change_time_key(change.timestamp_ms), encoded_values(values));
+    };
+    if (has_times) TRY(for_each_change(id, add_deletion));
     TRY(for_each_row(id, [&](std::string_view, const std::vector<store::Value>& row) -> Status {
-        const std::string key = key_of_row(id, row);
-        take->bind(1, store::Value::of_blob(key));
-        const std::int64_t time_ms = TRY(take->step()) ? take->column(0).integer : unknown_change_ms;
-        take->reset();
+        const std::optional<TableKey> key = has_times ? table_key_of(table, row) : std::nullopt;
         std::string values = encoded_values(row);
         append_row_value(values, store::Value());
-        return steps.add(change_time_key(time_ms), std::move(values));
+        return steps.add(change_time_key(key ? TRY(table.event_time_of(*key)) : 0), std::move(values));
     }));
-    const auto deleted = TRY(notes_->prepare("SELECT time, row FROM latest WHERE row IS NOT NULL"));
-    while (TRY(deleted->step()))
-        TRY(steps.add(change_time_key(deleted->column(0).integer), std::string(deleted->column(1).text)));
     return steps.flush();
 }
 
@@ -324,7 +312,7 @@ Status PastShard::send_rows_as_table(const Wanted& wanted, const Send& send) {
             append_row_value(values, json.empty() ? row[c] : store::Value::of(std::string_view(json)));
         }
         append_row_value(values, store::Value());
-        return steps.add(change_time_key(unknown_change_ms), std::move(values));
+        return steps.add(change_time_key(0), std::move(values));
     }));
     TRY(steps.flush());
     return send(std::move(show));

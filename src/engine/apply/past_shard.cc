@@ -15,11 +15,9 @@
 namespace weir::apply {
 namespace {
 
-// latest: the change with the latest event time of each key of a table. `row` is set if it deletes the key.
 // live: the keys of add_live_key(). absent: the rows of a table that the running shard lacks.
 // missing: the events that are to be sent again.
 constexpr const char* past_notes_ddl = R"sql(
-CREATE TABLE latest(key BLOB PRIMARY KEY, time INTEGER NOT NULL, row BLOB) WITHOUT ROWID;
 CREATE TABLE live(key BLOB PRIMARY KEY) WITHOUT ROWID;
 CREATE TABLE absent(key BLOB PRIMARY KEY, row BLOB NOT NULL);
 CREATE TABLE missing(key BLOB PRIMARY KEY, partition INTEGER NOT NULL, "offset" INTEGER NOT NULL,
@@ -194,12 +192,8 @@ Status PastShard::for_each_record(ObjectId stream, PartitionNo partition, log::O
 
 // It is empty if no row can have these values.
 std::string PastShard::key_of_row(ObjectId table, const std::vector<store::Value>& row) const {
-    const Table& rows = *applier_->views_.at(table)->table;
-    const std::vector<int>& columns = rows.definition().primary_key;
-    TableKey key;
-    for (std::size_t part = 0; part < columns.size(); part++)
-        if (!rows.add_to_key(key, part, row.at(static_cast<std::size_t>(columns[part])))) return {};
-    return concat(key.bytes, key.moment.time_ms);
+    const std::optional<TableKey> key = table_key_of(*applier_->views_.at(table)->table, row);
+    return key ? concat(key->bytes, key->moment.time_ms) : "";
 }
 
 // A declared table's changes are read as if they arrived now, because that is how they may be sent again.

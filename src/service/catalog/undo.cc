@@ -13,8 +13,13 @@
 namespace weir::catalog {
 namespace {
 
+std::uint64_t cluster_hash_of(const record::FingerprintKey& key) {
+    return record::fingerprint(key, "the cluster of an undo").hi;
+}
+
 void live_shard_fields(auto& wire, auto& live) {
     wire(live.shard, live.index, live.now_ms, live.cluster_hash, live.history);
+    wire.list(live.logs, [&](auto& log) { wire(log.number, log.after); });
     wire.list(live.objects, [&](auto& object) {
         wire(object.name, object.id, object.type, object.statement, object.state.phase, object.state.reason,
              object.sources, object.start_offsets, object.end_offsets, object.keeps_old_rows);
@@ -27,6 +32,12 @@ void live_shard_fields(auto& wire, auto& live) {
 }
 
 }  // namespace
+
+bool LiveShard::comes_from(const record::FingerprintKey& key, const Logs& copy_logs, LogIndex moment) const {
+    const std::uint32_t number = current_log(copy_logs);
+    const std::optional<LogIndex> end = number == current_log(logs) ? index : end_of_log(logs, number);
+    return cluster_hash == cluster_hash_of(key) && end && moment <= *end;
+}
 
 const LiveShard::Object* LiveShard::find(std::string_view name) const {
     const auto at = std::ranges::find_if(objects, [name](const Object& one) { return same_text(one.name, name); });
@@ -58,10 +69,6 @@ Result<LiveShard> LiveShard::decode(std::string_view bytes) {
     return Error{Errc::corrupt, "the server's answer cannot be read: run `weir archive undo` of the server's version"};
 }
 
-std::uint64_t cluster_hash_of(const record::FingerprintKey& key) {
-    return record::fingerprint(key, "the cluster of an undo").hi;
-}
-
 Status check_can_undo(const CatalogSnapshot& present) {
     TRY(require_format(present.format, Format::v6, "`weir archive undo`"));
     if (!apply::is_held(*present.objects)) return {};
@@ -75,7 +82,7 @@ Result<LiveShard> describe_for_undo(Catalog& catalog, Clock& clock) {
     TRY(check_can_undo(*present));
     const auto history = apply::archive_history(*present->objects);
     LiveShard live{home.id(), index, std::max(home.append_clock_ms(), clock.wall_ms()),
-                   cluster_hash_of(home.fingerprint_key()), history ? history->id : ""};
+                   cluster_hash_of(home.fingerprint_key()), history ? history->id : "", home.logs()};
     Pasts pasts = TRY(read_pasts(home, clock));
     for (const auto& stream : present->streams) {
         const record::Stream& def = *stream.value;

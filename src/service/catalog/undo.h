@@ -4,6 +4,7 @@
 
 #include "apply/undo_step.h"
 #include "base/clock.h"
+#include "base/logs.h"
 #include "base/result.h"
 #include "catalog/catalog.h"
 
@@ -38,12 +39,15 @@ struct LiveShard {
     ShardId shard;
     LogIndex index;
     std::int64_t now_ms = 0;         // of its append clock
-    std::uint64_t cluster_hash = 0;  // see cluster_hash_of()
+    std::uint64_t cluster_hash = 0;  // the same in its copies, but does not tell their secret
     std::string history;             // in the archive; empty: it has none
+    Logs logs = {};
     std::vector<Object> objects = {};
     std::vector<Undo> undos = {};
     std::vector<Deletion> deletions = {};
 
+    // Whether a copy of these logs, up to this entry, is an earlier state of the shard.
+    bool comes_from(const record::FingerprintKey& key, const Logs& copy_logs, LogIndex moment) const;
     const Object* find(std::string_view name) const;  // in any letter case; null: there is none
     const Object* find(ObjectId id) const;
     const apply::UndoRecord* undo_of(ObjectId id) const;  // null: no undo has made or changed this object
@@ -51,9 +55,6 @@ struct LiveShard {
     std::string encode() const;
     static Result<LiveShard> decode(std::string_view bytes);  // errors: corrupt
 };
-
-// Is the same for a shard and for its copies, and does not tell their secret.
-std::uint64_t cluster_hash_of(const record::FingerprintKey& key);
 
 // Errors: recovering (the format is too old), conflict (it is on hold), io.
 Status check_can_undo(const CatalogSnapshot& present);

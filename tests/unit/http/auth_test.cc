@@ -172,6 +172,7 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
                                               {RouteId::scrub, "a"},
                                               {RouteId::backup, "a"},
                                               {RouteId::resume, "a"},
+                                              {RouteId::undo, "a"},
                                               {RouteId::add_key, "a"},
                                               {RouteId::remove_key, "a"},
                                               {RouteId::first_key_offer, "r"},

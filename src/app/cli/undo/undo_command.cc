@@ -1,17 +1,21 @@
 // `weir archive undo`: finds the moment before a DROP or a DELETE, opens a copy of it in a temporary folder
 // (apply/past_shard.h), and brings the object or its events into the running cluster.
-#include "apply/look.h"
 #include "apply/tables.h"
 #include "base/ascii.h"
 #include "cli/offline/archive_command.h"
 #include "cli/offline/offline.h"
 #include "cli/offline/restore.h"
 #include "cli/undo/undo.h"
+#include "os/real_disk.h"
+#include "os/temp_folder.h"
 #include "record/time.h"
 #include "shard/new_log.h"
 #include "sql/statement.h"
 
 #include <algorithm>
+#include <filesystem>
+#include <span>
+#include <system_error>
 #include <utility>
 #include <variant>
 
@@ -30,6 +34,18 @@ struct FetchedMoment {
     LogIndex deletions_end = {};                      // up to here, that list is complete
     std::optional<std::set<ObjectId>> reached = std::nullopt;
 };
+
+// A command that was killed has left its folder, with all data of a shard. One that runs holds the lock of its own.
+Result<os::TempFolder> make_undo_folder(const std::string& parent) {
+    namespace fs = std::filesystem;
+    std::error_code failed, ignored;
+    for (fs::directory_iterator at(parent, failed), end; !failed && at != end; at.increment(failed)) {
+        const bool is_left = at->path().filename().string().starts_with("weir-undo-") &&
+                             fs::is_directory(at->symlink_status(ignored)) && fs::exists(at->path() / "files", ignored);
+        if (is_left && os::DirLock::take(at->path().string())) fs::remove_all(at->path(), ignored);
+    }
+    return prefixed(os::TempFolder::make(parent, "undo"), "the temporary copy needs a folder (TMPDIR): ");
+}
 
 bool is_mark_of(const archive::Mark& mark, const std::string& object) {
     if (mark.kind != archive::Mark::Kind::drop && mark.kind != archive::Mark::Kind::deletion) return false;
@@ -74,7 +90,8 @@ class UndoCommand {
 
     Result<Exit> run(const archive::Point& point, std::int64_t retain_ms, OutputFormat format) {
         if (options_.cancels) return cancel();
-        const os::TempFolder folder = TRY(apply::make_temp_folder());
+        const os::TempFolder folder = TRY(make_undo_folder(call_.variable("TMPDIR", "/var/tmp")));
+        const os::DirLock lock = TRY(os::DirLock::take(folder.path()));
         const std::string files = folder.path() + "/files";
         const FetchedMoment fetched =
             TRY(options_.backup.empty() ? from_archive(folder.path(), point) : from_backup(folder.path()));
@@ -94,8 +111,8 @@ class UndoCommand {
         Undoing undo{
             call_.console,       options_,  server_,        *past, TRY(server_.look(copy.shard)), source_.is_confirmed,
             !source_.to.empty(), retain_ms, fetched.reached};
-        if (undo.live.cluster_hash != catalog::cluster_hash_of({copy.hash_seed}) || undo.live.index < past->moment())
-            return Error{Errc::conflict, "that moment is not in the past of this cluster: check --server"};
+        if (!undo.live.comes_from({copy.hash_seed}, copy.members.logs, past->moment()))
+            return Error{Errc::conflict, "that moment is not in the past of this cluster. It is of another one, or a restore has left it out: check --server"};
         add_deletions(undo, fetched);
         TRY(bring_back(undo));
         return tell(undo, format);

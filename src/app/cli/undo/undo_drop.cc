@@ -40,9 +40,11 @@ class DropUndo {
 
     Status run(const record::Stream& object) {
         TRY(add(object, undo_.options.as.empty() ? object.name : undo_.options.as));
-        for (const apply::ViewPtr& flow : then_.flows_in_order())
-            if (std::ranges::any_of(flow->sources, [this](ObjectId source) { return find(source) != nullptr; }))
-                TRY(add(*objects_.at(flow->id), flow->name));
+        const auto is_restored = [this](ObjectId source) { return find(source) != nullptr; };
+        for (const apply::ViewPtr& flow : then_.flows_in_order()) {
+            const bool stays = !undo_.options.as.empty() && undo_.live.find(flow->id) != nullptr;
+            if (!stays && std::ranges::any_of(flow->sources, is_restored)) TRY(add(*objects_.at(flow->id), flow->name));
+        }
         for (Part& part : parts_)
             TRY(compare(part));
         for (Part& part : parts_)
@@ -196,7 +198,7 @@ class DropUndo {
         if (line.type == NameType::stream) old.count = undo_.past.expiry(part.def->id, INT64_MIN).events;
         if (part.is_there) line.notes.insert(line.notes.begin(), "it was restored before");
         if (!part.obstacle.empty()) {
-            undo_.is_partial = true;
+            undo_.is_partial = undo_.is_partial || undo_.options.as.empty() || &part == parts_.data();
             line = {line.name, line.type, -1, {"not restored: " + part.obstacle}};
         }
         if (part.differs) line.count = -1;

@@ -475,6 +475,20 @@ Result<std::string_view> Table::find(const TableKey& key, bool is_asof, Timeline
     return cells_of(is_asof ? value_or_empty(TRY(row_at_or_before(key))) : TRY(row_at(key)));
 }
 
+std::optional<TableKey> table_key_of(const Table& table, std::span<const store::Value> row) {
+    const std::vector<int>& columns = table.definition().primary_key;
+    TableKey key;
+    for (std::size_t part = 0; part < columns.size(); ++part)
+        if (!table.add_to_key(key, part, row[static_cast<std::size_t>(columns[part])])) return std::nullopt;
+    return key;
+}
+
+Result<std::int64_t> Table::event_time_of(const TableKey& key) {
+    const std::string_view item = TRY(row_at(key));
+    if (item.empty()) return Error{Errc::corrupt, "a row of a table cannot be found by its key"};
+    return place_of_item(item).time_ms;
+}
+
 // From a key to its name in the index, and back: the bits of negative REALs sort the wrong way round.
 std::string Table::in_order(std::string_view key) const {
     std::string name(key);

@@ -24,6 +24,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -69,6 +70,8 @@ class Table {
     // The row's cells, valid until the next call; empty: there is none. `is_asof`: the latest up to the key's time.
     // `overlay` null: as the table is now.
     Result<std::string_view> find(const TableKey& key, bool is_asof, stream::Timeline* overlay);
+    // The event time of the change that made a row, if the table goes by time.
+    Result<std::int64_t> event_time_of(const TableKey& key);
     // As find(), for ASOF: `key` lacks its last column, and the row is the one with the greatest value there that is
     // below `bound`, or equal to it unless `is_strict`. order_keys() must have been called.
     Result<std::string_view> find_up_to(TableKey& key, store::Value bound, bool is_strict, stream::Timeline* overlay);
@@ -149,5 +152,8 @@ class Table {
     TableKey key_;
     std::string item_, scratch_, whole_;
 };
+
+// Returns the key of a row that has a value for each column of the table. nullopt: no row can have it.
+std::optional<TableKey> table_key_of(const Table& table, std::span<const store::Value> row);
 
 }  // namespace weir::apply
