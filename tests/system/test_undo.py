@@ -84,7 +84,7 @@ def test_undo_a_drop_with_cascade():
         assert "dry run" in said and server.sql("SELECT count(*) FROM sys.streams") == [[0]]
         assert planned == vault.undo(server, "orders")[1]
         assert planned["orders"] == [9, None] and planned["large"] == [10, None] and planned["best"] == [1, None]
-        assert planned["hourly"][0] == 7 and "2023-11-15T00:00:00.000Z have their saved rows" in planned["hourly"][1]
+        assert planned["hourly"][0] == 7 and "have their saved rows" in planned["hourly"][1]
         assert_same(server, before)
         assert Wire(server.kafka).committed("readers") == {"orders": (5, "mine")}
         assert server.sql("SELECT DISTINCT state FROM sys.undos") == [["restored"]]

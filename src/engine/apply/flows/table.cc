@@ -8,6 +8,7 @@
 #include "base/reason.h"
 #include "base/wire.h"
 #include "record/json.h"
+#include "sql/flow.h"
 
 #include <algorithm>
 #include <bit>

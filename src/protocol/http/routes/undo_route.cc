@@ -23,7 +23,7 @@ Result<Answer> handle_undo(const RouteContext& context, const Call& call, const 
     }
     if (!TRY(catalog.home().catch_up(std::chrono::seconds(3))))
         return Error{Errc::recovering, "this node is behind the leader: send it again, or to another node"};
-    return Answer{200, "application/octet-stream",
+    return Answer{200, "application/octet-stream", "",
                   TRY(catalog::describe_for_undo(catalog, context.statements.clock)).encode()};
 }
 
