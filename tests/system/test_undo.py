@@ -261,8 +261,8 @@ def test_undo_on_three_nodes_through_kills():
         for first in range(100, 400, 100):
             send(cluster.leader(), "orders", [order(n)[:-1] + f',"pad":"{"x" * 15_000}"}}' for n in range(first, first + 100)])
         queries = [query.replace("_value", "length(_value)") for query in SHOP_QUERIES]
-        before = {query: cluster.same_rows(query) for query in queries}
         load = Load(cluster, pause=0.3, clients=1).start()
+        before = {query: cluster.same_rows(query) for query in queries}
 
         def steps():
             status, _, body = cluster.leader().sql_answer("SELECT sum(steps), max(updated_at) FROM sys.undos")
@@ -288,7 +288,8 @@ def test_undo_on_three_nodes_through_kills():
 
         cluster.leader().sql("DROP STREAM orders CASCADE")
         undo_with_kills("orders")
-        assert {query: cluster.same_rows(query) for query in queries} == before
+        for query in queries:
+            assert cluster.same_rows(query) == before[query], query
         values = "SELECT *, _partition, _key, _headers FROM orders ORDER BY n"
         before = cluster.same_rows(values)
         cluster.leader().sql("DELETE FROM orders WHERE n % 5 > 0")
