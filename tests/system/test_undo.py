@@ -27,7 +27,8 @@ SHOP = [
 EVENTS = "SELECT *, _partition, _offset, _append_time, _key, _headers, _value FROM {} ORDER BY _partition, _offset"
 SHOP_QUERIES = [EVENTS.format("orders"), EVENTS.format("large"), EVENTS.format("running"),
                 "SELECT * FROM hourly ORDER BY 1", "SELECT * FROM best", "SELECT * FROM orders_dead_letters",
-                "SELECT count(*) FROM orders", "SELECT * FROM sys.counters WHERE stream IN ('orders', 'large') ORDER BY 1",
+                "SELECT count(*) FROM orders",
+                "SELECT * FROM sys.counters WHERE stream IN ('orders', 'large') ORDER BY 1",
                 "DESCRIBE orders", "SELECT * FROM sys.lineage ORDER BY 1, 2"]
 
 
@@ -111,7 +112,8 @@ def test_undo_a_dropped_table_and_what_reads_it():
         send(server, "items", ['{"id":"a","stock":7,"price":1.10,"more":{"x":[1]},"at":"2024-01-01T00:00:00.000001Z",'
                                '"photo":"AP8=","ok":true,"weight":2}', '{"id":"b","more":5}', '{"id":"c"}',
                                '{"id":"c","_deleted":true}'])
-        send(server, "seen", ['{"id":"a","state":"new","ts":1700000002000}', '{"id":"b","state":"gone","ts":1700000002000}'])
+        send(server, "seen", ['{"id":"a","state":"new","ts":1700000002000}',
+                              '{"id":"b","state":"gone","ts":1700000002000}'])
         server.sql("ALTER TABLE items RENAME COLUMN stock TO left_over")
         before = answers(server, ["SELECT * FROM items ORDER BY id", "SELECT * FROM stocks", "SELECT * FROM states",
                                   EVENTS.format('"items (changes)"')])
@@ -121,7 +123,8 @@ def test_undo_a_dropped_table_and_what_reads_it():
         assert_same(server, before)
         server.kill()
         server.start()
-        send(server, "seen", ['{"id":"a","state":"old","ts":1700000001000}', '{"id":"b","state":"old","ts":1700000001000}'])
+        send(server, "seen", ['{"id":"a","state":"old","ts":1700000001000}',
+                              '{"id":"b","state":"old","ts":1700000001000}'])
         assert_same(server, before)
         send(server, "items", ['{"id":"b","stock":3}'])
         assert server.sql("SELECT total FROM stocks") == [[10]]
@@ -164,7 +167,8 @@ def test_undo_a_delete_brings_back_only_what_is_missing():
             "CREATE MATERIALIZED VIEW total AS SELECT count(*) AS events FROM s",
             "CREATE MATERIALIZED VIEW by_n AS SELECT n, count(*) AS events FROM s GROUP BY n")
         send(server, "s", [json.dumps({"id": f"e{n}", "n": n}) for n in range(10)])
-        before = answers(server, ["SELECT *, _partition, _key, _value FROM s ORDER BY n", "SELECT * FROM by_n ORDER BY n"])
+        before = answers(server, ["SELECT *, _partition, _key, _value FROM s ORDER BY n",
+                                  "SELECT * FROM by_n ORDER BY n"])
         server.sql("DELETE FROM s WHERE n < 3 CASCADE")
         said, _ = vault.undo(server, "s", code=6)
         assert "a second time: total\n" in said and server.sql("SELECT count(*) FROM s") == [[7]]
@@ -192,7 +196,8 @@ def test_undo_a_delete_brings_back_only_what_is_missing():
 def test_undo_a_delete_skips_keys_that_were_written_since():
     with Vault() as vault, KafkaServer(env=vault.env) as server:
         wait_for_state(server, "running")
-        run(server, "CREATE TABLE t (id TEXT PRIMARY KEY, stock INTEGER DEFAULT 0, city TEXT FROM '$.place.city') RETAIN 1s",
+        run(server,
+            "CREATE TABLE t (id TEXT PRIMARY KEY, stock INTEGER DEFAULT 0, city TEXT FROM '$.place.city') RETAIN 1s",
             "CREATE MATERIALIZED VIEW stocks AS SELECT sum(stock) AS total FROM t")
         send(server, "t", [json.dumps({"id": key, "stock": 7, "place": {"city": "Rome"}}) for key in "abcd"])
         server.sql("ALTER TABLE t RENAME COLUMN stock TO left_over")
@@ -202,12 +207,14 @@ def test_undo_a_delete_skips_keys_that_were_written_since():
         server.sql("DELETE FROM t WHERE id <> 'd'")
         send(server, "t", ['{"id":"b","stock":100}', '{"id":"c","_deleted":true}'])
         assert vault.undo(server, "t")[1]["t"][0] == 2 and vault.undo(server, "t")[1]["t"][0] == 0
-        assert server.sql("SELECT * FROM t ORDER BY id") == [["a", 7, "Rome"], ["b", 100, None], ["d", 7, "Rome"], ["e", 1, None]]
+        assert server.sql("SELECT * FROM t ORDER BY id") == [["a", 7, "Rome"], ["b", 100, None], ["d", 7, "Rome"],
+                                                             ["e", 1, None]]
         assert server.sql("SELECT total FROM stocks") == [[115]]
         assert server.sql("SELECT count(*) FROM \"t (changes)\" WHERE _value LIKE '%unread%'") == [[1]]
 
         assert Wire(server.kafka).create("latest", cleanup_policy="compact") == 0
-        assert produce(server.kafka, "latest", batch([(b"a", b"1"), (b"a", b"2"), (b"\xff", b"3"), (b"c", b"4")]))[0] == 0
+        assert produce(server.kafka, "latest", batch([(b"a", b"1"), (b"a", b"2"), (b"\xff", b"3"), (b"c",
+                                                                                                    b"4")]))[0] == 0
         server.sql("DELETE FROM latest WHERE _offset < 3")
         assert produce(server.kafka, "latest", batch([(b"\xff", b"5")]))[0] == 0
         count, note = vault.undo(server, "latest")[1]["latest"]
@@ -259,7 +266,8 @@ def test_undo_on_three_nodes_through_kills():
         wait_for_state(cluster.leader(), "running")
         open_shop(cluster.leader(), lambda: kafka_address(cluster.leader().output()))
         for first in range(100, 400, 100):
-            send(cluster.leader(), "orders", [order(n)[:-1] + f',"pad":"{"x" * 15_000}"}}' for n in range(first, first + 100)])
+            send(cluster.leader(), "orders", [order(n)[:-1] + f',"pad":"{"x" * 15_000}"}}' for n in range(first,
+                                                                                                          first + 100)])
         queries = [query.replace("_value", "length(_value)") for query in SHOP_QUERIES]
         load = Load(cluster, pause=0.3, clients=1).start()
         before = {query: cluster.same_rows(query) for query in queries}
@@ -270,7 +278,8 @@ def test_undo_on_three_nodes_through_kills():
 
         def undo_with_kills(*words):
             servers = ",".join(f"http://127.0.0.1:{node.port}" for node in cluster.nodes)
-            line = [word if not word.startswith("http") else servers for word in vault.undo_words(cluster.leader(), *words)]
+            line = [word if not word.startswith("http") else servers for word in vault.undo_words(cluster.leader(),
+                                                                                                  *words)]
             for victim in chance.sample(["command", "leader", "both"], 3):
                 seen = steps()
                 command = subprocess.Popen(line, env=dict(os.environ, TMPDIR=vault.folder, **vault.env),

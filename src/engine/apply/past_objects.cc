@@ -229,7 +229,8 @@ Status PastShard::send_table_rows(ObjectId id, const Send& send) {
     Table& table = *applier_->views_.at(id)->table;
     const bool has_times = goes_by_time(table.definition());
     RowSteps steps(send);
-    const OnChange add_deletion = [&](PartitionNo, const record::Record& change, const auto&, const auto& values) -> Status {
+    const OnChange add_deletion = [&](PartitionNo, const record::Record& change, const auto&,
+                                      const auto& values) -> Status {
         const std::optional<TableKey> key = table_key_of(table, values);
         if (values.back().integer == 0 || !TRY(table.find(*key, false, nullptr)).empty()) return {};
         return steps.add(change_time_key(change.timestamp_ms), encoded_values(values));

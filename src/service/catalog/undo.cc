@@ -81,8 +81,12 @@ Result<LiveShard> describe_for_undo(Catalog& catalog, Clock& clock) {
     const auto present = catalog.snapshot();
     TRY(check_can_undo(*present));
     const auto history = apply::archive_history(*present->objects);
-    LiveShard live{home.id(), index, std::max(home.append_clock_ms(), clock.wall_ms()),
-                   cluster_hash_of(home.fingerprint_key()), history ? history->id : "", home.logs()};
+    LiveShard live{home.id(),
+                   index,
+                   std::max(home.append_clock_ms(), clock.wall_ms()),
+                   cluster_hash_of(home.fingerprint_key()),
+                   history ? history->id : "",
+                   home.logs()};
     Pasts pasts = TRY(read_pasts(home, clock));
     for (const auto& stream : present->streams) {
         const record::Stream& def = *stream.value;

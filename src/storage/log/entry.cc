@@ -401,7 +401,8 @@ std::optional<ObjectId> ids_changed_by(std::string_view section) {
 // Only the frequent sections are listed, so a new kind of section counts as a change.
 bool may_change_tables(std::string_view section) {
     if (section.empty()) return false;
-    if (section[0] == undo_type) return ids_changed_by(section).has_value();  // the other steps change no table that is there
+    if (section[0] == undo_type)
+        return ids_changed_by(section).has_value();  // the other steps change no table that is there
     const auto number = static_cast<std::uint8_t>(section[0]);
     const auto type = std::ranges::find(section_types, number, &SectionType::number);
     if (type == section_types.end()) return number != claimed_object_put_type;

@@ -69,7 +69,8 @@ TEST_CASE("programs read what a command can do, and its options") {
           "group reset: write\ngroup rm: destroy\nnode add: write\nnode rm: destroy\n"
           "node replace: write\nnode transfer-leader: write\nnode scrub: write\nnode force-reconfigure: destroy\n"
           "shard add: write\nshard rm: destroy\nbackup create: write\n"
-          "backup restore: write\narchive restore: write\narchive undo: write\narchive resume: destroy\nbench ingest: write\nbench e2e: "
+          "backup restore: write\narchive restore: write\narchive undo: write\narchive resume: destroy\nbench ingest: "
+          "write\nbench e2e: "
           "write\nbench sql: write\n"
           "bench dedup: write\nbench nexmark: write\nbench wal: write\nbench cluster: write\nbench kafka: write\n");
     const auto tail =

@@ -112,7 +112,9 @@ class UndoCommand {
             call_.console,       options_,  server_,        *past, TRY(server_.look(copy.shard)), source_.is_confirmed,
             !source_.to.empty(), retain_ms, fetched.reached};
         if (!undo.live.comes_from({copy.hash_seed}, copy.members.logs, past->moment()))
-            return Error{Errc::conflict, "that moment is not in the past of this cluster. It belongs to another one, or a restore " "has left it out: check --server"};
+            return Error{Errc::conflict,
+                         "that moment is not in the past of this cluster. It belongs to another one, or a restore "
+                         "has left it out: check --server"};
         add_deletions(undo, fetched);
         TRY(bring_back(undo));
         return tell(undo, format);

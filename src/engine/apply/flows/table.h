@@ -24,7 +24,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
