@@ -1,5 +1,6 @@
 #include "server/cluster_member.h"
 
+#include "apply/undo_step.h"
 #include "cluster/founding.h"
 #include "cluster/roster.h"
 #include "http/server.h"
@@ -18,6 +19,15 @@
 
 namespace weir::server {
 namespace {
+
+// A stream that an undo copies has its id long before its flow is shown.
+bool is_filled_by_undo(const apply::Definitions& present, ObjectId id) {
+    const auto undos = apply::objects_of(*present.objects, *apply::find_catalog_kind(apply::undo_kind_name));
+    return std::ranges::any_of(undos, [id](const auto& named) {
+        const apply::UndoRecord record = apply::UndoRecord::of(named.second->body);
+        return record.id == id && record.state == apply::UndoRecord::State::filling;
+    });
+}
 
 using Phase = cluster::Report::Phase;
 
@@ -192,6 +202,7 @@ Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& 
             [this](ObjectId id) {
                 const auto present = names_.snapshot();
                 return std::ranges::count(present->loose, id, &apply::Definitions::Loose::id) > 0 ||
+                       is_filled_by_undo(*present, id) ||
                        std::any_of(present->views.begin(), present->views.end(), [id](const auto& view) {
                            return view.value->replacement == id ||
                                   (view.value->id == id && !view.value->state.is_live());
