@@ -584,6 +584,7 @@ def test_contract_no_web_page_that_a_user_visits_can_read_or_drop_anything():
                 exposed = cors.pop("access-control-expose-headers", "")
                 assert cors == ({"access-control-allow-origin": "https://app.example"} if configured else {}), (headers, answered)
                 assert ("X-Applied-Index" in exposed) == configured, (headers, answered)
+                assert ("X-Behind" in exposed and "Weir-Stale-Ms" in exposed) == configured, (headers, answered)
         page = {"Origin": "http://evil.example", "Content-Type": "text/plain"}
         assert server.request("POST", "/v1/streams/t/events", '{"a":1}', {**page, "Content-Type": "application/json"})[0] == 403
         assert server.request("POST", "/v1/sql", "CREATE STREAM t (a TEXT)", page)[0] == 403

@@ -1,4 +1,5 @@
 """How a table's rows are stored: kills between checkpoints, and what DELETE leaves."""
+import json
 import subprocess
 
 import harness
@@ -58,3 +59,14 @@ def test_tables_keep_no_deleted_value_in_their_undo_log_or_in_earlier_columns():
         assert files_with(server) == []
         assert server.sql("SELECT * FROM total") == [[1800, 3600]]
         assert server.sql("SELECT count(*) FROM people") == [[1800]]
+
+
+def test_tables_answer_a_delete_completely_in_ndjson():
+    with Server() as server:
+        server.sql(PEOPLE)
+        server.sql(TOTAL)
+        send(server, "people", people(range(20), 1))
+        status, headers, body = server.request("POST", "/v1/sql?format=ndjson", f"DELETE FROM people WHERE mail = '{ANN}'")
+        assert status == 200 and "content-length" in headers, (status, headers)
+        rows = [json.loads(line) for line in body.splitlines()]
+        assert [(row["relation"], row["deleted"]) for row in rows[:2]] == [("people", 2), ("total", None)], rows

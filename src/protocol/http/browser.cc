@@ -28,7 +28,8 @@ constexpr std::string_view taken_fields =
 // Fields that answers say something in, and that browsers keep from pages unless told.
 constexpr std::string_view told_fields =
     "Accept, Accept-Encoding, Allow, Date, Idempotency-Replayed, Retry-After, Weir-Append-Time, Weir-Event-Bytes, "
-    "Weir-Health, Weir-Health-Since, WWW-Authenticate, X-Applied-Index, X-Truncated, X-Warning";
+    "Weir-Health, Weir-Health-Since, Weir-Stale-Ms, WWW-Authenticate, X-Applied-Index, X-Behind, X-Truncated, "
+    "X-Warning";
 
 bool is_attribute_field(std::string_view name) {
     return starts_with_text(name, "ce-") && name.size() > 3 && is_word_with(name.substr(3), "");

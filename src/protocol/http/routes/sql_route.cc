@@ -84,7 +84,7 @@ class AnswerSink : public query::ResultSink {
             for (std::string& warning : parquet_.warnings())
                 end.warnings.push_back(std::move(warning));
         }
-        if (!is_read_) {
+        if (!is_read_ && !reply_.began()) {
             writer_.end(end, text_);
             return Answer{.content_type = content_type_of(format_),
                           .headers = end.warnings.empty() ? "" : end_fields(format_, end),
@@ -104,7 +104,8 @@ class AnswerSink : public query::ResultSink {
   private:
     // Sends what has gathered, once it is enough. False: nobody wants more.
     bool pass_on() {
-        if (format_ == ResultFormat::ndjson) {
+        // A change has its rows only when it is done, so sending them early would just move its warnings to a trailer.
+        if (format_ == ResultFormat::ndjson && is_read_) {
             const std::int64_t now = context_.parts.clock.monotonic_us();
             if (text_.size() < ndjson_unsent_max && now - sent_us_ < ndjson_patience_us) return true;
             sent_us_ = now;
