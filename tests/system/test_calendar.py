@@ -28,6 +28,9 @@ date_trunc('day', ts) - INTERVAL '1 day' | ts - d | ts - TIMESTAMPTZ '2025-03-01
 date_trunc('day', ts, 'Asia/Tokyo') | (d + t)::timestamp AT TIME ZONE 'Asia/Tokyo' | d >= '2025-03-30'
 (d + t) AT TIME ZONE 'Asia/Tokyo' | (d + t) AT TIME ZONE 'UTC' | ts::timestamp AT TIME ZONE 'Asia/Tokyo'
 to_timestamp(d::text, 'YYYY-MM-DD') | to_date(d::text, 'YYYY-MM-DD') | current_date - now()::date
+date_trunc('day', ts) IN (SELECT d FROM s) | d IN (SELECT date_trunc('day', ts) FROM s)
+date_trunc('day', fine) = ANY (SELECT d FROM s) | CASE date_trunc('day', ts) WHEN d THEN 1 ELSE 0 END
+(SELECT min(x) FROM (SELECT d AS x FROM s UNION ALL SELECT ts FROM s) AS u)
 (SELECT max(g) FROM generate_series(TIMESTAMPTZ '2025-03-01', '2025-04-30', INTERVAL '1 day') AS g WHERE g <= ts)
 """
 TIMES_OF_DAY = """
@@ -98,6 +101,26 @@ def test_a_query_follows_its_time_zone_as_postgres_does() -> None:
         assert server.sql("SELECT min(n), count(*) FROM s") == [[2, 5]]
 
 
+def test_functions_that_show_a_time_follow_the_zone() -> None:
+    wanted = {
+        "strftime('%F', d)": "2025-06-01", "strftime('%a %F', ts::date)": "Sat 2025-05-31",
+        "strftime('%F %H', '2025-06-01 10:00')": "2025-06-01 10", "strftime('%F %H', ts)": "2025-05-31 19",
+        "strftime('%F %H', ts, 'start of month')": "2025-05-01 00", "datetime(ts)": "2025-05-31 19:00:00",
+        "strftime('%F', day)": "2025-06-01", "strftime('%F %H', j ->> 'at')": "2025-05-31 19",
+        "date(j ->> 'at')": "2025-05-31", "time(j ->> 'clock')": "08:15:00", "date(day)": "2025-06-01",
+        "date('2025-06-01T04:00:00+02:00')": "2025-05-31", "now() < datetime('now', '+1 hour')": 1,
+        "now() > datetime('now', '-1 hour')": 1, "strftime('%F', current_date) = current_date": 1,
+        "date(j ->> 'seconds', 'unixepoch')": "1970-01-01",
+        "strftime('%F', epoch_ms(ts) / 1000, 'unixepoch')": "2025-05-31"}
+    with Server() as server:
+        server.sql("CREATE STREAM s (ts TIMESTAMP, d DATE, day TEXT, j JSON)")
+        at = "2025-06-01T02:00:00Z"
+        members = {"at": at, "clock": "08:15", "seconds": 43200}
+        server.post("s", json.dumps({"ts": at, "d": at[:10], "day": at[:10], "j": members}))
+        row = server.sql(f"SELECT {', '.join(wanted)} FROM s", time_zone="America/Los_Angeles")[0]
+        assert dict(zip(wanted, row)) == wanted, dict(zip(wanted, row))
+
+
 def test_a_time_of_day_computes_as_in_postgres() -> None:
     items, totals = items_of(TIMES_OF_DAY), items_of(OVER_ROWS)
     named = ", ".join(f"{item} AS c{i}" for i, item in enumerate(items))
@@ -144,6 +167,15 @@ def test_a_date_is_an_event_time() -> None:
                 assert server.sql(f"SELECT sum(x) FROM sales WHERE {where}") == [[want]], where
             server.kill()
             server.start()
+        server.sql("CREATE MATERIALIZED VIEW big AS SELECT window_start FROM months WHERE window_start > '2025-01-01'")
+        wait_live(server, "big")
+        for zone, view in [("America/Los_Angeles", "months"), ("Asia/Tokyo", "months"), ("America/Lima", "big")]:
+            for where in ["window_start = '2025-03-01'", "window_start = DATE '2025-03-01'",
+                          "extract(doy FROM window_start) = 60",
+                          "window_start = date_trunc('month', DATE '2025-03-09')"]:
+                assert server.sql("SELECT window_start::date, to_char(window_start, 'YYYY-MM') "
+                                  f"FROM {view} WHERE {where} AND window_start < '2025-05-01'",
+                                  time_zone=zone) == [["2025-03-01", "2025-03"]], (zone, where)
         assert "leave ZONE out" in refusal(server, "CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) "
                                                    "FROM TUMBLE(sales, 1d) ZONE 'America/Lima' GROUP BY 1")
         assert "one TIMESTAMP column" in refusal(

@@ -238,7 +238,7 @@ Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
             const auto create = sql::stored_view(object.statement);
             if (!create) return unreadable();
             known = {table.stream, object.statement, TRY(shape_of_view(create.value(), *table.stream))};
-            known.shape.buckets = buckets_of_view(create.value());
+            known.shape.buckets = buckets_of_view(create.value(), *table.stream);
         }
         table.shape = known.shape;
         table.shape.name = object.name;
@@ -267,16 +267,18 @@ Result<sql::FindStream> CatalogReader::sources_of(const sql::CreateView& view) {
     });
 }
 
-// Recurses as sources_of() does. A view that cannot be read only takes the labels of a chart away.
-std::vector<sql::TimeBucket> CatalogReader::buckets_of_view(const sql::CreateView& view) {
+// Recurses as sources_of() does. A view that cannot be read gives its columns no buckets.
+std::vector<sql::TimeBucket> CatalogReader::buckets_of_view(const sql::CreateView& view, const record::Stream& stream) {
     sql::TableShape shape;
-    return sql::view_buckets(view, [&](std::string_view name) -> const sql::TableShape* {
-        const auto object = object_where("name = ?1 COLLATE NOCASE", Value::of(name));
-        if (!object || !object.value() || !object.value()->is_view || sql::same_word(name, view.name)) return nullptr;
-        auto table = table_of(*object.value());
-        if (table) shape = std::move(table.value().shape);
-        return table ? &shape : nullptr;
-    });
+    return sql::view_buckets(
+        view, stream.schema.has_event_days(), [&](std::string_view name) -> const sql::TableShape* {
+            const auto object = object_where("name = ?1 COLLATE NOCASE", Value::of(name));
+            if (!object || !object.value() || !object.value()->is_view || sql::same_word(name, view.name))
+                return nullptr;
+            auto table = table_of(*object.value());
+            if (table) shape = std::move(table.value().shape);
+            return table ? &shape : nullptr;
+        });
 }
 
 Result<sql::TableShape> CatalogReader::shape_of_view(const sql::CreateView& view, const record::Stream& stream) {

@@ -128,7 +128,7 @@ class CatalogReader {
     Result<std::optional<Object>> object_where(const std::string& condition, store::Value parameter);
     Result<record::StreamPtr> stream_of(const Object& object);
     Result<Table> table_of(Object object);
-    std::vector<sql::TimeBucket> buckets_of_view(const sql::CreateView& view);
+    std::vector<sql::TimeBucket> buckets_of_view(const sql::CreateView& view, const record::Stream& stream);
     Result<sql::TableShape> shape_of_view(const sql::CreateView& view, const record::Stream& stream);
     Result<sql::FindStream> sources_of(const sql::CreateView& view);
     Result<bool> is_in_scope(ObjectId id);

@@ -114,8 +114,8 @@ using FindShape = std::function<const TableShape*(std::string_view name)>;
 Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& find,
                                      std::span<const Argument> arguments = {}, std::string_view zone = {});
 
-// Returns TableShape::buckets. `find` is asked for the views that it reads.
-std::vector<TimeBucket> view_buckets(const CreateView& view, const FindShape& find);
+// Returns TableShape::buckets. `find` is asked for the views that it reads. `has_event_days`: of its stream.
+std::vector<TimeBucket> view_buckets(const CreateView& view, bool has_event_days, const FindShape& find);
 
 // What an expression is used as.
 enum class Role : std::uint8_t {

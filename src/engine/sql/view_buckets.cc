@@ -18,17 +18,17 @@ std::vector<TimeBucket> buckets_of_query(const std::string& text, const FindShap
 }
 
 // The end of a month is in the next one, so it is only labelled as a day.
-TimeBucket bucket_of_window(const ViewWindow& window, bool is_start) {
+TimeBucket bucket_of_window(const ViewWindow& window, bool is_start, bool has_event_days) {
     constexpr std::int64_t calendar_day_ms = 86'400'000;
     if (window.kind == WindowKind::session || window.slide <= 0) return {};
-    const std::string zone = window.zone.empty() ? "UTC" : window.zone;
+    const std::string zone = has_event_days ? "" : window.zone.empty() ? "UTC" : window.zone;
     if (is_start) return {window.in_months ? concat(window.slide, "mo") : record::format_duration(window.slide), zone};
     return window.in_months || window.slide % calendar_day_ms == 0 ? TimeBucket{"1d", zone} : TimeBucket();
 }
 
 }  // namespace
 
-std::vector<TimeBucket> view_buckets(const CreateView& view, const FindShape& find) {
+std::vector<TimeBucket> view_buckets(const CreateView& view, bool has_event_days, const FindShape& find) {
     if (view.is_row_view) return buckets_of_query(view.query.sql, find);
     std::vector<TimeBucket> buckets;
     for (const ViewItem& item : view.items) {
@@ -36,7 +36,7 @@ std::vector<TimeBucket> view_buckets(const CreateView& view, const FindShape& fi
         if (item.is_aggregate || !item.computed.empty() || item.key < 0) continue;
         const ViewKey& key = view.keys[static_cast<std::size_t>(item.key)];
         if (key.kind != ViewKey::Kind::expression)
-            bucket = bucket_of_window(view.window, key.kind == ViewKey::Kind::window_start);
+            bucket = bucket_of_window(view.window, key.kind == ViewKey::Kind::window_start, has_event_days);
         else if (const auto own = buckets_of_query("SELECT " + key.sql, find); !own.empty())
             bucket = own[0];
     }

@@ -710,7 +710,10 @@ class Binder {
             for (Outputs& branch : branches) {
                 if (c >= branch.values.size()) continue;
                 Node* value = branch.values[c];
-                if (value != nullptr && branches.size() > 1) convert_branch(typed_, *value, common);
+                if (value != nullptr && branches.size() > 1) {
+                    apply_time_zone_to_branch(typed_, *value, common);
+                    convert_branch(typed_, *value, common);
+                }
                 const TypeSet own = value != nullptr ? value->type : branch.columns[c].type;
                 if (first.is_null() || (first.is(of::literal) && own.is(of::stamp))) first = own;  // 'total', then ts
                 type = type | own;

@@ -21,8 +21,17 @@ bool is_any_timestamp(const Node* node) {
     return node->type.is_time() || node->type.has(of::microseconds);
 }
 
+bool is_instant_type(TypeSet type) {
+    return (type.is_time() || type.has(of::microseconds)) && !type.has(of::local);
+}
+
 bool is_instant(const Node* node) {
-    return is_any_timestamp(node) && !node->type.has(of::local);
+    return is_instant_type(node->type);
+}
+
+bool starts_local_bucket(const Node& node) {
+    const TimeBucket bucket = bucket_of(node);
+    return is_any_timestamp(&node) && !bucket.size.empty() && bucket.zone.empty();
 }
 
 bool is_timestamp_cast(const Node& node) {
@@ -49,7 +58,11 @@ class QueryZone {
 
     void step(Node& node) {
         if (node.kind == Kind::clock) TypedTree::respell(node, *typed_.formed("time(now())", node));
+        // The windows of a stream of dates start at midnight in every zone.
+        if (node.kind == Kind::column && starts_local_bucket(node)) node.give_type(node.type | of::local);
         if (is_sum(node)) return sum(node);
+        if (node.kind == Kind::in_query && node.columns.size() == 1) return in_query(*node.args[0], node.columns[0]);
+        if (node.kind == Kind::choice && node.has_subject) subject(node);
         if (is_comparison(node) || node.is(Op::is) || node.kind == Kind::between || node.kind == Kind::in_list)
             return beside_instants(node.args);
         beside_instants(branches_of(node));
@@ -63,15 +76,12 @@ class QueryZone {
         const Nodes args = node.args;
         if (is_timestamp_cast(node)) return cast(node);
         if (node.calls({"weir_date", "weir_time_of_day"}) && args[0]->kind != Kind::string) to_wall_clock(*args[0]);
-        if (node.calls({"date", "time"})) show_locally(*args[0]);
+        if (node.calls({"date", "time", "datetime"})) show_locally(*args[0]);
         if (args.size() < 2) return;
         if (node.text == "bucket") return bucket(node);
         if (node.text == "generate_series") return series(node);
         if (node.text == "to_char" && !format_has_offset(*args[1]) && is_instant(args[0])) to_wall_clock(*args[0]);
-        if (node.calls({"strftime", "weir_strftime"}) && !format_has_offset(*args[0])) {
-            if (node.text == "strftime") show_locally(*args[1]);
-            if (node.text != "strftime") to_wall_clock(*args[1]);
-        }
+        if (node.calls({"strftime", "weir_strftime"}) && !format_has_offset(*args[0])) format(node);
         if (node.text == "date_part" && record::time_field(args[0]->text) != record::TimeField::epoch)
             to_wall_clock(*args[1]);
         for (std::size_t i = 1; node.text == "date_diff" && i < args.size(); ++i)
@@ -81,6 +91,30 @@ class QueryZone {
             to_wall_clock(*args[0]);
             from_wall_clock(node);
         }
+    }
+
+    // weir_strftime() formats what an inner strftime() has read and moved by its modifiers.
+    void format(const Node& node) {
+        Node& time = *node.args[1];
+        if (node.text == "strftime")
+            show_locally(time);
+        else if (!time.calls({"strftime"}) || time.args.size() < 2 || !show_locally(*time.args[1]))
+            to_wall_clock(time);
+    }
+
+    void in_query(Node& value, TypeSet column) {
+        if (column.is(of::date)) {
+            if (is_instant(&value)) to_wall_clock(value);
+        } else if (is_instant_type(column)) {
+            add_offset(value);
+        }
+    }
+
+    void subject(const Node& choice) {
+        Nodes compared = {choice.args[0]};
+        for (std::size_t i = 1; i + 1 < choice.args.size(); i += 2)
+            compared.push_back(choice.args[i]);
+        beside_instants(compared);
     }
 
     void cast(Node& node) {
@@ -146,18 +180,30 @@ class QueryZone {
         if (node.kind == Kind::string) {
             if (auto text = zone_.with_offset(node.text))
                 TypedTree::respell(node, *typed_.leaf(Kind::string, node, std::move(*text)));
-        } else if (node.type.is(of::date)) {
+        } else if (node.type.is(of::date) || starts_local_bucket(node)) {
             from_wall_clock(node);
         } else if (node.type.may_be_text() && node.kind != Kind::parameter && node.kind != Kind::row) {
             typed_.apply(node, "weir_with_offset($1, $2)", node.type | of::computed, {name(node)});
         }
     }
 
-    // SQLite's own functions also take words such as 'now', and a time of day.
-    void show_locally(Node& node) {
+    // SQLite's own functions also take words such as 'now', and a time of day. They show text with an offset in UTC.
+    // Returns whether `node` is now known to be local.
+    bool show_locally(Node& node) {
         if (node.kind == Kind::string && node.text == "now") TypedTree::replace(node, *typed_.formed("now()", node));
         if (node.calls({"now"})) node.type = of::timestamp;
         if (is_instant(&node)) to_wall_clock(node);
+        if (node.type.has(of::local) || node.type.is(of::date | of::clock | of::moment)) return true;
+        // The value is printed three times, so it must be cheap.
+        const bool is_cheap = node.kind == Kind::string || node.kind == Kind::column || is_member(node);
+        if (!is_cheap || !node.type.may_be_text()) return false;
+        typed_.number_parameters();
+        Node* value = typed_.detach(node);
+        TypedTree::replace(node,
+                           *typed_.formed("CASE WHEN $1 GLOB '[0-9]*-*-*[T ]*[Z+-]*' "
+                                          "THEN rfc3339(weir_local(weir_try_timestamp($2), $3)) ELSE $4 END",
+                                          node, {value, typed_.detach(*value), name(node), typed_.detach(*value)}));
+        return true;
     }
 
     void to_wall_clock(Node& node) {
@@ -190,6 +236,12 @@ void apply_time_zone(TypedTree& typed, Node& root) {
     QueryZone zone(typed, std::move(known).value());
     walk_typed(
         typed, root, [&](Node& node) { zone.step(node); }, [&](Node& node) { zone.before(node); });
+}
+
+void apply_time_zone_to_branch(TypedTree& typed, Node& value, TypeSet common) {
+    if (typed.zone().empty() || !value.type.is(of::date) || !is_instant_type(common)) return;
+    typed.apply(value, "weir_utc(weir_timestamp($1), $2)", of::timestamp | of::computed,
+                {typed.leaf(Kind::string, value, typed.zone())});
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the expression, which the parser limits

@@ -14,6 +14,8 @@ namespace weir::sql::binder {
 //   a date, or text without an offset        is a time of the zone's clock where it meets or becomes a TIMESTAMP
 //   INTERVAL '1 day', INTERVAL '1 month'     keep the local time of day
 void apply_time_zone(TypedTree& typed, Node& root);
+// For a bound column of a UNION whose branches have the type `common`: a date starts at the zone's midnight.
+void apply_time_zone_to_branch(TypedTree& typed, Node& value, TypeSet common);
 
 // For an expression that is bound.
 TimeBucket bucket_of(const Node& node);
