@@ -127,3 +127,79 @@ def test_view_meaning_a_rollup_groups_by_date_and_reads_a_rollup():
         assert "bucket of days" in refusal(
             server, "CREATE MATERIALIZED VIEW v AS SELECT bucket(k, '1d') AS b, sum(v) AS v FROM days "
                     "GROUP BY 1 KEEP 9d")[0]
+
+
+def test_view_meaning_an_old_join_of_json_with_text_names_its_cure():
+    with Server() as server:
+        server.sql("CREATE TABLE users (id TEXT PRIMARY KEY, name TEXT)")
+        server.sql("INSERT INTO users VALUES ('7', 'a')")
+        send(server, "raw", [{"uid": 7}])
+        create(server, "by_uid", "SELECT uid, count(*) AS n FROM raw GROUP BY uid")
+        view = "MATERIALIZED VIEW named AS SELECT u.name FROM by_uid v JOIN users u ON u.id = v.uid"
+        assert "SEMANTICS 7 at its end" in warnings_of(server, f"CREATE {view} SEMANTICS 6")
+        assert "SEMANTICS 7 at its end" in str(server.sql("EXPLAIN VIEW named"))
+        assert rows(server, "named") == []
+        assert b"its SEMANTICS has changed" in server.sql_answer(f"CREATE OR REPLACE {view} SEMANTICS 7")[2]
+        wait_for(lambda: rows(server, "named") == [["a"]], "the new view is live")
+        assert "warning" not in str(server.sql("EXPLAIN VIEW named"))
+
+
+def test_view_meaning_a_number_is_compared_with_the_clock_as_in_a_query():
+    with Server() as server:
+        server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER, r REAL, price DECIMAL(9, 2))")
+        # The years 2100 and 2001 in seconds and in milliseconds, and a number that stands for "never".
+        numbers = [4_102_444_800, 4_102_444_800_000, 10**9, 10**12, 2**63 - 1, None]
+        send(server, "t", [{"id": i, "n": n, "r": n} for i, n in enumerate(numbers)])
+        for column in "nr":
+            select = f"SELECT id FROM t WHERE {column} > now() - 1h"
+            create(server, f"by_{column}", select)
+            assert rows(server, f"by_{column}") == sorted(server.sql(select)) == [[0], [1], [4]], column
+        for condition in ["price > now()", "price >= current_date", "n >= current_date"]:
+            detail, _ = refusal(server, f"CREATE MATERIALIZED VIEW v AS SELECT id FROM t WHERE {condition}")
+            assert "CAST it to TIMESTAMP" in detail, condition
+        create(server, "v", "SELECT id FROM t WHERE CAST(n AS TIMESTAMP) >= current_date AND id < 4")
+        assert rows(server, "v") == [[0], [1]]
+
+
+def test_view_meaning_having_reads_the_clock():
+    with Server() as server:
+        server.sql(HOURS[0])
+        server.sql("CREATE TABLE t (k TEXT PRIMARY KEY)")
+        server.sql("INSERT INTO t VALUES ('a'), ('b'), ('c')")
+        server.sql("INSERT INTO s VALUES ('a', 1, now() - 3d), ('b', 1, now() - 3d), ('b', 1, now()), "
+                   "('c', 0, now() - 3d)")
+        views = {"quiet": "SELECT k FROM s GROUP BY k HAVING max(ts) < now() - 1d AND sum(v) > 0",
+                 "joined": "SELECT t.k FROM t JOIN s ON s.k = t.k WHERE v > 0 GROUP BY 1 "
+                           "HAVING max(ts) < current_date - 1",
+                 "aliased": "SELECT k FROM (SELECT k, max(ts) AS seen FROM s WHERE v > 0 GROUP BY k "
+                            "HAVING seen < now() - 1d)"}
+        for name, select in views.items():
+            create(server, name, select)
+            assert rows(server, name) == server.sql(select) == [["a"]], name
+        server.kill()
+        server.start()
+        server.sql("INSERT INTO s VALUES ('a', 1, now()), ('c', 1, now() - 4d)")
+        for name in views:
+            assert rows(server, name) == [["c"]], name
+
+
+def test_view_meaning_messages_about_the_clock_and_delete_are_true():
+    with Server() as server:
+        server.sql(HOURS[0])
+        server.sql("CREATE TABLE t (k TEXT PRIMARY KEY, kind TEXT)")
+        server.sql("INSERT INTO t VALUES ('a', 'x')")
+        server.sql("INSERT INTO s VALUES ('a', 1, now())")
+        arrival = "FROM s JOIN t FOR SYSTEM_TIME AS OF PROCTIME() ON t.k = s.k WHERE ts > now() - 1d"
+        for select, words in [
+                (f"SELECT kind {arrival}", "Leave that out"),
+                (f"SELECT kind, count(*) AS n {arrival} GROUP BY 1", "Leave that out"),
+                ("SELECT count(*) FILTER (WHERE ts >= current_date) AS n FROM s", "one view for each period")]:
+            assert words in refusal(server, f"CREATE MATERIALIZED VIEW v AS {select}")[0], select
+        assert "no event ever leaves" in warnings_of(
+            server, "CREATE MATERIALIZED VIEW due AS SELECT k FROM s WHERE ts < now() - 1h")
+        create(server, "kinds", "SELECT kind, count(*) AS n FROM t JOIN s ON t.k = s.k GROUP BY 1")
+        assert rows(server, "kinds") == [["x", 1]]
+        notes = {row[0]: row[-1] for row in server.sql("DELETE FROM t WHERE k = 'a'")}
+        assert notes["kinds"] == "it follows what it reads" and rows(server, "kinds") == []
+        notes = {row[0]: row[-1] for row in server.sql("DELETE FROM s WHERE k = 'a'")}
+        assert notes["kinds"] == "not reached: add CASCADE"

@@ -222,7 +222,7 @@ def test_view_what_cannot_be_is_refused_with_its_reason():
     with Server() as server:
         server.sql("CREATE STREAM s (k TEXT, x REAL, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1")
         start = "CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS c FROM TUMBLE(s, 1h) GROUP BY window_start "
-        for clause, word in (("HAVING nothing > 1", "HAVING can only use"), ("HAVING random() > c", "random"), ("HAVING c > now()", "now"),
+        for clause, word in (("HAVING nothing > 1", "HAVING can only use"), ("HAVING random() > c", "random"), ("HAVING c = now()", "now"),
                              ("HAVING sin(avg(x)) > 0 SEMANTICS 3", "mathematics"), ("HAVING window_start > 'soon'", "a time"), ("EMIT FINAL EVERY 1s", "EVERY"),
                              ("EMIT CHANGES EVERY 0s", "above zero"), ("EMIT SOMETIMES", "CHANGES"), ("HAVING c > 1 HAVING c > 2", "twice")):
             status, _, body = server.sql_answer(start + clause)

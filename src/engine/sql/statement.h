@@ -224,7 +224,7 @@ struct RebuildView {
 //      takes any join and subqueries in expressions. Needs format 5
 //   7  numbers from JSON equal text in every comparison, substring(s FOR n) starts at 1, an alias does not hide the
 //      member that its own item reads, and a row view groups events before a join or the clock. TIME has
-//      arithmetic. Needs format 6
+//      arithmetic. A number that is compared with now() is seconds or milliseconds by its size. Needs format 6
 constexpr int view_semantics = 7;
 
 // CREATE VIEW: a query under a name.

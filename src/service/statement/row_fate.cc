@@ -211,10 +211,11 @@ class FateFinder {
                                  is_rollup_cut ? rest : reasons_text(missed));
             return fate;
         }
-        const std::string why = !others.empty()               ? reasons_text(others)
-                                : !rest.empty()               ? rest
-                                : keeps_meaning(stored, next) ? ""
-                                                              : "its SELECT has changed";
+        const std::string why = !others.empty()                     ? reasons_text(others)
+                                : !rest.empty()                     ? rest
+                                : !keeps_meaning(stored, next)      ? "its SELECT has changed"
+                                : next.semantics > stored.semantics ? "its SEMANTICS has changed"
+                                                                    : "";
         if (!why.empty()) {
             fate.kind = FateKind::may_differ;
             fate.notice = concat("the rows of ", view.name, " are computed again and may differ, because ", why);

@@ -398,7 +398,9 @@ class SqliteExpression final : public Expression {
             error.position = position_of_word(expression, refused_word_);
         } else if (error.reason == Reason::no_such_function && (error.subject == "now" || error.subject == "ago")) {
             error.code = Errc::forbidden;
-            error.detail += " (now() and ago() can only be used in queries, and in the WHERE of a materialized view)";
+            error.detail +=
+                " (now(), ago() and current_date can only be used in queries, and in the WHERE or HAVING of a "
+                "materialized view)";
         }
         return error;
     }

@@ -38,7 +38,7 @@ bool has_any_word(const Cursor& cursor, TokenSpan span, std::initializer_list<st
 struct QueryBounds {
     std::size_t end = 0;                 // the token behind the query
     std::size_t inner_clause = 0;        // a clause of a view that stands in parentheses; 0: none
-    std::size_t first_where = SIZE_MAX;  // the first WHERE, also that of a FILTER
+    std::size_t first_where = SIZE_MAX;  // the first WHERE or HAVING, also the WHERE of a FILTER
     bool is_union = false;               // it has UNION outside of parentheses
 };
 
@@ -55,7 +55,7 @@ QueryBounds bounds_of(const Cursor& cursor, std::size_t first) {
         depth += token.is("(") ? 1 : token.is(")") ? -1 : 0;
         has_from = has_from || token.is_word("FROM");
         bounds.is_union = bounds.is_union || (depth == 0 && token.is_word("UNION"));
-        if (token.is_word("WHERE")) bounds.first_where = std::min(bounds.first_where, bounds.end);
+        if (token.is_one_of({"WHERE", "HAVING"})) bounds.first_where = std::min(bounds.first_where, bounds.end);
     }
     return bounds;
 }
@@ -78,7 +78,7 @@ struct QueryTraits {
     bool is_nested = false;    // it has a SELECT in parentheses
     bool has_top = false;      // it has LIMIT, QUALIFY, OVER or UNION
     bool has_window = false;   // its FROM begins with a window or another function
-    bool reads_clock = false;  // it asks for the time behind a WHERE
+    bool reads_clock = false;  // it asks for the time after a WHERE or HAVING
 
     bool is_plain() const { return !is_nested && !has_top; }
 
@@ -237,6 +237,11 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
                                    (after.kind == TokenKind::end || after.is(";") || after.is_word("SEMANTICS")) &&
                                    has_window_with_time(tree, *query.value(), grouping.error());
     const bool follows_tables = has_any_word(cursor, {bounds.end, cursor.tokens().size()}, {"FOLLOW"});
+    if (!query && has_any_word(cursor, span, {"PROCTIME"}) && traits.reads_clock)
+        return cursor.unsupported(cursor.token(first),
+                                  "a view that reads the clock cannot have FOR SYSTEM_TIME AS OF PROCTIME(). Leave "
+                                  "that out to join the present table; or join in CREATE STREAM ... AS SELECT, and "
+                                  "compare with the clock in a view over that stream");
     if (!query && has_any_word(cursor, span, {"PROCTIME"}) && (is_ungrouped || follows_tables || !traits.is_plain()))
         return cursor.unsupported(
             cursor.token(first),

@@ -197,11 +197,15 @@ Result<TypedTerm> RowViewPlanner::time_of(RowScope& scope, const Expr& value) {
     using types::Type;
     TypedTerm term = TRY(term_of(scope, value));
     const Type type = types::type_of(column_of_type({}, term.type));
-    if (type == Type::timestamp || type == Type::microseconds || type == Type::integer || type == Type::real ||
-        term.type == some_time)
-        return term;
-    if (type == Type::decimal && expressions_.semantics() >= 7)
-        return bind(scope.rows, {concat("CAST(", TRY(scope.write(value)).sql, "\n AS REAL)")});
+    if (type == Type::timestamp || type == Type::microseconds || term.type == some_time) return term;
+    if (type == Type::integer || type == Type::real) {
+        if (expressions_.semantics() < 7 || contains(value, [](const Expr& part) { return part.is_call("epoch_ms"); }))
+            return term;
+        // As in a query, the size of a number says whether it is seconds or milliseconds.
+        TypedTerm time = called("weir_timestamp", term);
+        time.type = term.type;
+        return time;
+    }
     if (type != Type::date && type != Type::text && type != Type::any)
         return refuse(value.span.first, "this is compared with now(), so it must be a time: CAST it to TIMESTAMP");
     return bind(scope.rows, {concat("TRY_CAST(", TRY(scope.write(value)).sql, "\n AS TIMESTAMP)")});
@@ -212,7 +216,10 @@ Result<TypedTerm> RowViewPlanner::time_of_passing(RowScope& scope, const Expr& v
     const auto plus = [](std::int64_t count, std::string_view unit) {
         return count == 0 ? "" : concat(count < 0 ? " - " : " + ", "INTERVAL '", std::abs(count), " ", unit, "'");
     };
-    const bool has_microseconds = TRY(time_of(scope, value)).type == record::microseconds_type;
+    const std::string type = TRY(time_of(scope, value)).type;
+    if (limit.is_date && (type == "INTEGER" || type == "REAL"))
+        return refuse(value.span.first, "this is compared with a date, so it must be a time: CAST it to TIMESTAMP");
+    const bool has_microseconds = type == record::microseconds_type;
     const std::string own = TRY(scope.write(value)).sql;
     const std::string time =
         has_microseconds ? concat("CAST((", own, is_included ? "\n) - 0.001" : "\n)", " AS TIMESTAMP)")
@@ -292,10 +299,18 @@ Status RowViewPlanner::plan_clock(RowScope& scope, const Exprs& conditions) {
     Mapping map = all_of(scope.rows);
     std::string where;
     RowStep clock = TRY(clock_step(scope, conditions, map, where));
-    for (const Expr* test : scope.rows.is_events ? conditions : Exprs())
-        for (const OrderedPair& pair : ordered_pairs_of(test->bare()))
+    bool keeps_forever = scope.rows.is_events;
+    for (const Expr* test : scope.rows.is_events ? conditions : Exprs()) {
+        for (const OrderedPair& pair : ordered_pairs_of(test->bare())) {
+            keeps_forever = keeps_forever && !reads_clock(pair.low);
             if (const std::optional<std::int64_t> offset_ms = clock_offset_of(*pair.low))
                 warn_of_kept_events(*pair.high, -*offset_ms);
+        }
+    }
+    if (keeps_forever)
+        plan_.warnings.emplace_back(
+            "no event ever leaves the view, whatever RETAIN removes, so it grows until it stops at its limit. Add a "
+            "lower bound, such as AND ts > now() - 7d");
     add_map(scope.rows, where, std::move(map));
     add_step(std::move(clock), scope.rows);
     return {};

@@ -17,6 +17,12 @@ int strictness_of(const std::string& type) {
     return named == types::Type::any ? 0 : named == types::Type::text && type != some_uuid ? 1 : 2;
 }
 
+// Before SEMANTICS 7, a number in an ANY column equals nothing in a TEXT column.
+bool compares_any_with_text(const std::array<TypedTerm, 2>& terms) {
+    return terms[0].term.column >= 0 && terms[1].term.column >= 0 &&
+           strictness_of(terms[0].type) + strictness_of(terms[1].type) == 1;
+}
+
 // Appends the right side's columns, and gives the rows the key that the join's result has.
 void append_side(RowRelation& rows, const RowRelation& right, const RowJoin& join) {
     const bool has_both_keys = join.kind == RowJoin::Kind::pairs;
@@ -47,6 +53,11 @@ Result<bool> RowViewPlanner::add_join_key(JoinSides& sides, const Placed& left, 
     KeyLookUp look_up = key_look_up(*texts[1 - key], terms[1 - key].type, "=", name, type);
     if (stored_type(type) == "JSON") look_up_json(look_up, name, true);
     if (!look_up.warning.empty()) plan_.warnings.push_back(look_up.warning);
+    if (expressions_.semantics() < 7 && compares_any_with_text(terms))
+        plan_.warnings.push_back(concat(
+            "the join on ", name, " compares values from JSON with TEXT, and with SEMANTICS ", expressions_.semantics(),
+            " the number 7 does not match '7'. To match them, run CREATE OR REPLACE MATERIALIZED VIEW with "
+            "SEMANTICS 7 at its end, which needs data format 6"));
     terms[1 - key] = TRY(bind(sides.rows[1 - key], look_up.value));
     terms[key] = by_value(terms[key]);
     sides.step.keys.push_back(place(sides.maps[0], terms[0]));

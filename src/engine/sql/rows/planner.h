@@ -140,6 +140,7 @@ class RowViewPlanner {
     Result<RowRelation> plan_select(const syntax::Query& query, const WithNames& with, const OuterConditions& outer);
     // Takes conditions of WHERE that the scope has all columns of. Returns what the next `map` step must test.
     Result<std::string> plan_where(RowScope& scope, const Exprs& conditions);
+    Result<std::string> plan_having(RowScope& scope, const Expr* having);
     void add_distinct(RowRelation& rows);
     Result<Mapping> plan_items(RowScope& scope, const syntax::Select& select);
     // Returns what a term of ORDER BY or DISTINCT ON sorts or groups by. `map` begins with `width` items.

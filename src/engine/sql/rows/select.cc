@@ -125,6 +125,12 @@ Result<std::string> RowViewPlanner::plan_where(RowScope& scope, const Exprs& con
     return condition_of(scope, after);
 }
 
+Result<std::string> RowViewPlanner::plan_having(RowScope& scope, const Expr* having) {
+    if (!reads_clock(having)) return condition_of(scope, {having});
+    TRY(require_seventh(having->span.first, "the clock in HAVING"));
+    return plan_where(scope, syntax::conjuncts(having));
+}
+
 Result<RowRelation> RowViewPlanner::plan_select(const syntax::Query& query, const WithNames& with,
                                                 const OuterConditions& outer) {
     const syntax::Select& select = *query.selects[0];
@@ -166,7 +172,7 @@ Result<RowRelation> RowViewPlanner::plan_select(const syntax::Query& query, cons
             TRY(export_aggregates(scope, query, calls, *outer.subquery));
             return std::move(scope.rows);
         }
-        where = TRY(condition_of(scope, {select.having}));
+        where = TRY(plan_having(scope, select.having));
     } else if (select.having != nullptr) {
         return refuse(select.having->span.first - 1, "HAVING needs GROUP BY or an aggregate: use WHERE");
     }

@@ -204,6 +204,16 @@ class Deletion {
         return is_row_view(name) && all_->source(name)->view->keep_ms >= 0;
     }
 
+    // The DELETE has reached none of the streams that it reads, only tables or views.
+    bool follows_deleted_rows(const apply::ViewDefinition& flow) const {
+        const auto is_reached = [&](const auto& stream) {
+            return !stream.value->is_table() && std::ranges::count(flow.sources, stream.value->id) > 0 &&
+                   std::ranges::count(reached_, stream.value->id) > 0;
+        };
+        return is_row_view(flow.name) && !is_rollup(flow.name) &&
+               std::none_of(all_->streams.begin(), all_->streams.end(), is_reached);
+    }
+
     // It reads no events and keeps no expired rows, so it has no data of its own.
     bool follows_only(const std::string& name) const {
         const auto is_read = [&](const auto& stream) {
@@ -361,7 +371,7 @@ class Deletion {
                 parts_.push_back({std::move(doomed)});
                 continue;
             }
-            const bool follows = follows_only(flow->name) || follows_events(flow->name);
+            const bool follows = follows_deleted_rows(*flow) || follows_events(flow->name);
             doomed.note = follows ? "it follows what it reads" : "not reached: " + why;
             if (!follows) search_.note_counted_values(*flow, doomed);
             if (!follows && statement_.forgets_ids && parts_[0].doomed.count > 0) doomed.note += repeat_note(*flow);
