@@ -80,7 +80,8 @@ def test_view_columns_a_filter_in_front_needs_a_clause_when_events_are_gone():
 
 
 def test_view_columns_plans_and_answers_say_what_becomes_of_the_rows():
-    view = "SELECT s.g, sum(n * price) AS due FROM s JOIN prices p ON p.g = s.g GROUP BY s.g"
+    view = ("SELECT s.g, sum(n * price) AS due FROM s JOIN prices FOR SYSTEM_TIME AS OF PROCTIME() p ON p.g = s.g "
+            "GROUP BY s.g")
     script = (f"{EVENTS.format('s')}; CREATE TABLE prices (g INTEGER PRIMARY KEY, price INTEGER); "
               f"CREATE STREAM doubled AS SELECT n * 2 AS n FROM s; CREATE MATERIALIZED VIEW v AS {view}")
     with Server() as server:
