@@ -63,6 +63,67 @@ def test_update_keeps_the_values_of_all_types():
             ["2026-01-01T00:00:00.000Z", "12345678901234567890.0123456790", [1], "01", True]]
 
 
+def test_update_keeps_times_that_have_a_format():
+    times = (("TIMESTAMP FORMAT '%m/%d/%y %I:%M %p' ZONE 'America/New_York'", "03/08/26 01:30 AM"),
+             ("TIMESTAMP FORMAT '%a, %e %b %Y %T %Z' ZONE 'Europe/Berlin'", "Sun, 26 Oct 2025 02:30:00 CET"),
+             ("TIMESTAMP(6) FORMAT '%Y-%d-%mT%T.%f%z'", "1969-05-03T01:02:03.000456+0200"),
+             ("TIMESTAMP FORMAT '%Y %j' ZONE 'Asia/Tokyo'", "2026 064"),
+             ("TIMESTAMP FORMAT 'excel'", "46086.3437501"),
+             ("TIMESTAMP(6) FORMAT '%s' ZONE 'Asia/Tokyo'", "1700000000"))
+    with Server() as server:
+        columns = ", ".join(f"t{i} {declared}" for i, (declared, _) in enumerate(times))
+        server.sql(f"CREATE TABLE t (n INTEGER, {columns}, PRIMARY KEY (t0))")
+        assert server.post("t", json.dumps({f"t{i}": text for i, (_, text) in enumerate(times)}))[1]["accepted"] == 1
+        kept = server.sql("SELECT * FROM t")[0][1:]
+        server.sql("UPDATE t SET n = 1")
+        assert server.sql("SELECT * FROM t") == [[1, *kept]]
+        assert b"does not fit" in server.sql_answer("UPDATE t SET t3 = t0")[2]  # the format has no hours
+        assert server.sql("UPDATE t SET t4 = t0 RETURNING t4") == [["2026-03-08T06:30:00.000Z"]]
+        assert server.sql("DELETE FROM t WHERE n = 1 RETURNING n") == [[1]] and server.sql("SELECT * FROM t") == []
+
+
+def test_update_keeps_a_default_under_a_mask():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        notices = notices_of(session)
+        server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER, mail TEXT DEFAULT 'it''s unknown', "
+                   "j JSON DEFAULT '{\"pin\": \"1\"}', card TEXT) MASK ('$.mail' AS HASH, '$.j.pin' AS NULL)")
+        server.sql("INSERT INTO t (id, card) VALUES (1, '1234')")
+        assert session.execute("UPDATE t SET n = 1 RETURNING mail, j").fetchall() == [("it's unknown", {"pin": "1"})]
+        assert notices == []
+        server.sql("ALTER TABLE t SET MASK ('$.mail' AS HASH, '$.card' AS LAST 2)")
+        assert session.execute("UPDATE t SET n = 2 RETURNING mail, card").fetchall() == [("it's unknown", "****34")]
+        assert len(notices) == 1 and "column card had values from before its MASK" in notices[0]
+
+
+def test_update_follows_columns_that_read_a_part_of_another():
+    with Server() as server:
+        server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER, ms INTEGER FROM '$.m' MATCH 'took ([0-9]+)', "
+                   "m TEXT, city TEXT FROM '$.geo.places[0]', places JSON FROM '$.geo.places', geo JSON)")
+        server.post("t", '{"id": 1, "m": "took 12", "geo": {"places": ["Bonn"], "zip": 53}}')
+        assert server.sql("UPDATE t SET n = 1 RETURNING ms, city") == [[12, "Bonn"]]
+        assert server.sql("UPDATE t SET m = 'took 7' RETURNING ms, city") == [[7, "Bonn"]]
+        assert b"a part of column geo" in server.sql_answer("UPDATE t SET city = 'Ulm'")[2]
+        server.sql("ALTER TABLE t ADD COLUMN zip INTEGER FROM '$.geo.zip'")
+        assert b"set geo to itself" in server.sql_answer("UPDATE t SET n = 2")[2]
+        assert server.sql("UPDATE t SET n = 2, geo = geo RETURNING zip") == [[53]]
+
+
+def test_update_takes_what_orms_write():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE TABLE t (a INTEGER DEFAULT 5, id INTEGER PRIMARY KEY, b INTEGER DEFAULT 6 IF ABSENT, "
+                   "y BLOB)")
+        upsert = ("INSERT INTO t (a, id, b, y) VALUES (DEFAULT, %s, DEFAULT, %s) ON CONFLICT (id) "
+                  "DO UPDATE SET id = t.id, a = t.a + 1 RETURNING a, b")
+        for a in 5, 6:
+            assert session.execute(upsert, [1, b"\0\xff"]).fetchall() == [(a, 6)]
+        assert failure(session, "INSERT INTO t (id, c) VALUES (2, DEFAULT)").startswith("42703")
+        assert session.execute("UPDATE t SET id = %s, y = y || '\\x00' || %s WHERE id = 1 RETURNING y",
+                               ["1", b"\x80"]).fetchall() == [(b"\0\xff\0\x80",)]
+        assert session.execute("SELECT y || y, y || NULL FROM t").fetchall() == [(b"\0\xff\0\x80" * 2, None)]
+        assert "PRIMARY KEY" in failure(session, upsert.replace("t.id", "2") % (1, "NULL"))
+        assert server.sql("SELECT id, a FROM t") == [[1, 6]]
+
+
 def test_update_changes_all_rows_or_none():
     with PostgresServer() as server, connect(server.postgres) as session:
         for statement in (STOCK, FILL, "CREATE STREAM events (id INTEGER)",

@@ -7,6 +7,7 @@
 #include "record/detail/decimal.h"
 #include "record/detail/time_forms.h"
 #include "record/detail/zone.h"
+#include "record/time_math.h"
 
 #include <algorithm>
 #include <cmath>
@@ -311,6 +312,33 @@ std::optional<std::int64_t> TimeRule::read(std::string_view text, ReaderVersion 
     if (!time) return std::nullopt;
     if (time->offset_ms || zones_.empty()) return time->ms - time->offset_ms.value_or(0);
     return (reads_zones_2025b(reader) ? zones_.front() : zones_.back())->to_utc(time->ms);
+}
+
+std::string TimeRule::write(std::int64_t ms, std::int64_t microseconds) const {
+    const auto has = [this](std::string_view letter) { return steps_.find(letter) != std::string::npos; };
+    std::int64_t local_ms = ms;
+    if (!zones_.empty() && !has("%z") && !has("%Z") && !has("%s")) {
+        // Near a change of the clocks, the first steps may use the offset of the other side.
+        for (int step = 0; step < 3; ++step)
+            local_ms += ms - zones_.back()->to_utc(local_ms);
+    }
+    std::string text;
+    if (is_date_serial())
+        append_real(text, static_cast<double>(local_ms - serial_epoch_days_ * detail::day_ms) / detail::day_ms);
+    for (std::size_t i = 0; i < steps_.size(); ++i) {
+        if (steps_[i] != '%') {
+            text += steps_[i];
+            continue;
+        }
+        const char letter = steps_[++i];
+        if (letter == 'z' || letter == 'Z')
+            text += letter == 'z' ? "+0000" : "UTC";
+        else if (letter == 'f')
+            text += std::to_string(1'000'000 + (ms % 1000 + 1000) % 1000 * 1000 + microseconds).substr(1);
+        else if (const Result<std::string> part = format_time(steps_.substr(i - 1, 2), local_ms))
+            text += part.value();
+    }
+    return text;
 }
 
 }  // namespace weir::record

@@ -56,6 +56,8 @@ class TimeRule {
 
     // Epoch milliseconds. nullopt: the text is no such time.
     std::optional<std::int64_t> read(std::string_view text, ReaderVersion reader = reader_version) const;
+    // Writes epoch milliseconds and the microseconds after them in the FORMAT, which may lose a part of the time.
+    std::string write(std::int64_t ms, std::int64_t microseconds) const;
 
   private:
     std::string format_, steps_, zone_name_, table_, first_table_;  // steps_: the format without shorthands

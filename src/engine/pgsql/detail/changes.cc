@@ -62,15 +62,19 @@ Result<Change> read_delete(std::vector<Token>& tokens, syntax::Tree& tree, std::
 }
 
 // A column takes its default for null, so a whole value DEFAULT in the rows after `values` becomes NULL.
-void replace_defaults(std::vector<Token>& tokens, std::size_t values) {
+// Returns the places of those tokens.
+std::vector<std::size_t> replace_defaults(std::vector<Token>& tokens, std::size_t values) {
+    std::vector<std::size_t> replaced;
     int depth = 0;
     for (std::size_t at = values + 1; tokens[at].kind != syntax::TokenKind::end; ++at) {
         depth += (tokens[at].is("(") ? 1 : 0) - (tokens[at].is(")") ? 1 : 0);
         const bool is_whole =
             (tokens[at - 1].is("(") || tokens[at - 1].is(",")) && (tokens[at + 1].is(")") || tokens[at + 1].is(","));
-        if (depth == 1 && is_whole && tokens[at].is_word("default"))
-            tokens[at] = {syntax::TokenKind::word, tokens[at].position, "null"};
+        if (depth != 1 || !is_whole || !tokens[at].is_word("default")) continue;
+        tokens[at] = {syntax::TokenKind::word, tokens[at].position, "null"};
+        replaced.push_back(at);
     }
+    return replaced;
 }
 
 // Reads the name behind token `at`, and an alias with AS. Returns the token that follows.
@@ -164,7 +168,7 @@ Result<Change> read_insert(std::vector<Token>& tokens, syntax::Tree& tree) {
         if (!tokens[at].is(")")) return expected_in_change(tree, at, "')'");
         ++at;
     }
-    if (tokens[at].is_word("values")) replace_defaults(tokens, at);
+    if (tokens[at].is_word("values")) change.default_tokens = replace_defaults(tokens, at);
     change.query = TRY(syntax::parse_query(tree, syntax::Grammar::postgres, at));
     return change;
 }
@@ -187,6 +191,24 @@ bool is_star_of_table(const syntax::Query& query) {
 bool is_only_values(const syntax::Query& query) {
     return query.with.empty() && query.selects.size() == 1 && !query.selects[0]->rows.empty() &&
            query.selects[0]->span.last == query.span.last;
+}
+
+// Returns the places of the listed columns for which each row says DEFAULT. The translation leaves them out, because
+// an upsert and DEFAULT ... IF ABSENT treat NULL differently. The first column stays if no other one does.
+std::vector<std::size_t> defaulted_columns(const Change& change, const Relation& target) {
+    std::vector<std::size_t> places;
+    if (change.default_tokens.empty() || !is_only_values(*change.query)) return places;
+    for (std::size_t c = 0; c < change.columns.size(); ++c) {
+        const auto says_default = [&change, c](const std::vector<const Expr*>& row) {
+            return row.size() == change.columns.size() &&
+                   std::ranges::binary_search(change.default_tokens, row[c]->span.first);
+        };
+        if (syntax::find_named(target.columns, change.columns[c], &Column::name) != nullptr &&
+            std::ranges::all_of(change.query->selects[0]->rows, says_default))
+            places.push_back(c);
+    }
+    if (!places.empty() && places.size() == change.columns.size()) places.erase(places.begin());
+    return places;
 }
 
 // Whether the text may be a value of the type that no column reads, whatever its FORMAT is.
@@ -327,11 +349,15 @@ std::string Translator::insertion(const Change& change) {
 std::string Translator::inserted_rows(const Change& change, const Relation& target) {
     std::string head = "INSERT INTO " + syntax::quoted_name(target.name);
     std::vector<Column> columns = change.columns.empty() ? target.columns : std::vector<Column>();
+    const std::vector<std::size_t> defaulted = defaulted_columns(change, target);
+    const auto is_written = [&defaulted](std::size_t i) { return !std::ranges::binary_search(defaulted, i); };
+    std::string list;
     for (const std::string& name : change.columns) {
         columns.push_back(column_named(target, name));
-        append_all(head, columns.size() == 1 ? " (" : ",", syntax::quoted_if_needed(columns.back().name),
-                   columns.size() == change.columns.size() ? ")" : "");
+        if (is_written(columns.size() - 1))
+            append_all(list, list.empty() ? " (" : ",", syntax::quoted_if_needed(columns.back().name));
     }
+    append_all(head, list, list.empty() ? "" : ")");
     const auto type_at = [&columns](std::size_t i) { return i < columns.size() ? columns[i].type : Type::text; };
     const syntax::Select& first = *change.query->selects[0];
     if (is_only_values(*change.query)) {
@@ -340,7 +366,8 @@ std::string Translator::inserted_rows(const Change& change, const Relation& targ
         for (const std::vector<const Expr*>& row : first.rows) {
             head += &row == first.rows.data() ? "(" : ",(";
             for (std::size_t i = 0; i < row.size(); ++i)
-                append_all(head, i == 0 ? "" : ",", assigned(expression(*row[i], scope), type_at(i)));
+                if (is_written(i))
+                    append_all(head, head.ends_with('(') ? "" : ",", assigned(expression(*row[i], scope), type_at(i)));
             head += ')';
             if (!is_within_limits(row[0]->span.first, 0) || head.size() > limits::sql_bytes_max) break;
         }

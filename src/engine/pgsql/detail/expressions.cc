@@ -421,6 +421,12 @@ Value Translator::binary(const Expr& expr, Values args) {
                 return absent(is_array(left.type) ? left.type : is_array(right.type) ? right.type : Type::text);
             if (is_array(left.type) || is_array(right.type) || (is_json(left.type) && category_of(right.type) != 'S'))
                 return lack(expr.token, "0A000", "|| of arrays or of JSON is not supported");
+            if ((left.type == Type::bytea || right.type == Type::bytea) &&
+                std::ranges::all_of(
+                    args, [](const Value& arg) { return arg.type == Type::bytea || arg.type == Type::unknown; }))
+                return made(
+                    concat("CAST(", coerce(left, Type::bytea).sql, " || ", coerce(right, Type::bytea).sql, " AS BLOB)"),
+                    Type::bytea);
             for (Value& arg : args)
                 arg = convert(arg, Type::text);
             if (left.constant && right.constant) return text_value(*left.constant + *right.constant);

@@ -52,6 +52,7 @@ struct Change {
     // Only of an INSERT:
     std::vector<std::string> columns = {};
     std::optional<std::vector<std::string>> conflict_key = {};  // it has ON CONFLICT
+    std::vector<std::size_t> default_tokens = {};               // where VALUES says DEFAULT, in ascending order
 };
 // changes.cc. `tree` is over `tokens`, of which it changes some. Errors: invalid_argument with position.
 Result<Change> read_change(std::vector<syntax::Token>& tokens, syntax::Tree& tree);

@@ -8,6 +8,8 @@
 #include "record/json_syntax.h"
 #include "record/subtypes.h"
 #include "record/time.h"
+#include "record/time_math.h"
+#include "record/time_rule.h"
 #include "sql/rewrite.h"
 
 #include <algorithm>
@@ -43,9 +45,27 @@ std::optional<record::ExactNumber> number_only_in_sql(std::string_view text) {
     return is_one ? record::ExactNumber::parse(text) : std::nullopt;
 }
 
+// Returns a time in the FORMAT of its column, if the column reads that text as the same time.
+std::optional<std::string> in_time_format(const record::Column& column, const std::string& type, const Value& value) {
+    const record::TimeRule* rule = column.time_rule.get();
+    if (rule == nullptr || rule->format().empty() || column.written_type() != record::ColumnType::timestamp)
+        return std::nullopt;
+    std::optional<std::int64_t> us;
+    if (type == "TIMESTAMP" && value.type == ValueType::integer && record::is_calendar_time(value.integer))
+        us = value.integer * 1000;
+    if (type == record::microseconds_type && value.type == ValueType::text) us = record::parse_microseconds(value.text);
+    if (!us) return std::nullopt;
+    const std::int64_t ms = record::floor_milliseconds(*us);
+    std::string text = rule->write(ms, *us - ms * 1000);
+    if (rule->read(text) != ms || (column.has_microseconds() && record::microseconds_of(text, ms) != *us))
+        return std::nullopt;
+    return text;
+}
+
 // `type`: of the query's column.
 void append_inserted(std::string& out, const record::Column& column, const std::string& type, const Value& value,
                      const std::optional<record::SessionZone>& zone) {
+    if (const auto time = in_time_format(column, type, value)) return append_json_string(out, *time);
     const bool is_boolean = type == "BOOLEAN" || column.type == record::ColumnType::boolean;
     const record::ColumnType written = column.written_type();
     const bool is_number = written == record::ColumnType::integer || written == record::ColumnType::real;
@@ -82,14 +102,16 @@ void append_inserted(std::string& out, const record::Column& column, const std::
 
 // Recurses as deep as a path is long.
 void append_event(std::string& out, const EventMember& at, const std::vector<query::QueryColumn>& types,
-                  const std::vector<Value>& row, const std::optional<record::SessionZone>& zone) {
+                  const std::vector<Value>& row, const std::vector<std::size_t>& omitted,
+                  const std::optional<record::SessionZone>& zone) {
     if (at.column != nullptr) return append_inserted(out, *at.column, types[at.value].type, row[at.value], zone);
     out += '{';
     for (const EventMember& member : at.members) {
+        if (member.column != nullptr && std::ranges::count(omitted, member.value) > 0) continue;
         append_comma(out);
         append_json_string(out, member.name);
         out += ':';
-        append_event(out, member, types, row, zone);
+        append_event(out, member, types, row, omitted, zone);
     }
     out += '}';
 }
@@ -113,9 +135,9 @@ Result<RowEvents> RowEvents::make(const record::Stream& stream, const std::vecto
     return events;
 }
 
-void RowEvents::append(std::string& lines, const std::vector<query::QueryColumn>& types,
-                       const std::vector<Value>& row) const {
-    append_event(lines, event_, types, row, zone_);
+void RowEvents::append(std::string& lines, const std::vector<query::QueryColumn>& types, const std::vector<Value>& row,
+                       const std::vector<std::size_t>& omitted) const {
+    append_event(lines, event_, types, row, omitted, zone_);
     lines += '\n';
 }
 

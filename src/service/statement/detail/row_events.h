@@ -31,9 +31,10 @@ class RowEvents {
                                   const std::string& time_zone);
 
     const std::vector<const record::Column*>& columns() const { return columns_; }
-    // Appends a line of NDJSON. `types` and `row` have an entry for each column.
-    void append(std::string& lines, const std::vector<query::QueryColumn>& types,
-                const std::vector<store::Value>& row) const;
+    // Appends a line of NDJSON. `types` and `row` have an entry for each column. The line has no members for the
+    // places in `omitted`.
+    void append(std::string& lines, const std::vector<query::QueryColumn>& types, const std::vector<store::Value>& row,
+                const std::vector<std::size_t>& omitted = {}) const;
 
   private:
     EventMember event_;

@@ -17,6 +17,7 @@
 #include "statement/detail/table_rows.h"
 #include "statement/packed_values.h"
 #include "syntax/parser.h"
+#include "syntax/tokens.h"
 
 #include <algorithm>
 #include <map>
@@ -62,6 +63,27 @@ bool is_same_value(const record::Column& column, const query::OwnedValue& a, con
            (column.type == record::ColumnType::json && record::compact_json(a.text) == record::compact_json(b.text));
 }
 
+// Says whether `part` reads a piece of the value of `whole`: by a MATCH, or by a longer path.
+bool reads_part_of_column(const record::Column& part, const record::Column& whole) {
+    const bool is_match = part.source == record::ColumnSource::match;
+    if (!part.needs_value() || whole.source != record::ColumnSource::value) return false;
+    const std::vector<record::PathStep>& path = is_match ? part.match->member.steps : part.path;
+    return path.size() >= whole.path.size() + (is_match ? 0 : 1) &&
+           std::equal(whole.path.begin(), whole.path.end(), path.begin());
+}
+
+// Says whether it has the form id = t.id.
+bool assigns_itself(const sql::Assignment& assignment) {
+    const auto parsed = syntax::read_expression(assignment.value.text, syntax::Grammar::weir);
+    return parsed && !parsed.value().root->path.empty() &&
+           sql::same_word(parsed.value().root->path.back().text, assignment.column);
+}
+
+bool is_default_text(const record::Column& column, const store::Value& value) {
+    return value.type == store::ValueType::text && !column.default_sql.empty() &&
+           (column.default_sql == value.text || column.default_sql == syntax::quote_string(value.text));
+}
+
 class TableEditor {
   public:
     TableEditor(const Run& run, const TableEdit& edit, record::StreamPtr table, LogIndex read_at,
@@ -89,12 +111,17 @@ class TableEditor {
         if (stored.rows.size() != intended_.size()) return Error{Errc::corrupt, "the new rows could not be read back"};
         for (std::size_t row = 0; row < stored.rows.size(); ++row) {
             const bool deletes = edit_.kind == EditKind::deletion;
+            if (row < old_keys_.size() && old_keys_[row] != packed_key(table_, borrowed_row(stored.rows[row])))
+                return refuse_new_key();
             if (!intended_[row].empty()) TRY(validate(intended_[row], stored.rows[row]));
             for (const std::size_t place : returned)
                 pack_value(out_.rows.returned,
                            query::borrow((deletes && place < width_ ? intended_ : stored.rows)[row][place]));
             if (out_.rows.returned.size() > HeldRows::bytes_max) return too_much_returned();
         }
+        for (const std::size_t c : newly_masked_)
+            out_.warnings.push_back(concat("column ", column(c).name, " had values from before its MASK. They are now ",
+                                           "masked in the rows that this statement has changed"));
         if (changes_keys()) TRY(replace_keys(stored.rows));
         out_.rows.count = std::ssize(intended_);
         return std::move(out_);
@@ -107,10 +134,20 @@ class TableEditor {
     bool changes_keys() const { return edit_.kind == EditKind::update && table_.primary_key.size() == width_; }
     bool is_wanted() const { return !listed_.is_cancelled() && !run_.context.stopping && run_.sink.wanted(); }
 
+    // Returns the outermost column of which this one reads a part. A new event has only that column's value.
+    std::optional<std::size_t> whole_of(std::size_t place) const {
+        std::optional<std::size_t> whole;
+        for (std::size_t c = 0; c < width_ && !is_key(place); ++c)
+            if (reads_part_of_column(column(whole.value_or(place)), column(c))) whole = c;
+        return whole;
+    }
+
     // Decides where each column of a new row gets its value.
     Status resolve_assignments() {
-        for (std::size_t c = 0; c < width_; ++c)
+        for (std::size_t c = 0; c < width_; ++c) {
             sources_.emplace_back(c);
+            wholes_.push_back(whole_of(c));
+        }
         std::set<std::size_t> assigned;
         for (const sql::Assignment& assignment : edit_.assignments) {
             const std::string& name = assignment.column;
@@ -122,9 +159,12 @@ class TableEditor {
             if (!assigned.insert(place).second) return make_error(Errc::invalid_argument, "SET names ", name, " twice");
             if (is_key(place) && edit_.kind == EditKind::merge && assignment.is_excluded) continue;
             if (is_key(place) && !changes_keys())
-                return make_error(Errc::unsupported, "column ", name, " cannot be updated, because it is part of the ",
-                                  "PRIMARY KEY of ", table_.name,
-                                  ": insert a row with the new key, and delete the old one");
+                append_all(assigned_keys_, assigned_keys_.empty() ? "" : " or ", name);
+            // An upsert would otherwise work until its first conflict.
+            if (is_key(place) && edit_.kind == EditKind::merge && !assigns_itself(assignment)) return refuse_new_key();
+            if (const std::optional<std::size_t> whole = wholes_[place])
+                return make_error(Errc::unsupported, "column ", name, " cannot be updated, because it reads a part of ",
+                                  "column ", column(*whole).name, ": update that column instead");
             sources_[place].reset();
             if (assignment.value.text.empty()) continue;
             sources_[place] = width_ + values_.size();
@@ -138,8 +178,10 @@ class TableEditor {
         const bool deletes = edit_.kind == EditKind::deletion;
         std::vector<std::string> names;
         for (std::size_t c = 0; c < width_; ++c) {
-            if (!sources_[c] || (deletes && !is_key(c))) continue;
+            if (!sources_[c] || wholes_[c] || (deletes && !is_key(c))) continue;
             if (edit_.kind == EditKind::merge && edit_.assignments.empty() && !is_key(c)) continue;
+            if (sources_[c] == c && sql::is_masked(table_.schema.masks, column(c)))
+                kept_masked_.push_back(names.size());
             names.push_back(column(c).name);
             written_.push_back(*sources_[c]);
         }
@@ -148,7 +190,7 @@ class TableEditor {
         if (events) return events;
         return make_error(Errc::unsupported, "this statement cannot write whole rows of ", table_.name,
                           ", because a column reads the key, a header or the time of a record, an element of an array, "
-                          "or a part of another column. Send the row again instead");
+                          "text by a MATCH, or the same member as another column. Send the row again instead");
     }
 
     void bring(OwnedRow row, std::int64_t line) {
@@ -288,7 +330,12 @@ class TableEditor {
             types.push_back({"", "BOOLEAN"});
             values.push_back(store::Value::of(std::int64_t{1}));
         }
-        events.append(out_.rows.lines, types, values);
+        // A DEFAULT is not masked, but the same text in an event would be.
+        std::vector<std::size_t> omitted;
+        for (const std::size_t place : kept_masked_)
+            if (is_default_text(*events.columns()[place], values[place])) omitted.push_back(place);
+        events.append(out_.rows.lines, types, values, omitted);
+        if (!assigned_keys_.empty()) old_keys_.push_back(key);
         OwnedRow& intended = intended_.emplace_back();
         for (const std::optional<std::size_t>& source : sources_)
             intended.push_back(source ? query::own(row[*source]) : query::OwnedValue());
@@ -358,18 +405,33 @@ class TableEditor {
     }
 
     // The columns read a new row as they read any event, so a DEFAULT or a FORMAT could change what was meant.
-    Status validate(const OwnedRow& intended, const OwnedRow& stored) const {
+    Status validate(const OwnedRow& intended, const OwnedRow& stored) {
         for (std::size_t c = 0; c < width_; ++c) {
             if (edit_.kind == EditKind::deletion && !is_key(c)) continue;
+            if (const std::optional<std::size_t> whole = wholes_[c]) {
+                const bool follows =
+                    sources_[*whole] != whole || !is_same_value(column(*whole), intended[*whole], stored[*whole]);
+                if (follows || is_same_value(column(c), intended[c], stored[c])) continue;
+                return make_error(Errc::unsupported, "column ", column(c).name, " of ", table_.name,
+                                  " would get another value from column ", column(*whole).name,
+                                  ", so nothing was changed. To accept that, also set ", column(*whole).name,
+                                  " to itself");
+            }
             const bool is_null = intended[c].type == store::ValueType::null;
             if (!sources_[c] || (!is_null && sources_[c] != c) || is_same_value(column(c), intended[c], stored[c]))
                 continue;
             if (is_null) return refuse_null(column(c));
-            // The row is older than the MASK.
-            if (!is_key(c) && sql::is_masked(table_.schema.masks, column(c))) continue;
-            return reads_differently(concat("column ", column(c).name));
+            if (is_key(c) || !sql::is_masked(table_.schema.masks, column(c)))
+                return reads_differently(concat("column ", column(c).name));
+            newly_masked_.insert(c);  // the row is older than the MASK
         }
         return {};
+    }
+
+    Error refuse_new_key() const {
+        return make_error(Errc::unsupported, "column ", assigned_keys_,
+                          " cannot be updated, because it is part of the ", "PRIMARY KEY of ", table_.name,
+                          ": insert a row with the new key, and delete the old one");
     }
 
     Error reads_differently(std::string_view what) const {
@@ -405,6 +467,11 @@ class TableEditor {
     std::vector<const sql::WrittenExpression*> values_;  // of SET
     std::vector<std::optional<std::size_t>> sources_;    // of each column: its place in a result. None: DEFAULT
     std::vector<std::size_t> written_;                   // the places that a new event has
+    std::vector<std::optional<std::size_t>> wholes_;     // of each column: see whole_of()
+    std::vector<std::size_t> kept_masked_;  // places in `written_` of masked columns that SET does not name
+    std::set<std::size_t> newly_masked_;    // columns in which the MASK has changed a value that SET does not name
+    std::string assigned_keys_;             // names of the key columns in SET, which must keep their values
+    std::vector<std::string> old_keys_;     // for each changed row, if there are such columns
     query::TableRows brought_{brought_table, {}, {}};
     std::set<std::string> held_keys_;
     bool has_held_rows_ = false;  // that are not deleted
