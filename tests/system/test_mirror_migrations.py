@@ -8,6 +8,7 @@ import subprocess
 from harness import Server
 from migrations import Application
 from targets import becomes, settings
+from test_alerts import send, wait_for_checks
 from test_mirror_sources import agrees, begin, columns_of, table_is, table_of, verified
 from test_mirrors import Case, LogicalPostgres, open_transaction, side_by_side
 
@@ -176,6 +177,25 @@ def test_mirror_migrations_change_types_and_keys_under_views_and_sinks():
     side_by_side(new_types, no_null, new_keys)
 
 
+def test_mirror_migrations_raise_no_alert_about_a_new_type():
+    """The stream gets its new type after the mirror, so its alert shows that both were checked."""
+    with LogicalPostgres() as postgres:
+        with Server(env={"WEIR_ALERTS_EVERY": "50ms", **settings(None, pg=postgres.url)}) as server:
+            t = Case(postgres, server, "shop")
+            begin(t, ORDERS.format("int"))
+            send(server, n=1)
+            server.sql("CREATE ALERT pace AS SELECT 1 WHERE false EVERY 1s")
+            wait_for_checks(server, 3)  # a type is new only if it comes later than the first
+            t.there("ALTER TABLE @.a ALTER id TYPE text USING 'k' || id")
+            agrees(t, "a")
+
+            def alerts():
+                send(server, n="one")
+                return t.here("SELECT object FROM sys.alerts WHERE name = 'sys.field_type' AND object <> ''")
+            becomes(lambda: ["s.n"] in alerts(), True, "the stream's alert")
+            assert alerts() == [["s.n"]]
+
+
 def targets_of(t):
     targets = t.here("SELECT target FROM sys.source_tables WHERE source = '@' ORDER BY 1")
     return [name.split(".")[1] for name, in targets]
@@ -200,6 +220,8 @@ def other_tables(t):
         assert done.returncode == 0, done.stdout + done.stderr
     agrees(t, "b")
     assert targets_of(t) == ["a", "b"]
+    t.there("ALTER TABLE @.b ADD w int DEFAULT 3")
+    agrees(t, "b", "id, w")
 
     t.there("DROP TABLE @.a")
     table_is(t, "a", "stopped", "has no table")
@@ -270,6 +292,29 @@ def keys_of_events(t):
     assert t.here("SELECT n FROM @_n WHERE id = 1") == [[3]]
 
 
+def keys_of_late_events(t):
+    """The source reads each change when the table already has another key."""
+    t.there("CREATE TABLE @ (shop text, id int, v int, PRIMARY KEY (shop, id))")
+    t.here("CREATE STREAM @ (op TEXT, v INTEGER FROM '$.after.v') PARTITIONS 8")
+    t.begin("FROM NOW")
+    t.pause()
+    for statement in ["INSERT INTO @ VALUES ('a', 1, 1)", "ALTER TABLE @ REPLICA IDENTITY FULL", "UPDATE @ SET v = 2",
+                      "ALTER TABLE @ RENAME shop TO store", "UPDATE @ SET v = 3"]:
+        t.there(statement)
+    t.here("RESUME SOURCE @")
+
+    def keys():
+        return [json.loads(key or "null") for key, in t.here("SELECT _key FROM @ ORDER BY v")]
+    want = [{"shop": "a", "id": 1}] * 2 + [{"store": "a", "id": 1}]
+    becomes(keys, want, "the keys")
+    assert t.here("SELECT count(DISTINCT _partition) FROM @") == [[1]]
+    t.pause()
+    t.there("ALTER TABLE @ REPLICA IDENTITY DEFAULT; UPDATE @ SET v = 4")
+    t.there("ALTER TABLE @ DROP CONSTRAINT @_pkey, ADD PRIMARY KEY (id); UPDATE @ SET v = 5")
+    t.here("RESUME SOURCE @")
+    becomes(keys, want + [{"store": "a", "id": 1}, {"id": 1}], "the keys")
+
+
 def first_sources_at_once(t):
     """The slot waits for the open transaction, and the source says so."""
     t.there("CREATE SCHEMA @; CREATE TABLE @.a (id int PRIMARY KEY); CREATE TABLE @.b (id int PRIMARY KEY)")
@@ -283,7 +328,7 @@ def first_sources_at_once(t):
 
 
 def test_mirror_migrations_change_the_tables_of_a_source():
-    side_by_side(other_tables, next_source, column_list, values_and_advice, keys_of_events,
+    side_by_side(other_tables, next_source, column_list, values_and_advice, keys_of_events, keys_of_late_events,
                  alone=[first_sources_at_once])
 
 

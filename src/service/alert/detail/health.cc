@@ -160,6 +160,17 @@ std::set<std::string> copying_mirrors(const Parts& parts) {
     return names;
 }
 
+// A new type in a mirror comes from a migration, so there is no sender to check.
+void drop_changes_of_mirrors(const query::ServerTable& table, const catalog::CatalogSnapshot& present,
+                             std::vector<TypeChange>& changes) {
+    if (changes.empty()) return;
+    for (const std::vector<query::OwnedValue>& row : table.rows()) {
+        const record::StreamPtr mirror = present.stream(cell_of(table, row, "relation").text);
+        if (mirror != nullptr && mirror->is_table())
+            std::erase_if(changes, [&mirror](const TypeChange& change) { return change.stream == mirror->name; });
+    }
+}
+
 // Nobody else would report the nodes of a shard that is down altogether.
 std::vector<cluster::ClusterState> leaderless_shards(const cluster::Shards* shards) {
     std::vector<cluster::ClusterState> found;
@@ -235,7 +246,9 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
     for (const query::ServerTable& table : parts.connector_tables) {
         if (table.name == "sys.sinks") add_connectors(table, Consumer::Kind::sink, health.consumers);
         if (table.name == "sys.sources") add_connectors(table, Consumer::Kind::source, health.consumers);
-        if (table.name == "sys.source_tables") add_source_tables(table, health.consumers);
+        if (table.name != "sys.source_tables") continue;
+        add_source_tables(table, health.consumers);
+        drop_changes_of_mirrors(table, *parts.statements.catalog.snapshot(), health.type_changes);
     }
     return {};
 }

@@ -3,6 +3,7 @@
 #include "apply/widening.h"
 #include "base/ascii.h"
 #include "base/text.h"
+#include "connect/detail/source_lists.h"
 #include "query/view_rows.h"
 #include "sql/reads.h"
 #include "sql/settle_stream.h"
@@ -312,10 +313,13 @@ std::vector<std::string> columns_read_by_flows(const catalog::CatalogSnapshot& p
     return names;
 }
 
-void mark_created_mirrors(const Parts& parts, const Definition& source) {
+void mark_created_mirrors(const Parts& parts, const Definition& source, const sql::ChangeConnector* altered) {
     const auto present = parts.catalog.snapshot();
     if (present->format < Format::v6) return;
     for (const SourceTable& table : tables_of(*present->objects, source)) {
+        if (altered != nullptr && covers_table(altered->tables, table.target) &&
+            !covers_table(altered->excepted, table.target))
+            continue;
         const record::StreamPtr mirror = present->stream(table.relation);
         if (!table.is_created || mirror == nullptr || mirror->id.packed() != table.relation_id ||
             !follows_migrations(*mirror, true))

@@ -29,8 +29,9 @@ Result<ObjectId> open_later_mirror(const Parts& parts, const Definition& source,
 Status alter_mirror(const Parts& parts, const std::string& statement, sql::AlterStream::Migration migration);
 std::vector<std::string> columns_read_by_flows(const catalog::CatalogSnapshot& present, const std::string& mirror);
 
-// Before DROP: notes in the mirrors that the source has created that they follow migrations, for their next source.
-void mark_created_mirrors(const Parts& parts, const Definition& source);
+// Before mirrors leave the source that has created them: notes in them that they follow migrations, for their next
+// source. `altered` has the lists after an ALTER, and is null for DROP.
+void mark_created_mirrors(const Parts& parts, const Definition& source, const sql::ChangeConnector* altered);
 
 // After CREATE: returns the slot of a source that was created at the same time and has priority. Empty: there is none.
 std::string slot_of_earlier_source(const apply::ObjectMap& objects, const Definition& source);

@@ -363,9 +363,11 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         return make_error(Errc::not_found, "there is no ", statement.is_source ? "source" : "sink", " named ",
                           statement.name);
     } else if (statement.verb == Change::Verb::alter) {
+        const Definition before = definition;
         warnings = TRY(alter_source(parts, ask, statement, definition));
+        if (!before.has_into()) mark_created_mirrors(parts, before, &definition.said);
     } else if (statement.verb == Change::Verb::drop) {
-        mark_created_mirrors(parts, definition);
+        mark_created_mirrors(parts, definition, nullptr);
         const catalog::Changed dropped =
             TRY(parts.catalog.drop_object(*apply::find_catalog_kind(definition_kind), statement.name));
         // The slot of a restored copy's source may still be production's.

@@ -16,6 +16,29 @@ namespace {
 
 constexpr std::size_t change_line_bytes_max = limits::body_bytes_max / 2;
 
+// Returns the names of the key's columns among `sent`, or none if they cannot be told. Changes can be older or newer
+// than the inspection of `table`, so its key may have other names or other columns.
+std::vector<std::string> key_names_among(const std::vector<const target::PostgresColumn*>& sent,
+                                         const target::PostgresTable& table) {
+    using target::PostgresColumn;
+    std::vector<std::string> names;
+    for (const PostgresColumn* column : sent)
+        if (column->is_key) names.push_back(column->name);
+    // REPLICA IDENTITY FULL marks all columns. A partitioned table's own identity may differ from its partitions'.
+    if (!names.empty() && names.size() < sent.size() && !table.is_partitioned) return names;
+    names.clear();
+    for (std::size_t c = 0; c < sent.size(); c++) {
+        const auto same = std::ranges::find(table.columns, sent[c]->name, &PostgresColumn::name);
+        const bool is_renamed_key = same == table.columns.end() && c < table.columns.size() &&
+                                    table.columns[c].is_key && table.columns[c].type_id == sent[c]->type_id &&
+                                    std::ranges::count(sent, table.columns[c].name, &PostgresColumn::name) == 0;
+        if (is_renamed_key || (same != table.columns.end() && same->is_key)) names.push_back(sent[c]->name);
+    }
+    // With only a part of the key, compaction would take different rows for one.
+    if (names.size() != table.key.size()) names.clear();
+    return names;
+}
+
 }  // namespace
 
 void ChangeEvents::inspect(target::PostgresTable now) {
@@ -79,17 +102,16 @@ Status ChangeEvents::copy(target::PostgresReader& copier, const target::Postgres
 // From version 18 on, changes may also have the generated columns.
 Status ChangeEvents::use_columns(const std::vector<target::PostgresColumn>& columns) {
     fields_.clear();
-    key_columns_.clear();
     cell_count_ = columns.size();
-    const std::vector<target::PostgresColumn>& known = table_.source.columns;
-    for (std::size_t cell = 0; cell < columns.size(); cell++) {
-        const target::PostgresColumn& column = columns[cell];
-        if (std::ranges::count(table_.source.generated, column.name) > 0) continue;
-        const auto same = std::ranges::find(known, column.name, &target::PostgresColumn::name);
-        Field field{cell, "", target::PostgresType::named(TRY(parts_.reader.type_name(column.type_id))),
-                    same != known.end() && same->is_key};
-        if (field.is_key) key_columns_.push_back(column.name);
-        record::append_json_string(column.name, field.label);
+    std::vector<const target::PostgresColumn*> sent;
+    for (const target::PostgresColumn& column : columns)
+        if (std::ranges::count(table_.source.generated, column.name) == 0) sent.push_back(&column);
+    key_columns_ = key_names_among(sent, table_.source);
+    for (const target::PostgresColumn* column : sent) {
+        Field field{static_cast<std::size_t>(column - columns.data()), "",
+                    target::PostgresType::named(TRY(parts_.reader.type_name(column->type_id))),
+                    std::ranges::count(key_columns_, column->name) > 0};
+        record::append_json_string(column->name, field.label);
         field.label += ':';
         fields_.push_back(std::move(field));
     }
