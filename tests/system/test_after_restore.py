@@ -200,6 +200,12 @@ def test_after_restore_an_empty_node_follows_its_line_of_histories():
             if count == 11:
                 for ended in first, histories[0]:
                     shutil.rmtree(f"{vault.path}/{ended}")
+        with Server(data=vault.restore("--history", histories[2])[0], env=vault.env) as staging:
+            assert staging.cli("archive", "resume", "--yes", "--detach").returncode == 0
+            send(staging, [100])
+            vault.wait_for(staging)
+        with Server(env=env | {"WEIR_ARCHIVE_RESUME": "false"}) as server:
+            assert server.sql(COUNT) == [[13]]
         empty = vault.folder + "/empty"
         assert "nor a successor" in refused_start(empty, env | {"WEIR_ARCHIVE_RESTORE": "none"})
         with vault.unmounted():

@@ -193,6 +193,44 @@ def test_undo_a_delete_brings_back_only_what_is_missing():
         assert_sound(server)
 
 
+def test_undo_a_delete_skips_ids_that_were_sent_again():
+    with Vault() as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        run(server, "CREATE STREAM s (shop INTEGER, id TEXT, n INTEGER, DEDUP KEY (shop, id) WITHIN 1d) PARTITIONS 2")
+        send(server, "s", [json.dumps({"shop": n % 2, "id": f"e{n // 2}", "n": n}) for n in range(6)])
+        # The statement is too long for the log to keep all of it.
+        run(server, f"DELETE FROM s WHERE n IN (0, 1, 2, {', '.join(['99'] * 2000)}) FORGET IDS",
+            "ALTER STREAM s RENAME COLUMN id TO code")
+        assert send(server, "s", ['{"shop":1,"id":"e0","n":10}'])["accepted"] == 1
+        count, note = vault.undo(server, "s")[1]["s"]
+        assert count == 2 and "1 event skipped" in note and vault.undo(server, "s")[1]["s"][0] == 0
+        assert server.sql("SELECT n FROM s ORDER BY n") == [[0], [2], [3], [4], [5], [10]]
+        assert send(server, "s", ['{"shop":0,"id":"e0"}'])["duplicates"] == 1
+
+        # In an undeclared stream, events with one id and other bytes are different events.
+        send(server, "loose", ['{"event_id":"a", "n":1}', '{"event_id":"b","n":2}', '{"n":3}'])
+        server.sql("DELETE FROM loose WHERE n > 0 FORGET IDS")
+        send(server, "loose", ['{"event_id":"a", "n":1}', '{"event_id":"b","n":4}'])
+        assert vault.undo(server, "loose")[1]["loose"][0] == 2
+        assert server.sql("SELECT n FROM loose ORDER BY n") == [[1], [2], [3], [4]]
+
+
+def test_undo_names_the_mistake_before_the_last_one():
+    with Vault() as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        server.sql("CREATE STREAM s (n INTEGER)")
+        send(server, "s", ['{"n":1}', '{"n":2}', '{"n":3}'])
+        run(server, "DELETE FROM s WHERE n = 1", "DELETE FROM s WHERE n = 2")
+        said, _ = vault.undo(server, "s", code=6)
+        first = vault.rows("delete")[0]["index"]
+        assert f"add --to {first}." in said and vault.undo(server, "s", "--to", first, "--yes")[1]["s"][0] == 2
+        server.sql("DROP STREAM s")
+        send(server, "s", ['{"n":4}'])
+        server.sql("DROP STREAM s")
+        said, _ = vault.undo(server, "s", "--dry-run")
+        assert f"add --to {vault.rows('drop')[0]['index']}." in said
+
+
 def test_undo_a_delete_skips_keys_that_were_written_since():
     with Vault() as vault, KafkaServer(env=vault.env) as server:
         wait_for_state(server, "running")
@@ -243,6 +281,7 @@ def test_undo_stops_before_it_loses_or_revives_anything():
 
         server.sql("ALTER STREAM old SET RETAIN 1s")
         becomes(lambda: server.sql("SELECT count(*) FROM old"), [[0]], "the expiry")
+        vault.wait_for(server)
         mark, = vault.rows("retain")
         assert mark["what"] == "ALTER STREAM old SET RETAIN 1s"
         server.sql("ALTER STREAM old SET RETAIN 1d")

@@ -95,11 +95,15 @@ Result<std::vector<http::HeldBack>> resume(const statement::Context& context, co
     add_objects("alert", detaches ? "is silenced" : "is checked, and sends its messages");
     add_expiring_streams(context, caller, *present, held);
     if (!is_confirmed) return held;
+    const apply::CatalogKind& archive_kind = *apply::find_catalog_kind(apply::archive_kind_name);
     if (detaches) {
         TRY(connectors.detach_all());
         TRY(silence_alerts(context, caller, *present));
+        // The copy's own history must not be a successor, or archive.restore would prefer it to the original's.
+        if (apply::archive_history(*present->objects))
+            TRY(context.catalog.drop_object(archive_kind, apply::archive_history_name));
     }
-    TRY(context.catalog.drop_object(*apply::find_catalog_kind(apply::archive_kind_name), apply::archive_hold_name));
+    TRY(context.catalog.drop_object(archive_kind, apply::archive_hold_name));
     obs::log(obs::Level::warning, "hold_ended", {{"key", caller.name}});
     return held;
 }

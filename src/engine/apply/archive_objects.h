@@ -11,6 +11,7 @@
 namespace weir::apply {
 
 constexpr const char* archive_kind_name = "archive";
+constexpr const char* archive_history_name = "history";
 constexpr const char* archive_hold_name = "hold";
 constexpr const char* dashboard_link_kind = "dashboard_link";  // a credential, so a hold suspends it
 

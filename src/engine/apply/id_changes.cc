@@ -63,6 +63,11 @@ void Applier::DedupIds::forget(const log::Remove& removed) {
     await_ids(stream);
 }
 
+// This change needs no job. Its end gives admission all ids, also those that it had forgotten.
+void Applier::DedupIds::reload_in_admission(Stream& stream) {
+    await_ids(stream);
+}
+
 void Applier::DedupIds::await_ids(Stream& stream) {
     self_.counters_.id_changes_waiting += stream.id_change.is_pending() ? 0 : 1;
     stream.id_change.index = self_.applied_;

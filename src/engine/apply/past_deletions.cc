@@ -4,6 +4,7 @@
 #include "apply/flows/row_values.h"
 #include "apply/flows/terms.h"
 #include "apply/past_shard.h"
+#include "record/identity.h"
 #include "record/json_string.h"
 
 #include <algorithm>
@@ -18,6 +19,24 @@ constexpr std::int64_t compared_offsets = 100'000;  // with the running shard, a
 
 store::Value blob_unless_null(bool is_present, std::string_view bytes) {
     return is_present ? store::Value::of_blob(bytes.empty() ? "" : bytes) : store::Value();
+}
+
+constexpr const char* missing_event_columns = "partition, \"offset\", reader, time, record_key, value, headers";
+
+// `row` begins with those columns. The result is valid until its next step.
+record::Record missing_event_of(store::Statement& row) {
+    const auto bytes_of_blob = [](const store::Value& blob) {
+        return blob.type == store::ValueType::null || !blob.text.empty() ? blob.text : std::string_view("");
+    };
+    const store::Value key = row.column(4), value = row.column(5);
+    return {row.column(1).integer,
+            row.column(3).integer,
+            key.type != store::ValueType::null,
+            bytes_of_blob(key),
+            value.type != store::ValueType::null,
+            bytes_of_blob(value),
+            row.column(6).text,
+            static_cast<record::ReaderVersion>(row.column(2).integer)};
 }
 
 // Returns a table's row as view.db would hold it, from the values of a change.
@@ -56,30 +75,37 @@ std::string json_with(const std::vector<PlacedValue>& values) {
 
 }  // namespace
 
+record::ColumnBatch PastShard::decode_key(const record::Stream& stream, const std::vector<int>& key_columns,
+                                          const std::vector<std::string>& parts) {
+    if (key_schema_.columns.empty()) {
+        for (const int c : key_columns) {
+            const record::Column& of = stream.schema.columns[static_cast<std::size_t>(c)];
+            key_schema_.dedup_key.push_back(static_cast<int>(key_schema_.columns.size()));
+            record::Column& column = key_schema_.columns.emplace_back();
+            column.name = concat('c', c);
+            column.path = {{column.name}};
+            column.type = of.type;
+            column.subtype = of.subtype;
+            column.precision = of.precision;
+            column.scale = of.scale;
+            column.keeps_places = of.keeps_places;
+        }
+    }
+    std::string event;
+    for (std::size_t part = 0; part < parts.size(); part++)
+        append_all(event, part == 0 ? "{\"" : ",\"", key_schema_.columns.at(part).name, "\":", parts[part]);
+    event += '}';
+    event.reserve(event.size() + record::JsonDecoder::padding_bytes);
+    record::ColumnBatch columns;
+    columns.reset(key_schema_);
+    applier_->streams_.at(stream.id)->decoder.decode_stored(key_schema_, {event}, columns);
+    return columns;
+}
+
 Status PastShard::add_live_key(const record::Stream& stream, const std::vector<std::string>& parts) {
     std::string key = stream.is_table() ? "" : parts.at(0);
     if (stream.is_table()) {
-        if (key_schema_.columns.empty()) {
-            for (const int c : stream.primary_key) {
-                const record::Column& of = stream.schema.columns[static_cast<std::size_t>(c)];
-                record::Column& column = key_schema_.columns.emplace_back();
-                column.name = concat('c', c);
-                column.path = {{column.name}};
-                column.type = of.type;
-                column.subtype = of.subtype;
-                column.precision = of.precision;
-                column.scale = of.scale;
-                column.keeps_places = of.keeps_places;
-            }
-        }
-        std::string event;
-        for (std::size_t part = 0; part < parts.size(); part++)
-            append_all(event, part == 0 ? "{\"" : ",\"", key_schema_.columns.at(part).name, "\":", parts[part]);
-        event += '}';
-        event.reserve(event.size() + record::JsonDecoder::padding_bytes);
-        record::ColumnBatch columns;
-        columns.reset(key_schema_);
-        applier_->streams_.at(stream.id)->decoder.decode_stored(key_schema_, {event}, columns);
+        const record::ColumnBatch columns = decode_key(stream, stream.primary_key, parts);
         std::vector<store::Value> row(stream.schema.columns.size());
         std::vector<std::string> scratch(parts.size());
         for (std::size_t part = 0; part < parts.size(); part++)
@@ -88,6 +114,38 @@ Status PastShard::add_live_key(const record::Stream& stream, const std::vector<s
         key = key_of_row(stream.id, row);
     }
     return TRY(note("INSERT OR IGNORE INTO live VALUES (?1)"))->run(blob_unless_null(true, key));
+}
+
+Status PastShard::add_live_id(const record::Stream& stream, const std::vector<std::string>& parts,
+                              std::string_view event) {
+    const record::ColumnBatch columns = decode_key(stream, stream.schema.dedup_key, parts);
+    std::string id;
+    if (!record::typed_key(key_schema_, columns, 0, id)) return {};
+    if (record::guesses_id(stream.schema)) id += event;
+    return TRY(note("INSERT OR IGNORE INTO live_ids VALUES (?1)"))->run(store::Value::of_blob(id));
+}
+
+Result<std::int64_t> PastShard::forget_missing_with_live_ids(ObjectId stream) {
+    Applier::Stream& copy = *applier_->streams_.at(stream);
+    const record::Schema& schema = copy.def->schema;
+    const std::int64_t before = TRY(count_missing());
+    store::Statement& forget = *TRY(note("DELETE FROM missing WHERE key = ?1 AND ?2 IN (SELECT id FROM live_ids)"));
+    const auto rows = TRY(notes_->prepare(concat("SELECT ", missing_event_columns, ", key FROM missing")));
+    record::ColumnBatch columns;
+    std::string padded, id;
+    while (TRY(rows->step())) {
+        const record::Record one = missing_event_of(*rows);
+        padded.assign(one.value).append(record::JsonDecoder::padding_bytes, '\0');
+        record::StoredEvent event = record::stored_event(one, static_cast<PartitionNo>(rows->column(0).integer));
+        event.bytes = std::string_view(padded).substr(0, one.value.size());
+        columns.reset(schema);
+        copy.decoder.decode_stored(schema, event, columns);
+        if (event.is_tombstone() || !record::typed_key(schema, columns, 0, id)) continue;
+        if (record::guesses_id(schema)) id += one.value;
+        const std::string key(rows->column(7).text);
+        TRY(forget.run(blob_unless_null(true, key), store::Value::of_blob(id)));
+    }
+    return before - TRY(count_missing());
 }
 
 Result<bool> PastShard::is_live_key(std::string_view key) {
@@ -228,8 +286,7 @@ bool PastShard::loses_deleted_events(ObjectId flow) const {
 }
 
 Status PastShard::send_missing(const std::function<Status(UndoResend&&)>& send) {
-    const auto rows = TRY(notes_->prepare(
-        "SELECT partition, \"offset\", reader, time, record_key, value, headers FROM missing ORDER BY 1, 2"));
+    const auto rows = TRY(notes_->prepare(concat("SELECT ", missing_event_columns, " FROM missing ORDER BY 1, 2")));
     record::BatchBuilder builder;
     UndoResend step;
     record::Record event;
@@ -241,22 +298,11 @@ Status PastShard::send_missing(const std::function<Status(UndoResend&&)>& send) 
     };
     while (TRY(rows->step())) {
         const auto partition = static_cast<PartitionNo>(rows->column(0).integer);
-        const auto reader = static_cast<record::ReaderVersion>(rows->column(2).integer);
-        const store::Value key = rows->column(4), value = rows->column(5);
-        if (partition != step.partition || reader != event.reader ||
-            builder.bytes() + value.text.size() > record::batch_bytes_target)
+        const record::Record next = missing_event_of(*rows);
+        if (partition != step.partition || next.reader != event.reader ||
+            builder.bytes() + next.value.size() > record::batch_bytes_target)
             TRY(flush());
-        const auto bytes_of_blob = [](const store::Value& blob) {
-            return blob.type == store::ValueType::null || !blob.text.empty() ? blob.text : std::string_view("");
-        };
-        event = {rows->column(1).integer,
-                 rows->column(3).integer,
-                 key.type != store::ValueType::null,
-                 bytes_of_blob(key),
-                 value.type != store::ValueType::null,
-                 bytes_of_blob(value),
-                 rows->column(6).text,
-                 reader};
+        event = next;
         if (builder.empty()) step.former.from = event.offset;
         step.former.to = event.offset + 1;
         step.partition = partition;

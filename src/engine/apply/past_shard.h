@@ -93,6 +93,10 @@ class PastShard {
                                         const FindOffsets& find);
     Result<Missing> find_missing_rows(ObjectId table);
     Result<std::int64_t> forget_missing(PartitionNo partition, log::OffsetRange offsets);  // returns how many
+    // A dedup id that the running stream has stored since: a JSON value for each column of the copy's DEDUP KEY, and
+    // the event's bytes, which count only if the id is guessed (record/identity.h).
+    Status add_live_id(const record::Stream& stream, const std::vector<std::string>& parts, std::string_view event);
+    Result<std::int64_t> forget_missing_with_live_ids(ObjectId stream);    // returns how many
     Status send_missing(const std::function<Status(UndoResend&&)>& send);  // without `stream` and `checked_end`
     std::vector<std::int64_t> end_offsets(ObjectId stream) const;
     bool has_dead_letters(ObjectId stream) const;
@@ -128,6 +132,8 @@ class PastShard {
     Result<Digest> digest_of(ObjectId id);
     std::vector<std::string> reasons_for_difference(const ViewDefinition& flow) const;
 
+    record::ColumnBatch decode_key(const record::Stream& stream, const std::vector<int>& key_columns,
+                                   const std::vector<std::string>& parts);
     Status keep_missing(std::string_view key, PartitionNo partition, const record::Record& event);
     Result<bool> is_live_key(std::string_view key);
     Result<bool> keep_row_as_event(ObjectId table, std::string_view key, std::string_view row);
@@ -140,7 +146,7 @@ class PastShard {
     std::unique_ptr<Applier> applier_;
     std::unique_ptr<store::Database> notes_;  // what is too much for memory: see past_notes_ddl
     std::map<std::string_view, std::unique_ptr<store::Statement>> statements_;
-    record::Schema key_schema_;  // of add_live_key()
+    record::Schema key_schema_;  // of decode_key()
     std::optional<CheckpointJob> checkpoint_;
     std::optional<RepairJob> repair_;
     LogIndex moment_;

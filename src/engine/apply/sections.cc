@@ -138,8 +138,11 @@ class Applier::Sections {
         if (!resent || !resent.value().bytes) return answer(resent ? Status() : resent.error());
         TRY((*this)(resent.value().section));
         self_.held_.push_back(resent_ = resent.value().bytes);
-        if (self_.recovered_ && self_.outputs_.stream_altered)
-            self_.outputs_.stream_altered(self_.facts_of(*find_stream(undo.appends_to), false));
+        Stream& stream = *find_stream(undo.appends_to);
+        if (!stream.def->schema.dedup_key.empty())
+            self_.ids_->reload_in_admission(stream);
+        else if (self_.recovered_ && self_.outputs_.stream_altered)
+            self_.outputs_.stream_altered(self_.facts_of(stream, false));
         return answer({});
     }
 

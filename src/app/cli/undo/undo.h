@@ -37,6 +37,8 @@ struct Undoing {
     std::int64_t retain_ms = 0;
     // The flows that the DELETE after the moment has reached. nullopt: that is not known.
     std::optional<std::set<ObjectId>> reached = std::nullopt;
+    bool has_forgotten_ids = false;  // a DELETE since the moment had FORGET IDS
+    std::optional<catalog::LiveShard::Deletion> previous_delete = std::nullopt;  // of this object, before the moment
 
     std::vector<UndoLine> lines = {};
     std::vector<std::string> risks = {};  // each needs --yes

@@ -33,6 +33,7 @@ struct FetchedMoment {
     std::vector<LiveShard::Deletion> deletions = {};  // after the moment, without the one that is undone
     LogIndex deletions_end = {};                      // up to here, that list is complete
     std::optional<std::set<ObjectId>> reached = std::nullopt;
+    std::vector<archive::Mark> marks = {};  // of the whole history
 };
 
 // A command that was killed has left its folder, with all data of a shard. One that runs holds the lock of its own.
@@ -55,6 +56,13 @@ bool is_mark_of(const archive::Mark& mark, const std::string& object) {
     const auto* const deletion = std::get_if<sql::DeleteRows>(&parsed.value());
     return (drop != nullptr && same_text(drop->name, object)) ||
            (deletion != nullptr && same_text(deletion->name, object));
+}
+
+bool forgets_ids_of(const std::string& statement, const std::string& then, const std::string& now) {
+    const Result<sql::Statement> parsed = sql::parse(statement);
+    const auto* const deletion = parsed ? std::get_if<sql::DeleteRows>(&parsed.value()) : nullptr;
+    return deletion != nullptr && deletion->forgets_ids &&
+           (same_text(deletion->name, then) || same_text(deletion->name, now));
 }
 
 // Returns the flows that the DELETE after `moment` has changed. nullopt: its end was not found.
@@ -116,6 +124,7 @@ class UndoCommand {
                          "that moment is not in the past of this cluster. It belongs to another one, or a restore "
                          "has left it out: check --server"};
         add_deletions(undo, fetched);
+        note_other_statements(undo, fetched);
         TRY(bring_back(undo));
         return tell(undo, format);
     }
@@ -200,14 +209,16 @@ class UndoCommand {
         if (source_.to.empty() && !last)
             return make_error(Errc::not_found, "the archive has no DROP or DELETE of ", options_.object,
                               ": look at `weir archive ls`, and name a moment with --to. A flow that CASCADE has "
-                              "dropped comes back with the object that the DROP named");
+                              "dropped comes back with the object that the DROP named. To see a table as it was before "
+                              "an UPDATE, use --to with --as");
         if (last) point.index = last->index;
         const archive::Base base = TRY(reader.base_before(*history, point));
         FetchedMoment fetched{TRY(fetch(folder, reader.sender_of(*history, base))), {}, history->end()};
         const LogIndex moment = TRY(fetch_log(*disk_, folder + "/files", reader, *history, base, point)).index;
+        fetched.marks = TRY(reader.marks(*history, {}));
         bool is_first = true;
-        for (const archive::Mark& mark : TRY(reader.marks(*history, moment))) {
-            if (mark.kind != archive::Mark::Kind::deletion) continue;
+        for (const archive::Mark& mark : fetched.marks) {
+            if (mark.kind != archive::Mark::Kind::deletion || mark.index < moment) continue;
             if (std::exchange(is_first, false) && mark.index == moment && is_mark_of(mark, options_.object))
                 fetched.reached = TRY(flows_reached(reader, *history, moment));
             else
@@ -224,6 +235,32 @@ class UndoCommand {
             undo.risks.push_back(concat("this may bring back what was deleted at ",
                                         record::format_rfc3339(deletion.time_ms),
                                         ". If that was an erasure, repeat it: ", deletion.statement));
+    }
+
+    // Looks at the object's other DROPs and DELETEs, before and after the moment.
+    void note_other_statements(Undoing& undo, const FetchedMoment& fetched) const {
+        const record::StreamPtr object = undo.past.definitions().source(options_.object);
+        const LiveShard::Object* const now = object ? undo.live.find(object->id) : nullptr;
+        const auto note_later = [&](LogIndex index, const std::string& statement) {
+            if (index >= undo.past.moment() &&
+                forgets_ids_of(statement, options_.object, now ? now->name : options_.object))
+                undo.has_forgotten_ids = true;
+        };
+        // Its index is that of the statement's last entry, and a mark's is the one before the first.
+        for (const LiveShard::Deletion& deletion : undo.live.deletions)
+            note_later(LogIndex(deletion.index.value - 1), deletion.statement);
+        const archive::Mark* previous = nullptr;
+        for (const archive::Mark& mark : fetched.marks) {
+            note_later(mark.index, mark.what);
+            if (mark.index < undo.past.moment() && is_mark_of(mark, options_.object)) previous = &mark;
+        }
+        if (previous == nullptr) return;
+        if (previous->kind == archive::Mark::Kind::deletion)
+            undo.previous_delete = {previous->index, previous->time_ms, previous->what};
+        else if (now == nullptr && source_.to.empty())
+            call_.console.say("An earlier object named ", options_.object, " was dropped at ",
+                              record::format_rfc3339(previous->time_ms), ". To restore that one, add --to ",
+                              undo.live.shard.value, ':', previous->index.value, '.');
     }
 
     Status bring_back(Undoing& undo) const {

@@ -4,6 +4,8 @@
 #include "base/json_text.h"
 #include "base/number_text.h"
 #include "cli/undo/undo.h"
+#include "record/identity.h"
+#include "record/time.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
 
@@ -17,6 +19,28 @@ namespace {
 using apply::NameType;
 using catalog::LiveShard;
 using Missing = apply::PastShard::Missing;
+
+constexpr std::int64_t same_mistake_ms = 3'600'000;  // DELETEs this close together may be one mistake
+
+// Returns each cell as JSON.
+std::vector<std::string> json_of_cells(const std::vector<Cell>& row) {
+    std::vector<std::string> parts;
+    for (const Cell& cell : row) {
+        std::string& part = parts.emplace_back(cell.kind == Cell::Kind::text ? "" : cell.text);
+        if (cell.kind == Cell::Kind::text) append_json_string(part, cell.text);
+        if (cell.kind == Cell::Kind::null) part = "null";
+    }
+    return parts;
+}
+
+bool has_same_dedup_key(const record::Schema& a, const record::Schema& b) {
+    return a.lenient == b.lenient && std::ranges::equal(a.dedup_key, b.dedup_key, [&](int in_a, int in_b) {
+               const record::Column& one = a.columns[static_cast<std::size_t>(in_a)];
+               const record::Column& other = b.columns[static_cast<std::size_t>(in_b)];
+               return one.type == other.type && one.source == other.source && one.path == other.path &&
+                      one.header == other.header;
+           });
+}
 
 class DeleteUndo {
   public:
@@ -35,7 +59,10 @@ class DeleteUndo {
         const apply::UndoRecord* const record = undo_.live.undo_of(live_.id);
         if (record != nullptr && !goes_by_keys)
             TRY(apply::check_resend(*record, live_.name, undo_.past.moment(), undo_.live.shard));
-        const Missing missing = TRY(then_.is_table() ? find_rows() : find_events(goes_by_keys ? nullptr : record));
+        Missing missing = TRY(then_.is_table() ? find_rows() : find_events(goes_by_keys ? nullptr : record));
+        if (missing.count > 0 && undo_.has_forgotten_ids) TRY(skip_events_sent_again());
+        missing.count -= sent_again_;
+        if (!goes_by_keys) warn_of_previous_delete(record);
         describe(missing);
         if (missing.count == 0) undo_.risks.clear();
         if (missing.count > 0 && !then_.is_table()) describe_flows();
@@ -62,13 +89,7 @@ class DeleteUndo {
             append_all(key, key.empty() ? "SELECT " : ", ",
                        sql::quoted_name(now_.schema.columns[static_cast<std::size_t>(column)].name));
         const auto add_key = [this](const std::vector<Cell>& row) {
-            std::vector<std::string> parts;
-            for (const Cell& cell : row) {
-                std::string& part = parts.emplace_back(cell.kind == Cell::Kind::text ? "" : cell.text);
-                if (cell.kind == Cell::Kind::text) append_json_string(part, cell.text);
-                if (cell.kind == Cell::Kind::null) part = "null";
-            }
-            return undo_.past.add_live_key(then_, parts);
+            return undo_.past.add_live_key(then_, json_of_cells(row));
         };
         TRY(undo_.server.select(concat(key, " FROM ", sql::quoted_name(live_.name)), add_key));
         TRY(undo_.server.select(
@@ -129,17 +150,58 @@ class DeleteUndo {
         return Missing{missing.count - expired, missing.skipped};
     }
 
+    // After FORGET IDS the stream has accepted the deleted events' ids again, and each id must stay there only once.
+    Status skip_events_sent_again() {
+        if (then_.is_table() || then_.schema.dedup_key.empty()) return {};
+        if (!has_same_dedup_key(then_.schema, now_.schema)) {
+            undo_.risks.push_back(
+                concat("the DEDUP KEY of ", live_.name,
+                       " has changed, so events that were sent again after FORGET IDS will be stored twice"));
+            return {};
+        }
+        std::string query = "SELECT ";
+        for (const int column : now_.schema.dedup_key)
+            append_all(query, sql::quoted_name(now_.schema.columns[static_cast<std::size_t>(column)].name), ", ");
+        append_all(query, record::guesses_id(then_.schema) ? "hex(_value)" : "''", " FROM ",
+                   sql::quoted_name(live_.name), since());
+        TRY(undo_.server.select(query, [this](const std::vector<Cell>& row) {
+            std::vector<std::string> parts = json_of_cells(row);
+            parts.pop_back();
+            return undo_.past.add_live_id(then_, parts, from_hex(row.back().text).value_or(""));
+        }));
+        sent_again_ = TRY(undo_.past.forget_missing_with_live_ids(then_.id));
+        return {};
+    }
+
+    // Once events are back, apply::check_resend() refuses every earlier moment.
+    void warn_of_previous_delete(const apply::UndoRecord* record) {
+        const auto& previous = undo_.previous_delete;
+        if (!previous || previous->index < live_.id.index ||
+            (record != nullptr && previous->index < record->resent_at) ||
+            undo_.past.moment_ms() - previous->time_ms > same_mistake_ms)
+            return;
+        undo_.risks.push_back(concat(
+            "what was deleted at ", record::format_rfc3339(previous->time_ms),
+            " stays deleted, and after this undo only --as can restore it. To undo that DELETE as well, add --to ",
+            undo_.live.shard.value, ':', previous->index.value, ". It was: ", previous->statement));
+    }
+
     void describe(const Missing& missing) {
         UndoLine line{live_.name, live_.type, missing.count};
         std::vector<std::string>& notes = line.notes;
-        if (missing.count == 0) notes.emplace_back("nothing of that moment is missing");
+        if (missing.count == 0 && sent_again_ == 0) notes.emplace_back("nothing of that moment is missing");
         if (missing.count > 0 && !then_.is_table()) notes.emplace_back("they have new offsets, and arrive now");
-        if (then_.is_table()) notes.emplace_back("a key that was written since keeps what it has");
+        if (then_.is_table())
+            notes.emplace_back("a key that was written since keeps what it has: --as restores the table as it was");
+        if (sent_again_ > 0)
+            notes.push_back(concat(
+                people_count_of(sent_again_, "event"),
+                " skipped, because the same id was sent again after FORGET IDS: --as restores the stream as it was"));
         if (missing.skipped > 0)
             notes.push_back(concat(people_count_of(missing.skipped, "key"), " skipped, which had been written since"));
         if (missing.altered > 0)
-            notes.push_back(concat("for ", people_count_of(missing.altered, "row"),
-                                   " no event gives exactly the old values: --as restores the table as it was"));
+            notes.push_back(
+                concat("for ", people_count_of(missing.altered, "row"), " no event gives exactly the old values"));
         if (has_expired_)
             notes.emplace_back("events that RETAIN or MAX has removed since stay away: --as restores them");
         const auto has_earlier_defaults = [](const record::Column& one) { return !one.earlier_defaults.empty(); };
@@ -194,6 +256,7 @@ class DeleteUndo {
     const sql::CreateStream now_;
     const std::vector<std::int64_t> ends_;  // of the copy
     bool has_expired_ = false;
+    std::int64_t sent_again_ = 0;  // missing events whose ids the stream has again
 };
 
 }  // namespace

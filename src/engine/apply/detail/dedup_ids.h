@@ -36,6 +36,7 @@ class Applier::DedupIds {
     void drop_past_runs(Stream& stream);
     void change_key(Stream& stream, bool from_now);
     void forget(const log::Remove& removed);
+    void reload_in_admission(Stream& stream);  // after an undo has stored events that admission has not seen
     void drop_stream(const Stream& stream);
 
     void tell_known_ids(const Stream& stream);  // with the next row commit

@@ -5,11 +5,6 @@
 #include "base/number_text.h"
 
 namespace weir::apply {
-namespace {
-
-constexpr const char* archive_history_name = "history";
-
-}  // namespace
 
 CatalogKinds archive_kinds() {
     return {{.name = archive_kind_name,

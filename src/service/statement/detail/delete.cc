@@ -482,9 +482,20 @@ class Deletion {
         return {};
     }
 
+    // An undo parses this text, so a statement that is too long keeps its name and its clauses.
+    std::string logged_text() const {
+        std::string text = sql::without_literals(run_.request.text);
+        if (text.size() <= log::Author::text_bytes_max) return text;
+        std::ranges::replace(text, '\n', ' ');
+        text = concat("DELETE FROM ", sql::quoted_if_needed(statement_.name), " WHERE ?",
+                      statement_.cascade ? " CASCADE" : "", statement_.forgets_ids ? " FORGET IDS" : "",
+                      " -- shortened from: ", text);
+        return std::string(cut_utf8(text, log::Author::text_bytes_max));
+    }
+
     Result<LogIndex> carry_out() {
         has_changed_ = true;
-        const std::string text(cut_utf8(sql::without_literals(run_.request.text), log::Author::text_bytes_max));
+        const std::string text = logged_text();
         mark_ = catalog::mark_for_archive(*all_, {log::Mark::Kind::deletion, text});
         std::int64_t deleted = 0;
         // The target is last, and its events before its rows: a second try finds each by what is left of the other.
