@@ -121,7 +121,7 @@ def test_alert_limits_show_in_sys_views() -> None:
         assert server.post("t", "".join(f'{{"k":{k}}}\n' for k in range(2000)))[0] == 200
         shares = "SELECT limit_used, nearest_limit FROM sys.views ORDER BY name"
         table, view = server.sql(shares)
-        assert table == [0.0002, "10,000,000 keys"] and view[0] > 0, (table, view)
+        assert table == [0.00004, "50,000,000 keys"] and view[0] > 0, (table, view)
         assert server.stop() == 0
         server.start()
         assert server.sql(shares) == [table, view]

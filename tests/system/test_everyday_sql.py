@@ -89,7 +89,7 @@ REFUSED = [
     ("SELECT CAST(qty AS money) FROM o", "money", "INTEGER, REAL"),
     ("SELECT id FROM o WHERE ts > 2027-01-01", "2027", "quotes"),
     ("SELECT id FROM o WHERE ts > 03/06/2026", "03", "quotes"),
-    ("CREATE MATERIALIZED VIEW v AS SELECT countIf(paid) AS n FROM o", "countIf", "the aggregates are"),
+    ("CREATE MATERIALIZED VIEW v AS SELECT countIf(paid) AS n FROM o", "countIf", "count(*) FILTER"),
     ("SELECT ts::date, date_format(ts, '%Y') FROM o", "date_format", "strftime"),
     ("SELECT id FROM o FETCH FIRST 3 ROWS ONLY", "FETCH", "LIMIT"),
     ("SELECT strftime('%Q', ts) FROM o", "'%Q'", "%Y"),

@@ -254,7 +254,7 @@ def test_row_joins_follow_renamed_columns_and_delete():
         server.sql("INSERT INTO c (id, k, amount) VALUES (0, 2, 2)")
         assert server.sql("SELECT * FROM v") == [[1, 1]]
         notes = {row[0]: row[3] for row in server.sql("DELETE FROM s WHERE k = 1 CASCADE")}
-        assert notes["unshown"].startswith("not reached"), notes
+        assert notes["unshown"] is None and server.sql("SELECT * FROM unshown") == [[2]], notes
         assert server.sql("SELECT * FROM seen ORDER BY id") == [[None, 1], [2, 2]]
         server.sql("DELETE FROM b WHERE id = 1")
         assert server.sql("SELECT * FROM w ORDER BY 1") == [[1, None], [2, None]]
