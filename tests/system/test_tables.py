@@ -66,7 +66,8 @@ def test_tables_answer_a_delete_completely_in_ndjson():
         server.sql(PEOPLE)
         server.sql(TOTAL)
         send(server, "people", people(range(20), 1))
-        status, headers, body = server.request("POST", "/v1/sql?format=ndjson", f"DELETE FROM people WHERE mail = '{ANN}'")
+        statement = f"DELETE FROM people WHERE mail = '{ANN}'"
+        status, headers, body = server.request("POST", "/v1/sql?format=ndjson", statement)
         assert status == 200 and "content-length" in headers, (status, headers)
         rows = [json.loads(line) for line in body.splitlines()]
         assert [(row["relation"], row["deleted"]) for row in rows[:2]] == [("people", 2), ("total", None)], rows

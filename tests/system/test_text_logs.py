@@ -80,7 +80,8 @@ def test_text_logs_match_works_with_alter_delete_and_derived_streams():
         answer = server.post("app", "".join(json.dumps({"message": line}) + "\n" for line in lines))[1]
         assert (answer["accepted"], answer["errors"][0]["code"]) == (3, "wrong_type"), answer
         server.sql("""ALTER STREAM app ADD COLUMN who TEXT FROM '$.message' MATCH 'by "([^"]*)"'""")
-        assert server.sql("SELECT who, ms FROM app ORDER BY ms NULLS LAST") == [["Ann\\", 12], ["Bob", 30], [None, None]]
+        assert server.sql("SELECT who, ms FROM app ORDER BY ms NULLS LAST") == [
+            ["Ann\\", 12], ["Bob", 30], [None, None]]
         server.sql("CREATE STREAM slow AS SELECT * FROM app WHERE ms > 20")
         server.sql("INSERT INTO app (message) VALUES ('by \"Cy\" took=99')")
         wait_for(lambda: server.sql("SELECT who FROM slow ORDER BY 1") == [["Bob"], ["Cy"]], "the derived stream")
@@ -146,16 +147,17 @@ def test_json_inside_a_string_gets_a_warning_with_a_way_to_read_it():
 
 
 def test_senders_get_a_time_a_level_and_one_stream_for_dated_indexes():
+    as_json = {"Content-Type": "application/json"}
     with Server() as server:
         assert server.request("POST", "/write?db=points", b"cpu idle=1")[0] == 204
         assert server.sql("SELECT count(*) FROM points WHERE event_time > now() - INTERVAL '1 day'") == [[1]]
         records = [{"timeUnixNano": "1772698500000000000", "severityNumber": 17, "severityText": text}
                    for text in ("ERROR", "error", "SEVERE")]
         body = json.dumps({"resourceLogs": [{"scopeLogs": [{"logRecords": records}]}]})
-        assert server.request("POST", "/v1/logs", body, {"Content-Type": "application/json"})[0] == 200
+        assert server.request("POST", "/v1/logs", body, as_json)[0] == 200
         assert server.sql("SELECT count(*) FROM otel_logs WHERE level = 'ERROR'") == [[3]]
         server.sql('CREATE STREAM "old.2026.03.04" (n INTEGER)')
         for index in ("app-2026.03.05.17", "app-2026.03.05.18", "fluentd.2026.03.05", "old.2026.03.05"):
-            assert server.request("POST", f"/es/{index}/_doc", '{"n":1}', {"Content-Type": "application/json"})[0] == 201
+            assert server.request("POST", f"/es/{index}/_doc", '{"n":1}', as_json)[0] == 201
         assert server.sql("SELECT name FROM sys.streams WHERE name NOT IN ('points', 'otel_logs') ORDER BY 1") == [
             ["app"], ["fluentd"], ["old.2026.03.04"], ["old.2026.03.05"]]

@@ -78,7 +78,8 @@ def test_upserts_that_postgres_would_answer_differently_are_refused():
         check_refused(server, session, f"INSERT INTO {row}, ('a', '1', 'cup', 2) {UPSERT}", "21000", "same key")
         derived = "INSERT INTO latest VALUES ('a', 1)"
         assert failure(session, f"{derived} ON CONFLICT (id) DO UPDATE SET n = excluded.n") == failure(session, derived)
-        assert failure(session, f"DROP STREAM plain; INSERT INTO {row} ON CONFLICT ON CONSTRAINT k {SET_ALL}")[0] == "0A000"
+        by_name = f"INSERT INTO {row} ON CONFLICT ON CONSTRAINT k {SET_ALL}"
+        assert failure(session, f"DROP STREAM plain; {by_name}")[0] == "0A000"
         for name in "stock", "orders", "plain":
             assert server.sql(f"SELECT count(*) FROM {name}") == [[0]]
 

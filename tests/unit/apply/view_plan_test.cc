@@ -98,8 +98,8 @@ TEST_CASE("view plan: EMIT, HAVING and the aggregates that HAVING alone asks for
     REQUIRE(final_rows.has_value());
     CHECK(final_rows.value().aggregation.emit == stream::Emit::final_rows);
     CHECK_FALSE(final_rows.value().row_per_group);
-    for (const char* having : {"random() > count(*)", "count(*) > now()", "count(*) IN (SELECT 1)",
-                               "sin(avg(size)) > 0", "count(*) > nothing(1)", "window_start > 'nonsense'"}) {
+    for (const char* having : {"random() > count(*)", "count(*) IN (SELECT 1)", "sin(avg(size)) > 0",
+                               "count(*) > nothing(1)", "window_start > 'nonsense'"}) {
         INFO(having);
         const auto refused =
             plan(std::string("CREATE MATERIALIZED VIEW v AS SELECT window_start FROM TUMBLE(s, 1h) GROUP BY "

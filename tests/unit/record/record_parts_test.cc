@@ -19,7 +19,7 @@ Column part_column(ColumnType type, ColumnSource source, const char* path = "$")
     made.name = "c";
     made.type = type;
     made.source = source;
-    made.header = "h";
+    if (source == ColumnSource::header) made.header = "h";
     made.path = parse_path(path).value();
     return made;
 }

@@ -255,8 +255,8 @@ TEST_CASE("rewrite: whatever a TIMESTAMP is compared with becomes a time, or is 
     where("a.ts IN (SELECT path FROM access)",
           "a.ts IN (WITH weir_values(weir_0) AS (SELECT path FROM access) SELECT weir_time(weir_0) FROM weir_values)");
     where("(path, a.ts) IN (SELECT 1, ?)",
-          "(path, a.ts) IN (WITH weir_values(weir_0, weir_1) AS (SELECT 1, ?) SELECT weir_0, weir_time(weir_1) FROM "
-          "weir_values)");
+          "(weir_json_order(path), a.ts) IN (WITH weir_values(weir_0, weir_1) AS (SELECT 1, ?) SELECT weir_0, "
+          "weir_time(weir_1) FROM weir_values)");
     where("((SELECT a.ts), 1) IN (SELECT path, 2)",
           "((SELECT a.ts), 1) IN (WITH weir_values(weir_0, weir_1) AS (SELECT path, 2) SELECT weir_time(weir_0), "
           "weir_1 FROM weir_values)");

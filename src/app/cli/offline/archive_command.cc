@@ -398,7 +398,7 @@ Status restore_if_empty(const Console& console, const server::Settings& settings
 void declare_archive(Command& weir) {
     Command& command = weir.add("archive", "list, verify and restore the continuous backup");
     command.help = {
-        "ls NAME | verify NAME | restore NAME | undo NAME | resume",
+        "ls|verify|restore|undo NAME | resume",
         "  weir archive ls vault --config /etc/weir.toml\n"
         "  weir archive restore vault --config /etc/weir.toml --data new --to 0:812\n"
         "  weir archive undo vault --config /etc/weir.toml --object orders\n"
