@@ -215,7 +215,7 @@ Result<Applier::Stream*> Applier::add_stream(const record::StreamPtr& def, const
     TRY(disk_.remove_tree(stream->dir));
     const auto begin_log = [&](PartitionNo p) {
         log::PartitionState state;
-        state.start_offset = state.end_offset = starts.empty() ? 0 : starts.at(static_cast<std::size_t>(p + 1));
+        state.start_offset = state.end_offset = starts.empty() ? 0 : starts.at(static_cast<std::size_t>(p) + 1);
         return log::PartitionLog::begin(disk_, partition_dir(options_.dir, def->id, p), state, partition_options(*def));
     };
     for (PartitionNo p = 0; p < def->schema.partitions; p++)

@@ -71,7 +71,7 @@ class EventSteps {
         UndoEvents::Entry entry{.record = {.index = {}, .append_time_ms = record.append_time_ms, .batches = {}}};
         for (const log::JournalBatch& place : record.batches) {
             if (place.partition == log::journal_view_mark) continue;
-            Partition& partition = partitions_.at(static_cast<std::size_t>(place.partition + 1));
+            Partition& partition = partitions_.at(static_cast<std::size_t>(place.partition) + 1);
             while (partition.next_offset < place.base_offset + place.count) {
                 const auto bytes = TRY(partition.batches->next());
                 if (!bytes) return Error{Errc::corrupt, "a stream of the copy has fewer events than its journal says"};

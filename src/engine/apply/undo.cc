@@ -221,7 +221,7 @@ Status Applier::Undo::add_entry(Stream& stream, const UndoEvents::Entry& entry, 
         TRY(stream.partition(one.partition)
                 .append(one.bytes, base, static_cast<std::int32_t>(offsets), min_ms, max_ms, journal.append_time_ms));
         stream.touched_partitions.insert(one.partition);
-        if (gap) gaps[static_cast<std::size_t>(one.partition + 1)].offsets.push_back({*gap, *gap + 1});
+        if (gap) gaps[static_cast<std::size_t>(one.partition) + 1].offsets.push_back({*gap, *gap + 1});
     }
     for (const log::JournalBatch& place : journal.batches) {
         const bool fits = is_partition(place.partition) &&
@@ -382,9 +382,9 @@ Status Applier::Undo::show_flow(const std::string& name, UndoRecord& record, con
     if (show.after >= self_.applied_) return bad_undo_step("its flow begins later than this shard's log");
     TRY(self_.put_catalog(
         {is_view ? log::ObjectKind::view : log::ObjectKind::stream, name, show.statement, section.claim_epoch}, id));
-    const Status defined =
-        is_view ? self_.define_view({id, root->id, name, show.statement, section.author}, append_ms_, &start)
-                : self_.define_stream({id, 1, name, show.statement, section.author}, append_ms_, &start);
+    Status defined = is_view
+                         ? self_.define_view({id, root->id, name, show.statement, section.author}, append_ms_, &start)
+                         : self_.define_stream({id, 1, name, show.statement, section.author}, append_ms_, &start);
     if (!defined) {
         self_.drop_catalog(id);
         return defined;

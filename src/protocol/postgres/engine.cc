@@ -130,7 +130,7 @@ statement::Request request_for(const statement::Context& context, const Job& job
 
 // Returns the warnings. `is_translated`: the request is a query whose text the client has not written.
 Checked<std::vector<std::string>> run_request(const statement::Context& context, const Job& job,
-                                              statement::Request request, JobSink& sink, bool is_translated,
+                                              const statement::Request& request, JobSink& sink, bool is_translated,
                                               bool must_hold = false) {
     statement::Outcome outcome = statement::execute(context, job.caller, request, sink);
     const bool is_insert = outcome.elsewhere && sql::same_word(sql::first_word(request.text), "INSERT");
@@ -171,7 +171,7 @@ Checked<bool> look_up(const statement::Context& context, const Job& job, std::st
     auth::Caller unmetered = job.caller;
     unmetered.meter = nullptr;
     const Job own{unmetered, job.memory, job.began_us, job.timeout_ms, job.is_cancelled, job.has_left};
-    return TRY(run_request(context, own, std::move(request), sink, true)).empty();
+    return TRY(run_request(context, own, request, sink, true)).empty();
 }
 
 Checked<pgsql::Relation> describe_relation(const statement::Context& context, const Job& job, std::string_view name) {
@@ -329,7 +329,7 @@ Checked<Answer> Engine::run_query(const Job& job, const std::string& text, const
         const std::int64_t waited_ms = (context_.clock.monotonic_us() - job.began_us) / 1000;
         request.timeout_ms = std::min(job.timeout_ms, waited_ms + quick_query_ms);
     }
-    auto warnings = run_request(context_, job, std::move(request), sink, true);
+    auto warnings = run_request(context_, job, request, sink, true);
     if (!warnings && is_quick_ && warnings.error().state == "57014" && !job.is_cancelled) return Problem();
     answer.warnings = TRY(std::move(warnings));
     TRY(answer.rows->end_block());
@@ -351,7 +351,7 @@ Checked<Answer> Engine::run_own(const Job& job, const Command& command, const Ow
     request.holds_edits = own.holds_edits;
     request.earlier = own.earlier;
     if (is_quick_) request.pool = &context_.own_queries;
-    auto warnings = run_request(context_, job, std::move(request), sink, false, own.must_hold);
+    auto warnings = run_request(context_, job, request, sink, false, own.must_hold);
     if (!warnings && own.is_translated) warnings.error().position = -1;
     answer.warnings = TRY(std::move(warnings));
     answer.changed = sink.rows;

@@ -71,7 +71,7 @@ class Catalog {
                                        apply::ObjectBody body) = 0;
     virtual Result<Changed> drop_object(const apply::CatalogKind& kind, std::string_view name) = 0;  // also not_found
     // One encoded step of `weir archive undo` (apply/undo_step.h), sent with the API key of this name.
-    virtual Result<Changed> undo(std::string /*step*/, const std::string& /*key*/) {
+    virtual Result<Changed> undo(const std::string& /*step*/, const std::string& /*key*/) {
         return Error{Errc::unsupported, "this catalog takes no undo"};
     }
     // The stream of this name, made undeclared when absent and `undeclared` is allowed. `kind` is that of its first

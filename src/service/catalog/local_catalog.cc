@@ -929,7 +929,7 @@ Result<Changed> LocalCatalog::put_object(const apply::CatalogKind& kind, std::st
     }
 }
 
-Result<Changed> LocalCatalog::undo(std::string step, const std::string& key) {
+Result<Changed> LocalCatalog::undo(const std::string& step, const std::string& key) {
     TRY(may_change());
     TRY(check_can_undo(*snapshot()));
     const apply::UndoStep decoded = TRY(apply::UndoStep::decode(step));
@@ -938,7 +938,7 @@ Result<Changed> LocalCatalog::undo(std::string step, const std::string& key) {
         return Error{Errc::disk_full, "the server's disk is full: free space, then run the undo again"};
     if (show != nullptr || std::holds_alternative<apply::UndoBegin>(decoded.body))
         TRY(sql::check_new_name(decoded.name, snapshot()->format));
-    log::Undo section{.step = std::move(step)};
+    log::Undo section{.step = step};
     if (const auto* resend = std::get_if<apply::UndoResend>(&decoded.body)) section.appends_to = resend->stream;
     if (show == nullptr) return change(section);
     section.author = {key,

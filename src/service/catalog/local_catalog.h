@@ -53,7 +53,7 @@ class LocalCatalog final : public Catalog {
     Result<Changed> flush(const sql::FlushView& statement) override;
     Result<Changed> put_object(const apply::CatalogKind& kind, std::string_view name, apply::ObjectBody body) override;
     Result<Changed> drop_object(const apply::CatalogKind& kind, std::string_view name) override;
-    Result<Changed> undo(std::string step, const std::string& key) override;
+    Result<Changed> undo(const std::string& step, const std::string& key) override;
     Result<record::StreamPtr> ensure_stream(std::string_view name, Undeclared kind) override;
 
   private:

@@ -77,8 +77,11 @@ Result<query::QuerySummary> store_edit(const Run& run, const TableEdit& edit, qu
         query::QuerySummary summary{
             .applied_index = read_at, .rows = rows.count, .warnings = std::move(edited.warnings)};
         if (listed.is_cancelled() || !run.sink.wanted()) return Error{Errc::cancelled, "the statement was cancelled"};
-        if (request.holds_edits) *request.held = std::move(rows);
-        if (request.holds_edits || summary.rows == 0) return summary;
+        if (request.holds_edits) {
+            *request.held = std::move(rows);
+            return summary;
+        }
+        if (summary.rows == 0) return summary;
         const std::size_t bytes = rows.lines.size();
         replica::IngestOutcome outcome = run.context.replace_rows(edited.table, std::move(rows.lines), read_at);
         if (outcome.is_outdated) {
