@@ -68,7 +68,7 @@ SHARED_STATEMENTS = [
 ]
 # Only the new program knows these. They must wait for the new format.
 NEW_STATEMENTS = [
-    "CREATE STREAM {}days (d DATE, t TIME, EVENT TIME (d, t) ZONE 'Europe/Berlin')",
+    "CREATE STREAM {}dated (d DATE, t TIME, EVENT TIME (d, t) ZONE 'Europe/Berlin')",
     "ALTER STREAM {}prices ADD COLUMN day DATE FORMAT '%d/%m/%Y'",
     "CREATE STREAM {}later AS SELECT to_timestamp(price) AS due FROM {}prices EVENT TIME due",
     "UPDATE {}rates SET rate = rate + 1",
