@@ -301,7 +301,7 @@ bool contains(const Expr& expr, const std::function<bool(const Expr&)>& test);
 std::vector<const Expr*> conjuncts(const Expr* condition);
 // The entries of a FROM clause, with those in parentheses in the place of their group.
 std::vector<const Table*> tables_of(const std::vector<Table>& from);
-// The ts of TUMBLE(t, ts, ...) and HOP(t, DESCRIPTOR(ts), ...). Null: the entry is no such window, or names none.
+// Returns the time column of a TUMBLE or HOP, or null if the table is not such a window or names no column.
 const Expr* window_time_column(const Table& table);
 
 struct SelectedName {

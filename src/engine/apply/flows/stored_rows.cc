@@ -214,8 +214,8 @@ Status StoredRows::make_room() {
     return {};
 }
 
-// Null: there is no such row, and the cache has all rows. Otherwise a missing row is cached too, because it is mostly
-// written next, or looked for again.
+// Returns null if the cache has all rows and this key is not among them. Otherwise a missing row is also cached,
+// because it is usually written next, or looked for again.
 Result<RowCache::Entry*> StoredRows::load(std::string_view key) {
     if (RowCache::Entry* cached = cache_.find(key)) return cached;
     TRY(make_room());

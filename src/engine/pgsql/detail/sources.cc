@@ -274,7 +274,7 @@ Source Translator::elements_source(const Values& arrays, const std::string& alia
 }
 
 // Tools list the columns of a key with unnest() and generate_subscripts() side by side among the results.
-// Nothing: it is no such call.
+// Returns nothing if the expression is not such a call.
 std::optional<Value> Translator::in_lockstep(const Expr& expr, const Values& args, Scope& scope) {
     constexpr std::string_view subscripts = "generate_subscripts";
     const bool wants_places = expr.text == subscripts && args.size() == 2 && args[1].constant == "1";

@@ -189,7 +189,7 @@ Result<Answer> handle_sql(const RouteContext& context, const Call& call, const P
             value.text.clear();
     AnswerSink sink(context, asked.format, reply);
     const bool is_shared_tile = call.route->handler != handle_sql;
-    // What a definition means, and what it checks, must not depend on who sends it.
+    // A definition ignores the sender's time zone, so that it means the same for every sender.
     if (!asked.time_zone.empty() && is_definition(asked.statement)) asked.time_zone.clear();
     const statement::Request request{
         .text = std::move(asked.statement),
