@@ -62,6 +62,18 @@ Json choices_of(const server::SettingRecord& record) {
     return choices;
 }
 
+Json schema_of_hook() {
+    Json schema = json_or_null<Json>(R"({"type": "object", "additionalProperties": false, "properties": {
+        "scheme": {"enum": ["standard", "stripe", "github", "shopify", "hmac"]},
+        "hash": {"enum": ["sha1", "sha256", "sha384", "sha512"]}, "encoding": {"enum": ["hex", "base64"]},
+        "events_per_second": {"type": "integer"}, "bytes_per_second": {"type": ["integer", "string"]}},
+        "required": ["stream", "scheme"]})");
+    for (const char* key :
+         {"stream", "secret", "secret_file", "second_secret", "second_secret_file", "header", "prefix"})
+        schema["properties"][key]["type"] = "string";
+    return schema;
+}
+
 Json schema_of(const server::SettingRecord& record) {
     Json schema = Json::object();
     schema["description"] = concat(record.help, " (", record.allowed, ")");
@@ -98,6 +110,10 @@ Json schema_of(const server::SettingRecord& record) {
             return schema;
         case server::SettingType::connections:
             schema["type"] = "object";
+            if (server::setting_name(record) == "hooks") {
+                schema["additionalProperties"] = schema_of_hook();
+                return schema;
+            }
             schema["additionalProperties"] = json_or_null<Json>(R"({"type": "object", "additionalProperties": false,
                 "properties": {"url": {"type": "string"}, "secret_file": {"type": "string"}, "ca_file": {"type": "string"}},
                 "required": ["url"]})");

@@ -1,6 +1,7 @@
 #include "cli/key_command.h"
 
 #include "auth/api_key.h"
+#include "auth/public_key.h"
 #include "auth/scram.h"
 #include "base/encodings.h"
 #include "base/json_text.h"
@@ -95,6 +96,8 @@ Result<Exit> run_key_scram(const Call& call) {
 Result<Exit> run_key_create(const Console& console, const std::string& name, const std::string& role,
                             OutputFormat format, const std::optional<std::string>& streams) {
     TRY(auth::check_key_name(name));
+    if (role == auth::public_role)
+        return Error{Errc::invalid_argument, "a public key is stored in the cluster: make it with `weir key add`"};
     if (!auth::parse_role(role))
         return make_error(Errc::invalid_argument, "--role takes sender, reader, writer or admin, not \"",
                           printable(role), "\"");
@@ -142,7 +145,10 @@ void declare_key(Command& weir) {
     for (Command* part : {&add, &remove, &create})
         part->required("NAME", &said.name, "who or what uses it; appears in logs");
     for (Command* part : {&add, &create}) {
-        part->option("--role", &said.role, "ROLE", "sender, reader, writer or admin").is_required = true;
+        part->option("--role", &said.role, "ROLE",
+                     part == &add ? "sender, reader, writer, admin, or public for a web page"
+                                  : "sender, reader, writer or admin")
+            .is_required = true;
         const auto limit = [&said](const std::string& list) { said.streams = list; };
         part->option("--streams", limit, "LIST", "limit the key to these streams: 'shop_*,orders'");
     }
@@ -153,6 +159,8 @@ void declare_key(Command& weir) {
     pass("--groups", "groups", "LIST", "limit it to these consumer groups (default: as --streams)");
     pass("--events-per-second", "events_per_second", "N", "limit what it may send to each node");
     pass("--bytes-per-second", "bytes_per_second", "SIZE", "the same in bytes: 10MiB");
+    pass("--origins", "origins", "LIST", "the sites that may use a public key: https://shop.example");
+    pass("--per-address", "per_address", "N", "a public key's events per second from one address (default: 20)");
     pass("--expires", "expires", "WHEN", "a duration such as 90d, or a date (default: never)");
     add.option("--token-file", &said.token_file, "FILE", "for the first key: weir.token in the data directory");
     add.with_output().asks([&said](const Asking& ask) { return run_key_add(ask, said); });

@@ -164,7 +164,7 @@ Result<ConfigFile> parse_config(std::string_view text, const std::string& path) 
             file.entries.push_back(entry_of({}, key, node));
             continue;
         }
-        if (key == "connections") {
+        if (key == "connections" || key == "hooks") {
             file.entries.push_back(named_tables(key, *section));
             continue;
         }

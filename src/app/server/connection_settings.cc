@@ -135,14 +135,16 @@ Result<ConfigFile> parse_inline_connections(const std::string& table) {
 
 }  // namespace
 
+Result<std::vector<FileItem>> named_tables_of(const SettingInput& input) {
+    if (input.text.empty()) return input.tables;
+    const Result<ConfigFile> file = parse_inline_connections(input.text);
+    if (!file || file.value().entries.size() != 1 || file.value().entries[0].value.kind != FileKind::table)
+        return bad_connection("; this is not an inline table in TOML");
+    return file.value().entries[0].items;
+}
+
 Status apply_connections(const SettingInput& input, Settings& settings) {
-    std::vector<FileItem> tables = input.tables;
-    if (!input.text.empty()) {
-        const Result<ConfigFile> file = parse_inline_connections(input.text);
-        if (!file || file.value().entries.size() != 1 || file.value().entries[0].value.kind != FileKind::table)
-            return bad_connection("; this is not an inline table in TOML");
-        tables = file.value().entries[0].items;
-    }
+    const std::vector<FileItem> tables = TRY(named_tables_of(input));
     auto connections = std::make_shared<connection::Connections>();
     for (const FileItem& table : tables) {
         const bool is_full = connections->all.size() == connection::connections_max;

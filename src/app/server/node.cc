@@ -281,6 +281,7 @@ void Node::make_pools(const Opening& opening) {
                           metrics_table(*metrics_),
                           health_table(*catalog_),
                           keys_table([this] { return keyring_->now(); }),
+                          hooks_table([this] { return settings_.now()->settings.door.hooks; }, *metrics_),
                           history_table(*history_, clock(), last_hour),
                           history_table(*history_, clock(), last_day)};
     for (query::ServerTable& table : connect::connector_tables(connector_parts()))
@@ -479,6 +480,7 @@ void Node::change_access(const login::InForce& now) {
     http::AccessRules rules = allowing_host(loaded->settings.door, shown_host_);
     rules.keys = now.keys;
     rules.logins = now.logins;
+    rules.public_keys = now.public_keys;
     if (tcp_) tcp_->set_certificate(rules.tls);
     if (kafka_) kafka_->change(rules.keys, rules.tls);
     if (postgres_) postgres_->change(rules.keys, rules.tls);

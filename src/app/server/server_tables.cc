@@ -4,6 +4,7 @@
 #include "apply/tables.h"
 #include "base/json.h"
 #include "base/number_text.h"
+#include "base/text.h"
 #include "login/stored.h"
 #include "query/stored_tables.h"
 
@@ -63,12 +64,15 @@ query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce
         Rows rows;
         for (const login::Listed& one : now->listed) {
             const auth::ApiKey& key = one.key;
-            rows.push_back({text_value(key.name), text_value(auth::role_name(key.role)),
+            rows.push_back({text_value(key.name),
+                            text_value(one.as_public ? std::string(auth::public_role) : auth::role_name(key.role)),
                             text_or_null(key.streams.text(",")), text_or_null(key.groups.text(",")),
                             unless_zero(key.limit.events_per_second), unless_zero(key.limit.bytes_per_second),
                             text_value(one.origin), text_value(one.state_text()), text_or_null(one.user),
                             unless_zero(one.created_at_ms), unless_zero(one.expires_at_ms), number_value(one.logins),
-                            text_or_null(one.made_by), number_value(key.scram.empty() ? 0 : 1)});
+                            text_or_null(one.made_by), number_value(key.scram.empty() ? 0 : 1),
+                            text_or_null(one.as_public ? join_with(one.as_public->origins, ",") : ""),
+                            unless_zero(one.as_public ? one.as_public->per_address : 0)});
         }
         return rows;
     };
@@ -77,7 +81,7 @@ query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce
             query::typed_columns(
                 "name TEXT, role TEXT, streams TEXT, groups TEXT, events_per_second INTEGER, bytes_per_second INTEGER, "
                 "origin TEXT, state TEXT, user_name TEXT, created_at TIMESTAMP, expires_at TIMESTAMP, logins INTEGER, "
-                "made_by TEXT, scram BOOLEAN"),
+                "made_by TEXT, scram BOOLEAN, origins TEXT, per_address INTEGER"),
             rows_now,
             {},
             true};

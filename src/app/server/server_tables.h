@@ -2,6 +2,7 @@
 #pragma once
 
 #include "apply/catalog_kind.h"
+#include "auth/hook.h"
 #include "base/clock.h"
 #include "cluster/state.h"
 #include "obs/history.h"
@@ -30,6 +31,9 @@ query::ServerTable shards_table(cluster::ReadShards shards);
 
 // sys.keys: the keys of this node's settings and of the catalog, and the users of single sign-on. It has no digests.
 query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce>()> in_force);
+
+// sys.hooks: the hooks of this node's settings, and their requests since its start. `metrics` outlives the table.
+query::ServerTable hooks_table(std::function<std::vector<auth::Hook>()> hooks, const obs::Metrics& metrics);
 
 // sys.metrics(name, labels, value): what /metrics shows when the query comes. `metrics` outlives the table.
 query::ServerTable metrics_table(const obs::Metrics& metrics);

@@ -462,6 +462,9 @@ constexpr std::array records{
     SettingRecord{"http", "origins", SettingType::list, "", "", "", "origins of other web pages that may use the API",
                   "origins such as https://app.example.com, without a path", apply_origins,
                   [](const Settings& s) { return list_text(s.door.origins); }, true},
+    SettingRecord{"http", "proxies", SettingType::list, "", "", "",
+                  "proxies whose X-Forwarded-For is trusted for hooks and public keys",
+                  "IP addresses or networks such as 10.0.0.0/8", apply_proxies, show_proxies, true},
     text_record<is_base_path, &Settings::door, &Door::base_path>(
         "http", "base_path", "", "path prefix that a proxy forwards unchanged",
         "a path such as /weir, of the characters A-Z a-z 0-9 - _ . ~ /, without a trailing slash", true),
@@ -582,6 +585,8 @@ constexpr std::array records{
                   "other systems that sinks, sources and alerts can name",
                   "a table [connections.NAME] for each, with url and optional keys such as secret_file",
                   apply_connections, show_connections, true},
+    SettingRecord{"", "hooks", SettingType::connections, "", "", "", "addresses that take signed webhooks",
+                  "a table [hooks.NAME] for each, with stream, scheme and secret_file", apply_hooks, show_hooks, true},
     text_record<is_any_text, &Settings::alerts, &Settings::Alerts::to>(
         "alerts", "to", "", "the connection that built-in alerts are sent to", "the name of a webhook connection",
         true),

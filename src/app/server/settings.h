@@ -107,7 +107,7 @@ enum class SettingType : std::uint8_t {
     list,
     keys,
     listeners,
-    connections
+    connections  // tables by name: also the hooks
 };
 
 // One key of auth.keys, unchecked.

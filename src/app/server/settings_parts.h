@@ -35,12 +35,19 @@ std::vector<Error> unknown_names(const ConfigFile& file);
 // connection_settings.cc: the tables [connections.NAME], and the variable that says the same.
 // The secrets are not read yet, and no error repeats a URL.
 Status apply_connections(const SettingInput& input, Settings& settings);
-std::string show_connections(const Settings& settings);  // names and addresses
+Result<std::vector<FileItem>> named_tables_of(const SettingInput& input);  // of the file, or of a variable
+std::string show_connections(const Settings& settings);                    // names and addresses
 // Errors: invalid_argument, which names the connection and the file.
 Status read_connection_secrets(Settings& settings);
 Status check_http_connection(const Settings& settings, const std::string& name);  // errors: not_found, invalid_argument
 Status check_archive(const Settings& settings);
 bool is_archive_in_data_dir(const Settings& settings);
+
+// hook_settings.cc. apply_hooks() reads the files of the secrets.
+Status apply_hooks(const SettingInput& input, Settings& settings);
+std::string show_hooks(const Settings& settings);  // names, schemes and streams
+Status apply_proxies(const SettingInput& input, Settings& settings);
+std::string show_proxies(const Settings& settings);
 
 // tcp_settings.cc: tcp.listeners, and the rate limits that listeners have like keys.
 Status apply_listeners(const SettingInput& input, Settings& settings);  // an error names the listener

@@ -1,1 +1,1 @@
-room(os LEVEL 2 SOURCES disk.cc real_disk.cc clock.cc process.cc confine.cc signals.cc task_pool.cc thread.cc digest.cc hash.cc signature.cc address.cc poll_bell.cc usage.cc heap.cc mapped_file.cc unnamed_file.cc temp_folder.cc service_manager.cc USES base LIBS libcrypto)
+room(os LEVEL 2 SOURCES disk.cc real_disk.cc clock.cc process.cc confine.cc signals.cc task_pool.cc thread.cc digest.cc hash.cc signature.cc address.cc network.cc poll_bell.cc usage.cc heap.cc mapped_file.cc unnamed_file.cc temp_folder.cc service_manager.cc USES base LIBS libcrypto)

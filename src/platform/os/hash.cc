@@ -13,6 +13,7 @@ namespace weir::os {
 namespace {
 
 const EVP_MD* algorithm_of(Hash hash) {
+    if (hash == Hash::sha1) return EVP_sha1();
     return hash == Hash::sha256 ? EVP_sha256() : hash == Hash::sha384 ? EVP_sha384() : EVP_sha512();
 }
 
@@ -37,7 +38,7 @@ int length_for_openssl(std::string_view bytes) {
 }  // namespace
 
 const char* hash_name(Hash hash) {
-    return std::array{"SHA-256", "SHA-384", "SHA-512"}.at(static_cast<std::size_t>(hash));
+    return std::array{"SHA-256", "SHA-384", "SHA-512", "SHA-1"}.at(static_cast<std::size_t>(hash));
 }
 
 std::string hash_of(Hash hash, std::string_view bytes) {

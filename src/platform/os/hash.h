@@ -1,4 +1,4 @@
-// The hashes of SHA-2 for protocols that let a peer choose one, from OpenSSL's libcrypto. Results are raw bytes.
+// Hashes for protocols that let a peer choose one, from OpenSSL's libcrypto. Results are raw bytes.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,7 @@
 
 namespace weir::os {
 
-enum class Hash : std::uint8_t { sha256, sha384, sha512 };
+enum class Hash : std::uint8_t { sha256, sha384, sha512, sha1 };  // SHA-1 is safe only in an HMAC
 
 const char* hash_name(Hash hash);  // "SHA-256"
 std::string hash_of(Hash hash, std::string_view bytes);

@@ -1,7 +1,10 @@
 // What may change while the server runs.
 #pragma once
 
+#include "auth/hook.h"
 #include "auth/login.h"
+#include "auth/public_key.h"
+#include "os/network.h"
 
 #include <memory>
 #include <string>
@@ -28,7 +31,14 @@ struct AccessRules {
     std::shared_ptr<const tls::Context> tls;
     auth::Provider oidc = {};
     std::vector<auth::Login> logins = {};  // by token
+    std::vector<auth::PublicKey> public_keys = {};
+    std::vector<auth::Hook> hooks = {};
+    std::vector<os::Network> proxies = {};  // whose X-Forwarded-For is trusted
 };
+
+// sys.hooks reads these two.
+inline constexpr const char* hook_requests_metric = "weir_hook_requests_total";
+inline constexpr const char* hook_verified_metric = "weir_hook_verified_timestamp_seconds";
 
 // What it did to read the settings again, by their names in sys.config.
 struct Reloaded {

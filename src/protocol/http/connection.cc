@@ -29,6 +29,8 @@ constexpr std::string_view home_text =
     "\n"
     "  POST /v1/streams/{stream}/events      events: a JSON object, an array, NDJSON, or CloudEvents\n"
     "  POST /v1/logs, /es/_bulk, /write ...  events from OpenTelemetry, Elasticsearch and Influx senders\n"
+    "  POST /v1/hooks/{hook}                 signed webhooks\n"
+    "  POST /v1/public/{stream}?key=         events from web pages, with a public key\n"
     "  GET  /v1/streams/{stream}/events      events in log order\n"
     "  GET  /v1/streams/{stream}/event       the bytes of one: ?partition=0&offset=41\n"
     "  GET  /v1/streams/{stream}/tail        events as they arrive: server-sent events\n"
@@ -118,6 +120,12 @@ std::size_t Loop::drive(Connection& c, std::string_view bytes) {
             if ((c.state == ConnectionState::body || c.state == ConnectionState::discarding) && c.parser->complete())
                 on_complete(c);
             continue;
+        }
+        if (c.state == ConnectionState::body && c.open && c.guest == nullptr &&
+            !c.open->hold(c.parser->body_memory())) {
+            const char* why = "too many webhooks are arriving at once; nothing was stored, send it again later";
+            fail(c, problem_of({Errc::overloaded, why}), Refusal::body_memory);
+            break;
         }
         if (c.state == ConnectionState::body && !budget_.hold_body(c.body, c.parser->body_memory())) {
             const std::int64_t now_us = parts_.clock.monotonic_us();
@@ -211,6 +219,7 @@ void Loop::on_head(Connection& c) {
     const std::string_view path = head.path();
     Match match = match_route(head.method, path);
     c.foreign = ForeignRequest::of(match.route, head);
+    if (is_open_ingest(match.route)) return on_open_head(c, match);
     const bool is_lost = match.route == nullptr && match.allow.empty() && is_page_address(head, path);
     const RouteId id = match.route != nullptr ? match.route->id : RouteId::none;
     const bool is_page =
@@ -315,6 +324,11 @@ void Loop::on_head(Connection& c) {
             c.call->origin = head.origin;
         }
     }
+    await_body(c);
+}
+
+void Loop::await_body(Connection& c) {
+    const RequestHead& head = c.parser->head();
     c.state = ConnectionState::body;
     if (head.expect.empty() || head.http10) return;
     if (!same_text(head.expect, "100-continue")) {
@@ -353,6 +367,7 @@ void Loop::on_complete(Connection& c) {
     CHECK(c.state == ConnectionState::body && c.route != nullptr);
     c.state = ConnectionState::busy;
     c.mark_us = parts_.clock.monotonic_us();
+    if (c.open && !verify_open_body(c)) return;
     if (cluster::is_sharded(options_.shards) && passes_.take_request(c)) return;
     switch (c.route->place) {
         case Place::ingest:
@@ -439,6 +454,7 @@ void Loop::drop_line(const Connection& c) {
 
 void Loop::answer(Connection& c, Answer reply) {
     if (c.state == ConnectionState::closed) return;
+    if (c.open) c.open->hide_details(reply);
     end_trace(c, reply.status);
     if (reply.status == 503 && c.foreign && retries_only_after_close(c.parser->head())) {
         metrics_.answered(RouteId::elastic, 503, static_cast<double>(parts_.clock.monotonic_us() - c.began_us) / 1e6);
@@ -476,6 +492,7 @@ void Loop::finish(Connection& c) {
     c.is_live = false;
     c.call.reset();
     c.foreign.reset();
+    if (c.open) open_ingest_.count(*std::exchange(c.open, nullptr), c.status);
     c.head_bytes = 0;
     if (!c.keep_alive || draining_) {
         // Unread input would turn the close into a reset, which can overtake the answer.
@@ -512,7 +529,7 @@ void Loop::on_receipt(Connection& c, const intake::Receipt& receipt) {
         return;
     }
     if (receipt.outcome.answered_at < 0) {
-        answer(c, c.foreign ? c.foreign->answer(receipt) : ingest_answer(receipt));
+        answer(c, c.foreign ? c.foreign->answer(receipt) : c.open ? c.open->answer(receipt) : ingest_answer(receipt));
         return resume(c);
     }
     c.body_print = receipt.body_print;

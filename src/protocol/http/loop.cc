@@ -127,6 +127,7 @@ Loop::Loop(const ServerOptions& options, ServerParts parts, auth::Authenticator&
               {parts.catalog, parts.metrics, parts.clock, options.shards}, budget_),
       short_sql_(parts),
       metrics_(parts.metrics),
+      open_ingest_(auth, parts.metrics, parts.clock),
       passes_({*this, options, parts.catalog, parts.clock, budget_, mailbox_}, metrics_),
       guests_({*this, options, parts.catalog, parts.clock, budget_, mailbox_}, auth, live) {
     if (rules_->tls) metrics_.certificate_expires(rules_->tls->certificate().valid_until_ms);
@@ -309,6 +310,7 @@ void Loop::close(Connection& c) {
     }
     c.body.resize(0);
     c.buffers.resize(0);
+    if (c.open) c.open->hold(0);
     intake_.cancel(c.ticket);
     c.link->close_with(is_torn ? net::Farewell::reset : net::Farewell::proper);
 }

@@ -69,6 +69,7 @@ void Loop::count_receipt(Connection& c, const intake::Receipt& receipt) {
     const replica::IngestOutcome& outcome = receipt.outcome;
     const std::uint32_t events = outcome.accepted + outcome.duplicates + outcome.rejected;
     if (c.caller.meter != nullptr && !outcome.dry_run) c.caller.meter->charge(events, 0, parts_.clock.monotonic_us());
+    if (c.open) open_ingest_.charge(*c.open, events);
     if (!c.trace) return;
     c.trace->stream = receipt.plan.stream;
     c.trace->events += events;

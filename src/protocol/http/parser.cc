@@ -349,6 +349,12 @@ void RequestParser::drop_prefix(std::string_view prefix) {
 const RequestHead& RequestParser::head() const {
     return state_->head;
 }
+std::vector<std::pair<std::string_view, std::string_view>> RequestParser::fields() const {
+    std::vector<std::pair<std::string_view, std::string_view>> all;
+    for (const auto& field : state_->beast->get())
+        all.emplace_back(view(field.name_string()), view(field.value()));
+    return all;
+}
 std::string RequestParser::head_text(std::size_t body_size, bool keeps_coding) const {
     const RequestHead& read = state_->head;
     std::string text = concat(read.method, ' ', read.target, read.http10 ? " HTTP/1.0\r\n" : " HTTP/1.1\r\n");
@@ -403,6 +409,11 @@ std::size_t RequestParser::body_memory() const {
     if (body.size < limits::mib || length <= body.seen || !body.is_full(length - body.seen))
         return body.bytes.capacity();
     return body.room_with(body.next(length - body.seen), body.size + length - body.seen);
+}
+
+std::string_view RequestParser::body() const {
+    const Body& held = state_->beast->get().body();
+    return {held.bytes.data(), held.size};
 }
 
 std::string RequestParser::take_body() {

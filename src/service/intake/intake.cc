@@ -501,7 +501,9 @@ class Intake::State {
             receipt.warnings = std::move(work.warnings);
             receipt.has_created = work.creates_stream && work.stream && work.stream->schema.lenient;
             receipt.lists_columns = work.is_table && receipt.plan.dry_run && work.stream;
-            if (receipt.has_created || receipt.lists_columns || !receipt.plan.key.empty()) receipt.stream = work.stream;
+            if (receipt.has_created || receipt.lists_columns || !receipt.plan.key.empty() ||
+                !receipt.plan.request_fields.empty())
+                receipt.stream = work.stream;
             if (work.translated) receipt.rejected = std::move(work.rejected);
             receipt.body_print = work.body_print;
             if (job.place == Place::shard) receipt.decoded_us = job.since_us;

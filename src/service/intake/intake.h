@@ -60,12 +60,12 @@ struct Receipt {
     Plan plan;
     std::vector<Warning> warnings;
     std::vector<std::uint32_t> rejected;  // of a translated body: the index of every rejected event, in order
-    record::StreamPtr stream;             // of a plan with a key, a dry run of a table, or a stream that it created
-    bool has_created = false;             // the stream did not exist, and nobody declared it
-    bool lists_columns = false;           // a dry run of a table: its sender may ask which columns there are
-    record::Fingerprint body_print;       // if the plan has a key
-    shard::Handle* shard = nullptr;       // null: the events reached none
-    std::int64_t decoded_us = 0;          // when they reached it; monotonic
+    record::StreamPtr stream;        // of a plan with a key or request fields, a dry run of a table, or a new stream
+    bool has_created = false;        // the stream did not exist, and nobody declared it
+    bool lists_columns = false;      // a dry run of a table: its sender may ask which columns there are
+    record::Fingerprint body_print;  // if the plan has a key
+    shard::Handle* shard = nullptr;  // null: the events reached none
+    std::int64_t decoded_us = 0;     // when they reached it; monotonic
 };
 
 struct Options {

@@ -33,6 +33,8 @@ struct Table {
     record::CsvOptions options{};
 };
 
+inline constexpr std::size_t public_events_max = 500;
+
 struct Plan {
     std::string stream;
     std::string content_type;                // as sent; kept with dead letters
@@ -57,6 +59,10 @@ struct Plan {
     bool has_documents = false;  // Elasticsearch's: a new stream reads _id and @timestamp
     // The events go to another shard if that has the stream. Only for NDJSON and translated bodies, without a key.
     bool may_pass = false;
+    // Set for a hook or a public key: a JSON object with the candidates for `_request` (detail/request_member.h). The
+    // stream must exist then. Any body is taken, and what is not JSON is an invalid event.
+    std::string request_fields{};
+    bool is_public = false;  // with `request_fields`: tables are refused, and so are more than public_events_max
 };
 
 // Something that the sender should know although the events were stored.

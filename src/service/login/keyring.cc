@@ -265,7 +265,7 @@ std::vector<std::string> Keyring::spread() {
     return behind;
 }
 
-Result<std::string> Keyring::add_key(const auth::Caller& by, auth::ApiKey key, std::int64_t expires_at_ms) {
+Status Keyring::check_may_add(const auth::Caller& by, std::int64_t expires_at_ms) const {
     const Trusted trusted = parts_.settings();
     if (!auth::has_unlimited_admin(trusted.keys))
         return Error{Errc::conflict,
@@ -279,20 +279,38 @@ Result<std::string> Keyring::add_key(const auth::Caller& by, auth::ApiKey key, s
         if (own.key.limit != auth::RateLimit())
             return make_error(Errc::forbidden, "this key (", by.name, ") has a rate limit, so it cannot add keys");
     }
+    return {};
+}
+
+Status Keyring::put_key(const std::string& name, apply::ObjectBody body) {
+    const Trusted trusted = parts_.settings();
+    Error taken{Errc::already_exists, "key " + name + " already exists; remove it, or choose another name"};
+    if (std::ranges::count(trusted.keys, name, &auth::ApiKey::name) > 0) return taken;
+    if (const Status put = change(Step::put, key_kind, name, std::move(body)); !put)
+        return put.error().code == Errc::conflict && put.error().reason != Reason::keys_on_hold ? taken : put.error();
+    spread();
+    return {};
+}
+
+Result<std::string> Keyring::add_key(const auth::Caller& by, auth::ApiKey key, std::int64_t expires_at_ms) {
+    TRY(check_may_add(by, expires_at_ms));
     return store_key(key, expires_at_ms, by.name);
 }
 
+Result<std::string> Keyring::add_public_key(const auth::Caller& by, auth::PublicKey key, std::int64_t expires_at_ms) {
+    TRY(check_may_add(by, expires_at_ms));
+    TRY(require_format(lowest_format(parts_), Format::v6, "a public key"));
+    std::string text = concat(auth::public_prefix, os::random_secret());
+    key.key.sha256 = os::Sha256().of(text);
+    TRY(put_key(key.key.name, public_key_body(key, expires_at_ms, by.name)));
+    return text;
+}
+
 Result<std::string> Keyring::store_key(auth::ApiKey& key, std::int64_t expires_at_ms, const std::string& made_by) {
-    const Trusted trusted = parts_.settings();
-    Error taken{Errc::already_exists, "key " + key.name + " already exists; remove it, or choose another name"};
-    if (std::ranges::count(trusted.keys, key.name, &auth::ApiKey::name) > 0) return taken;
     std::string secret = os::random_secret();
     key.sha256 = os::Sha256().of(secret);
     key.scram = TRY(auth::make_scram_verifier(secret));
-    apply::ObjectBody body = key_body(key, expires_at_ms, made_by, lowest_format(parts_));
-    if (const Status put = change(Step::put, key_kind, key.name, std::move(body)); !put)
-        return put.error().code == Errc::conflict && put.error().reason != Reason::keys_on_hold ? taken : put.error();
-    spread();
+    TRY(put_key(key.name, key_body(key, expires_at_ms, made_by, lowest_format(parts_))));
     return secret;
 }
 

@@ -50,9 +50,10 @@ class Keyring {
     bool has_started() const { return has_started_; }  // the doors have the stored keys, or shard 0 did not answer
     void reload() { (void)wish(true); }                // the settings have changed; on_change has run when it returns
 
-    // Errors of all six: those of Catalog::put_object(); not_leader, if shard 0 does not answer.
+    // Errors of all seven: those of Catalog::put_object(); not_leader, if shard 0 does not answer.
     // Returns the secret. `expires_at_ms` 0: never. Errors: already_exists, conflict, forbidden.
     Result<std::string> add_key(const auth::Caller& by, auth::ApiKey key, std::int64_t expires_at_ms);
+    Result<std::string> add_public_key(const auth::Caller& by, auth::PublicKey key, std::int64_t expires_at_ms);
     // The same without asking who may. It gives `key` its digest and verifier.
     Result<std::string> store_key(auth::ApiKey& key, std::int64_t expires_at_ms, const std::string& made_by);
     struct Removed {
@@ -74,6 +75,8 @@ class Keyring {
         cluster::Shards::Done done;
     };
     bool is_in_first_shard() const { return parts_.shards == nullptr || parts_.shards->own() == cluster::first_shard; }
+    Status check_may_add(const auth::Caller& by, std::int64_t expires_at_ms) const;
+    Status put_key(const std::string& name, apply::ObjectBody body);
     void run();
     Status load(bool catches_up);
     void publish(bool is_forced);

@@ -6,6 +6,7 @@
 #include "base/json_text.h"
 #include "base/message.h"
 #include "base/number_text.h"
+#include "base/text.h"
 
 #include <algorithm>
 #include <map>
@@ -26,7 +27,7 @@ std::string key_detail(const apply::ObjectBody& body, const char* name) {
 // nullopt: this version does not understand it, so it gives no rights.
 std::optional<auth::ApiKey> key_of(const std::string& name, const apply::ObjectBody& body) {
     const auto digest = os::parse_digest(body[0]);
-    const auto role = auth::parse_role(body[1]);
+    const auto role = body[1] == auth::public_role ? auth::Role::sender : auth::parse_role(body[1]);
     const auto streams = body[2].empty() ? sql::StreamScope() : scope_of(body[2]);
     const auto groups = body[3].empty() ? sql::StreamScope() : scope_of(body[3]);
     if (!digest || !role || !streams || !groups) return std::nullopt;
@@ -48,12 +49,19 @@ void add_stored_keys(const Trusted& trusted, const Stored& stored, std::int64_t 
         Listed row{.key = *key, .origin = "catalog", .created_at_ms = object->created_at_ms};
         row.made_by = key_detail(object->body, "made_by");
         row.expires_at_ms = leading_number<std::int64_t>(object->body[6]);
+        if (object->body[1] == auth::public_role) {
+            const auto rate = leading_number<std::int64_t>(key_detail(object->body, "per_address"));
+            row.as_public = auth::PublicKey{*key, comma_list(key_detail(object->body, "origins")),
+                                            static_cast<std::uint64_t>(std::max<std::int64_t>(rate, 1))};
+        }
         if (row.expires_at_ms != 0 && row.expires_at_ms <= now_ms)
             row.state = KeyState::expired;
         else if (!has_admin)
             row.why_off = "the settings have no unlimited admin key";
         else if (std::ranges::count(trusted.keys, key->name, &auth::ApiKey::name) > 0)
             row.why_off = "a key in the settings has this name";
+        else if (row.as_public)
+            out.public_keys.push_back(*row.as_public);
         else
             out.keys.push_back(*key);
         if (!row.why_off.empty()) row.state = KeyState::off;
@@ -157,14 +165,27 @@ apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, 
             format >= Format::v5 ? json_object({{"made_by", made_by}, {"scram", key.scram}}) : ""};
 }
 
-Result<sql::StreamScope> scope_of(std::string_view text) {
-    std::vector<std::string> patterns;
+apply::ObjectBody public_key_body(const auth::PublicKey& key, std::int64_t expires_at_ms, std::string_view made_by) {
+    apply::ObjectBody body = key_body(key.key, expires_at_ms);
+    body[1] = auth::public_role;
+    body[7] = json_object({{"made_by", made_by},
+                           {"origins", join_with(key.origins, ",")},
+                           {"per_address", std::to_string(key.per_address)}});
+    return body;
+}
+
+std::vector<std::string> comma_list(std::string_view text) {
+    std::vector<std::string> items;
     while (!text.empty()) {
         const std::string_view one = text.substr(0, text.find(','));
         text.remove_prefix(std::min(one.size() + 1, text.size()));
-        patterns.emplace_back(trimmed(one));
+        items.emplace_back(trimmed(one));
     }
-    return sql::StreamScope::of(std::move(patterns));
+    return items;
+}
+
+Result<sql::StreamScope> scope_of(std::string_view text) {
+    return sql::StreamScope::of(comma_list(text));
 }
 
 StoredLogin StoredLogin::of(const apply::ObjectBody& body) {

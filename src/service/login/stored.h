@@ -7,11 +7,13 @@
 
 #include "apply/catalog_kind.h"
 #include "auth/login.h"
+#include "auth/public_key.h"
 #include "base/concat.h"
 #include "base/enum_names.h"
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,6 +47,7 @@ struct Listed {
     std::int64_t logins = 0;
     std::string made_by = {};  // the caller who added a stored key; "": not known
     std::string why_off = {};
+    std::optional<auth::PublicKey> as_public = {};
 
     std::string state_text() const { return concat(enum_name(state), why_off.empty() ? "" : ": ", why_off); }
 };
@@ -54,6 +57,7 @@ struct InForce {
     std::vector<auth::Login> logins;  // by token
     std::vector<Listed> listed;
     std::int64_t until_ms = INT64_MAX;  // the next expiry
+    std::vector<auth::PublicKey> public_keys = {};
 };
 InForce in_force(const Trusted& trusted, const Stored& stored, std::int64_t now_ms);
 
@@ -65,6 +69,8 @@ Result<Stored> decode(std::string_view bytes);  // errors: corrupt
 // It leaves out what `format` cannot store.
 apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, std::string_view made_by = {},
                            Format format = format_newest);
+apply::ObjectBody public_key_body(const auth::PublicKey& key, std::int64_t expires_at_ms, std::string_view made_by);
+std::vector<std::string> comma_list(std::string_view text);
 // Errors: invalid_argument. `text`: patterns with commas between them.
 Result<sql::StreamScope> scope_of(std::string_view text);
 

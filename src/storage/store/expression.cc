@@ -223,6 +223,7 @@ class SqliteExpression final : public Expression {
             TRY(detail::register_microsecond_functions(db, nullptr, use_ == Use::again));
         }
         if (semantics_ >= Semantics::seventh) TRY(detail::register_time_of_day_functions(db, nullptr));
+        if (semantics_ >= Semantics::seventh) TRY(detail::register_web_functions(db));
         TRY(detail::status_of(db, sqlite3_create_module_v2(db, "batch", &batch_module, &source_, nullptr),
                               "register batch"));
         // The first use makes the table, which the authoriser would take for a CREATE.

@@ -152,6 +152,16 @@ constexpr Function all[] = {
      "the text with spaces, or these characters, removed from both ends"},
     {"unicode", of(text), to_integer, since_1, "text", "the code point of the first character"},
     {"upper", of(text), to_text, since_1, "text", "the text in upper case"},
+    {"url_host", of(text), to_text, since_7, "url", "the host in lower case, without the port; NULL if there is none"},
+    {"url_parameter", of(text, text), to_text, since_7, "url, name",
+     "the first value of this query parameter, decoded; NULL if there is none"},
+    {"url_path", of(text), to_text, since_7, "url", "the path as it is written, without the query and the fragment"},
+    {"user_agent_browser", of(text), to_text, since_7, "user_agent",
+     "the browser or bot, such as 'Chrome', 'Safari', 'Googlebot', 'Other bot' or 'Other'"},
+    {"user_agent_device", of(text), to_text, since_7, "user_agent",
+     "'desktop', 'mobile', 'tablet', 'tv', 'bot' or 'other'"},
+    {"user_agent_os", of(text), to_text, since_7, "user_agent",
+     "the operating system, such as 'Windows', 'macOS', 'iOS', 'Android', 'Linux' or 'Other'"},
     {"zeroblob", of(size), to_blob, since_1, "n", "n zero bytes"},
 
     // Time

@@ -18,6 +18,7 @@
 #include "http/detail/browser.h"
 #include "http/detail/call.h"
 #include "http/detail/mailbox.h"
+#include "http/detail/open_ingest.h"
 #include "http/detail/parser.h"
 #include "http/detail/routes.h"
 #include "http/detail/server_metrics.h"
@@ -113,6 +114,7 @@ struct Connection {
     std::int64_t began_us = 0;
     Answer refusal;                           // discarding: what to say when the body is through
     std::unique_ptr<ForeignRequest> foreign;  // null: the request is of our own API
+    std::unique_ptr<OpenRequest> open;        // null: it is not for a hook or with a public key
     intake::Plan plan;                        // of events, until their body is complete
     intake::Ticket ticket;                    // from then on
     bool is_held_back = false;                // its events wait for its key's rate limit
@@ -192,6 +194,7 @@ class Loop final : private net::Protocol {
 
     // Requests
     void on_head(Connection& c);
+    void await_body(Connection& c);
     void on_complete(Connection& c);
     bool hold(Connection& c);  // accounts for its buffers. False: over the budget
     void turn_away(Connection& c);
@@ -208,6 +211,10 @@ class Loop final : private net::Protocol {
     void on_receipts();
     void on_receipt(Connection& c, const intake::Receipt& receipt);
     void replay_applied();
+
+    // Hooks and public keys (open_ingest.cc)
+    void on_open_head(Connection& c, const Match& match);
+    bool verify_open_body(Connection& c);  // false: refused
 
     // Rate limits and traces of requests with events (metering.cc)
     void begin_trace(Connection& c);
@@ -242,6 +249,7 @@ class Loop final : private net::Protocol {
     intake::Intake intake_;
     ShortSql short_sql_;
     ServerMetrics metrics_;
+    OpenIngest open_ingest_;
     Passes passes_;
     Guests guests_;
 

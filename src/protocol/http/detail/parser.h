@@ -80,6 +80,8 @@ class RequestParser {
 
     bool begun() const;               // something came that is more than the empty line in front of a request
     const RequestHead& head() const;  // from the step `head` on
+    // The names and values of all header fields. Call it before the body, because trailers would be among them.
+    std::vector<std::pair<std::string_view, std::string_view>> fields() const;
     bool complete() const;
     // The head again, for a body of this length, and without the caller's key. `keeps_coding`: with Content-Encoding.
     std::string head_text(std::size_t body_size, bool keeps_coding) const;
@@ -97,6 +99,7 @@ class RequestParser {
     std::span<char> body_space();
     std::size_t body_bytes() const;   // received so far, discarded ones counted
     std::size_t body_memory() const;  // held; of one that is large also what it is about to hold
+    std::string_view body() const;    // until take_body()
     // The body; at least 64 initialised bytes lie behind its end within its capacity.
     std::string take_body();
 

@@ -21,6 +21,8 @@ namespace weir::http {
 
 enum class RouteId : std::uint8_t {
     ingest,
+    hook,
+    public_events,
     otlp,
     elastic,
     influx,
@@ -195,6 +197,13 @@ constexpr Route iceberg_route(std::string_view method) {
 inline constexpr auto routes = std::to_array<Route>({
     {RouteId::ingest, "ingest", "POST", "/v1/streams/{stream}/events", Permission::write, Scope::stream, Place::ingest,
      nullptr, limits::body_bytes_max},
+    // open_ingest.cc checks the signature or the public key. Browsers limit a beacon to 64 KiB.
+    {RouteId::hook, "hook", "POST", "/v1/hooks/{hook}", Permission::open, Scope::stream, Place::ingest, nullptr,
+     4 * limits::mib},
+    {RouteId::public_events, "public_events", "POST", "/v1/public/{stream}", Permission::open, Scope::stream,
+     Place::ingest, nullptr, 64 * limits::kib},
+    {RouteId::public_events, "public_events", "OPTIONS", "/v1/public/{stream}", Permission::open, Scope::stream,
+     Place::ingest},
     {RouteId::sql, "sql", "POST", "/v1/sql", Permission::read, Scope::filtered, Place::pool, handle_sql,
      sql_body_bytes_max},
     {RouteId::get_sql, "get_sql", "GET", "/v1/sql", Permission::read, Scope::filtered, Place::pool, handle_sql},

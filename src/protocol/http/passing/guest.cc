@@ -123,6 +123,7 @@ Status Guests::admit(const GuestId& id, WireReader& in, const cluster::Shards::D
     }
     Connection& c = *added;
     guest.name = name;
+    guest.request_fields = message;
     guest.memory = parts_.budget.lease(intake::Account::unsent);
     guest.reply = reply;
     guest.called_us = parts_.clock.monotonic_us();

@@ -69,7 +69,8 @@ bool Passes::take_request(Connection& c) {
     c.is_live = route.place == Place::live;
     pass.flow = c.flow = std::make_shared<Flow>();
     c.body.resize(2 * body.size());  // the links have a copy
-    begin_pass(c, std::move(pass), c.parser->head_text(body.size(), true), body);
+    begin_pass(c, std::move(pass), c.parser->head_text(body.size(), true), body,
+               c.open ? std::string_view(c.plan.request_fields) : "");
     return true;
 }
 
@@ -162,7 +163,8 @@ void Passes::on(PassRefreshed&& mail) {
     cluster::Shards& shards = *parts_.options.shards;
     // An unknown name is created where it belongs. For a read, any shard can say that there is none.
     const bool is_known = shards.directory()->owner(pass->name) != nullptr;
-    const bool creates = !pass->subscription && c->route->place == Place::ingest && parts_.options.undeclared_streams;
+    const bool creates =
+        !pass->subscription && !c->open && c->route->place == Place::ingest && parts_.options.undeclared_streams;
     const Result<ShardId> shard = !is_known && !mail.status ? mail.status.error()
                                   : is_known || creates     ? shards.place(pass->name, {})
                                                             : Result<ShardId>(shards.own());

@@ -147,6 +147,7 @@ struct Guest final : net::Connection {
     bool is_closed = false;
     ConnectionId connection;
     std::string name = {};
+    std::string request_fields = {};  // of a hook or a public key; they come as the call's message
     std::uint64_t subscription = 0;
     std::string output = {};
     intake::Lease memory = {};    // of `output`

@@ -1,5 +1,6 @@
 // POST and DELETE /v1/keys/{key}, and /v1/first-key. sys.keys lists them.
 #include "auth/activity.h"
+#include "auth/origins.h"
 #include "base/json_text.h"
 #include "base/text.h"
 #include "http/detail/call.h"
@@ -44,6 +45,23 @@ Result<std::int64_t> expiry_parameter(const Parameters& parameters, std::int64_t
     return bad_input("expires must be a duration such as 30d, or a date or time, within the next 100 years");
 }
 
+Result<auth::PublicKey> public_key_of(auth::ApiKey key, const Parameters& parameters) {
+    if (!key.streams.is_limited() || key.streams.text(",").find('*') != std::string::npos)
+        return bad_input("a public key needs streams: the whole name of each stream that it may send to, without *");
+    if (parameter(parameters, "groups")) return bad_input("a public key cannot have groups");
+    key.groups = {};
+    if (key.limit.events_per_second == 0) key.limit.events_per_second = auth::PublicKey::events_per_second_default;
+    auth::PublicKey made{std::move(key), login::comma_list(parameter(parameters, "origins").value_or(""))};
+    if (made.origins.empty())
+        return bad_input("a public key needs origins, such as https://shop.example, or * for any");
+    TRY(auth::check_origins(made.origins));
+    if (const auto rate = parameter(parameters, "per_address"))
+        made.per_address =
+            static_cast<std::uint64_t>(parse_unsigned(*rate, auth::PublicKey::per_address_max).value_or(0));
+    if (made.per_address == 0) return bad_input("per_address must be a whole number from 1 to 1,000,000");
+    return made;
+}
+
 Result<std::string> first_key_token_file(const RouteContext& context) {
     if (!context.options.first_key_token_file) return Error{Errc::conflict, "this server offers no first key"};
     return context.options.first_key_token_file();
@@ -85,7 +103,8 @@ Result<Answer> handle_first_key(const RouteContext& context, const Call& call, c
 }
 
 Result<Answer> handle_add_key(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    TRY(check_known(parameters, {"role", "streams", "groups", "events_per_second", "bytes_per_second", "expires"}));
+    TRY(check_known(parameters, {"role", "streams", "groups", "events_per_second", "bytes_per_second", "expires",
+                                 "origins", "per_address"}));
     login::Keyring& keyring = *TRY(keyring_for(context, call));
     TRY(auth::check_key_name(call.parameter));
     if (call.rules->keys.empty()) {
@@ -95,16 +114,26 @@ Result<Answer> handle_add_key(const RouteContext& context, const Call& call, con
                           "stop when it exists. To make it, run on the server's machine: weir key add ",
                           call.parameter, " --role admin --token-file ", file);
     }
-    const auto role = auth::parse_role(parameter(parameters, "role").value_or(""));
-    if (!role) return bad_input("role must be sender, reader, writer or admin");
+    const std::string_view role_text = parameter(parameters, "role").value_or("");
+    const bool is_public = role_text == auth::public_role;
+    const auto role = is_public ? auth::Role::sender : auth::parse_role(role_text);
+    if (!role) return bad_input("role must be sender, reader, writer or admin, or public for a web page");
+    if (!is_public && (parameter(parameters, "origins") || parameter(parameters, "per_address")))
+        return bad_input("only a key with the role public can have origins and per_address");
     auth::ApiKey key{call.parameter, {}, *role, TRY(scope_parameter(parameters, "streams", {}))};
     key.groups = TRY(scope_parameter(parameters, "groups", key.streams));
     key.limit.events_per_second = TRY(rate_parameter(parameters, "events_per_second"));
     key.limit.bytes_per_second = TRY(rate_parameter(parameters, "bytes_per_second"));
     const std::int64_t expires_at_ms = TRY(expiry_parameter(parameters, context.parts.clock.wall_ms()));
-    const std::string secret = TRY(keyring.add_key(call.caller, key, expires_at_ms));
+    std::string secret;
+    if (is_public) {
+        auth::PublicKey wanted = TRY(public_key_of(key, parameters));
+        secret = TRY(keyring.add_public_key(call.caller, std::move(wanted), expires_at_ms));
+    } else {
+        secret = TRY(keyring.add_key(call.caller, key, expires_at_ms));
+    }
     return json_answer({{"name", key.name},
-                        {"role", auth::role_name(key.role)},
+                        {"role", role_text},
                         {"key", secret},
                         JsonMember("expires_at", record::format_rfc3339(expires_at_ms)).only_if(expires_at_ms != 0)});
 }

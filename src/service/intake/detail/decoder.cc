@@ -6,6 +6,7 @@
 #include "base/wire.h"
 #include "cluster/shard_calls.h"
 #include "intake/detail/masker.h"
+#include "intake/detail/request_member.h"
 #include "record/csv.h"
 #include "record/members.h"
 #include "record/registered_schemas.h"
@@ -162,7 +163,7 @@ Step Decoder::begin(Work& work) {
         // Its size is known now, so it queues again until there is memory for its columns.
         if (work.is_large && work.body.size() > batch_bytes_max) return Step::wants_thread;
     }
-    if (!work.plan.shape && !work.body.empty() && !looks_like_json(work.body))
+    if (!work.plan.shape && work.plan.request_fields.empty() && !work.body.empty() && !looks_like_json(work.body))
         return end_with(work, {Errc::unsupported, "the body has no type, and does not begin with { or ["});
     if (work.plan.translate) return translate(work);
     work.shape = work.plan.shape ? *work.plan.shape : settle_shape(work.body);
@@ -204,6 +205,10 @@ Step Decoder::find_stream(Work& work) {
     const bool is_view = snapshot->view(name) != nullptr;
     if (work.plan.may_pass && !work.is_placed && !is_view && cluster::is_sharded(parts_.shards))
         return Step::wants_shard;
+    if (!work.plan.request_fields.empty())
+        return end_with(work, names_known
+                                  ? make_error(Errc::not_found, "there is no stream ", name, "; CREATE STREAM it first")
+                                  : home.not_ready());
     if (!options_.undeclared_streams && !is_view) {
         if (!names_known) return end_with(work, home.not_ready());
         // Another node may just have created it. The catalog catches up with the leader before it says no.
@@ -234,6 +239,8 @@ Step Decoder::find_stream(Work& work) {
 Step Decoder::with_stream(Work& work, Result<record::StreamPtr> stream) {
     if (!stream) return end_with(work, std::move(stream).error());
     work.stream = std::move(stream).value();
+    if (work.plan.is_public && (work.stream->is_table() || work.stream->is_derived))
+        return end_with(work, {Errc::not_found, "a public key cannot send to a table or a derived stream"});
     if (work.stream->is_derived) return end_with(work, apply::takes_no_events(*work.stream));
     if (work.stream->schema.lenient) work.warnings = first_warnings(work.stream->name, work.first);
     return decode(work);
@@ -267,6 +274,19 @@ Status Decoder::make_lines(Work& work) const {
     work.body = std::move(lines).text();
     work.held_bytes = work.body.capacity();
     work.plan.table.reset();
+    return {};
+}
+
+// Errors: too_large (also: for here).
+Status Decoder::add_request_member(Work& work) const {
+    const std::string fields = wanted_request_fields(work.stream->schema, work.plan.request_fields);
+    StampedBody made =
+        TRY(with_request_member(work.shape, work.body, fields, std::min(bytes_max_, limits::body_bytes_max)));
+    if (work.plan.is_public && made.events > public_events_max)
+        return Error{Errc::too_large, "too many events in one request; nothing was stored"};
+    work.body = std::move(made.bytes);
+    work.held_bytes = work.body.capacity();
+    work.has_request_member = true;
     return {};
 }
 
@@ -346,6 +366,12 @@ Step Decoder::decode(Work& work) {
     const record::Stream& stream = *work.stream;
     shard::Handle& shard = parts_.catalog.shard_of(stream);
     if (work.body.empty()) return end_without_events(work, shard);
+    if (!work.plan.request_fields.empty() && !work.has_request_member) {
+        if (Status added = add_request_member(work); !added) {
+            const bool may_grow = bytes_max_ < (work.plan.is_public ? batch_bytes_max : limits::body_bytes_max);
+            return may_grow ? Step::wants_thread : end_with(work, std::move(added).error());
+        }
+    }
     if (!stream.schema.masks.empty() && !work.is_masked) {
         if (bytes_max_ <= loop_body_bytes_max && work.body.size() > masked_on_loop_bytes_max) return Step::wants_thread;
         if (Status masked = mask(work, shard); !masked) return end_with(work, std::move(masked).error());

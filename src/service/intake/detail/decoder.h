@@ -44,6 +44,7 @@ struct Work {
     bool has_slow_checks = false;  // that is why it needs another thread
     bool is_large = false;         // it needs weir-large
     bool has_waited_for_schemas = false;
+    bool has_request_member = false;
     bool is_masked = false;
     bool has_deletions = false;  // its null values were rewritten as deletions of rows
     bool was_staged = false;     // its batch was transactional before it was rewritten
@@ -98,6 +99,7 @@ class Decoder {
     Step check_records(Work& work, std::unique_ptr<replica::ClientBatch> batch, bool has_null);
     void log_extra_digits(Work& work, const record::DecodedEvents& events);
     Step wait_for_schemas(Work& work, shard::Handle& shard);
+    Status add_request_member(Work& work) const;
     Status mask(Work& work, const shard::Handle& shard) const;
     void add_advice(const Work& work, record::DecodedEvents& events) const;
     static void warn_of_extra_digits(Work& work, const record::DecodedEvents& events);

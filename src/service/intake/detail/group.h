@@ -32,7 +32,7 @@ class Group {
     static bool may_join(const Plan& plan, std::string_view body) {
         if (plan.shape != record::BodyShape::json && plan.shape != record::BodyShape::ndjson) return false;
         if (plan.table || plan.coding != Coding::identity || !plan.key.empty() || plan.dry_run || plan.make_event ||
-            plan.partition || plan.translate || plan.may_pass)
+            plan.partition || plan.translate || plan.may_pass || !plan.request_fields.empty())
             return false;
         const std::string_view line = without_line_end(body);
         return line.size() <= member_bytes_max && line.starts_with('{') && line.ends_with('}') &&

@@ -85,6 +85,7 @@ Status register_fourth_semantics(sqlite3* db, Warnings* warnings);
 Status register_fifth_semantics(sqlite3* db, Warnings* warnings);
 Status register_microsecond_functions(sqlite3* db, Warnings* warnings, bool bad_time_is_null);  // of SEMANTICS 5
 Status register_time_of_day_functions(sqlite3* db, Warnings* warnings);                         // of SEMANTICS 7
+Status register_web_functions(sqlite3* db);                                                     // of SEMANTICS 7
 Status register_query_zone_functions(sqlite3* db);
 Status register_byte_functions(sqlite3* db);
 Status register_canonical_forms(sqlite3* db, Warnings* warnings);

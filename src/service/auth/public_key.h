@@ -1,0 +1,27 @@
+// A key that stands in a web page, where anybody can read it. It can only send to the streams that it names.
+//
+// It is never in a list of API keys, so every route and port that looks there treats it as a wrong key.
+#pragma once
+
+#include "auth/api_key.h"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::auth {
+
+inline constexpr std::string_view public_role = "public";     // as it is stored and shown
+inline constexpr std::string_view public_prefix = "public_";  // of its text, so that people can tell it from a secret
+
+struct PublicKey {
+    static constexpr std::uint64_t events_per_second_default = 10'000, per_address_max = 1'000'000;
+    static constexpr std::uint64_t burst_seconds = 10;  // of its rate that one address may send at once
+
+    ApiKey key;  // its role is sender
+    std::vector<std::string> origins = {};
+    std::uint64_t per_address = 20;  // events per second
+};
+
+}  // namespace weir::auth

@@ -1,0 +1,102 @@
+#include "intake/detail/request_member.h"
+
+#include "base/ascii.h"
+#include "base/json_cursor.h"
+#include "base/json_text.h"
+#include "record/json_syntax.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace weir::intake {
+namespace {
+
+constexpr std::string_view request_member = "_request";
+
+void append_stamped(std::string_view event, std::string_view fields, std::string& out) {
+    JsonCursor in(event);
+    if (!in.take('{') || !record::is_json(event)) {
+        out += event;
+        return;
+    }
+    out += event.substr(0, in.position());
+    bool has_members = false;
+    std::size_t end = in.position();
+    for (bool has_more = JsonCursor(in).peek() != '}'; has_more; has_more = in.take(',')) {
+        const std::size_t begin = in.position();
+        const bool is_forged = same_text(in.name().value_or(""), request_member);
+        (void)in.skip();
+        end = in.position();
+        if (is_forged) continue;
+        append_all(out, std::exchange(has_members, true) ? "," : "", event.substr(begin, end - begin));
+    }
+    if (!fields.empty()) append_all(out, has_members ? ",\"" : "\"", request_member, "\":", fields);
+    out += event.substr(end);
+}
+
+}  // namespace
+
+std::string wanted_request_fields(const record::Schema& schema, std::string_view fields) {
+    std::vector<std::string> names;
+    const auto note = [&names](const std::vector<record::PathStep>& steps) {
+        if (steps.size() == 2 && same_text(steps[0].name, request_member)) names.push_back(lower_ascii(steps[1].name));
+    };
+    for (const record::Column& column : schema.columns) {
+        note(column.match ? column.match->member.steps : column.path);
+        for (const record::ColumnPath& path : column.further_paths)
+            note(path.steps);
+    }
+    std::string wanted = "{";
+    JsonCursor in(fields);
+    for (bool has_more = in.take('{') && in.peek() != '}'; has_more; has_more = in.take(',')) {
+        const std::string name(in.name().value_or(""));
+        const std::string_view value = in.skip();
+        if (std::erase(names, name) == 0) continue;  // of a repeated name, only the first value counts
+        append_name(wanted, name);
+        wanted += value;
+    }
+    return wanted.size() == 1 ? std::string() : wanted + '}';
+}
+
+Result<StampedBody> with_request_member(record::BodyShape shape, std::string_view body, std::string_view fields,
+                                        std::size_t bytes_max) {
+    StampedBody made;
+    // The BOM stays. Otherwise the decoder would skip a second one, and read an object that was passed over here.
+    if (body.starts_with("\xEF\xBB\xBF")) made.bytes = body.substr(0, 3);
+    body.remove_prefix(made.bytes.size());
+    const auto add = [&](std::string_view event) -> Status {
+        if (!JsonCursor(event).at_end()) ++made.events;
+        append_stamped(event, fields, made.bytes);
+        if (made.bytes.size() <= bytes_max) return {};
+        return Error{Errc::too_large,
+                     "with _request, the events are too large; nothing was stored: send fewer at once"};
+    };
+    JsonCursor in(body);
+    if (shape == record::BodyShape::ndjson) {
+        while (!body.empty()) {
+            const std::string_view line = body.substr(0, body.find('\n'));
+            TRY(add(line));
+            made.bytes += '\n';
+            body.remove_prefix(std::min(body.size(), line.size() + 1));
+        }
+    } else if (in.take('[')) {
+        // The decoder may keep the good elements of an array that is not valid as a whole, so each one gets the member.
+        made.bytes += '[';
+        for (bool has_more = in.peek() != ']'; has_more;) {
+            const std::size_t begin = in.position();
+            const std::string_view element = in.skip();
+            if (element.empty()) in.seek(begin);
+            TRY(add(element));
+            has_more = in.take(',');
+            if (has_more) made.bytes += ',';
+        }
+        made.bytes += body.substr(in.position());
+    } else {
+        TRY(add(body));
+    }
+    made.bytes.reserve(made.bytes.size() + record::JsonDecoder::padding_bytes);
+    return made;
+}
+
+}  // namespace weir::intake
