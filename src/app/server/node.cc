@@ -62,7 +62,7 @@ std::unique_ptr<query::Compactor> start_compactor(const shard::LocalShard& shard
     options.shard = [&shard] {
         const bool has_time = shard.can_read() && shard.backlog_bytes() < limits::apply_queue_bytes_max / 2;
         return query::CompactorOptions::Shard{has_time, shard.visible(), shard.checkpointed(), shard.format(),
-                                              shard.logged_bytes()};
+                                              shard.plain_logged_bytes()};
     };
     auto compactor = query::Compactor::make(std::move(options), disk, clock);
     register_compactor_metrics(metrics, compactor->counters());

@@ -106,7 +106,7 @@ Status Applier::apply(log::Committed&& committed) {
     counters_.entries.fetch_add(1, std::memory_order_relaxed);
     const LogIndex index = committed.index;
     busy_ = true;
-    unwritten_bytes_ += committed.buffer ? committed.buffer->bytes : committed.place.length;
+    unwritten_bytes_ += committed.buffer ? committed.buffer->plain_bytes() : committed.place.length;
     const bool is_new_term = committed.term != applied_term_;
     std::shared_ptr<std::string> bytes;  // of a command that is not in memory
     if (committed.is_command && !committed.buffer) {
@@ -202,6 +202,7 @@ Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBu
     TRY(prefixed(log.append(section.batch, section.base_offset, static_cast<std::int32_t>(section.count),
                             section.min_time_ms, section.max_time_ms, append_ms),
                  "appending to ", stream.def->name, ": "));
+    log_bytes_ += static_cast<std::uint64_t>(record::saved_bytes_of(section.batch));  // a replay inflates it
     touch(stream);
     stream.touched_partitions.insert(section.partition);
     counters_.records.fetch_add(section.count, std::memory_order_relaxed);
@@ -350,7 +351,7 @@ Status Applier::apply_retain(const log::Retain& retain) {
             // Each partition keeps its share; whole segments only. The last one stays unless the disk is full.
             const auto share = static_cast<std::uint64_t>(retain.bytes_kept) / stream.partitions.size();
             const std::vector<log::SegmentState> segments = log.state().stated_segments();
-            std::uint64_t bytes = log::log_bytes_of(segments);
+            std::uint64_t bytes = log::plain_bytes_of(segments);
             const std::size_t kept = retain.cuts_last_segment ? 0 : 1;
             for (std::size_t i = 0; i + kept < segments.size() && bytes > share; i++) {
                 bytes -= std::min(bytes, segments[i].log_bytes);
@@ -594,7 +595,7 @@ StreamFacts Applier::facts_of(const Stream& stream, bool with_recent) const {
     for (const auto& partition : stream.partitions) {
         facts.end_offsets.push_back(partition->end_offset());
         const std::vector<log::SegmentState> segments = partition->state().stated_segments();
-        facts.bytes += static_cast<std::int64_t>(log::log_bytes_of(segments));
+        facts.bytes += static_cast<std::int64_t>(log::plain_bytes_of(segments));
         if (!segments.empty())
             facts.oldest_append_ms = std::min(facts.oldest_append_ms, segments.front().last_append_ms);
         can_cut = can_cut || segments.size() > 1;

@@ -101,7 +101,7 @@ bool FieldSampler::sample_stored(const record::Stream& stream, os::Disk& disk, c
             log::BatchSection section;
             section.partition = partition;
             section.batch = *next.value();
-            bytes += section.batch.size();
+            bytes += section.batch.size() + static_cast<std::size_t>(record::saved_bytes_of(section.batch));
             const auto batch = record::read_batch(section.batch);
             if (!batch || batch.value().header.base_offset < state.start_offset) continue;
             section.count = static_cast<std::uint32_t>(batch.value().header.count);

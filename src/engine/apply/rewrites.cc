@@ -129,15 +129,15 @@ struct Applier::Rewrites::Compaction {
         bool is_late = false;
         for (const log::SegmentState& segment : state.segments) {
             if (segment.base_offset < state.rewrites.compacted_below) {
-                clean += segment.log_bytes;
+                clean += segment.plain_bytes();
                 continue;
             }
             // The open segment has to be sealed before it can get old enough.
             const bool is_open = &segment == &state.segments.back() && state.has_open_segment();
             if ((is_open ? segment.first_append_ms : segment.last_append_ms) > may_ms) break;
             is_late = is_late || segment.first_append_ms <= must_ms;
-            if (!is_open || segment.log_bytes >= ripe_bytes || segment.first_append_ms <= ripe_ms)
-                dirty += segment.log_bytes;
+            if (!is_open || segment.plain_bytes() >= ripe_bytes || segment.first_append_ms <= ripe_ms)
+                dirty += segment.plain_bytes();
         }
         return is_late || (!state.segments.empty() && has_expired(state.rewrites)) ||
                (dirty > 0 && static_cast<double>(dirty) >= dirty_ratio * static_cast<double>(clean + dirty));
@@ -170,7 +170,7 @@ std::vector<log::Compact> Applier::Rewrites::due_compactions(std::int64_t now_ms
             log::Compact& compact = all.emplace_back(log::Compact{id, p});
             for (const log::SegmentState& segment : state.segments)
                 if (segment.generation > 0)
-                    compact.sizes.push_back({{segment.base_offset, segment.end_offset}, segment.log_bytes});
+                    compact.sizes.push_back({{segment.base_offset, segment.end_offset}, segment.plain_bytes()});
         }
     }
     return all;
@@ -425,7 +425,7 @@ void Applier::Rewrites::replace(const Place& place, const std::vector<log::Segme
     for (const log::SegmentState& segment : segments) {
         for (std::string& path : partition.adopt(segment))
             replaced.paths.push_back(std::move(path));
-        replaced.bytes += segment.log_bytes;
+        replaced.bytes += segment.plain_bytes();
     }
     replaced.bytes -= partition.bytes();
     replaced_.push_back(std::move(replaced));

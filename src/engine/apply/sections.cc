@@ -362,7 +362,8 @@ Status Applier::apply_entry(const log::Entry& entry, const log::EntryBuffer* buf
     last_append_ms_ = std::max(last_append_ms_, entry.append_time_ms);
     Sections sections(*this, entry.append_time_ms, done);
     for (std::size_t i = 0; i < entry.sections.size(); i++)
-        TRY(sections.apply(entry.sections[i], buffer != nullptr ? &buffer->parts[i] : nullptr));
+        TRY(sections.apply(entry.sections[i],
+                           buffer != nullptr && !buffer->parts.empty() ? &buffer->parts[i] : nullptr));
     return sections.finish();
 }
 

@@ -80,7 +80,7 @@ constexpr int right_partitions_from = 1'000'000;
 // _windows: those that a view has state of.
 // _rewrites: log::RewriteState, of the partitions that have had a Remove or Compact. `removed` and `waiting` are this
 // node's own, like _ends.bytes there. The last two are RewriteState::expired.
-// _ends.partition -1: dead letters. last_segment, last_bytes: log::ReadBound. bytes: the partition's log in all
+// _ends.partition -1: dead letters. last_segment, last_bytes: log::ReadBound. bytes: log::plain_bytes_of() all
 // segments. _journals.state: log::JournalState::encode(). _known_ids.state: dedup::KnownIds::encode(), as of the last
 // checkpoint; no row: nothing is known yet. A view's rows: table view_table(id), columns _k BLOB
 // (identity, sorts by window) and c0, c1 ... in the SELECT list's order. A view's late rows: table

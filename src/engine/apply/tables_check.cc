@@ -133,7 +133,7 @@ class Comparison {
                 const log::ReadBound bound = log::read_bound(state);
                 Fields& row = table.rows[fields_of(id, p)];
                 row = fields_of(state.start_offset, state.end_offset, state.segments.empty() ? 0 : bound.last_segment,
-                                bound.last_bytes, log::log_bytes_of(state.segments));
+                                bound.last_bytes, log::plain_bytes_of(state.segments));
                 if (!state.rewrites.waiting.empty())
                     row.back() = any_value;  // a rewrite changes the bytes without an entry
             }

@@ -60,7 +60,7 @@ Status Applier::trim_staging(std::int64_t append_ms, bool at_once) {
         const std::vector<log::SegmentState> segments = lane.state().stated_segments();
         if (segments.empty()) continue;
         const bool is_young = append_ms - segments.front().first_append_ms < lane_kept_ms;
-        if (!at_once && log::log_bytes_of(segments) < lane_bytes_min && is_young) continue;
+        if (!at_once && log::plain_bytes_of(segments) < lane_bytes_min && is_young) continue;
         const std::int64_t start = staging().first_needed(p).value_or(lane.end_offset());
         if (start > lane.start_offset()) purge_->note_expired(segments.back().last_append_ms);
         unlink_later(lane.advance_start(start), false);

@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "net/socket.h"
 #include "os/address.h"
+#include "os/buffer_pool.h"
 #include "tls/context.h"
 
 #include <cstddef>
@@ -57,7 +58,7 @@ class Connection {
     virtual void set_reading(bool is_on) = 0;
     // Queues without a limit: the protocol bounds it by unsent_bytes(). Dropped if the client has gone.
     virtual void write(std::string_view bytes) = 0;
-    virtual void write_owned(std::string&& bytes) = 0;  // the same, and may save a copy
+    virtual void write_owned(std::string&& bytes) = 0;  // the same, but large pieces are not copied
     // For a protocol that accounts for each write. If the socket takes all at once, that costs no allocation and no
     // call of the protocol. Otherwise `bytes` wait without a copy.
     virtual Sent send(std::string&& bytes) = 0;
@@ -127,6 +128,7 @@ struct Options {
     std::size_t connections_max = 0;        // above: accepted and closed
     tls::ContextPtr certificate = nullptr;  // needed if a port uses TLS, and for start_tls()
     std::uint64_t tick_ms = 100;
+    os::BufferPool* buffers = nullptr;  // gets the strings of write_owned() once they are sent; outlives the loop
 };
 
 struct PortOptions {

@@ -651,6 +651,7 @@ void Admission::admit(IngestRequest&& request) {
 
 void Admission::seal_and_propose() {
     CHECK(pending_ != nullptr);
+    close_pending_batches();
     auto buffer = std::make_shared<log::EntryBuffer>();
     buffer->append_time_ms = pending_->append_ms;
     buffer->carried_bytes = pending_->carried_bytes;
@@ -662,13 +663,14 @@ void Admission::seal_and_propose() {
     };
     auto add_section = [&](std::string bytes) { buffer->parts.emplace_back().head = own(std::move(bytes)); };
     auto add_batches = [&](StreamState& state, PartitionNo partition, PartitionTail& tail) {
-        close_batch(state, tail);
         log::BatchSection section;
         section.stream = state.stream->id;
         section.version = std::min(state.version, state.stream->version);
         section.partition = partition;
         std::size_t next_carried = 0;
         for (ClosedBatch& batch : tail.closed) {
+            if (batch.compression) batch.bytes = batch.compression->take();
+            buffer->saved_bytes += static_cast<std::size_t>(record::saved_bytes_of(batch.bytes));
             section.count = batch.count;
             section.base_offset = batch.base_offset;
             section.min_time_ms = batch.min_time_ms;
@@ -724,9 +726,10 @@ void Admission::seal_and_propose() {
     CHECK(buffer->bytes <= UINT32_MAX);
 
     counters_.entries.fetch_add(1, std::memory_order_relaxed);
-    counters_.entry_bytes.fetch_add(buffer->bytes, std::memory_order_relaxed);
-    unapplied_.add(next_index_, buffer->bytes);
-    unfollowed_.add(next_index_, buffer->bytes);
+    counters_.entry_bytes.fetch_add(buffer->plain_bytes(), std::memory_order_relaxed);
+    counters_.saved_bytes.fetch_add(buffer->saved_bytes, std::memory_order_relaxed);
+    unapplied_.add(next_index_, buffer->plain_bytes());
+    unfollowed_.add(next_index_, buffer->plain_bytes());
     if (pending_writes_ > 0) unwritten_.add(next_index_, std::exchange(pending_writes_, 0));
     if (pending_ids_ > 0) unsealed_ids_.add(next_index_, std::exchange(pending_ids_, 0));
 

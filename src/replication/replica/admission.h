@@ -155,6 +155,7 @@ message::Control control_of(const log::Section& section, bool alone = false);
 struct AdmissionCounters {  // read by metrics, written here
     std::atomic<std::uint64_t> entries{0}, entry_bytes{0}, accepted{0}, duplicates{0}, dead_lettered{0}, refused{0},
         bad_times{0}, answered_again{0}, busy{0}, outdated{0};
+    std::atomic<std::uint64_t> saved_bytes{0};             // of entry_bytes, by compressing batches
     std::atomic<std::uint64_t> delayed{0}, backlog_us{0};  // throttle.h
     std::atomic<std::uint64_t> dedup_memory_bytes{0}, dedup_table_ids{0};
     std::atomic<std::uint64_t> dedup_memory_needed_bytes{0};  // the dedup_memory that would hold all filters
@@ -193,6 +194,8 @@ struct AdmissionOptions {
     std::function<std::uint64_t()> disk_room = nullptr;
     std::function<Readers(ObjectId stream)> readers_of = nullptr;
     std::int64_t archive_keep_ms = 0;
+    // Offers work to other threads, which need not do it. Null: admission compresses all batches itself.
+    std::function<void(std::function<void()>)> offer_work = nullptr;
 };
 
 class Admission {
@@ -272,6 +275,8 @@ class Admission {
     bool is_duplicate(StreamState& state, const record::Fingerprint& id, dedup::Place place, dedup::Index::Found& hit);
     std::int64_t time_of(std::int64_t event_time_ms, IngestOutcome& outcome) const;
     void close_batch(const StreamState& state, PartitionTail& tail) const;
+    void compress_last_batch(const StreamState& state, PartitionTail& tail) const;
+    void close_pending_batches();
     void close_if_full(const StreamState& state, PartitionTail& tail, std::size_t record_bytes) const;
     void count_events(StreamState& state, const IngestOutcome& outcome);
     void keep_rejected(StreamState& state, const IngestRequest& request, const record::DecodedEvents& events,

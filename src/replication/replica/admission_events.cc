@@ -222,6 +222,33 @@ void Admission::close_batch(const StreamState& state, PartitionTail& tail) const
     // Consumers give all records of such a batch its latest time.
     const bool has_arrival = batch.min_time_ms == pending_->append_ms && batch.max_time_ms == pending_->append_ms;
     if (has_arrival && stamps_arrival(state.stream->schema)) record::mark_append_time(batch.bytes);
+    compress_last_batch(state, tail);
+}
+
+// Hidden streams stay as they are: their records are read again soon, one at a time.
+void Admission::compress_last_batch(const StreamState& state, PartitionTail& tail) const {
+    ClosedBatch& batch = tail.closed.back();
+    if (true || board_->format < Format::v6 || state.stream->id.is_null() || !record::may_compress_batch(batch.bytes))
+        return;
+    batch.compression = std::make_shared<BatchCompression>(std::move(batch.bytes));
+    if (options_.offer_work) options_.offer_work([compression = batch.compression] { compression->run(); });
+}
+
+// Other threads compress from the first batch on, so this one helps from the last.
+void Admission::close_pending_batches() {
+    std::vector<BatchCompression*> compressions;
+    const auto close = [&](const StreamState& state, PartitionTail& tail) {
+        close_batch(state, tail);
+        for (const ClosedBatch& batch : tail.closed)
+            if (batch.compression) compressions.push_back(batch.compression.get());
+    };
+    for (StreamState* state : touched_) {
+        for (PartitionTail& tail : state->partitions)
+            close(*state, tail);
+        close(*state, state->dead);
+    }
+    for (; !compressions.empty(); compressions.pop_back())
+        compressions.back()->run();
 }
 
 void Admission::close_if_full(const StreamState& state, PartitionTail& tail, std::size_t record_bytes) const {
@@ -396,6 +423,7 @@ Status Admission::store_batch(StreamState& state, IngestRequest& request, Ingest
         // Its columns stay in memory with the entry, however well it is compressed.
         pending_->bytes += std::max(request.body.size(), batch.reader.bytes().size()) + batch_bytes_beside;
         tail.closed.push_back({std::move(request.body), base_offset, count, batch.min_time_ms, batch.max_time_ms});
+        compress_last_batch(state, tail);
         tail.next_offset += count;
     } else {
         for (const std::uint32_t row : chosen) {

@@ -26,7 +26,8 @@ void found_segment_fields(auto& wire, auto& found) {
     wire(found.name.base_offset, found.name.end_offset, found.name.generation, found.bytes);
 }
 
-// Rewrites only take records out, so equal sizes mean equal bytes, whichever removal each node numbered its file by.
+// Rewrites only take records out, so equal sizes nearly always mean equal bytes, whichever removal each node numbered
+// its file by. A compressed batch can lose a record and keep its size, so the callers guard against deleted records.
 bool has_same_bytes(const FoundSegment& one, const FoundSegment& other) {
     if (one.name.base_offset != other.name.base_offset || one.name.end_offset != other.name.end_offset) return false;
     return one.name.generation == 0 || one.bytes == other.bytes;
@@ -178,10 +179,14 @@ class SegmentHealer {
         const std::string path = healing_.dir + '/' + segment_.path, scratch = healing_.scratch_dir + "/restored";
         // Apply appends to the open one, so that is healed in place.
         const auto file = TRY(is_open ? disk_.open(path, os::OpenMode::write) : create(scratch, wanted.bytes));
+        std::int64_t records = 0;
         TRY(assemble(wanted, is_open ? segment_.bound.end_offset : state_.end_of(at), versions,
                      [&](std::uint64_t position, const record::BatchView& batch, std::size_t version) {
+                         records += batch.header.count;
                          return is_open && version == 0 ? Status() : write_healed(*file, position, batch.bytes);
                      }));
+        if (own.generation > 0 && records != own.records)
+            return make_error(Errc::not_found, "the other nodes have other records in ", segment_.path);
         TRY(file->sync());
         if (is_open) return {};
         // The plain form is read where both exist, so the rename alone heals. The compactor compresses it again.
@@ -220,7 +225,9 @@ class SegmentHealer {
     }
 
     // Writes a rewritten segment and its index to the scratch folder.
-    Result<log::SegmentState> fetch(const FoundSegment& wanted, const Found& found) const {
+    Result<log::SegmentState> fetch(const FoundSegment& wanted, Found found) const {
+        for (std::optional<FoundSegment>& other : found)
+            if (other && other->name.generation < wanted.name.generation) other.reset();  // it lacks a removal
         log::SegmentState made{.base_offset = wanted.name.base_offset,
                                .log_bytes = wanted.bytes,
                                .end_offset = wanted.name.end_offset,
@@ -239,6 +246,7 @@ class SegmentHealer {
             }
             made.min_time_ms = std::min(made.min_time_ms, range.min_time_ms);
             made.max_time_ms = std::max(made.max_time_ms, range.max_time_ms);
+            made.saved_bytes += record::saved_bytes_of(batch.bytes);
             const std::uint64_t end = position + batch.bytes.size();
             if (end - range.position >= log::PartitionOptions().index_interval)
                 log::close_index_range(range, end, index);

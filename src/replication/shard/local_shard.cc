@@ -7,8 +7,10 @@
 #include "obs/log.h"
 #include "os/bell.h"
 #include "os/inbox.h"
+#include "os/priority.h"
 #include "os/progress.h"
 #include "os/snapshot.h"
+#include "os/task_pool.h"
 #include "os/thread.h"
 #include "os/turn.h"
 #include "replica/flusher.h"
@@ -82,7 +84,7 @@ constexpr std::chrono::milliseconds final_checkpoint_max{20'000};
 
 // What an entry counts in queue 2.
 std::size_t bytes_of(const log::Committed& entry) {
-    return entry.buffer ? entry.buffer->bytes + entry.buffer->carried_bytes : 0;
+    return entry.buffer ? entry.buffer->plain_bytes() + entry.buffer->carried_bytes : 0;
 }
 
 // Measures the time from the commit of a log entry until queries see it. One entry is timed at a time, so the cost does
@@ -184,6 +186,7 @@ class Shard final : public LocalShard {
     }
     Format format() const override { return format_; }
     std::uint64_t logged_bytes() const override { return flusher_->counters().bytes; }
+    std::uint64_t plain_logged_bytes() const override { return plain_logged_bytes_; }
     LogIndex checkpointed() const override { return LogIndex(applier_->counters().checkpoint_index); }
     EventCounts applied_events() const override {
         const apply::ApplyCounters& all = applier_->counters();
@@ -294,7 +297,8 @@ class Shard final : public LocalShard {
     os::Bell raft_bell_, flusher_bell_;
     os::Progress visible_;
     std::atomic<std::int64_t> last_append_ms_{0};
-    std::atomic<std::uint64_t> turned_away_{0};    // by queue 1
+    std::atomic<std::uint64_t> turned_away_{0};  // by queue 1
+    std::atomic<std::uint64_t> plain_logged_bytes_{0};
     std::atomic<std::size_t> read_back_bytes_{0};  // of the entry at hand, where queue 2 was full
     std::atomic<bool> recovered_{false}, finish_{false}, last_checkpoint_made_{false}, waits_for_disk_space_{false};
     bool started_ = false, stopped_ = false;
@@ -310,6 +314,10 @@ class Shard final : public LocalShard {
     obs::Histogram flush_seconds_, query_lag_seconds_;
     QueryLag query_lag_;
 
+    // The admission thread posts, and also compresses. A task whose batch it has taken holds no bytes.
+    os::TaskPool compressors_{
+        "weir-compress",
+        {.threads = std::clamp<std::size_t>(os::usable_cores() / 2, 1, 4), .cost_max = 4096, .starts_on_demand = true}};
     std::jthread threads_[6];
     std::jthread repair_thread_;   // the apply thread's; there is one while a dedup run is made again
     std::jthread rewrite_thread_;  // likewise, while segments are rewritten
@@ -354,6 +362,7 @@ Status Shard::open(obs::Metrics& metrics,
     };
     admission.readers_of = [this](ObjectId stream) { return readers_of(stream); };
     admission.archive_keep_ms = options_.archive_keep_ms;
+    admission.offer_work = [this](std::function<void()> work) { (void)compressors_.post(std::move(work)); };
     replica::Leadership::Outputs led;
     led.admission.propose = [this](replica::Proposal&& proposal) {
         (void)raft_inbox_.post(replica::message::Propose{std::move(proposal)});
@@ -459,9 +468,10 @@ replica::RaftLoop::Outputs Shard::raft_outputs() {
             [this](replica::FlushJob&& job) {
                 std::size_t bytes = 1;
                 for (const auto& item : job.items) {
-                    bytes += item.buffer ? item.buffer->bytes : item.own.size();
+                    bytes += item.buffer ? item.buffer->plain_bytes() : item.own.size();
                     look_for_room(item);
                 }
+                plain_logged_bytes_.fetch_add(bytes, std::memory_order_relaxed);
                 (void)flusher_inbox_.post(std::move(job), bytes);
             },
         .committed =
@@ -574,7 +584,7 @@ bool Shard::clear_log(LogIndex purge, bool is_urgent) {
 // Before the entry is written, because that may need the reserve already. A large entry has events, so there was room.
 void Shard::look_for_room(const replica::FlushJob::Item& item) {
     if (item.entry_type != static_cast<std::uint8_t>(consensus::EntryType::command)) return;
-    if ((item.buffer ? item.buffer->bytes : item.own.size()) > flush_here_bytes_max && !disk_full()) return;
+    if ((item.buffer ? item.buffer->plain_bytes() : item.own.size()) > flush_here_bytes_max && !disk_full()) return;
     const auto entry = item.buffer ? log::decode_entry(*item.buffer) : log::decode_entry(item.own);
     if (entry && frees_disk_space(entry.value())) frees_at_ = item.index.value;
 }

@@ -104,6 +104,7 @@ class LocalShard : public shard::Handle {
     virtual Format format() const = 0;                      // in force, as of what it shows
     virtual LogIndex checkpointed() const = 0;              // a start never goes back before it
     virtual std::uint64_t logged_bytes() const = 0;         // written to the WAL since the start
+    virtual std::uint64_t plain_logged_bytes() const = 0;   // the same before batches were compressed
     virtual EventCounts applied_events() const = 0;         // since the start
     virtual bool can_read() const = 0;                      // it shows at least what it showed before the start
     virtual std::int64_t last_append_ms() const = 0;        // of what it shows; 0: nothing was appended

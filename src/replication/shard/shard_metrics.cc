@@ -32,7 +32,10 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
             "in the future.",
             admission.bad_times);
     counter("weir_entries_total", "Log entries proposed by this node.", admission.entries);
-    counter("weir_entry_bytes_total", "Bytes of log entries proposed by this node.", admission.entry_bytes);
+    counter("weir_entry_bytes_total", "Bytes of log entries proposed by this node, before compression.",
+            admission.entry_bytes);
+    counter("weir_entry_saved_bytes_total", "Bytes that compression has saved in those log entries.",
+            admission.saved_bytes);
     one("weir_requests_turned_away_total",
         "Ingest requests refused without storing anything, for example because the queue was full.", true,
         [of, &admission] { return of.turned_away.load() + admission.busy.load(); });

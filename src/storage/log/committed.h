@@ -33,9 +33,16 @@ struct EntryBuffer {
         std::uint32_t batch = 0;           // index in owned, batch sections only
         std::vector<CarriedRows> carried;  // empty: decode from the batch
     };
-    std::vector<Part> parts;
+    std::vector<Part> parts;        // empty: `owned` is the whole entry in one piece
     std::size_t carried_bytes = 0;  // estimate of the columns' memory
+    std::size_t saved_bytes = 0;    // by compressing its batches
+
+    // What backlogs count: compression makes an entry no less work.
+    std::size_t plain_bytes() const { return bytes + saved_bytes; }
 };
+
+// Takes an entry as the leader sent it. One that cannot be decoded is taken too, and apply reports it.
+std::shared_ptr<const EntryBuffer> buffer_of_entry(std::string bytes);
 
 // How a control section ended, told on the apply thread once its effects are visible.
 using ControlDone = std::function<void(LogIndex, Status)>;

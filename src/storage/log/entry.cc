@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/message.h"
 #include "log/committed.h"
+#include "record/batch.h"
 
 #include <algorithm>
 #include <array>
@@ -368,7 +369,21 @@ Result<Entry> decode_entry(std::string_view bytes) {
     return entry;
 }
 
+std::shared_ptr<const EntryBuffer> buffer_of_entry(std::string bytes) {
+    auto buffer = std::make_shared<EntryBuffer>();
+    buffer->bytes = bytes.size();
+    if (const Result<Entry> entry = decode_entry(bytes)) {
+        buffer->append_time_ms = entry.value().append_time_ms;
+        for (const Section& section : entry.value().sections)
+            if (const auto* batch = std::get_if<BatchSection>(&section))
+                buffer->saved_bytes += static_cast<std::size_t>(record::saved_bytes_of(batch->batch));
+    }
+    buffer->owned.push_back(std::move(bytes));
+    return buffer;
+}
+
 Result<Entry> decode_entry(const EntryBuffer& buffer) {
+    if (buffer.parts.empty() && !buffer.owned.empty()) return decode_entry(buffer.owned[0]);
     Entry entry;
     entry.append_time_ms = buffer.append_time_ms;
     entry.sections.reserve(buffer.parts.size());

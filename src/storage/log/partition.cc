@@ -21,6 +21,7 @@ namespace weir::log {
 namespace {
 
 constexpr std::uint8_t partition_state_version = 1, rewritten_state_version = 2;  // the second needs format 4
+constexpr std::uint8_t saved_bytes_flag = 0x10;  // in either version: the segments' saved_bytes follow. Needs format 6
 // Blocks grow from the first size to the second, so that a look-up of one batch does not read a whole block.
 constexpr std::size_t first_block_bytes = 64 * limits::kib;
 constexpr std::size_t read_padding_bytes = 64;
@@ -203,9 +204,13 @@ Status PartitionLog::flush() {
     std::uint64_t added_bytes = 0;
     std::uint64_t tail_bytes = tail ? tail->segment.log_bytes : 0;
     for (const Queued& queued : queue_) {
-        if (!tail || (tail_bytes > 0 &&
-                      (tail_bytes + queued.batch.size() > options_.segment_bytes ||
-                       detail::is_aged(tail->segment.first_append_ms, queued.append_ms, options_.segment_ms)))) {
+        const std::int64_t saved_bytes = record::saved_bytes_of(queued.batch);
+        const std::uint64_t plain_bytes = queued.batch.size() + static_cast<std::uint64_t>(saved_bytes);
+        const auto is_over = [&](const SegmentState& last) {
+            return tail_bytes + static_cast<std::uint64_t>(last.saved_bytes) + plain_bytes > options_.segment_bytes ||
+                   detail::is_aged(last.first_append_ms, queued.append_ms, options_.segment_ms);
+        };
+        if (!tail || (tail_bytes > 0 && is_over(tail->segment))) {
             if (tail) {
                 close_index_range(tail->open_index, tail_bytes, tail->entries);  // a sealed segment's index is whole
                 TRY(write(*tail));
@@ -224,7 +229,8 @@ Status PartitionLog::flush() {
         tail->open_index.max_time_ms = std::max(tail->open_index.max_time_ms, queued.max_time_ms);
         tail->pieces.push_back(queued.batch);
         tail_bytes += queued.batch.size();
-        added_bytes += queued.batch.size();
+        segment.saved_bytes += saved_bytes;
+        added_bytes += plain_bytes;
         if (tail_bytes - tail->open_index.position >= options_.index_interval)
             close_index_range(tail->open_index, tail_bytes, tail->entries);
     }
@@ -262,7 +268,7 @@ Status PartitionLog::seal() {
 void PartitionLog::give_up(const SegmentState& segment, std::vector<std::string>& paths) {
     paths.push_back(segment_path(dir_, segment.name()));
     if (segment.index_bytes > 0) paths.push_back(index_path(dir_, segment.name()));
-    bytes_ -= segment.log_bytes;
+    bytes_ -= segment.plain_bytes();
 }
 
 std::vector<std::string> PartitionLog::adopt(const SegmentState& rewritten) {
@@ -271,7 +277,7 @@ std::vector<std::string> PartitionLog::adopt(const SegmentState& rewritten) {
     auto at = std::ranges::lower_bound(state_.segments, rewritten.base_offset, {}, &SegmentState::base_offset);
     for (; at != state_.segments.end() && at->base_offset < rewritten.end_offset; at = state_.segments.erase(at))
         give_up(*at, gone);
-    bytes_ += rewritten.log_bytes;
+    bytes_ += rewritten.plain_bytes();
     if (rewritten.end_offset > state_.start_offset)
         state_.segments.insert(at, rewritten);
     else
@@ -562,7 +568,7 @@ class SegmentReader final : public PartitionReader {
         at_ = 0;
         have_ = rest;
         std::uint64_t left = ranges_[at_range_].end - position_ - rest;
-        std::size_t room = buffer_.size() - read_padding_bytes - rest;
+        std::size_t room = capacity - rest;
         std::size_t bytes = static_cast<std::size_t>(std::min<std::uint64_t>(left, room));
         const std::span<char> out(buffer_.data() + rest, bytes);
         const std::uint64_t position = position_ + rest;
@@ -636,7 +642,8 @@ class SegmentReader final : public PartitionReader {
 
     // What is in memory of the file: have_ bytes from position_ on; at_ of them were handed out.
     std::size_t block_bytes_ = first_block_bytes;
-    std::vector<char> buffer_;
+    std::vector<char> own_buffer_;
+    std::vector<char>& buffer_ = range_.buffer != nullptr ? *range_.buffer : own_buffer_;
     std::uint64_t position_ = 0;
     std::size_t have_ = 0, at_ = 0;
 };
@@ -650,10 +657,12 @@ void segment_fields(auto& wire, auto& segments, bool has_rewrites) {
 }
 
 // All but the removals that wait, which follow up to the end.
-void partition_state_fields(auto& wire, auto& state, bool has_rewrites) {
+void partition_state_fields(auto& wire, auto& state, bool has_rewrites, bool has_saved_bytes) {
     auto& range = state.open_index;
     wire(state.start_offset, state.end_offset, range.base_offset, range.position, range.min_time_ms, range.max_time_ms);
     segment_fields(wire, state.segments, has_rewrites);
+    for (auto& segment : state.segments)
+        if (has_saved_bytes) wire(segment.saved_bytes);
     if (!has_rewrites) return;
     auto& rewrites = state.rewrites;
     wire(rewrites.sealed_below, rewrites.removals, rewrites.compacted_below);
@@ -672,7 +681,7 @@ bool are_sound(const std::vector<SegmentState>& segments, std::int64_t end_offse
     std::int64_t floor = -1;
     for (const SegmentState& segment : segments) {
         if (segment.base_offset <= floor || segment.log_bytes == 0 || segment.log_bytes > INT64_MAX ||
-            segment.index_bytes > INT64_MAX)
+            segment.index_bytes > INT64_MAX || static_cast<std::int64_t>(segment.plain_bytes()) <= 0)
             return false;
         floor = segment.base_offset;
     }
@@ -687,8 +696,11 @@ std::string PartitionState::encode() const {
     std::string out;
     MessageWriter w(out);
     const bool has_rewrites = rewrites.sealed_below > 0;
-    w.u8(has_rewrites ? rewritten_state_version : partition_state_version);
-    partition_state_fields(w, *this, has_rewrites);
+    const bool has_saved_bytes =
+        std::ranges::any_of(segments, [](const SegmentState& segment) { return segment.saved_bytes != 0; });
+    w.u8(static_cast<std::uint8_t>((has_rewrites ? rewritten_state_version : partition_state_version) |
+                                   (has_saved_bytes ? saved_bytes_flag : 0)));
+    partition_state_fields(w, *this, has_rewrites, has_saved_bytes);
     for (std::size_t i = 0; has_rewrites && i < rewrites.waiting.size(); i++)
         removal_fields(w, rewrites.waiting[i]);
     return out;
@@ -698,10 +710,11 @@ Result<PartitionState> PartitionState::decode(std::string_view bytes) {
     Error bad{Errc::corrupt, "cannot decode the checkpoint's partition state"};
     MessageReader r(bytes);
     PartitionState state;
-    const std::uint8_t version = r.u8();
+    const std::uint8_t flagged = r.u8();
+    const int version = flagged & ~saved_bytes_flag;
     const bool has_rewrites = version == rewritten_state_version;
     if (version != partition_state_version && !has_rewrites) return bad;
-    partition_state_fields(r, state, has_rewrites);
+    partition_state_fields(r, state, has_rewrites, (flagged & saved_bytes_flag) != 0);
     while (has_rewrites && r.goes_on())
         removal_fields(r, state.rewrites.waiting.emplace_back());
     if (!r.is_whole() || !are_sound(state.segments, state.end_offset)) return bad;
@@ -722,6 +735,8 @@ std::vector<SegmentState> PartitionState::stated_segments() const {
     std::vector<SegmentState> all = rewrites.stated;
     all.insert(all.end(), std::ranges::lower_bound(segments, rewrites.sealed_below, {}, &SegmentState::base_offset),
                segments.end());
+    for (SegmentState& segment : all)
+        segment.log_bytes += static_cast<std::uint64_t>(std::exchange(segment.saved_bytes, 0));
     return all;
 }
 

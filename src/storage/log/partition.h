@@ -1,6 +1,6 @@
 // A partition's segments: Kafka batches one after the other in files, with a sparse offset and time index beside each.
 //
-//   <dir>/<base offset, 20 digits>.log    batches as they were accepted
+//   <dir>/<base offset, 20 digits>.log    batches as the log's entries have them
 //   <dir>/<base offset, 20 digits>.idx    40-byte entries, one each index_interval bytes of log or so, little-endian:
 //         base_offset i64 | position u64 | min_time i64 | max_time i64 | bytes u32 | crc u32
 //         An entry covers `bytes` of the log from its position, up to the next entry's; min and max are the least and
@@ -43,13 +43,16 @@ struct SegmentState {
     std::int64_t end_offset = 0;
     std::uint64_t generation = 0;
     std::int64_t records = 0;
+    std::int64_t saved_bytes = 0;  // record::saved_bytes_of() its batches
     SegmentName name() const { return {base_offset, end_offset, generation}; }
+    // Its size if the server had compressed no batch.
+    std::uint64_t plain_bytes() const { return log_bytes + static_cast<std::uint64_t>(saved_bytes); }
 };
 
-inline std::uint64_t log_bytes_of(const std::vector<log::SegmentState>& segments) {
+inline std::uint64_t plain_bytes_of(const std::vector<log::SegmentState>& segments) {
     std::uint64_t bytes = 0;
     for (const log::SegmentState& segment : segments)
-        bytes += segment.log_bytes;
+        bytes += segment.plain_bytes();
     return bytes;
 }
 
@@ -100,15 +103,16 @@ struct PartitionState {
     std::int64_t end_of(std::size_t segment) const {
         return segment + 1 < segments.size() ? segments[segment + 1].base_offset : end_offset;
     }
-    std::vector<SegmentState> stated_segments() const;  // all of them: the same on every replica
-    std::int64_t removed() const;                       // gaps from the start on; a later Trim makes it too few
+    // All of them: the same on every replica. They describe no files, so their log_bytes are their plain_bytes().
+    std::vector<SegmentState> stated_segments() const;
+    std::int64_t removed() const;  // gaps from the start on; a later Trim makes it too few
     std::string encode() const;
     static Result<PartitionState> decode(std::string_view bytes);  // corrupt
 };
 
 // Where segments end decides what retention can cut, so replicas of one log must agree on segment_bytes and segment_ms.
 struct PartitionOptions {
-    std::uint64_t segment_bytes = 128ull << 20;
+    std::uint64_t segment_bytes = 128ull << 20;  // as SegmentState::plain_bytes() counts
     // A batch begins a new segment when it is appended this long or longer after the open segment's first batch: append
     // times of the entries, no clock, and independent of when flush() runs. Less than 1 counts as 1.
     std::int64_t segment_ms = INT64_MAX;
@@ -140,7 +144,7 @@ class PartitionLog {
     Status sync() { return take_unsynced().sync(disk_); }
     std::int64_t start_offset() const { return state_.start_offset; }
     std::int64_t end_offset() const { return end_offset_; }  // what is queued included
-    std::uint64_t bytes() const { return bytes_; }           // of the log in all segments, as of the last flush()
+    std::uint64_t bytes() const { return bytes_; }           // plain_bytes() of all segments, as of the last flush()
     const PartitionState& state() const { return state_; }   // as of the last flush()
     // What a checkpoint of state() must sync. The files are open until then: how many, and to let go of them here. The
     // next flush() opens what it needs again.
@@ -182,7 +186,7 @@ class PartitionLog {
     PartitionState state_;
     PartitionOptions options_;
     std::int64_t end_offset_ = state_.end_offset;
-    std::uint64_t bytes_ = log_bytes_of(state_.segments);
+    std::uint64_t bytes_ = plain_bytes_of(state_.segments);
     std::vector<Queued> queue_;
     std::shared_ptr<os::File> log_, index_;  // of the last segment, from a flush() to the next take_unsynced()
     std::uint64_t hinted_bytes_ = 0;
@@ -210,6 +214,7 @@ struct ReadRange {
     bool aside = false;                         // leaves the page cache as it is (os::File::read_aside)
     std::size_t block_bytes = 1 * limits::mib;  // read at once, and kept; more where a batch is larger
     bool reports_damage = true;                 // to os::Disk::report_damage()
+    std::vector<char>* buffer = nullptr;        // for the blocks, and outlives the reader; null: it has its own
 };
 
 // Reads batches in offset order; one object a scan. Uses pread in blocks; each batch it yields has at

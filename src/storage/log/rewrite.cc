@@ -276,6 +276,7 @@ Result<SegmentState> Rewrite::write(os::Disk& disk, std::size_t first, std::size
         }));
         made.min_time_ms = std::min(made.min_time_ms, min_ms);
         made.max_time_ms = std::max(made.max_time_ms, max_ms);
+        made.saved_bytes += record::saved_bytes_of(kept);
         return out.add(batch, std::move(kept), min_ms, max_ms);
     };
     for (std::size_t segment = first; segment < end; segment++)
@@ -313,7 +314,7 @@ Result<std::vector<SegmentState>> Rewrite::step(os::Disk& disk, const GoOn& go_o
             next_++;
         if (next_ == first + 1 && !loses_records(first)) continue;
         for (std::size_t segment = first; segment < next_; segment++)
-            replaced_bytes += state_.segments[segment].log_bytes;
+            replaced_bytes += state_.segments[segment].plain_bytes();
         if (const Result<SegmentState> written = write(disk, first, next_, go_on))
             made.push_back(written.value());
         else

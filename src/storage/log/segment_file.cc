@@ -216,6 +216,21 @@ Result<std::unique_ptr<os::File>> open_segment(os::Disk& disk, const std::string
     return std::unique_ptr<os::File>(std::move(segment));
 }
 
+Result<bool> is_worth_compressing(os::Disk& disk, const std::string& path) {
+    constexpr std::size_t samples = 16, sample_bytes = 4 * limits::kib;
+    const auto file = TRY(disk.open(path, os::OpenMode::read));
+    const std::uint64_t size = TRY(file->size()), step = std::max<std::uint64_t>(size / samples, sample_bytes);
+    std::string sample, frames;
+    std::size_t sampled_bytes = 0;
+    for (std::uint64_t at = 0; at < size; at += step) {
+        sample.resize(sample_bytes);
+        sample.resize(TRY(file->read_aside(at, sample)));
+        sampled_bytes += sample.size();
+        record::append_zstd_frame(sample, frames, false);
+    }
+    return frames.size() < sampled_bytes / 8 * 7;
+}
+
 Status compress_segment(os::Disk& disk, const std::string& path, const std::string& scratch_path,
                         const std::function<Status()>& go_on) {
     const std::string compressed_path = concat(path, compressed_suffix);

@@ -43,6 +43,10 @@ Result<std::vector<SegmentName>> list_segments(os::Disk& disk, const std::string
 // Errors: not_found, corrupt, io.
 Result<std::unique_ptr<os::File>> open_segment(os::Disk& disk, const std::string& path);
 
+// Whether samples of the .log at `path` shrink by an eighth. Batches that are compressed already do not.
+// Errors: not_found, io.
+Result<bool> is_worth_compressing(os::Disk& disk, const std::string& path);
+
 // Replaces the .log at `path`, which a durable checkpoint must list as sealed. `scratch_path` is on the same file
 // system, and is overwritten. Errors: not_found (retention removed it), disk_full, io, and those of `go_on`.
 Status compress_segment(os::Disk& disk, const std::string& path, const std::string& scratch_path,

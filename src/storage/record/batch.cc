@@ -6,12 +6,14 @@
 #include "base/limits.h"
 #include "base/varint.h"
 #include "record/compress.h"
+#include "record/zstd_frame.h"
 
 #include <algorithm>
 #include <bit>
 #include <cstddef>
 #include <cstring>
 #include <limits>
+#include <utility>
 
 namespace weir::record {
 namespace {
@@ -27,6 +29,9 @@ constexpr std::size_t header_entry_bytes_min = 2;
 constexpr int control_bit = 0x20;
 constexpr int delete_horizon_bit = 0x40;  // KIP-534: the base timestamp means something else; only brokers set it
 constexpr std::size_t varint_bytes_max = 10;
+// Smaller batches shrink more with their segment. Each reader of a larger one would need much memory.
+constexpr std::size_t compressed_batch_bytes_min = 8 * limits::kib, compressed_batch_bytes_max = 8 * limits::mib;
+constexpr std::size_t probed_batch_bytes_min = 128 * limits::kib;
 
 constexpr std::size_t varint_bytes(std::uint64_t v) {
     return (static_cast<std::size_t>(std::bit_width(v | 1)) + 6) / 7;
@@ -132,11 +137,31 @@ BatchHeader own_header(std::int64_t base_offset, std::int32_t leader_epoch) {
 }
 
 // Writes the header, with the length and the CRC of what `batch` holds.
-void put_header(BatchHeader header, std::string& batch) {
+void put_header(BatchHeader header, std::span<char> batch) {
     header.batch_length = static_cast<std::int32_t>(batch.size() - length_prefix_bytes);
     std::memcpy(batch.data(), &header, sizeof header);
-    header.crc = crc32c(0, std::string_view(batch).substr(crc_begin));
+    header.crc = crc32c(0, std::string_view(batch.data(), batch.size()).substr(crc_begin));
     std::memcpy(batch.data(), &header, sizeof header);
+}
+
+// Giving up a damaged batch writes an empty record for each of its offsets in its place (log/blank.h). So a batch that
+// the server compresses keeps the room for those, as far as it had that room before.
+void pad_for_blanks(const BatchHeader& header, std::size_t records_bytes, std::string& batch) {
+    constexpr std::size_t blank_record_bytes_max = 9, blank_mark_bytes = 16;
+    const std::size_t offsets = static_cast<std::size_t>(std::int32_t{header.last_offset_delta}) + 1;
+    const std::size_t wanted =
+        batch_header_bytes + std::min(offsets * blank_record_bytes_max + blank_mark_bytes, records_bytes);
+    if (batch.size() < wanted) append_zstd_padding(wanted - batch.size(), batch);
+}
+
+Result<std::string> inflate_records(const BatchView& batch, std::size_t bytes_max) {
+    if (!is_server_compressed(batch)) return inflate(batch.codec(), batch.records(), bytes_max);
+    const std::size_t bytes = plain_size(batch) - batch_header_bytes;
+    if (bytes > bytes_max) return Error{Errc::too_large, "records are beyond the limit"};
+    std::string records(bytes + inflate_padding_bytes, '\0');
+    records.resize(bytes);  // keeps the capacity and the bytes in it
+    TRY(read_zstd_frame(batch.records(), records));
+    return records;
 }
 
 }  // namespace
@@ -300,7 +325,12 @@ Result<std::string> filter_batch(const BatchView& batch, const std::function<boo
     if (codec == Codec::gzip || codec == Codec::snappy)
         codec = batch_header_bytes + kept.size() > limits::batch_bytes_max ? Codec::zstd : Codec::none;
     std::string out(batch_header_bytes, '\0');
-    TRY(deflate(codec, kept, out));
+    if (is_server_compressed(batch)) {
+        append_zstd_frame(kept, out, false);
+        pad_for_blanks(batch.header, kept.size(), out);
+    } else {
+        TRY(deflate(codec, kept, out));
+    }
     BatchHeader header = batch.header;
     header.attributes = static_cast<std::int16_t>((header.attributes & ~7) | static_cast<int>(codec));
     header.count = count;
@@ -329,6 +359,65 @@ void place_batch(std::string& batch, std::int64_t base_offset, std::int32_t lead
     header.base_offset = base_offset;
     header.leader_epoch = leader_epoch;
     std::memcpy(batch.data(), &header, sizeof header);
+}
+
+bool may_compress_batch(std::string_view batch) {
+    return batch.size() >= compressed_batch_bytes_min && batch.size() <= compressed_batch_bytes_max &&
+           static_cast<Codec>(header_in(batch).attributes & 7) == Codec::none;
+}
+
+std::optional<std::string> compress_batch(std::string_view batch) {
+    CHECK(may_compress_batch(batch));
+    const std::string_view records = batch.substr(batch_header_bytes);
+    std::string out;
+    // The beginning of a large batch shows at little cost whether it shrinks.
+    if (const std::string_view probe = records.substr(0, compressed_batch_bytes_min);
+        batch.size() >= probed_batch_bytes_min && !append_zstd_frame_within(probe, out, probe.size() / 8 * 5))
+        return std::nullopt;
+    out.resize(batch_header_bytes);
+    if (!append_zstd_frame_within(records, out, records.size() / 2)) return std::nullopt;
+    BatchHeader header = header_in(batch);
+    pad_for_blanks(header, records.size(), out);
+    if (out.size() > batch.size() / 2) return std::nullopt;
+    header.attributes =
+        static_cast<std::int16_t>(header.attributes | static_cast<int>(Codec::zstd) | server_compressed_bit);
+    put_header(header, out);
+    out.shrink_to_fit();
+    return out;
+}
+
+bool is_server_compressed(const BatchView& batch) {
+    return (batch.header.attributes & server_compressed_bit) != 0 && batch.codec() == Codec::zstd;
+}
+
+std::size_t plain_size(const BatchView& batch) {
+    const auto frame = is_server_compressed(batch) ? zstd_frame_size(batch.records()) : std::nullopt;
+    // A frame with no size, or with an absurd one, fails when it is inflated.
+    return frame && frame->inflated <= compressed_batch_bytes_max ? batch_header_bytes + frame->inflated
+                                                                  : batch.bytes.size();
+}
+
+std::int64_t saved_bytes_of(std::string_view batch) {
+    if (batch.size() < batch_header_bytes) return 0;
+    return static_cast<std::int64_t>(plain_size({header_in(batch), batch})) - std::ssize(batch);
+}
+
+Status append_plain_batch(const BatchView& batch, std::string& out) {
+    if (!is_server_compressed(batch)) {
+        out += batch.bytes;
+        return {};
+    }
+    const std::size_t before = out.size();
+    out.resize(before + plain_size(batch));
+    const std::span<char> plain = std::span(out).subspan(before);
+    if (Status inflated = read_zstd_frame(batch.records(), plain.subspan(batch_header_bytes)); !inflated) {
+        out.resize(before);
+        return inflated;
+    }
+    BatchHeader header = batch.header;
+    header.attributes = static_cast<std::int16_t>(header.attributes & ~(7 | server_compressed_bit));
+    put_header(header, plain);
+    return {};
 }
 
 Status validate(const BatchView& batch, std::size_t inflated_bytes_max) {
@@ -386,7 +475,7 @@ Result<RecordIterator> RecordIterator::open(const BatchView& batch, std::size_t 
     } else {
         // The string keeps its heap block when this object moves (its capacity is never a small string's), so at_ stays
         // valid.
-        it.buffer_ = TRY(inflate(batch.codec(), batch.records(), inflated_bytes_max));
+        it.buffer_ = TRY(inflate_records(batch, inflated_bytes_max));
         it.at_ = it.buffer_;
         it.inflated_ = true;
     }

@@ -29,7 +29,8 @@ struct BatchHeader {
     be32 leader_epoch;
     std::int8_t magic;  // 2
     beu32 crc;          // of everything after this field
-    be16 attributes;    // bits 0-2 codec, 3 timestamp type, 4 transactional, 5 control, 8-11 ours: ReaderVersion
+    // Bits 0-2 codec, 3 timestamp type, 4 transactional, 5 control. Ours: 8-11 ReaderVersion, 12 server_compressed_bit.
+    be16 attributes;
     be32 last_offset_delta;
     be64 base_timestamp_ms;
     be64 max_timestamp_ms;
@@ -42,6 +43,7 @@ static_assert(sizeof(BatchHeader) == 61 && alignof(BatchHeader) == 1);
 
 constexpr int log_append_time_bit = 0x08;  // of `attributes`
 constexpr int transactional_bit = 0x10;
+constexpr int server_compressed_bit = 0x1000;  // see compress_batch()
 constexpr std::size_t batch_header_bytes = sizeof(BatchHeader);
 // Where batches that we build are closed: Kafka's consumers ask for this much of a partition at a time.
 constexpr std::size_t batch_bytes_target = std::size_t{1} << 20;
@@ -110,6 +112,21 @@ void mark_append_time(std::string& batch);
 // Sets the fields that the CRC does not cover.
 void place_batch(std::string& batch, std::int64_t base_offset, std::int32_t leader_epoch);
 
+// From format 6 on, the leader compresses large batches before they enter the log. Such a batch has one zstd frame, and
+// server_compressed_bit. Some consumers lack zstd, so they get the batch as it was before.
+//
+// Whether a batch is uncompressed, and has a size that is worth trying.
+bool may_compress_batch(std::string_view batch);
+// nullopt: it does not shrink to half, which would not pay for inflating it at each read. About 2 ns a byte.
+std::optional<std::string> compress_batch(std::string_view batch);
+bool is_server_compressed(const BatchView& batch);
+// The size of a batch as consumers get it, which limits and sizes count. What a client compressed counts as it is.
+std::size_t plain_size(const BatchView& batch);
+// That size less the stored one. It is 0 for what is no batch, and can be negative after filter_batch().
+std::int64_t saved_bytes_of(std::string_view batch);
+// Appends the batch as consumers get it. Errors, after which `out` is unchanged: corrupt.
+Status append_plain_batch(const BatchView& batch, std::string& out);
+
 struct Record {
     std::int64_t offset = 0;
     std::int64_t timestamp_ms = 0;
@@ -128,7 +145,7 @@ struct Record {
 // Gaps, as Kafka's compaction leaves them: a batch keeps its range of offsets, and has fewer records.
 //
 // The batch with only the records that `keeps` wants, which it is asked about in order. Empty: none is left. What was
-// gzip or snappy is no longer compressed. Errors: as RecordIterator.
+// gzip or snappy is no longer compressed, and what the server compressed keeps its mark. Errors: as RecordIterator.
 Result<std::string> filter_batch(const BatchView& batch, const std::function<bool(const Record&)>& keeps);
 // One without records for the offsets from `from` up to `to`, at most INT32_MAX of them.
 std::string empty_batch(std::int64_t from, std::int64_t to, std::int32_t leader_epoch);

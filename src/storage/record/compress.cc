@@ -1,8 +1,10 @@
 #include "record/compress.h"
 
 #include "base/check.h"
+#include "base/wire.h"
 #include "record/zstd_frame.h"
 
+#include <algorithm>
 #include <lz4frame.h>
 #include <memory>
 #include <zstd.h>
@@ -34,6 +36,21 @@ void deflate_zstd(std::string_view in, std::string& out) {
     out.resize(before + size);
 }
 
+bool append_level_one(std::string_view in, std::string& out, std::size_t bytes_max, bool with_checksum) {
+    thread_local const std::unique_ptr<ZSTD_CCtx, std::size_t (*)(ZSTD_CCtx*)> context(ZSTD_createCCtx(),
+                                                                                       ZSTD_freeCCtx);
+    CHECK(context != nullptr);
+    (void)ZSTD_CCtx_reset(context.get(), ZSTD_reset_session_only);  // after a frame that did not fit
+    (void)ZSTD_CCtx_setParameter(context.get(), ZSTD_c_compressionLevel, 1);
+    (void)ZSTD_CCtx_setParameter(context.get(), ZSTD_c_checksumFlag, with_checksum ? 1 : 0);
+    const std::size_t before = out.size();
+    out.resize(before + bytes_max);
+    const std::size_t size = ZSTD_compress2(context.get(), out.data() + before, bytes_max, in.data(), in.size());
+    const bool fits = ZSTD_isError(size) == 0;
+    out.resize(fits ? before + size : before);
+    return fits;
+}
+
 }  // namespace
 
 Status deflate(Codec codec, std::string_view in, std::string& out) {
@@ -49,17 +66,19 @@ Status deflate(Codec codec, std::string_view in, std::string& out) {
 }
 
 void append_zstd_frame(std::string_view in, std::string& out, bool with_checksum) {
-    thread_local const std::unique_ptr<ZSTD_CCtx, std::size_t (*)(ZSTD_CCtx*)> context(ZSTD_createCCtx(),
-                                                                                       ZSTD_freeCCtx);
-    CHECK(context != nullptr);
-    (void)ZSTD_CCtx_setParameter(context.get(), ZSTD_c_compressionLevel, 1);
-    (void)ZSTD_CCtx_setParameter(context.get(), ZSTD_c_checksumFlag, with_checksum ? 1 : 0);
-    const std::size_t before = out.size();
-    out.resize(before + ZSTD_compressBound(in.size()));
-    const std::size_t size =
-        ZSTD_compress2(context.get(), out.data() + before, out.size() - before, in.data(), in.size());
-    CHECK(!ZSTD_isError(size));
-    out.resize(before + size);
+    const bool fits = append_level_one(in, out, ZSTD_compressBound(in.size()), with_checksum);
+    CHECK(fits);
+}
+
+bool append_zstd_frame_within(std::string_view in, std::string& out, std::size_t bytes_max) {
+    return append_level_one(in, out, bytes_max, false);
+}
+
+void append_zstd_padding(std::size_t bytes, std::string& out) {
+    const std::size_t content_bytes = bytes - std::min(bytes, 2 * sizeof(le32));
+    WireWriter(out).u32(ZSTD_MAGIC_SKIPPABLE_START);
+    WireWriter(out).u32(static_cast<std::uint32_t>(content_bytes));
+    out.append(content_bytes, '\0');
 }
 
 Status read_zstd_frame(std::string_view frame, std::span<char> out) {

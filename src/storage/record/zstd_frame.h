@@ -1,5 +1,5 @@
-// Single zstd frames of a known size, for the node's own files: compressed segments and Parquet pages. Each thread
-// keeps one context for each direction.
+// Single zstd frames of a known size, for what the node compresses itself: batches, segments and Parquet pages. Each
+// thread keeps one context for each direction.
 #pragma once
 
 #include "base/result.h"
@@ -14,6 +14,10 @@ namespace weir::record {
 
 // Appends `in` to `out` as one frame, at level 1.
 void append_zstd_frame(std::string_view in, std::string& out, bool with_checksum);
+// The same without a checksum. False: the frame needs more than `bytes_max`, and `out` is unchanged.
+bool append_zstd_frame_within(std::string_view in, std::string& out, std::size_t bytes_max);
+// Appends a frame that readers skip, with at least `bytes` in all.
+void append_zstd_padding(std::size_t bytes, std::string& out);
 // Fills all of `out`. Errors: corrupt (not a frame, a wrong checksum, or another size).
 Status read_zstd_frame(std::string_view frame, std::span<char> out);
 

@@ -50,6 +50,7 @@ class Applier::Flows {
         const std::vector<log::CarriedRows>* carried = nullptr;   // its columns, if they came with the entry
         std::shared_ptr<const std::string> owned = {};            // the bytes of a derived batch
         std::shared_ptr<const record::ColumnBatch> decoded = {};  // kept for the next flow that reads it
+        std::string inflated = {};                                // the same, if the server compressed `bytes`
     };
     // The events of one entry, by stream. It grows by what flows derive.
     struct Entry {
@@ -57,7 +58,7 @@ class Applier::Flows {
         std::int64_t append_ms = 0;
         StoredBatches* stored = nullptr;
         std::map<ObjectId, std::vector<Batch>> batches = {};
-        std::size_t kept_bytes = 0;  // owned and decoded
+        std::size_t kept_bytes = 0;  // owned, decoded and inflated
     };
 
     explicit Flows(Applier& applier) : self_(applier) {}

@@ -28,14 +28,14 @@ std::string uuid_text(const Uuid& id) {
 
 }  // namespace
 
-Broker::Broker(Options given, const Parts& node_parts, net::Loop& loop)
+Broker::Broker(Options given, const Parts& node_parts, net::Loop& loop, os::BufferPool& buffers)
     : options(std::move(given)),
       parts(node_parts),
       net(loop),
       auth(options.keys, parts.metrics, parts.clock, parts.activity),
       budget(options.memory, parts.ledger, parts.catalog, parts.clock),
       batches({parts.catalog, parts.metrics, parts.clock}, budget),
-      fetches(*this),
+      fetches(*this, buffers),
       groups(*this, parts.metrics),
       transactions(*this, parts.metrics),
       participant(*this, parts.metrics),

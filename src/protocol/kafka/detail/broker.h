@@ -60,7 +60,7 @@ struct Brokers {
 
 class Broker {
   public:
-    Broker(Options given, const Parts& node_parts, net::Loop& loop);
+    Broker(Options given, const Parts& node_parts, net::Loop& loop, os::BufferPool& buffers);
 
     const Options options;
     const Parts parts;

@@ -63,11 +63,13 @@ Connections::Connections(const Parts& parts) : parts_(parts) {
 }
 
 Status Connections::listen(Options options, net::Bound bound) {
-    net_ = TRY(
-        net::Loop::open({options.connections_max, std::exchange(options.certificate, nullptr)}, *this, parts_.clock));
+    net_ = TRY(net::Loop::open({.connections_max = options.connections_max,
+                                .certificate = std::exchange(options.certificate, nullptr),
+                                .buffers = &buffers_},
+                               *this, parts_.clock));
     net_->serve(std::move(bound), {options.listener.uses_tls, false});
     keys_ = options.keys;
-    broker_ = std::make_unique<Broker>(std::move(options), parts_, *net_);
+    broker_ = std::make_unique<Broker>(std::move(options), parts_, *net_, buffers_);
     return {};
 }
 

@@ -100,6 +100,7 @@ class Connections final : private net::Protocol {
     std::size_t held_bytes_ = 0;  // by all peers
     std::uint64_t favoured_ = 0;  // the connection that may finish a large request while memory is short
     std::int64_t next_warning_us_ = 0;
+    os::BufferPool buffers_{fetch_buffer_bytes, fetch_buffers_max};
     std::unique_ptr<net::Loop> net_;
     std::unique_ptr<Broker> broker_;  // its threads post to net_, so it ends first
 };

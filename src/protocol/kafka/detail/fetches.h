@@ -12,6 +12,7 @@
 #include "kafka/detail/call.h"
 #include "kafka/detail/tables.h"
 #include "kafka/wire.h"
+#include "os/buffer_pool.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -26,6 +27,8 @@
 namespace weir::kafka {
 
 inline constexpr std::size_t fetch_bytes_max = 8 * limits::mib;  // or one batch
+// A buffer holds the records of one partition. Most consumers ask for 1 MiB of each.
+inline constexpr std::size_t fetch_buffer_bytes = limits::mib + limits::kib, fetch_buffers_max = 16;
 
 struct Fetch {
     struct Partition {
@@ -54,7 +57,9 @@ struct Fetch {
 
 class Fetches {
   public:
-    explicit Fetches(Broker& broker) : broker_(broker) {}
+    Fetches(Broker& broker, os::BufferPool& pool) : buffers(pool), broker_(broker) {}
+
+    os::BufferPool& buffers;  // any thread
 
     void start();
     void stop();
@@ -84,6 +89,7 @@ class Fetches {
     std::deque<Due> queued_;
     std::size_t reading_ = 0;
     std::uint64_t last_number_ = 0;
+    std::int64_t next_trim_us_ = 0;
     std::pair<Term, bool> leadership_;  // at the last tick
 };
 

@@ -24,6 +24,7 @@ class Tables {
         : disk(files), clock_(clock), shard_dir_(std::move(shard_dir)) {}
 
     os::Disk& disk;
+    std::vector<char> blocks;  // log::ReadRange::buffer of this thread's fetches
 
     // Begins at the first call. Errors: corrupt, io; deadline, so that no request keeps a thread from the others.
     Result<store::Reader*> snapshot();

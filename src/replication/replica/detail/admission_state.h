@@ -2,6 +2,7 @@
 #pragma once
 
 #include "replica/admission.h"
+#include "replica/detail/batch_compression.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -47,6 +48,7 @@ struct ClosedBatch {
     std::int64_t base_offset = 0;
     std::uint32_t count = 0;
     std::int64_t min_time_ms = 0, max_time_ms = 0;
+    std::shared_ptr<BatchCompression> compression = nullptr;  // if there is one, it has the bytes
 };
 
 // A partition's records in the pending entry.
