@@ -135,11 +135,13 @@ std::vector<StoredTable> make_stored_tables() {
          "f.stream AND p.field = f.field AND p.first_seen < f.first_seen AND 'null' NOT IN (p.type, f.type) ORDER BY "
          "p.first_seen DESC LIMIT 1) AS previous_type FROM main._objects o JOIN main._fields a ON a.stream = o.id AND "
          "a.field = '$' JOIN main._fields f ON f.stream = o.id AND f.field <> '$'"},
-        // A stream that producers send to has no source.
+        // A stream that producers send to has no source. One with the answers of a sink has that sink's stream.
         {"sys.lineage", RowsFrom::every_shard, Access::by_object, typed_columns("source TEXT, target TEXT, kind TEXT"),
          "SELECT s.name AS source, o.name AS target, iif(f.kind = 'table', f.kind, o.kind) AS kind FROM main._objects "
          "o LEFT JOIN main._flows f ON f.id = o.id LEFT JOIN main._sources i ON i.flow = o.id "
-         "LEFT JOIN main._objects s ON s.id = coalesce(i.source, o.stream)",
+         "LEFT JOIN (SELECT DISTINCT json_extract(m2, '$.answers_id') AS answers, json_extract(m2, '$.relation_id') "
+         "AS input FROM main._catalog_objects WHERE kind = 'connector') c ON c.answers = o.id "
+         "LEFT JOIN main._objects s ON s.id = coalesce(i.source, o.stream, c.input)",
          nullptr, 1},
         // These show the last completed generation: only the coordinator knows of a rebalance that is under way.
         {"sys.groups", RowsFrom::first_shard, Access::unlimited,

@@ -9,6 +9,7 @@
 #include "sql/flow.h"
 #include "sql/places.h"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -377,6 +378,21 @@ struct DeleteRows {
     std::vector<ReturnedColumn> returning = {};
 };
 
+// RETURNING INTO of a sink, which calls a service for each event.
+struct CallClauses {
+    using Named = std::vector<std::pair<std::string, std::string>>;  // columns, each with its name in the request
+    std::string stream;                                              // of the answers; empty: the sink makes no calls
+    bool uses_get = false;
+    std::vector<std::string> path = {};
+    Named query = {}, members = {};  // QUERY (...), BODY (...)
+    std::string body = {};           // BODY column. Without any BODY, a POST has the event
+    std::int64_t concurrency = 8, attempts = 8, timeout_ms = 30'000;
+    std::int64_t rate = 0, rate_per_ms = 1000, cache_ms = 0;  // 0: no limit, no cache
+};
+// What ALTER SINK ... SET can change. That statement has -1 for those that it does not name.
+inline constexpr std::array call_limits{&CallClauses::concurrency, &CallClauses::attempts,    &CallClauses::timeout_ms,
+                                        &CallClauses::rate,        &CallClauses::rate_per_ms, &CallClauses::cache_ms};
+
 // CREATE, DROP, PAUSE or RESUME of a sink or a source; ALTER, to verify it or for a sink's dead letters.
 struct ChangeConnector {
     enum class Verb : std::uint8_t { create, drop, pause, resume, resend, discard, verify, alter } verb = Verb::create;
@@ -405,6 +421,7 @@ struct ChangeConnector {
     std::optional<bool> copies_replaced = {};  // ON REPLACE COPY or STOP
     // ALTER SOURCE removes these from its two lists, and then adds `tables` and `excepted`.
     std::vector<std::string> dropped_tables = {}, dropped_exceptions = {};
+    CallClauses call = {};
 };
 
 // CREATE, DROP or SILENCE of an alert, or TEST of a connection for alerts.

@@ -494,6 +494,8 @@ Status Admission::check_streams(const IngestRequest& request) {
             return make_error(Errc::not_found, "stream ", one.stream->name, " was dropped; nothing was stored");
         if (state->stream->is_derived)  // apply gives its offsets
             return Error{Errc::conflict, "events cannot be sent to a derived stream"};
+        if (one.batch && static_cast<std::size_t>(one.batch->partition) >= state->partitions.size())
+            return Error{Errc::recovering, "the partition is still being created; nothing was stored"};
         return check_ids_are_current(*state, one);
     };
     if (request.source)
@@ -512,7 +514,10 @@ void Admission::admit_rest_of_source(SourcePosition& source, IngestOutcome& outc
         StreamState& state = *find(other.stream->id);
         IngestOutcome own;
         note_rows(other);
-        admit_events(state, other, own, wait_on);
+        if (other.batch)
+            admit_batch(state, other, own, wait_on);
+        else
+            admit_events(state, other, own, wait_on);
         note_counts(state);
         outcome.status = own.status;
         if (!outcome.status) return;
@@ -590,9 +595,6 @@ void Admission::admit(IngestRequest&& request) {
         return refuse(std::move(request), make_error(Errc::too_large, "the events and their keys take ", entry_bytes,
                                                      " bytes in the log, more than ", limits::request_entry_bytes_max,
                                                      "; nothing was stored: split the request"));
-    if (request.batch && static_cast<std::size_t>(request.batch->partition) >= state->partitions.size())
-        return refuse(std::move(request),
-                      {Errc::recovering, "the partition is still being created; nothing was stored"});
     if (request.dry_run) return try_out(*state, std::move(request));
     if (board_->is_held) return refuse(std::move(request), {Errc::recovering, held_detail});
     if (request.key && was_answered(request)) return;

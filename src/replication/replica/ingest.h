@@ -161,8 +161,8 @@ struct IngestRequest;
 struct SourcePosition {
     LogIndex run;  // the entry with which the source began. Under a later leadership the request is refused
     std::vector<std::string> sections;  // encoded
-    // Events for other streams, which go into that entry too, or are refused with the request. They have no `done`.
-    // Damaged ids can end a request halfway, so streams with a DEDUP KEY must come first.
+    // Events for other streams or partitions, which go into that entry too, or are refused with the request.
+    // They have no `done`. Damaged ids can end a request halfway, so streams with a DEDUP KEY must come first.
     std::vector<IngestRequest> others;
 };
 

@@ -88,47 +88,58 @@ std::string_view relation_of_table(std::string_view table) {
     return table;
 }
 
-HealthReport::Ptr HealthReport::of(std::shared_ptr<const apply::Definitions> present, std::vector<Fault> faults,
+HealthReport::Ptr HealthReport::of(std::shared_ptr<const apply::Definitions> present, Findings findings,
                                    const HealthReport* last) {
+    std::vector<Fault>& faults = findings.faults;
     own_faults(*present, faults);
     add_schema_faults(*present, faults);
     auto report = std::make_shared<HealthReport>();
     if (!faults.empty()) {
-        const bool is_same = last != nullptr && last->origins_ == faults &&
+        const bool is_same = last != nullptr && last->origins_.faults == faults &&
+                             last->origins_.links == findings.links &&
                              has_same_values(last->present_->views, present->views) &&
                              has_same_values(last->present_->streams, present->streams);
         report->by_relation_ =
-            is_same ? last->by_relation_ : std::make_shared<const ByRelation>(follow_lineage(*present, faults));
+            is_same ? last->by_relation_ : std::make_shared<const ByRelation>(follow_lineage(*present, findings));
     }
     report->present_ = std::move(present);
-    report->origins_ = std::move(faults);
+    report->origins_ = std::move(findings);
     return report;
 }
 
-HealthReport::ByRelation HealthReport::follow_lineage(const apply::Definitions& present,
-                                                      const std::vector<Fault>& origins) {
+HealthReport::ByRelation HealthReport::follow_lineage(const apply::Definitions& present, const Findings& origins) {
     ByRelation all;
     std::map<ObjectId, std::vector<Fault>*> by_id;
-    for (const Fault& fault : origins) {
+    for (const Fault& fault : origins.faults) {
         const auto* const stream = present.streams.find(fault.relation);
         const auto* const flow = present.views.find(fault.relation);
         if (stream == nullptr && flow == nullptr) continue;
         add_fault(*(by_id[stream != nullptr ? stream->value->id : flow->value->id] = &all[fault.relation]), fault);
     }
-    for (const apply::ViewPtr& flow : present.flows_in_order()) {
-        for (const ObjectId source : flow->sources) {
-            const auto upstream = by_id.find(source);
-            if (upstream == by_id.end() || source == flow->id) continue;  // a declared table reads its own changes
-            for (const Fault& fault : *upstream->second) {
-                if (!is_affected(present, *flow, fault)) continue;
-                add_fault(*(by_id[flow->id] = &all[flow->name]),
-                          {.relation = flow->name,
-                           .health = fault.health,
-                           .since_ms = fault.since_ms,
-                           .why = fault.why,
-                           .origin = fault.origin.empty() ? fault.relation : fault.origin});
-            }
+    // `flow` is null for a link, which passes whole events on.
+    const auto pass_on = [&](ObjectId from, ObjectId to, const std::string& name, const apply::ViewDefinition* flow) {
+        const auto upstream = by_id.find(from);
+        if (upstream == by_id.end() || from == to) return;  // a declared table reads its own changes
+        for (const Fault& fault : *upstream->second) {
+            if (flow != nullptr && !is_affected(present, *flow, fault)) continue;
+            add_fault(*(by_id[to] = &all[name]), {.relation = name,
+                                                  .health = fault.health,
+                                                  .since_ms = fault.since_ms,
+                                                  .why = fault.why,
+                                                  .origin = fault.origin.empty() ? fault.relation : fault.origin});
         }
+    };
+    // Links have no place in the order of flows, so each round may pass only one of them.
+    const std::vector<apply::ViewPtr> flows = present.flows_in_order();
+    for (bool has_changed = true; has_changed;) {
+        for (const apply::ViewPtr& flow : flows)
+            for (const ObjectId source : flow->sources)
+                pass_on(source, flow->id, flow->name, flow.get());
+        if (origins.links.empty()) break;
+        const ByRelation before = all;
+        for (const Link& link : origins.links)
+            pass_on(link.from, link.to, link.to_name, nullptr);
+        has_changed = all != before;
     }
     return all;
 }

@@ -56,13 +56,26 @@ bool is_worse(const Fault& a, const Fault& b);
 // Returns the relation whose rows a table of a query shows: the name without the suffix of changes or late events.
 std::string_view relation_of_table(std::string_view table);
 
+// Events that a connector, and no flow, makes of those of another stream.
+struct Link {
+    ObjectId from, to;
+    std::string to_name;
+    bool operator==(const Link&) const = default;
+};
+
+// What the definitions do not show by themselves.
+struct Findings {
+    std::vector<Fault> faults = {};
+    std::vector<Link> links = {};
+};
+
 class HealthReport {
   public:
     using Ptr = std::shared_ptr<const HealthReport>;
 
-    // `faults` are those that the definitions do not show by themselves. With `last`, the lineage is followed again
-    // only if a fault or a definition has changed. Takes time in proportion to the number of flows.
-    static Ptr of(std::shared_ptr<const apply::Definitions> present, std::vector<Fault> faults = {},
+    // With `last`, the lineage is followed again only if a finding or a definition has changed. Takes time in
+    // proportion to the number of flows.
+    static Ptr of(std::shared_ptr<const apply::Definitions> present, Findings findings = {},
                   const HealthReport* last = nullptr);
 
     const std::shared_ptr<const apply::Definitions>& definitions() const { return present_; }
@@ -75,10 +88,10 @@ class HealthReport {
 
   private:
     using ByRelation = std::map<std::string, std::vector<Fault>, NameLess>;
-    static ByRelation follow_lineage(const apply::Definitions& present, const std::vector<Fault>& origins);
+    static ByRelation follow_lineage(const apply::Definitions& present, const Findings& origins);
 
     std::shared_ptr<const apply::Definitions> present_;
-    std::vector<Fault> origins_;
+    Findings origins_;
     std::shared_ptr<const ByRelation> by_relation_;  // null: there is no fault
 };
 

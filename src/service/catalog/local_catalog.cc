@@ -787,7 +787,7 @@ HealthReport::Ptr LocalCatalog::health() const {
     const auto present = snapshot();
     HealthReport::Ptr report = health_.get();
     if (report != nullptr && report->definitions() == present) return report;
-    report = HealthReport::of(present, find_faults_ ? find_faults_(*present) : std::vector<Fault>(), report.get());
+    report = HealthReport::of(present, find_faults_ ? find_faults_(*present) : Findings(), report.get());
     health_.set(report);
     return report;
 }

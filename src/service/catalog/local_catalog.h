@@ -32,7 +32,7 @@ class LocalCatalog final : public Catalog {
     void attach(shard::Handle& shard) { shard_ = &shard; }
     void set_claims(Claims claims) { claims_ = std::move(claims); }  // the same
     // Sets what finds the faults that definitions do not show; once, before any read. It must be thread-safe.
-    using FindFaults = std::function<std::vector<Fault>(const CatalogSnapshot&)>;
+    using FindFaults = std::function<Findings(const CatalogSnapshot&)>;
     void set_fault_finder(FindFaults find) { find_faults_ = std::move(find); }
     // From the apply thread. The first call after a start proposes again what a crash left half done.
     void on_definitions(std::shared_ptr<const apply::Definitions> definitions);

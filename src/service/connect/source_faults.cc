@@ -45,9 +45,10 @@ std::optional<Fault> fault_of_source(const SourceView& source, const record::Str
     const Definition& definition = source.definition;
     const Progress& progress = source.progress;
     const auto fault = [&](Health health, std::int64_t since_ms, const auto&... what) {
-        const std::string subject = filled.is_table() && table != nullptr
-                                        ? concat("the mirror ", filled.name, " of source ", source.name())
-                                        : concat("source ", source.name(), ", which fills ", filled.name, ',');
+        const std::string subject =
+            filled.is_table() && table != nullptr
+                ? concat("the mirror ", filled.name, " of source ", source.name())
+                : concat(definition.noun(), ' ', source.name(), ", which fills ", filled.name, ',');
         return Fault{filled.name, health, since_ms, concat(subject, ' ', what...)};
     };
     // A relation has been stale since the first of several troubles that follow each other.
@@ -63,8 +64,8 @@ std::optional<Fault> fault_of_source(const SourceView& source, const record::Str
     if (table != nullptr && table->state == MirrorState::stopped)
         return fault(Health::stopped, earliest(0), "has stopped: ", table->error);
     if (definition.is_paused)
-        return fault(Health::behind, earliest(source.defined_ms), "is paused. To continue: RESUME SOURCE ",
-                     source.name());
+        return fault(Health::behind, earliest(source.defined_ms), "is paused. To continue: RESUME ",
+                     definition.said.is_source ? "SOURCE " : "SINK ", source.name());
     if (source.is_held)
         return fault(Health::behind, earliest(0), "is on hold after a restore. To continue: weir archive resume");
     if (progress.state == ConnectorState::retrying)
@@ -76,7 +77,8 @@ std::optional<Fault> fault_of_source(const SourceView& source, const record::Str
                    : fault(Health::behind, since_ms, "is retrying: ", table->error);
     }
     if (source.lagging_since_ms != 0)
-        return fault(Health::behind, source.lagging_since_ms, "lags by more than alerts.lag. See sys.sources");
+        return fault(Health::behind, source.lagging_since_ms, "lags by more than alerts.lag. See sys.",
+                     definition.noun(), 's');
     return std::nullopt;
 }
 
@@ -156,17 +158,20 @@ struct SourceFaults::Connector {
             if (std::optional<Fault> fault = fault_of_source(view, *filled, table)) faults.push_back(std::move(*fault));
             if (table != nullptr && filled->is_table()) add_dropped_columns(*table, *filled, faults);
         };
-        if (source.slot.empty()) add(filled_relation(present, source.said.relation, source.relation_id), nullptr);
+        if (source.makes_calls())
+            add(filled_relation(present, source.said.call.stream, source.answers_id), nullptr);
+        else if (source.slot.empty())
+            add(filled_relation(present, source.said.relation, source.relation_id), nullptr);
         for (const DecodedObject<SourceTable>& table : tables)
             add(filled_relation(present, table.value->relation, table.value->relation_id), table.value.get());
     }
 };
 
-std::vector<Fault> SourceFaults::find(const catalog::CatalogSnapshot& present, std::int64_t lag_ms_max) {
+catalog::Findings SourceFaults::find(const catalog::CatalogSnapshot& present, std::int64_t lag_ms_max) {
     const apply::ObjectMap& objects = *present.objects;
     const std::shared_ptr<const Connectors> before = decoded_.get();
     auto all = std::make_shared<Connectors>();
-    std::vector<Fault> faults;
+    catalog::Findings findings;
     for (auto at = objects.lower_bound({definition_kind, ""});
          at != objects.end() && at->first.first == definition_kind; ++at) {
         const auto& [name, object] = *at;
@@ -177,14 +182,17 @@ std::vector<Fault> SourceFaults::find(const catalog::CatalogSnapshot& present, s
         else
             connector = std::make_shared<const Connector>(
                 Connector{{object, std::make_shared<const Definition>(decode_definition(object->body[2]))}});
-        if (!connector->definition.value->said.is_source) continue;
+        const Definition& definition = *connector->definition.value;
+        if (!definition.said.is_source && !definition.makes_calls()) continue;
+        if (const auto* const answers = filled_relation(present, definition.said.call.stream, definition.answers_id))
+            findings.links.push_back({ObjectId::from_packed(definition.relation_id), answers->id, answers->name});
         auto source = std::make_shared<Connector>(*connector);
         source->refresh(objects);
-        source->add_faults(present, lag_ms_max, faults);
+        source->add_faults(present, lag_ms_max, findings.faults);
         connector = std::move(source);
     }
     decoded_.set(std::move(all));
-    return faults;
+    return findings;
 }
 
 std::string with_fault_time(std::string_view part, std::string text, std::string_view stored, std::int64_t now_ms) {

@@ -1,5 +1,5 @@
-// What sources mean for the health of the streams and mirrors that they fill (catalog/health.h). Every node computes
-// that from its copy of the catalog. Thread-safe.
+// What sources, and sinks with RETURNING INTO, mean for the health of what they fill (catalog/health.h). Every node
+// computes that from its copy of the catalog. Thread-safe.
 #pragma once
 
 #include "catalog/catalog.h"
@@ -19,7 +19,7 @@ class SourceFaults {
   public:
     // A source that lags by more than `lag_ms_max` is behind. A running source changes the catalog with each batch, and
     // short reads wait for this call, so it decodes only the objects that have changed since the last one.
-    std::vector<catalog::Fault> find(const catalog::CatalogSnapshot& present, std::int64_t lag_ms_max);
+    catalog::Findings find(const catalog::CatalogSnapshot& present, std::int64_t lag_ms_max);
 
   private:
     struct Connector;

@@ -43,6 +43,7 @@ Result<std::string> work(const Channel& channel, const FileReaders& readers) {
     }
     Job job(channel, std::move(connection), order, definition_text);
     TRY(job.begin());
+    if (job.definition.makes_calls()) return run_call_sink(job);
     if (!job.definition.said.is_source) return run_sink(job);
     if (!job.definition.slot.empty()) return run_slot(channel, order, job);
     if (job.definition.said.follows) return run_follow_source(job, readers);

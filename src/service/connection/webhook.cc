@@ -117,21 +117,34 @@ std::string webhook_signature(std::string_view secret, const WebhookMessage& mes
     return "v1," + to_base64(std::string(digest.begin(), digest.end()));
 }
 
-WebhookSender::WebhookSender(const Connection& connection, OnRetry on_retry)
+WebhookSender::WebhookSender(const Connection& connection, OnRetry on_retry, int timeout_s)
     : connection_(connection),
-      client_(connection.address(), connection.ca_file, {connection.uses_environment, std::move(on_retry)}) {
+      client_(connection.address(), connection.ca_file,
+              {.uses_proxy = connection.uses_environment, .on_retry = std::move(on_retry), .transfer_s = timeout_s}) {
     CHECK(connection.kind == Kind::webhook);
 }
 
-Status WebhookSender::send(WebhookMessage message) {
+Result<HttpResponse> WebhookSender::exchange(const WebhookMessage& message,
+                                             std::function<Status(std::string_view)> on_body) {
     const Url& url = connection_.parts;
-    HttpRequest request{"POST", (url.path.empty() ? "/" : url.path) + (url.query.empty() ? "" : "?" + url.query),
-                        message.headers, message.body};
-    request.headers["Content-Type"] = "application/json";
+    std::string path = url.path.empty() ? "/" : url.path;
+    if (!message.path.empty() && path.ends_with('/')) path.pop_back();
+    const std::string query = concat(url.query, url.query.empty() || message.query.empty() ? "" : "&", message.query);
+    HttpRequest request{message.method, concat(path, message.path, query.empty() ? "" : "?", query), message.headers,
+                        message.body};
+    bool has_passed_on = false;
+    if (on_body) {
+        request.on_body = [&](std::string_view piece) {
+            has_passed_on = true;
+            return on_body(piece);
+        };
+    }
+    if (!message.body.empty()) request.headers["Content-Type"] = "application/json";
     for (const std::string& header : connection_.headers)
         add_header(request, header, connection_.token);
     request.headers["webhook-id"] = message.id;
-    request.on_attempt = [&](HttpHeaders& headers) {
+    request.on_attempt = [&](HttpHeaders& headers) -> Status {
+        if (has_passed_on) return make_error(Errc::io, connection_.address(), " did not finish its answer");
         const std::int64_t now_s = os::RealClock().wall_ms() / 1000;
         headers["webhook-timestamp"] = std::to_string(now_s);
         if (!connection_.secret.empty())
@@ -139,9 +152,13 @@ Status WebhookSender::send(WebhookMessage message) {
         return Status();
     };
     request.explain = [this](const HttpResponse& response) { return explain(response); };
+    return client_.send(std::move(request));
+}
+
+Status WebhookSender::send(const WebhookMessage& message) {
     status_ = 0;
     retry_after_ms_ = 0;
-    const HttpResponse response = TRY(client_.send(std::move(request)));
+    const HttpResponse response = TRY(exchange(message));
     status_ = response.status;
     if (response.is_success()) return {};
     Error failure = explain(response);
@@ -150,7 +167,6 @@ Status WebhookSender::send(WebhookMessage message) {
     return failure;
 }
 
-// The code already_exists stands for a status that counts as delivered.
 Error WebhookSender::explain(const HttpResponse& response) const {
     const int status = response.status;
     std::string detail = concat(connection_.address(), " answered ", status);

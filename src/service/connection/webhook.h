@@ -12,6 +12,7 @@
 #include "connection/http_client.h"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -22,6 +23,8 @@ struct WebhookMessage {
     std::string id;  // letters, digits, _ and -
     std::string body;
     std::map<std::string, std::string> headers = {};
+    std::string method = "POST";
+    std::string path = {}, query = {};  // encoded; they are appended to those of the connection
 };
 
 // A secret of the form whsec_BASE64 is decoded. Any other is used as it is.
@@ -36,19 +39,22 @@ Status check_webhook_settings(const Connection& webhook);
 
 class WebhookSender {
   public:
-    explicit WebhookSender(const Connection& connection, OnRetry on_retry = {});  // of Kind::webhook
+    explicit WebhookSender(const Connection& connection, OnRetry on_retry = {},
+                           int timeout_s = 30);  // of Kind::webhook
 
     // Blocks and repeats as HttpClient::send() does. No error has the path or the secret.
     // Errors: overloaded (status 429, or any with Retry-After), invalid_argument (400, 422), too_large (413),
     // unauthorised (401, 403), io (any other status that does not count as delivered, or no response).
-    Status send(WebhookMessage message);
+    Status send(const WebhookMessage& message);
+    // Returns any response. `on_body` is as in HttpRequest, and a request is not repeated once that was called.
+    Result<HttpResponse> exchange(const WebhookMessage& message, std::function<Status(std::string_view)> on_body = {});
+    // For a response that is no success. The code already_exists stands for a status that counts as delivered.
+    Error explain(const HttpResponse& response) const;
     int status() const { return status_; }                           // of the last response; 0: there was none
     std::int64_t retry_after_ms() const { return retry_after_ms_; }  // of the last response; at most an hour
     void cancel() { client_.cancel(); }
 
   private:
-    Error explain(const HttpResponse& response) const;
-
     const Connection connection_;
     HttpClient client_;
     int status_ = 0;

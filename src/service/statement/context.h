@@ -38,6 +38,7 @@ struct ConnectorCopies {
     std::function<Status(const std::vector<std::int64_t>& letters, const std::vector<std::string>& values,
                          bool drops_errors)>
         erase = {};
+    std::string answers = {};  // the stream of its RETURNING INTO
 };
 
 // A stored sink, source or alert, as plans see it (plan.h).

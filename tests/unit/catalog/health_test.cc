@@ -44,7 +44,7 @@ struct SmallPipeline {
         all.views.put(name, std::make_shared<apply::ViewDefinition>(flow));
     }
     HealthReport::Ptr report(std::vector<Fault> faults = {}, const HealthReport* last = nullptr) const {
-        return HealthReport::of(std::make_shared<const apply::Definitions>(all), std::move(faults), last);
+        return HealthReport::of(std::make_shared<const apply::Definitions>(all), {std::move(faults)}, last);
     }
 
     apply::Definitions all;

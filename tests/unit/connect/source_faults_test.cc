@@ -42,7 +42,7 @@ struct OneMirror {
         save(progress_part, encode_progress(progress));
         save(table_part(0), encode_source_table(table));
         present.objects = std::make_shared<const apply::ObjectMap>(objects);
-        const auto faults = finder.find(present, 100);
+        const auto faults = finder.find(present, 100).faults;
         return faults.empty() ? "current" : concat(enum_name(faults.at(0).health), ' ', faults.at(0).since_ms);
     }
 

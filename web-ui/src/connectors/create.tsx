@@ -44,6 +44,7 @@ export function SinkDialog({ connections, ...rest }: Props) {
     return [clauses(
       `CREATE SINK ${ident(field("name"))} FROM ${ident(field("relation"))}`,
       `INTO ${ident(field("connection"))}${target ? `(${quote(field("target"))})` : ""}`,
+      field("answers") && `RETURNING INTO ${ident(field("answers"))} CONCURRENCY ${field("concurrency") || 8}`,
       field("format") && `FORMAT ${field("format")} EVERY ${field("every")}`,
       field("start") && `FROM ${field("start")}`,
       field("key") && `KEY (${field("key").split(",").map((name) => ident(name.trim())).join(", ")})`,
@@ -64,6 +65,12 @@ export function SinkDialog({ connections, ...rest }: Props) {
           {isStream && <Select label="Begin with" name="start" of={starts} />}
           {isStream && /^(postgresql|mongodb)$/.test(kind) && <Field label="Replace rows by key" name="key" placeholder="none, or shop, id" />}
         </div>
+        {isStream && kind === "webhook" && (
+          <div class="fields">
+            <Field label="Call for each event, and keep the answers in" name="answers" placeholder="no stream: send batches" />
+            {field("answers") && <Select label="Calls at a time" name="concurrency" value="8" of={["1", "8", "64", "256"]} />}
+          </div>
+        )}
         {field("key") && <Check label="A tombstone deletes the row of its key" name="tombstones" />}
         <Field label="Name" name="name" value={nameOf(`${field("relation")}_to_${field("connection")}`)} />
       </WithConnection>

@@ -77,6 +77,74 @@ Result<bool> parse_source_clause(Cursor& cursor, ChangeConnector& change) {
     return true;
 }
 
+// (column [AS name], ...), behind the opening parenthesis.
+Result<CallClauses::Named> parse_request_columns(Cursor& cursor) {
+    CallClauses::Named all;
+    do {
+        const std::string column = TRY(cursor.name("a column"));
+        all.emplace_back(column, cursor.accept({"AS"}) ? TRY(cursor.name("a name after AS")) : column);
+    } while (cursor.accept_op(","));
+    TRY(cursor.expect_op(")", "the columns"));
+    return all;
+}
+
+Result<std::int64_t> parse_call_duration(Cursor& cursor, const char* clause, std::int64_t ms_max) {
+    const std::int64_t ms = TRY(cursor.duration(clause));
+    if (ms > 0 && ms <= ms_max) return ms;
+    return cursor.error(cursor.previous(),
+                        concat(clause, " must be longer than 0, and at most ", record::format_duration(ms_max)));
+}
+
+// Returns false if the cursor is at none of `call_limits`.
+Result<bool> parse_call_limit(Cursor& cursor, CallClauses& call) {
+    constexpr std::int64_t minute_ms = 60'000, day_ms = 86'400'000;
+    if (TRY(cursor.accept_once({"CONCURRENCY"}))) {
+        call.concurrency = TRY(cursor.integer("CONCURRENCY", 1, 256));
+    } else if (TRY(cursor.accept_once({"ATTEMPTS"}))) {
+        call.attempts = TRY(cursor.integer("ATTEMPTS", 1, 1000));
+    } else if (TRY(cursor.accept_once({"RATE"}))) {
+        call.rate = TRY(cursor.integer("RATE", 0, 1'000'000'000));
+        call.rate_per_ms = cursor.accept({"PER"}) ? TRY(parse_call_duration(cursor, "PER", day_ms)) : 1000;
+    } else if (TRY(cursor.accept_once({"TIMEOUT"}))) {
+        call.timeout_ms = TRY(parse_call_duration(cursor, "TIMEOUT", 15 * minute_ms));
+    } else if (TRY(cursor.accept_once({"CACHE"}))) {
+        call.cache_ms = TRY(cursor.duration("CACHE"));
+    } else {
+        return false;
+    }
+    return true;
+}
+
+// Returns false if the cursor is at no clause of a sink that makes calls. The others follow RETURNING INTO.
+Result<bool> parse_call_clause(Cursor& cursor, CallClauses& call) {
+    if (TRY(cursor.accept_once({"RETURNING"}))) {
+        TRY(cursor.expect({"INTO"}));
+        call.stream = TRY(cursor.name("a stream after RETURNING INTO"));
+        return true;
+    }
+    if (call.stream.empty()) return false;
+    if (TRY(cursor.accept_once({"METHOD"}))) {
+        call.uses_get = cursor.accept({"GET"});
+        if (!call.uses_get && !cursor.accept({"POST"})) return cursor.unexpected({"GET", "POST"});
+    } else if (TRY(cursor.accept_once({"PATH"}))) {
+        for (const NameAt& column : TRY(cursor.names("PATH", "a column of the path", "the columns of the path")))
+            call.path.push_back(column.name);
+    } else if (TRY(cursor.accept_once({"QUERY"}))) {
+        TRY(cursor.expect_op("(", "QUERY"));
+        call.query = TRY(parse_request_columns(cursor));
+    } else if (TRY(cursor.accept_once({"BODY"}))) {
+        if (cursor.accept_op("("))
+            call.members = TRY(parse_request_columns(cursor));
+        else
+            call.body = TRY(cursor.name("a column, or columns in parentheses, after BODY"));
+    } else {
+        return parse_call_limit(cursor, call);
+    }
+    if (call.uses_get && cursor.has_had("BODY"))
+        return cursor.error(cursor.previous(), "a GET has no BODY: send the columns with QUERY or PATH");
+    return true;
+}
+
 // With INTO, a source has one target.
 Status settle_source_targets(const Cursor& cursor, ChangeConnector& change) {
     if (!cursor.has_had("INTO")) return change.tables.empty() ? cursor.unexpected({"INTO"}) : Status();
@@ -117,7 +185,8 @@ Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
     }
     while (true) {
         const Token& clause = cursor.peek();
-        if (change.is_source && TRY(parse_source_clause(cursor, change))) continue;
+        if (TRY(change.is_source ? parse_source_clause(cursor, change) : parse_call_clause(cursor, change.call)))
+            continue;
         if (change.format.empty() && cursor.accept({"FORMAT"})) {
             change.format = lower_ascii(TRY(cursor.name("a format after FORMAT")));
         } else if (!change.is_source && change.every_ms == 0 && cursor.accept({"EVERY"})) {
@@ -199,8 +268,18 @@ Result<ChangeConnector> parse_alter_connector(Cursor& cursor) {
         change.overwrites = cursor.accept({"OVERWRITE"});
         return change;
     }
+    if (cursor.accept({"SET"})) {
+        change.verb = ChangeConnector::Verb::alter;
+        for (const auto limit : call_limits)
+            change.call.*limit = -1;
+        if (!TRY(parse_call_limit(cursor, change.call)))
+            return cursor.unexpected({"CONCURRENCY", "RATE", "ATTEMPTS", "TIMEOUT", "CACHE"});
+        while (TRY(parse_call_limit(cursor, change.call))) {
+        }
+        return change;
+    }
     const bool resends = cursor.accept({"RESEND"});
-    if (!resends && !cursor.accept({"DISCARD"})) return cursor.unexpected({"RESEND", "DISCARD", "VERIFY"});
+    if (!resends && !cursor.accept({"DISCARD"})) return cursor.unexpected({"RESEND", "DISCARD", "VERIFY", "SET"});
     change.verb = resends ? ChangeConnector::Verb::resend : ChangeConnector::Verb::discard;
     TRY(cursor.expect({"DEAD", "LETTERS"}));
     return change;

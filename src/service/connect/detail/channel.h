@@ -24,6 +24,10 @@
 //                     "all", or "some" and the first that is left
 //   end     process   Errc ("": success), text, Reason, its subject   -
 //
+// A sink with RETURNING INTO also asks:
+//
+//   store_answers  progress; n; n dead letters that go; then for each partition: its number, a Kafka record batch
+//
 // The process of a replication slot also asks:
 //
 //   tables        id of a source                                      each SourceTable
@@ -35,8 +39,8 @@
 //   copying       "yes" while it copies into a stream, or ""          -
 //
 // The process of the archive gets `archive` (url, secret, options, history), and then answers the server. The kinds
-// from `find_end` on are the calls of archive::Writer. An answer has its result and the bytes that were uploaded. A
-// `note` before it says why a request is repeated.
+// from `find_end` to `put_lineage` are the calls of archive::Writer. An answer has its result and the bytes that were
+// uploaded. A `note` before it says why a request is repeated.
 #pragma once
 
 #include "base/number_text.h"
@@ -85,7 +89,8 @@ struct Message {
         put_piece,
         end_base,
         expire,
-        put_lineage
+        put_lineage,
+        store_answers
     } kind = Kind::answer;
     std::vector<std::string> texts = {};
 

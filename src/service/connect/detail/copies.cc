@@ -90,6 +90,7 @@ std::vector<statement::ConnectorCopies> copies_in_connectors(catalog::Catalog& c
             continue;
         connector.relation_id = relation.packed();
         all.push_back({connector.said.name, connector.said.is_source});
+        all.back().answers = connector.said.call.stream;
         connector.discard_until = -1;  // those may not be dropped yet
         for (const StoredLetter& stored : dead_letters_of(*objects, connector)) {
             const Result<DeadLetter> decoded = decode_dead_letter(stored.text);

@@ -1,6 +1,7 @@
 // Sinks and sources as `weir definitions` prints them, and as a plan compares them.
 #include "base/ascii.h"
 #include "connect/connectors.h"
+#include "connect/detail/calls.h"
 #include "connect/detail/model.h"
 #include "connect/detail/source_lists.h"
 
@@ -11,14 +12,17 @@
 namespace weir::connect {
 namespace {
 
-// Gives a sink's KEY the names that its stream's columns have now.
-void rename_sink_key(const catalog::CatalogSnapshot& present, Definition& sink) {
+// Gives a sink's KEY and requests the names that its stream's columns have now.
+void rename_sink_columns(const catalog::CatalogSnapshot& present, Definition& sink) {
     const record::StreamPtr stream = present.stream(sink.said.relation);
     if (stream == nullptr || stream->id.packed() != sink.relation_id) return;
-    for (std::string& name : sink.said.key) {
-        const auto first = static_cast<std::size_t>(std::ranges::find(sink.columns, name) - sink.columns.begin());
+    std::vector<std::string*> names = request_columns(sink.said.call);
+    for (std::string& name : sink.said.key)
+        names.push_back(&name);
+    for (std::string* name : names) {
+        const auto first = static_cast<std::size_t>(std::ranges::find(sink.columns, *name) - sink.columns.begin());
         const int now = first < sink.numbers.size() ? stream->schema.numbered(sink.numbers[first]) : -1;
-        if (now >= 0) name = stream->schema.columns[static_cast<std::size_t>(now)].name;
+        if (now >= 0) *name = stream->schema.columns[static_cast<std::size_t>(now)].name;
     }
 }
 
@@ -53,6 +57,11 @@ std::string comparable_statement(sql::ChangeConnector said) {
     said.relation = lower_ascii(said.relation);
     for (std::string& name : said.key)
         name = lower_ascii(name);
+    said.call.stream = lower_ascii(said.call.stream);
+    for (std::string* name : request_columns(said.call))
+        *name = lower_ascii(*name);
+    for (const auto limit : sql::call_limits)
+        said.call.*limit = sql::CallClauses().*limit;
     Definition definition;
     definition.said = std::move(said);
     return definition.statement();
@@ -63,10 +72,11 @@ std::string comparable_statement(sql::ChangeConnector said) {
 std::vector<statement::Declared> declared_connectors(const catalog::CatalogSnapshot& present) {
     std::vector<statement::Declared> all;
     for (Definition& definition : definitions_in(*present.objects)) {
-        rename_sink_key(present, definition);
+        rename_sink_columns(present, definition);
         const auto alteration = [stored = definition.said](const sql::ChangeConnector& other) {
             return comparable_statement(other) == comparable_statement(stored)
-                       ? std::optional(list_alteration(stored, other))
+                       ? std::optional(stored.is_source ? list_alteration(stored, other)
+                                                        : call_limits_alteration(stored, other.call))
                        : std::nullopt;
         };
         all.push_back({definition.statement(), created_tables_of(present, definition), alteration});

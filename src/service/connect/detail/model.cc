@@ -30,6 +30,15 @@ void members_of_definition(auto& d, const auto& visit) {
     visit("deletes_on_tombstone", d.said.deletes_on_tombstone), visit("replaces_files", d.replaces_files);
 }
 
+// sys.lineage reads `answers_id` and `relation_id` (query/stored_tables.cc).
+void members_of_calls(auto& d, const auto& visit) {
+    auto& c = d.said.call;
+    visit("answers", c.stream), visit("answers_id", d.answers_id), visit("uses_get", c.uses_get), visit("path", c.path);
+    visit("query", c.query), visit("members", c.members), visit("body", c.body), visit("concurrency", c.concurrency);
+    visit("attempts", c.attempts), visit("timeout_ms", c.timeout_ms), visit("rate", c.rate);
+    visit("rate_per_ms", c.rate_per_ms), visit("cache_ms", c.cache_ms);
+}
+
 void members_of_first_table(auto& t, const auto& visit) {
     visit("target", t.target), visit("relation", t.relation), visit("relation_id", t.relation_id);
     visit("is_created", t.is_created), visit("error", t.error), visit("id", t.id);
@@ -127,6 +136,32 @@ std::string quoted_targets(const std::vector<std::string>& targets) {
     return text + ')';
 }
 
+std::string request_columns_text(std::string_view clause, const sql::CallClauses::Named& columns) {
+    std::string text;
+    for (const auto& [column, name] : columns)
+        append_all(text, text.empty() ? concat(' ', clause, " (") : ", ", sql::quoted_if_needed(column),
+                   name == column ? "" : " AS " + sql::quoted_if_needed(name));
+    return text.empty() ? text : text + ')';
+}
+
+// Leaves the defaults out.
+std::string call_clauses_text(const sql::CallClauses& call) {
+    const sql::CallClauses unsaid;
+    sql::CallClauses::Named path;
+    for (const std::string& column : call.path)
+        path.emplace_back(column, column);
+    std::string text = concat(" RETURNING INTO ", sql::quoted_if_needed(call.stream),
+                              call.uses_get ? " METHOD GET" : "", request_columns_text("PATH", path),
+                              request_columns_text("QUERY", call.query), request_columns_text("BODY", call.members));
+    if (!call.body.empty()) text += " BODY " + sql::quoted_if_needed(call.body);
+    if (call.concurrency != unsaid.concurrency) text += concat(" CONCURRENCY ", call.concurrency);
+    if (call.rate > 0) text += concat(" RATE ", call.rate, " PER ", record::format_duration(call.rate_per_ms));
+    if (call.attempts != unsaid.attempts) text += concat(" ATTEMPTS ", call.attempts);
+    if (call.timeout_ms != unsaid.timeout_ms) text += " TIMEOUT " + record::format_duration(call.timeout_ms);
+    if (call.cache_ms > 0) text += " CACHE " + record::format_duration(call.cache_ms);
+    return text;
+}
+
 }  // namespace
 
 std::string state_name(const std::string& id, std::string_view part) {
@@ -149,6 +184,7 @@ std::string Definition::statement() const {
                !has_into()      ? there
                : said.is_source ? there + " INTO " + here
                                 : here + " INTO " + there);
+    if (makes_calls()) text += call_clauses_text(said.call);
     if (!said.excepted.empty()) text += " EXCEPT " + quoted_targets(said.excepted);
     if (!said.prefix.empty()) text += " PREFIX " + sql::quoted_if_needed(said.prefix);
     if (!said.format.empty()) text += " FORMAT " + said.format;
@@ -186,6 +222,7 @@ target::Traits Definition::traits(connection::Kind kind) const {
 std::string encode_definition(const Definition& definition) {
     Json json;
     members_of_definition(definition, PutMember{json});
+    if (definition.makes_calls()) members_of_calls(definition, PutMember{json});
     for (const FoundTable& table : definition.tables)
         members_of_first_table(table, PutMember{json["tables"].emplace_back()});
     for (const FoundTable& table : definition.added_tables)
@@ -198,6 +235,7 @@ Definition decode_definition(std::string_view text) {
     Definition definition;
     const Json json = Json::parse(text, nullptr, false);
     members_of_definition(definition, GetMember{json});
+    members_of_calls(definition, GetMember{json});
     for (const Json& table : list_member(json, "tables"))
         members_of_first_table(definition.tables.emplace_back(), GetMember{table});
     for (const Json& table : list_member(json, "added_tables"))

@@ -75,6 +75,7 @@ struct Definition {
     bool shares_slot = false;            // later sources may use that slot too
     std::vector<FoundTable> tables;
     std::vector<FoundTable> added_tables;  // by ALTER SOURCE, for the run that gives them their places
+    std::uint64_t answers_id = 0;          // of the stream of RETURNING INTO; packed
     // As of the last FROM. It begins an epoch, in which earlier positions do not count.
     std::string epoch;
     std::uint64_t relation_id = 0;  // packed
@@ -90,6 +91,7 @@ struct Definition {
     std::int64_t resend_until = 0, discard_until = 0;  // the number of the last dead letter at these statements
 
     std::string noun() const { return said.is_source ? "source" : "sink"; }
+    bool makes_calls() const { return !said.call.stream.empty(); }
     bool has_into() const { return said.tables.empty(); }
     bool stops_at_bad_row() const { return said.stops_on_error || (has_into() && !said.continues_on_error); }
     std::string statement() const;

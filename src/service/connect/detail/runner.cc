@@ -5,6 +5,7 @@
 #include "base/reason.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "connect/detail/calls.h"
 #include "connect/detail/dead_letter.h"
 #include "connect/source_faults.h"
 #include "intake/lines.h"
@@ -178,6 +179,7 @@ Error Runner::run_once() {
                           "the data was restored, so the target may have rows that no longer exist. To go on without a "
                           "gap: RESUME SINK ",
                           definition_.said.name, ". Or add FROM NOW, FROM BEGINNING or FROM 'time'");
+    if (definition_.makes_calls()) TRY(answer_stream(*parts_.catalog.snapshot(), definition_));
     // A view is followed by its name, through CREATE OR REPLACE.
     const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
     if (definition_.is_keyed && !view)
@@ -300,6 +302,10 @@ Result<Message> Runner::answer(Message& question, News& news) {
         TRY(forget_letters(question.texts));
         return reply;
     }
+    if (question.kind == Message::Kind::store_answers) {
+        TRY(store_answers(question));
+        return reply;
+    }
     if (question.kind >= Message::Kind::tables && question.kind <= Message::Kind::copying)
         return answer_about_tables(question);
     question.texts.resize(3);
@@ -388,7 +394,8 @@ void Runner::note_progress(const std::string& id, const std::string& progress) {
 // If the entry fails, the run ends, and the next one reads the parts again.
 std::string Runner::next_section(const std::string& id, const std::string& name, std::string text) {
     Revised& object = part(id, name);
-    if (definition_.said.is_source) text = with_fault_time(name, std::move(text), object.text, parts_.clock.wall_ms());
+    if (definition_.said.is_source || definition_.makes_calls())
+        text = with_fault_time(name, std::move(text), object.text, parts_.clock.wall_ms());
     replaced_[state_name(id, name)] = std::exchange(object, {object.revision + 1, id, std::move(text)});
     return log::encode_section(log::ObjectPut{state_kind, state_name(id, name), object.body()});
 }
@@ -461,6 +468,34 @@ Result<Message> Runner::store(std::string progress, std::string events, const st
     }
     const replica::IngestOutcome outcome = TRY(submit(std::move(*request), {run_, {std::move(section)}, {}}));
     return Message{Message::Kind::answer, {std::to_string(outcome.rejected)}};
+}
+
+Status Runner::store_answers(Message& question) {
+    const record::StreamPtr stream = TRY(answer_stream(*parts_.catalog.snapshot(), definition_));
+    const intake::Parts intake{parts_.catalog, parts_.metrics, parts_.clock};
+    const std::size_t batches_at = 2 + static_cast<std::size_t>(question.number(1));
+    std::vector<replica::IngestRequest> requests;
+    for (std::size_t at = batches_at; at + 1 < question.texts.size(); at += 2) {
+        const auto partition = static_cast<std::int32_t>(question.number(at) % stream->schema.partitions);
+        auto request = TRY(intake::decode_copied_batch(intake, stream, partition, std::move(question.texts[at + 1])));
+        if (!request) continue;
+        if (!request->events->rejected.empty() && stream->schema.on_error == record::OnError::reject)
+            return make_error(Errc::unsupported, "an answer does not fit the columns of ", stream->name,
+                              ", and would be lost. Let that stream keep dead letters, then use RESUME SINK");
+        requests.push_back(std::move(*request));
+    }
+    std::vector<std::string> sections{next_section(definition_.id, progress_part, question.text(0))};
+    for (std::size_t at = 2; at < batches_at; at++)
+        sections.push_back(
+            log::encode_section(log::ObjectDrop{dead_letter_kind, state_name(definition_.id, question.text(at))}));
+    if (requests.empty()) {
+        TRY(commit_all(std::move(sections)));
+        return {};
+    }
+    replica::IngestRequest first = std::move(requests.back());
+    requests.pop_back();
+    TRY(submit(std::move(first), {run_, std::move(sections), std::move(requests)}));
+    return {};
 }
 
 Result<replica::IngestOutcome> Runner::submit(replica::IngestRequest request, replica::SourcePosition position) {

@@ -76,6 +76,7 @@ class Runner {
     Result<Message> keep_letter(const std::string& number, std::string text, bool is_new);
     Status forget_letters(const std::vector<std::string>& numbers);
     Result<Message> store(std::string progress, std::string events, const std::string& partition);
+    Status store_answers(Message& question);
     Result<replica::IngestOutcome> submit(replica::IngestRequest request, replica::SourcePosition position);
     void record_failure(const Definition& connector, const Error& failure);
     // runner_tables.cc

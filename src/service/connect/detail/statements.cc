@@ -3,6 +3,7 @@
 #include "apply/archive_objects.h"
 #include "base/ascii.h"
 #include "base/format.h"
+#include "connect/detail/calls.h"
 #include "connect/detail/dead_letter.h"
 #include "connect/detail/mirrors.h"
 #include "connect/detail/model.h"
@@ -195,6 +196,7 @@ Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, co
     definition.created_in = parts.catalog.snapshot()->format;
     if (has_files(kind) && !said.is_source && said.every_ms == 0) definition.said.every_ms = every_ms_default;
     TRY(bind_relation(parts, ask, kind, definition, warnings));
+    if (definition.makes_calls()) TRY(bind_call_clauses(parts, kind, definition));
     if (said.is_source || kind == Kind::webhook) return definition;
     if (kind == Kind::postgresql) TRY(target::check_postgres_names(said.target, definition.columns));
     definition.checks_target = !said.overwrites;
@@ -239,7 +241,9 @@ std::vector<std::string> warnings_of_rounding(const Parts& parts, const Definiti
 
 Status check_format(const Change& statement, Format in_force) {
     if (statement.copies_replaced || statement.verb == Change::Verb::alter)
-        return require_format(in_force, Format::v6, "ON REPLACE, or a change of a source's tables,");
+        return require_format(
+            in_force, Format::v6,
+            statement.is_source ? "ON REPLACE, or a change of a source's tables," : "ALTER SINK ... SET");
     if (statement.deletes_on_tombstone) return require_format(in_force, Format::v5, "DELETE ON TOMBSTONE");
     if (statement.is_source && (!statement.tables.empty() || !statement.publication.empty()))
         return require_format(in_force, Format::v5, "a source without INTO, or with PUBLICATION");
@@ -362,6 +366,8 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         if (statement.is_optional) return catalog::Changed{};
         return make_error(Errc::not_found, "there is no ", statement.is_source ? "source" : "sink", " named ",
                           statement.name);
+    } else if (statement.verb == Change::Verb::alter && !statement.is_source) {
+        TRY(alter_call_limits(statement.call, definition));
     } else if (statement.verb == Change::Verb::alter) {
         const Definition before = definition;
         warnings = TRY(alter_source(parts, ask, statement, definition));
@@ -382,12 +388,16 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
             letters.back().number;
     } else if (statement.from != Change::From::unsaid) {
         if (waits_after_restore(parts, definition)) definition.run_base = run_base_after_restore(parts);
+        if (definition.makes_calls() && statement.from != Change::From::now)
+            warnings.push_back("events that have an answer in " + definition.said.call.stream + " get a second one");
         definition.said.from = statement.from;
         definition.said.from_ms = statement.from_ms;
         TRY(bind_relation(parts, ask, TRY(kind_of_endpoint(parts, definition.said)), definition, warnings));
     } else if (statement.verb == Change::Verb::resume && waits_after_restore(parts, definition)) {
         warnings = TRY(continue_after_restore(parts, TRY(kind_of_endpoint(parts, definition.said)), definition));
     }
+    if (definition.makes_calls() && (statement.verb == Change::Verb::create || statement.verb == Change::Verb::resume))
+        TRY(open_answer_stream(parts, definition));
     if (statement.verb == Change::Verb::pause) definition.is_paused = true;
     if (statement.verb == Change::Verb::resume) definition.is_paused = false;
     definition.revision = present.revision + 1;

@@ -20,6 +20,8 @@
 
 namespace weir::connect {
 
+inline constexpr std::int64_t refused_in_a_row_max = 100;  // then the target is more likely at fault than the rows
+
 class DeadLetters {
   public:
     DeadLetters(Job& job, const target::Sink& sink) : job_(job), sink_(sink) {}  // both outlive it
@@ -62,6 +64,7 @@ class DeadLetters {
     }
 
     bool has_settled() const { return !settled_.empty(); }
+    std::vector<std::string> take_settled() { return std::exchange(settled_, {}); }  // the caller drops them
     Status drop_settled() {
         if (has_settled()) TRY(job_.ask({Message::Kind::forget, std::exchange(settled_, {})}));
         return {};
@@ -90,26 +93,7 @@ class DeadLetters {
         return row;
     }
 
-  private:
-    std::string identity_of(const target::Row& row) const {
-        // With KEY, a later event must end the letter, or a resend would write old over new. Events without a key stay
-        // apart.
-        const std::string_view key = row.key.value_or("");
-        const bool lacks_key = key.find("\":null,") != std::string_view::npos || key.ends_with("\":null}");
-        if (job_.definition.is_keyed || (!job_.definition.said.key.empty() && !lacks_key)) return std::string(key);
-        return concat(row.offset, ' ', row.partition, ' ',
-                      row.origin.empty() || row.origin == sink_.origin ? "" : std::string(row.origin));
-    }
-
-    std::string identity_of(const DeadLetter& letter) const {
-        target::Row row;
-        row.key = letter.key;
-        row.partition = letter.partition;
-        row.offset = letter.offset;
-        row.origin = letter.origin;
-        return identity_of(row);
-    }
-
+    // Returns a copy of the row that owns its values.
     DeadLetter letter_of(const target::Row& row) const {
         DeadLetter letter;
         letter.origin = row.origin.empty() ? sink_.origin : row.origin;
@@ -132,6 +116,26 @@ class DeadLetters {
         }
         if (letter.json.empty() && !row.is_deleted) letter.json = json + '}';
         return letter;
+    }
+
+  private:
+    std::string identity_of(const target::Row& row) const {
+        // With KEY, a later event must end the letter, or a resend would write old over new. Events without a key stay
+        // apart.
+        const std::string_view key = row.key.value_or("");
+        const bool lacks_key = key.find("\":null,") != std::string_view::npos || key.ends_with("\":null}");
+        if (job_.definition.is_keyed || (!job_.definition.said.key.empty() && !lacks_key)) return std::string(key);
+        return concat(row.offset, ' ', row.partition, ' ',
+                      row.origin.empty() || row.origin == sink_.origin ? "" : std::string(row.origin));
+    }
+
+    std::string identity_of(const DeadLetter& letter) const {
+        target::Row row;
+        row.key = letter.key;
+        row.partition = letter.partition;
+        row.offset = letter.offset;
+        row.origin = letter.origin;
+        return identity_of(row);
     }
 
     void add(std::int64_t number, DeadLetter letter) {

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 namespace weir::connect {
@@ -84,6 +85,17 @@ Result<std::string> Job::store(std::string events, std::int64_t count, std::opti
     progress.position.written += count - answer.number(0);
     progress.position.refused += answer.number(0);
     return std::string();
+}
+
+Status Job::store_answers(Progress after, std::vector<std::string> ended_letters, std::vector<std::string> batches) {
+    progress = std::move(after);
+    if (ended_letters.empty() && batches.empty()) return {};
+    Message question{Message::Kind::store_answers, {encode_progress(progress), concat(ended_letters.size())}};
+    std::ranges::move(ended_letters, std::back_inserter(question.texts));
+    std::ranges::move(batches, std::back_inserter(question.texts));
+    TRY(ask(question));
+    saved_ = progress;
+    return {};
 }
 
 Result<std::size_t> Job::hold(std::size_t bytes) {

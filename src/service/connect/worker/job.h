@@ -42,6 +42,8 @@ class Job {
     // Stores `count` events, and `progress` in the same entry: NDJSON, or a Kafka record batch for `partition`.
     // Returns why the stream has refused all of a Kafka batch; "": it was stored.
     Result<std::string> store(std::string events, std::int64_t count, std::optional<std::int32_t> partition = {});
+    // Makes `after` the progress. If there are batches or `ended_letters`, stores all three in one entry (channel.h).
+    Status store_answers(Progress after, std::vector<std::string> ended_letters, std::vector<std::string> batches);
     // Says how much memory this run holds for rows, and returns how much it may hold (memory_budget.h).
     Result<std::size_t> hold(std::size_t bytes);
     // Until the sink's relation changes, at most so long. Returns the keys of changed rows, or a gap.
@@ -96,6 +98,7 @@ Result<std::string> run_archive_job(const Channel& channel, const connection::Co
                                     const std::string& history);
 
 Error run_sink(Job& job);
+Error run_call_sink(Job& job);
 Error run_file_source(Job& job, const FileReaders& readers);
 Error run_follow_source(Job& job, const FileReaders& readers);
 Error run_kafka_source(Job& job);

@@ -35,7 +35,6 @@ constexpr std::size_t batch_copies = 4;  // as rows, as columns, and in the targ
 constexpr std::size_t batch_bytes_min = 256 * limits::kib;
 constexpr std::size_t file_bytes_min = 4 * limits::mib;  // a file of changing rows may have this much on any budget
 constexpr std::int64_t rest_per_commit = 4;              // times as long as it took to write such files
-constexpr std::int64_t refused_in_a_row_max = 100;       // then the target is more likely at fault than the rows
 // A row that refers to a missing one is tried until it is this old. Sinks that start together with a backlog get a
 // moment in any case.
 constexpr std::int64_t curable_ms = 60'000, curable_after_start_ms = 5'000;

@@ -323,6 +323,10 @@ class Deletion {
                 return in(letters, search_.quoted_values(), drops_errors);
             };
             parts_.push_back({std::move(doomed), false, erase});
+            if (connector.answers.empty()) continue;
+            const std::string answers = visible_->stream(connector.answers) != nullptr ? connector.answers : "";
+            add_note(answers, "stream",
+                     "not reached: each answer has a copy of its event. Delete there too, by the members of `input`");
         }
         return {};
     }

@@ -50,7 +50,7 @@ class WebhookTarget final : public Target {
   private:
     Status send(connection::WebhookMessage message) {
         message.headers["weir-sink"] = sink_.name;
-        return sender_.send(std::move(message));
+        return sender_.send(message);
     }
 
     const Sink& sink_;

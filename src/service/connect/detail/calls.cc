@@ -1,0 +1,137 @@
+#include "connect/detail/calls.h"
+
+#include "base/ascii.h"
+#include "record/time.h"
+#include "sql/settle_stream.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <set>
+#include <variant>
+
+namespace weir::connect {
+namespace {
+
+// Whether events of `from` reach the sink's own stream, through flows and the answers of other sinks.
+bool feeds_sink(const catalog::CatalogSnapshot& present, ObjectId from, const Definition& sink) {
+    const std::vector<Definition> connectors = definitions_in(*present.objects);
+    std::set<ObjectId> reached{from};
+    for (std::size_t before = 0; std::exchange(before, reached.size()) != reached.size();) {
+        for (const auto& flow : present.views)
+            if (std::ranges::any_of(flow.value->sources, [&reached](ObjectId id) { return reached.contains(id); }))
+                reached.insert(flow.value->id);
+        for (const Definition& other : connectors)
+            if (other.makes_calls() && reached.contains(ObjectId::from_packed(other.relation_id)))
+                reached.insert(ObjectId::from_packed(other.answers_id));
+    }
+    return reached.contains(ObjectId::from_packed(sink.relation_id));
+}
+
+std::string cycle_text(const Definition& sink) {
+    return concat("the answers in ", sink.said.call.stream, " would reach ", sink.said.relation,
+                  " and cause calls without end. Return them into a stream that ", sink.said.relation,
+                  " does not read");
+}
+
+Result<ObjectId> create_answer_stream(const Parts& parts, const record::Stream& input, const std::string& name) {
+    const record::Schema& schema = input.schema;
+    const std::string text = concat(
+        "CREATE STREAM ", sql::quoted_if_needed(name),
+        " (event_time TIMESTAMP, input JSON, status INTEGER, answer JSON, EVENT TIME event_time DELAY ",
+        record::format_duration(schema.delay_ms),
+        schema.idle_after_ms < 0 ? "" : " IDLE AFTER " + record::format_duration(schema.idle_after_ms), " MAX FUTURE ",
+        record::format_duration(schema.future_allowed_ms()), ") PARTITIONS ", schema.partitions, " RETAIN ",
+        input.retain_ms == record::retain_forever_ms ? "FOREVER" : record::format_duration(input.retain_ms));
+    const Format format = parts.catalog.snapshot()->format;
+    TRY(sql::check_new_name(name, format));
+    auto create = std::get<sql::CreateStream>(TRY(sql::parse(text)));
+    create.sent.text = text;
+    create.retain_bytes = input.retain_bytes;
+    TRY(sql::settle_stream(create, nullptr, format));
+    const Result<catalog::Changed> created = parts.catalog.create(create);
+    if (created) return created.value().id;
+    if (created.error().code != Errc::already_exists) return created.error();
+    return make_error(Errc::conflict, "the answers need a stream on the shard of ", input.name, ", and ",
+                      created.error().detail, ". Choose another name");
+}
+
+}  // namespace
+
+std::vector<std::string*> request_columns(sql::CallClauses& call) {
+    std::vector<std::string*> columns;
+    for (std::string& column : call.path)
+        columns.push_back(&column);
+    for (auto* list : {&call.query, &call.members})
+        for (auto& [column, name] : *list)
+            columns.push_back(&column);
+    if (!call.body.empty()) columns.push_back(&call.body);
+    return columns;
+}
+
+Status bind_call_clauses(const Parts& parts, connection::Kind kind, Definition& sink) {
+    const auto present = parts.catalog.snapshot();
+    TRY(require_format(present->format, Format::v6, "RETURNING INTO"));
+    if (kind != connection::Kind::webhook)
+        return make_error(Errc::invalid_argument, "RETURNING INTO needs a connection with an HTTP address, and ",
+                          sink.said.connection, " is ", connection::kind_name(kind));
+    if (sink.is_keyed)
+        return make_error(Errc::invalid_argument, "RETURNING INTO makes a call for each event, and ",
+                          sink.said.relation, " has rows that change. Read a stream or a derived stream");
+    for (std::string* name : request_columns(sink.said.call)) {
+        const auto column = std::ranges::find(sink.columns, lower_ascii(*name), lower_ascii);
+        if (column == sink.columns.end())
+            return make_error(Errc::invalid_argument, sink.said.relation, " has no column ", *name,
+                              ". Add it with ALTER STREAM, or compute it in a derived stream");
+        *name = *column;
+    }
+    return {};
+}
+
+Status open_answer_stream(const Parts& parts, Definition& sink) {
+    const auto present = parts.catalog.snapshot();
+    std::string& name = sink.said.call.stream;
+    name = present->declared_name(name);
+    const record::StreamPtr answers = present->stream(name), input = present->stream(sink.said.relation);
+    if (answers == nullptr) {
+        if (input == nullptr) return catalog::no_stream(*present, sink.said.relation);
+        sink.answers_id = TRY(create_answer_stream(parts, *input, name)).packed();
+        return {};
+    }
+    if (feeds_sink(*present, answers->id, sink)) return Error{Errc::invalid_argument, cycle_text(sink)};
+    if (answers->is_derived) return apply::takes_no_events(*answers);
+    if (answers->is_table())
+        return make_error(Errc::invalid_argument, name,
+                          " is a table, and answers are events. Return them into a stream, and derive the table");
+    sink.answers_id = answers->id.packed();
+    return {};
+}
+
+Status alter_call_limits(const sql::CallClauses& limits, Definition& sink) {
+    if (!sink.makes_calls())
+        return make_error(Errc::invalid_argument, "sink ", sink.said.name,
+                          " has no RETURNING INTO, so it has no limits of calls to set");
+    for (const auto limit : sql::call_limits)
+        if (limits.*limit >= 0) sink.said.call.*limit = limits.*limit;
+    return {};
+}
+
+std::string call_limits_alteration(const sql::ChangeConnector& stored, const sql::CallClauses& wanted) {
+    if (std::ranges::all_of(sql::call_limits, [&](const auto limit) { return stored.call.*limit == wanted.*limit; }))
+        return {};
+    return concat("ALTER SINK ", sql::quoted_if_needed(stored.name), " SET CONCURRENCY ", wanted.concurrency, " RATE ",
+                  wanted.rate, " PER ", record::format_duration(wanted.rate_per_ms), " ATTEMPTS ", wanted.attempts,
+                  " TIMEOUT ", record::format_duration(wanted.timeout_ms), " CACHE ",
+                  record::format_duration(wanted.cache_ms));
+}
+
+Result<record::StreamPtr> answer_stream(const catalog::CatalogSnapshot& present, const Definition& sink) {
+    record::StreamPtr answers = present.stream(sink.said.call.stream);
+    if (answers == nullptr || answers->id.packed() != sink.answers_id)
+        return make_error(Errc::unsupported, "stream ", sink.said.call.stream,
+                          " was dropped. To go on with a new one of that name: RESUME SINK ",
+                          sql::quoted_if_needed(sink.said.name));
+    if (feeds_sink(present, answers->id, sink)) return Error{Errc::unsupported, cycle_text(sink)};
+    return answers;
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,39 @@
+// One call of a sink with RETURNING INTO: the request for an event, and what a response means. Pure functions, except
+// for make_call().
+#pragma once
+
+#include "connect/detail/dead_letter.h"
+#include "connection/webhook.h"
+#include "sql/statement.h"
+#include "target/target.h"
+
+#include <cstdint>
+#include <string>
+
+namespace weir::connect {
+
+struct CallOutcome {
+    enum class Kind : std::uint8_t {
+        answered,
+        refused,      // another attempt would end in the same way
+        failed,       // the service could not handle this event
+        unavailable,  // it may be unable to handle any
+        throttled,    // it has asked for fewer calls
+    } kind = Kind::answered;
+    std::string text;  // the answer as JSON, or why there is none
+    int status = 0;
+    std::int64_t retry_after_ms = 0;
+};
+
+// Errors: unsupported (the stream has lost a column), invalid_argument (a value cannot be part of a path).
+Result<connection::WebhookMessage> request_for(const sql::CallClauses& call, const target::Relation& relation,
+                                               const target::Row& row);
+
+// Blocks. `timeout_ms` also ends an answer that goes on trickling in.
+CallOutcome make_call(connection::WebhookSender& sender, const connection::WebhookMessage& request,
+                      std::int64_t timeout_ms);
+
+// The event that the stream of answers gets.
+std::string answer_event(const DeadLetter& input, const CallOutcome& answer);
+
+}  // namespace weir::connect

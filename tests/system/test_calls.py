@@ -1,0 +1,238 @@
+"""Sinks with RETURNING INTO: each event gets one answer or one dead letter."""
+import collections
+import contextlib
+import json
+import threading
+
+from harness import Server, wait_for, wait_live
+from services import Service
+from silence import SilentRelay
+from targets import becomes
+from test_apply import applies
+from three_nodes import PATIENCE, Cluster
+
+PAYMENTS = "CREATE STREAM payments (n INTEGER, card TEXT, ts TIMESTAMP, EVENT TIME ts DELAY 1m, " \
+           "DEDUP KEY (n) WITHIN 1d) PARTITIONS 3 BY card"
+SCORE = "CREATE SINK score FROM payments INTO scorer RETURNING INTO scored"
+ANSWERED = "SELECT input ->> '$.n' AS n FROM scored ORDER BY 1"
+LETTERS = "SELECT data ->> '$.n' FROM sys.sink_dead_letters ORDER BY 1"
+
+
+def connection(url, more=""):
+    return {"WEIR_CONNECTIONS": f'{{ scorer = {{ url = "{url}"{more} }} }}'}
+
+
+def payments(numbers, cards=1000):
+    return "".join(json.dumps({"n": n, "card": f"c{n % cards}", "ts": 1_700_000_000_000 + 1000 * n}) + "\n"
+                   for n in numbers)
+
+
+def doubled(request):
+    return {"score": 2 * request.json["n"]}
+
+
+@contextlib.contextmanager
+def scoring(answer, clauses="", path="", more=""):
+    with Service(answer) as service, Server(env=connection(service.url + path, more)) as server:
+        server.sql(PAYMENTS)
+        if clauses is not None:
+            server.sql(f"{SCORE} {clauses}")
+        yield server, service
+
+
+def has(server, query, numbers):
+    becomes(lambda: server.sql(query), [[n] for n in numbers], query)
+
+
+def sink(server, columns):
+    return server.sql(f"SELECT {columns} FROM sys.sinks WHERE name = 'score'")[0]
+
+
+def refusal(server, statement):
+    status, _, body = server.sql_answer(statement)
+    assert status in (400, 409), (statement, status, body)
+    return json.loads(body)["detail"]
+
+
+def test_calls_keep_the_key_the_time_and_the_order_of_their_events():
+    with scoring(doubled, "CONCURRENCY 4") as (server, service):
+        server.sql("CREATE MATERIALIZED VIEW sums AS SELECT window_start, sum(answer ->> '$.score') AS total "
+                   "FROM TUMBLE(scored, event_time, 1m) GROUP BY window_start")
+        wait_live(server, "sums")
+        server.post("payments", payments(range(200), cards=7))
+        has(server, ANSWERED, range(200))
+        assert server.sql("SELECT _partition, _offset, _key, event_time, input.n, status, answer.score FROM scored "
+                          "ORDER BY 1, 2") == \
+            server.sql("SELECT _partition, _offset, _key, ts, n, 200, 2 * n FROM payments ORDER BY 1, 2")
+        assert server.sql("SELECT sum(total) FROM sums") == [[2 * sum(range(200))]]
+        for card in range(7):
+            assert [r.json["n"] for r in service.requests if r.json["n"] % 7 == card] == list(range(card, 200, 7))
+        assert len({request.headers["Idempotency-Key"] for request in service.requests}) == 200
+        assert service.most_open <= 4
+        becomes(lambda: sink(server, "state, written, lag"), ["running", 200, 0], "the sink")
+        assert server.sql("SELECT source, kind FROM sys.lineage WHERE target = 'scored'") == [["payments", "stream"]]
+
+
+def test_calls_are_made_of_columns_which_stay_data():
+    bodies = [b'{\n"a": 1}', b"plain \"text\"", b"\xff", b"", b"x" * (2 ** 20 + 1)]
+
+    def answer(request):
+        n = int(request.target.rsplit("n=", 1)[1])
+        return (404, {"error": "unknown"}, {}) if n == 5 else bodies[n]
+    with scoring(answer, "METHOD GET PATH (card) QUERY (card AS \"the card\", ts, n)", "/v1/?token=t",
+                 ", delivered = [404]") as (server, service):
+        cards = ["a b?c#d&n=9", "b", "c", "d", "e", "f", "..", "a/../b", None]
+        server.post("payments", "".join(json.dumps({"n": n, "card": card, "ts": "2026-01-02T03:04:05Z"}) + "\n"
+                                        for n, card in enumerate(cards)))
+        has(server, LETTERS, [4, 6, 7, 8])
+        becomes(lambda: server.sql("SELECT status, answer FROM scored ORDER BY input.n"),
+                [[200, {"a": 1}], [200, 'plain "text"'], [200, {"base64": "/w=="}], [200, None],
+                 [404, {"error": "unknown"}]], "the answers")
+        first, = (request for request in service.requests if request.target.endswith("n=0"))
+        card = "a%20b%3Fc%23d%26n%3D9"
+        assert (first.method, first.body) == ("GET", b"")
+        assert first.target == f"/v1/{card}?token=t&the%20card={card}&ts=2026-01-02T03%3A04%3A05.000Z&n=0"
+        assert len(service.requests) == 6
+
+
+def test_equal_calls_share_an_answer():
+    with scoring(lambda request: request.json, "BODY (card AS number) CACHE 1h") as (server, service):
+        for numbers in range(300), range(300, 600):
+            server.post("payments", payments(numbers, cards=5))
+            has(server, ANSWERED, range(numbers.stop))
+        assert sorted(request.body for request in service.requests) == [b'{"number":"c%d"}' % n for n in range(5)]
+        assert server.sql("SELECT count(*) FROM scored WHERE answer.number = input.card") == [[600]]
+
+
+def test_a_slow_call_does_not_stop_the_others():
+    gate = threading.Event()
+    with scoring(lambda request: (request.json["n"] > 0 or gate.wait(PATIENCE)) and doubled(request)) as (server, service):
+        server.post("payments", payments([0]))
+        server.post("payments", payments(range(1, 100), cards=50))
+        becomes(lambda: sorted(r.json["n"] for r in service.requests), [n for n in range(100) if n != 50], "the calls")
+        gate.set()
+        has(server, ANSWERED, range(100))
+
+
+def test_a_call_that_fails_too_often_is_a_dead_letter_and_can_be_made_again():
+    statuses = {3: 500, 4: 422}
+
+    def answer(request):
+        status = statuses.get(request.json["n"])
+        return (status, b"no", {}) if status else doubled(request)
+    with scoring(answer, "ATTEMPTS 3") as (server, service):
+        server.post("payments", payments(range(8), cards=2))
+        has(server, ANSWERED, [0, 1, 2, 5, 6, 7])
+        has(server, LETTERS, [3, 4])
+        calls = collections.Counter(request.json["n"] for request in service.requests)
+        assert (calls[3], calls[4]) == (3, 1)
+        del statuses[3]
+        server.sql("ALTER SINK score RESEND DEAD LETTERS")
+        has(server, ANSWERED, [0, 1, 2, 3, 5, 6, 7])
+        wait_for(lambda: [request.json["n"] for request in service.requests].count(4) == 2, "a second call")
+        has(server, LETTERS, [4])
+        assert len({r.headers["Idempotency-Key"] for r in service.requests if r.json["n"] == 3}) == 1
+        notes = {row[0]: row[3] for row in server.sql("DELETE FROM payments WHERE n IN (2, 4) CASCADE")}
+        assert notes["scored"].startswith("not reached"), notes
+        has(server, LETTERS, [])
+        server.sql("DELETE FROM scored WHERE input.n = 2")
+        server.post("payments", payments([8]))
+        has(server, ANSWERED, [0, 1, 3, 5, 6, 7, 8])
+
+
+def test_an_outage_of_the_service_makes_no_dead_letters_and_shows_in_health():
+    status = [503]
+    with scoring(lambda request: (status[0], {}, {}), "ATTEMPTS 1") as (server, service):
+        server.sql("CREATE MATERIALIZED VIEW total AS SELECT count(*) AS n FROM scored")
+        server.post("payments", payments(range(300)))
+        becomes(lambda: server.sql("SELECT health, cause FROM sys.health WHERE name = 'total'"),
+                [["behind", "scored"]], "the view")
+        assert "answered 503" in sink(server, "error")[0]
+        assert len(service.requests) < 100
+        status[0] = 200
+        has(server, ANSWERED, range(300))
+        assert sink(server, "refused") == [0]
+        becomes(lambda: server.sql("SELECT DISTINCT health FROM sys.health"), [["current"]], "all health")
+
+
+def test_a_sink_that_calls_waits_after_a_hundred_failures_or_when_told_to():
+    is_broken = [True]
+    with scoring(lambda r: (400, {}, {}) if is_broken[0] else doubled(r)) as (server, _):
+        server.post("payments", payments(range(130), cards=1))
+        wait_for(lambda: "100 events before" in (sink(server, "error")[0] or ""), "the sink to wait")
+        is_broken[0] = False
+        has(server, ANSWERED, range(100, 130))
+        has(server, LETTERS, range(100))
+    with scoring(lambda r: (400, {}, {}) if r.json["n"] == 1 else doubled(r), "ON ERROR STOP") as (server, service):
+        server.post("payments", payments(range(4), cards=1))
+        wait_for(lambda: "ON ERROR STOP" in (sink(server, "error")[0] or ""), "the sink to wait")
+        assert {request.json["n"] for request in service.requests} == {0, 1}
+        server.sql("RESUME SINK score SKIP")
+        has(server, ANSWERED, [0, 2, 3])
+        has(server, LETTERS, [1])
+
+
+def test_a_sink_that_calls_is_refused_where_it_cannot_work():
+    with scoring(doubled, "BODY (n)") as (server, _):
+        server.sql("CREATE STREAM high AS SELECT * FROM scored WHERE status = 200")
+        server.sql("CREATE TABLE rates (id TEXT PRIMARY KEY)")
+        for rest, why in [("payments INTO scorer RETURNING INTO payments", "without end"),
+                          ("high INTO scorer RETURNING INTO payments", "without end"),
+                          ("payments INTO scorer RETURNING INTO high", "defined by a SELECT"),
+                          ("payments INTO scorer RETURNING INTO rates", "is a table"),
+                          ("rates INTO scorer RETURNING INTO more", "rows that change"),
+                          ("payments INTO scorer RETURNING INTO more QUERY (nope)", "no column nope"),
+                          ("payments INTO scorer RETURNING INTO more METHOD GET BODY card", "no BODY")]:
+            assert why in refusal(server, "CREATE SINK other FROM " + rest), rest
+        assert server.sql("SELECT count(*) FROM sys.streams WHERE name = 'more'") == [[0]]
+
+        server.sql("ALTER STREAM payments RENAME COLUMN n TO number")
+        server.sql("DROP STREAM scored CASCADE")
+        server.post("payments", payments([1]))
+        becomes(lambda: sink(server, "state"), ["stopped"], "the sink")
+        server.sql("RESUME SINK score")
+        becomes(lambda: server.sql("SELECT answer.score FROM scored"), [[2]], "the new stream")
+
+
+def test_a_file_declares_a_sink_that_calls_and_changes_its_limits():
+    script = f"{PAYMENTS}; CREATE MATERIALIZED VIEW total AS SELECT count(*) AS n FROM scored; {SCORE} BODY (n) "
+    with scoring(doubled, None) as (server, _):
+        applies(server, script)
+        server.post("payments", payments(range(5)))
+        has(server, "SELECT n FROM total", [5])
+        assert not applies(server, script)
+        assert applies(server, script + "RATE 600 PER 1m CONCURRENCY 2")
+        assert sink(server, "statement") == [SCORE + " BODY (n) CONCURRENCY 2 RATE 600 PER 1m"]
+        server.sql("ALTER SINK score SET RATE 0 ATTEMPTS 3")
+        assert sink(server, "statement") == [SCORE + " BODY (n) CONCURRENCY 2 ATTEMPTS 3"]
+        assert not applies(server, server.cli("definitions").stdout.decode())
+        server.post("payments", payments(range(5, 9)))
+        has(server, ANSWERED, range(9))
+
+
+def test_each_event_gets_one_answer_while_leaders_die_and_connections_fail():
+    count, seen = 1500, collections.Counter()
+
+    def answer(request):
+        n = request.json["n"]
+        seen[n] += 1
+        return (500, b"", {}) if n % 500 == 7 or (n % 20 == 0 and seen[n] == 1) else doubled(request)
+    with Service(answer) as service, SilentRelay(service.port, bytes_per_second=20_000) as relay, \
+            Cluster(env=connection(f"http://127.0.0.1:{relay.port}")) as cluster:
+        cluster.start()
+        _, node, _ = cluster.roles()
+        node.sql(PAYMENTS)
+        node.sql(SCORE + " CONCURRENCY 8 ATTEMPTS 3 TIMEOUT 1s")
+        for part in range(3):
+            numbers = range(part * count // 3, (part + 1) * count // 3)
+            wait_for(lambda: node.post("payments", payments(numbers, cards=40))[0] == 200, "events", PATIENCE)
+            wait_for(lambda: len(seen) > numbers.start + 150, "calls", PATIENCE)
+            if part == 1:
+                relay.silence()
+                continue
+            cluster.leader().kill()
+            cluster.start()
+        has(node, ANSWERED, [n for n in range(count) if n % 500 != 7])
+        has(node, LETTERS, range(7, count, 500))
+        assert cluster.same_rows("SELECT count(*) FROM scored WHERE answer.score = 2 * input.n") == [[count - 3]]
+        assert len({(r.json["n"], r.headers["Idempotency-Key"]) for r in service.requests}) == count

@@ -1,0 +1,76 @@
+"""The manual's second region: a cluster that reads another one through Kafka sources, takes over, and hands back."""
+import json
+
+from harness import wait_live
+from kafka_port import KafkaServer
+from targets import becomes, settings
+
+PIPELINE = """
+CREATE STREAM orders (id TEXT, shop TEXT, total DECIMAL(10, 2), ts TIMESTAMP, EVENT TIME ts DELAY 1h,
+  DEDUP KEY (id) WITHIN 7d) PARTITIONS 3 BY shop MASK ('$.card' AS LAST 4);
+CREATE TABLE shops (id TEXT PRIMARY KEY, name TEXT);
+CREATE MATERIALIZED VIEW hourly AS SELECT window_start, shop, count(*) AS orders, sum(total) AS total
+  FROM TUMBLE(orders, ts, 1h) GROUP BY window_start, shop;
+"""
+QUESTIONS = ["SELECT id, _partition, _key, total, ts, _value FROM orders ORDER BY id",
+             "SELECT * FROM hourly ORDER BY window_start, shop", "SELECT * FROM shops ORDER BY id"]
+
+
+def send(server, numbers):
+    """Returns how many were duplicates."""
+    orders = ({"id": f"o{n}", "shop": f"s{n % 5}", "total": f"{n}.10", "card": f"4111 1111 1111 {n:04}",
+               "ts": 1_700_000_000_000 + 60_000 * n} for n in numbers)
+    status, answer = server.post("orders", "".join(json.dumps(order) + "\n" for order in orders))
+    assert status == 200, answer
+    return answer["duplicates"]
+
+
+def prepare(server):
+    applied = server.cli("apply", "-", input=PIPELINE.encode())
+    assert applied.returncode == 0, applied
+    wait_live(server, "hourly")
+
+
+def follow(server):
+    for name in "orders", "shops":
+        server.sql(f"CREATE SOURCE copy_{name} FROM other('{name}') INTO {name}")
+
+
+def take_over(server):
+    for name in "orders", "shops":
+        server.sql(f"DROP SOURCE copy_{name}")
+
+
+def equals(server, original):
+    for question in QUESTIONS:
+        becomes(lambda: server.sql(question), original.sql(question), question)
+
+
+def test_a_second_region_takes_over_and_hands_back():
+    with KafkaServer() as first, KafkaServer(env=settings(None, other="kafka://" + first.kafka)) as second, \
+            KafkaServer() as unharmed:
+        for server in first, second, unharmed:
+            prepare(server)
+        follow(second)
+        for server in first, unharmed:
+            send(server, range(200))
+            server.sql("INSERT INTO shops VALUES ('s0', 'Old'), ('s1', 'Closed'), ('s2', 'Corner')")
+            server.sql("UPDATE shops SET name = 'New' WHERE id = 's0'")
+            server.post("shops", '{"id": "s1", "_deleted": true}')
+        equals(second, unharmed)
+
+        second.sql("PAUSE SOURCE copy_orders")  # the last minute does not get there
+        send(first, range(200, 230))
+        first.kill()
+        take_over(second)
+        assert send(second, range(180, 300)) == 20
+        send(unharmed, range(200, 300))
+        equals(second, unharmed)
+        assert second.sql("SELECT DISTINCT health FROM sys.health") == [["current"]]
+
+        with KafkaServer(env=settings(None, other="kafka://" + second.kafka)) as rebuilt:
+            prepare(rebuilt)
+            follow(rebuilt)
+            equals(rebuilt, unharmed)
+            take_over(rebuilt)
+            assert send(rebuilt, range(290, 310)) == 10
