@@ -13,11 +13,12 @@ const savedQuery = segment("query", "The saved query's name.", "revenue");
 const dashboard = segment("dashboard", "The dashboard's name.", "shop");
 const group = segment("group", "The group's name.", "billing");
 const shard = query("shard", "The shard whose objects are meant.", count(0, 65535, 0));
-const objectKind = choice(["stream", "table", "view", "plain view", "sink", "source", "alert"]);
+const objectKind = choice(["stream", "table", "view", "plain view", "sink", "source", "alert", "query", "dashboard"]);
 const where = query("where", "An SQL condition that the events must satisfy.");
 const from = query("from", "A cursor, beginning, end, or an RFC 3339 time.", text(), "beginning");
 const moment = "An RFC 3339 time, milliseconds since 1970, or an age such as 15m.";
 const lastEventId = header("Last-Event-ID", "The id of the last message that was received. It replaces from.");
+const ifNoneMatch = header("If-None-Match", "The ETag of the result that the client has.");
 const eventStream: Bodies = { "text/event-stream": text() };
 
 const sqlOptions = [
@@ -205,7 +206,7 @@ export const dataPaths: Paths = {
       summary: "List the CREATE statements of a shard",
       about: "Each object comes after those that it reads. A key that is limited to some streams is refused.",
       role: "reader",
-      parameters: [shard, query("name", "Lists only the objects of this name.")],
+      parameters: [shard, query("name", "Lists only the objects of this name."), query("saved", "Also lists saved queries and dashboards.", flag())],
       responses: ok(object({ definitions: list(object({ name: text(), kind: objectKind, statement: text() })) })),
       fails: [404],
     }),
@@ -275,6 +276,30 @@ export const dataPaths: Paths = {
     put: saved({ id: "saveQuery", summary: "Save a query", role: "writer", parameters: [savedQuery], body: json(ref("QueryDefinition")), responses: ok(ref("Changed")), fails: [404, 409, 504] }),
     delete: saved({ id: "deleteQuery", summary: "Delete a saved query", role: "writer", parameters: [savedQuery], responses: ok(ref("Changed")), fails: [404, 504] }),
   },
+  "/v1/queries/{query}/rows": {
+    get: saved({
+      id: "runSavedQuery",
+      summary: "Run a saved query",
+      about: "The query's own parameters follow in the URL. With a key or a token, this description has a path for each saved query. A token can take the place of the key.",
+      role: "reader",
+      parameters: [savedQuery, query("format", "The form of the result. Without it, the result is a ServedRows.", choice(["ndjson", "csv", "excel", "JSON"])), ifNoneMatch],
+      responses: {
+        200: response("All rows of the result.", { ...json({ anyOf: [ref("ServedRows"), anyObject()] }), "application/x-ndjson": text(), "text/csv": text() }, { ETag: "Changes with the result." }),
+        304: response("The result still has this ETag."),
+      },
+      fails: [404, 409, 429, 504],
+    }),
+  },
+  "/v1/tokens": {
+    post: saved({
+      id: "makeToken",
+      summary: "Make a token for one customer",
+      role: "reader",
+      body: json(ref("TokenRequest")),
+      responses: ok(object({ token: text(), expires_at: text(undefined, { format: "date-time" }) })),
+      fails: [404, 409, 504],
+    }),
+  },
   "/v1/dashboards": {
     get: saved({ id: "listDashboards", summary: "List dashboards", role: "reader", responses: ok(object({ dashboards: list(ref("ListedDashboard")) })) }),
   },
@@ -302,6 +327,23 @@ export const dataPaths: Paths = {
       parameters: [dashboard, query("link!", "The link's secret."), query("tile", "Returns this tile's result instead.", count(0)), query("time_zone", "The viewer's zone, for a dashboard that follows it.")],
       responses: ok({ anyOf: [ref("Dashboard"), ref("SqlResult")] }),
       fails: [404, 504],
+    }),
+  },
+  "/v1/dashboards/{dashboard}/embedded": {
+    get: saved({
+      id: "openEmbeddedDashboard",
+      summary: "Open a dashboard with a token",
+      about: "It takes only a token, and shows no SQL. The values of variables follow as v.NAME, and the range as v.from and v.to.",
+      role: "reader",
+      parameters: [
+        dashboard,
+        query("tile", "Returns this tile's result instead.", count(0)),
+        query("choices", "Returns the choices of this variable instead."),
+        query("time_zone", "The viewer's zone, for a dashboard that follows it."),
+        ifNoneMatch,
+      ],
+      responses: { ...ok({ anyOf: [ref("ServedRows"), anyObject()] }), 304: response("The result still has this ETag.") },
+      fails: [404, 409, 429, 504],
     }),
   },
   "/v1/groups": {

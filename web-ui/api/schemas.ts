@@ -8,7 +8,13 @@ const label = text(undefined, { minLength: 1, maxLength: 1024 });
 const counters = { received: integer(), stored: integer(), duplicate: integer(), dead_lettered: integer(), refused: integer() };
 const optional = (members: Record<string, Part>) => Object.fromEntries(Object.entries(members).map(([name, schema]) => [`${name}?`, schema]));
 const stamps = { created_at: time(), updated_at: time() };
-const savedQuery = { sql: text("A statement that only reads.", { examples: ["SELECT 1"] }), "description?": text(), "display?": ref("Display") };
+const savedQuery = {
+  sql: text("A statement that only reads.", { examples: ["SELECT 1"] }),
+  "description?": text(),
+  "display?": ref("Display"),
+  "parameters?": list(closed({ name: text(), "type?": choice(["TEXT", "INTEGER", "REAL", "BOOLEAN", "TIMESTAMP"]), "default?": {} }), undefined, { maxItems: 32 }),
+  "max_age?": text("How old a result may be, such as 5s.", { examples: ["5s"] }),
+};
 const bucket = { "bucket?": text("The size of the buckets that its values start, such as 1d or 3mo."), "time_zone?": text("The zone in which they were cut.") };
 const dashboard = {
   title: label,
@@ -227,6 +233,22 @@ export const schemas: Record<string, Part> = {
   Display: closed(
     optional({ chart: choice(["line", "columns", "bars", "number", "table"]), x: label, y: label, by: label, unit: label, refresh: text("From 1s to 1d."), warn_above: number() }),
   ),
+  ServedRows: object({
+    columns: list(object({ name: text(), type: text(), "declared?": text(), ...bucket })),
+    rows: list(list({})),
+    truncated: flag("Only a tile's result can be cut. A saved query fails instead."),
+    "warnings?": list(text()),
+    "behind?": flag(),
+    "health?": text("As in a SqlResult."),
+  }),
+  TokenRequest: closed({
+    "queries?": list(text(), "The saved queries that it opens.", { maxItems: 32 }),
+    "dashboard?": text("The dashboard that it opens."),
+    parameters: { anyOf: [anyObject("The values that it fixes, by name."), choice(["none"])], examples: [{ site: 42 }] },
+    "origins?": list(text(), "The web origins that may use it."),
+    "expires?": text("A duration of at most 30d. The default is 1h.", { examples: ["1h"] }),
+    "requests_per_second?": count(1, 1_000_000, 20),
+  }),
   QueryDefinition: closed(savedQuery),
   SavedQuery: object({ name: text(), ...savedQuery, ...stamps }),
   Tile: closed({ title: label, sql: savedQuery.sql, "width?": count(1, 6), "height?": count(1, 4), "display?": ref("Display") }),

@@ -171,8 +171,9 @@ export function answerTo(statement: string, { params, timeoutMs, zone, signal: a
 export const sql = async (statement: string, how: How = {}) => parse(await answerTo(statement, how), { exact: true }) as unknown as SqlAnswer;
 
 // The same, every value as the JSON that came: what people sent is in it.
-export async function tokens(statement: string, how: How = {}): Promise<{ columns: SqlAnswer["columns"]; rows: string[][] }> {
-  const answer = parse(await answerTo(statement, how), { raw: "rows" }) as { columns: Json; rows: string };
+export const tokens = async (statement: string, how: How = {}) => tokensIn(await answerTo(statement, how));
+export function tokensIn(result: string): { columns: SqlAnswer["columns"]; rows: string[][] } {
+  const answer = parse(result, { raw: "rows" }) as { columns: Json; rows: string };
   const all = answer.rows;
   const rows = items(all, 0).items.map((row) => items(all, row.start).items.map((value) => all.slice(value.start, value.end)));
   return { columns: answer.columns as unknown as SqlAnswer["columns"], rows };

@@ -27,6 +27,7 @@ bool is_same(const SettingRecord& record, const Settings& a, const Settings& b) 
     if (record.type == SettingType::keys) return a.auth_keys == b.auth_keys;
     if (setting_name(record) == "hooks") return a.door.hooks == b.door.hooks;
     if (record.type == SettingType::connections) return a.connections->all == b.connections->all;
+    if (setting_name(record) == "auth.token_secret_file") return a.door.token_secret == b.door.token_secret;
     if (setting_name(record) == "auth.oidc.client_secret_file") return a.door.oidc.secret == b.door.oidc.secret;
     if (setting_name(record) == (b.cluster_secret_file.empty() ? "cluster.secret" : "cluster.secret_file"))
         return a.cluster_secret == b.cluster_secret;

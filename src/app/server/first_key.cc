@@ -8,12 +8,8 @@
 #include "server/text_file.h"
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
-#include <fcntl.h>
 #include <filesystem>
 #include <sstream>
-#include <unistd.h>
 
 namespace weir::server {
 namespace {
@@ -24,15 +20,6 @@ std::string first_key_path(const std::string& data_dir) {
 
 std::string token_path(const std::string& data_dir) {
     return data_dir + "/weir.token";
-}
-
-// Only the owner can read the file, unlike those that os::Disk creates.
-Status write_private_file(const std::string& path, const std::string& text) {
-    const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    const bool is_written = fd >= 0 && ::write(fd, text.data(), text.size()) == std::ssize(text);
-    const int why = errno;
-    if (fd >= 0) ::close(fd);
-    return is_written ? Status() : make_error(Errc::io, path, ": ", std::strerror(why));
 }
 
 Status check_may_offer(const Settings& settings) {

@@ -19,6 +19,7 @@
 #include "server/health_table.h"
 #include "server/identity.h"
 #include "server/resume.h"
+#include "server/root_key.h"
 #include "server/server_tables.h"
 #include "shard/copy.h"
 #include "statement/other_shards.h"
@@ -442,6 +443,7 @@ Status Node::open_doors(Opening& opening) {
     http.cluster_state = doors.cluster_state;
     http.shards = shards();
     http.keyring = keyring_.get();
+    if (!settings.is_clustered()) http.own_token_secret = own_token_secret(settings.data_dir);
     http.first_key_token_file = [this] { return first_key_->token_file(settings_.now()->settings); };
     http.make_first_key = [this](std::string_view token, const std::string& name) {
         return first_key_->redeem(settings_.now()->settings, token, name, *keyring_, [this]() -> Status {

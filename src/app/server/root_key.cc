@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "obs/log.h"
 #include "os/digest.h"
 
 #include <algorithm>
@@ -11,6 +12,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <utility>
 
 namespace weir::server {
 namespace {
@@ -76,6 +78,32 @@ Result<std::string> read_secret_file(const std::string& path) {
         return wrong(path, "holds a key that can be guessed: 20 letters at least (openssl rand -hex 32)");
     }
     return secret;
+}
+
+Status write_private_file(const std::string& path, const std::string& text) {
+    const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    const bool is_written = fd >= 0 && ::write(fd, text.data(), text.size()) == std::ssize(text);
+    const int why = errno;
+    if (fd >= 0) ::close(fd);
+    return is_written ? Status() : make_error(Errc::io, path, ": ", std::strerror(why));
+}
+
+Result<std::string> read_token_secret(const std::string& path) {
+    std::string secret = TRY(read_key_file(path));
+    if (os::parse_digest(secret)) return secret;
+    os::wipe(secret);
+    return wrong(path, "must hold 64 hex digits (openssl rand -hex 32)");
+}
+
+std::string own_token_secret(const std::string& data_dir) {
+    const std::string path = data_dir + "/weir.token-secret";
+    if (Result<std::string> stored = read_token_secret(path)) return std::move(stored).value();
+    // A file that is damaged, or that others could read, is replaced. That ends its tokens.
+    const bool existed = ::unlink(path.c_str()) == 0;
+    std::string secret = os::random_secret();
+    const Status written = write_private_file(path, secret + '\n');
+    if (existed) obs::log(obs::Level::warning, "token_secret_replaced", {{"file", path}});
+    return written ? secret : std::string();
 }
 
 Result<auth::ApiKey> read_root_key(const std::string& path) {

@@ -1,4 +1,4 @@
-// The API key of an admin from a file of its own, so that it stands in no configuration and on no command line.
+// Secrets in files of their own, so that they stand in no configuration and on no command line.
 #pragma once
 
 #include "auth/api_key.h"
@@ -26,5 +26,13 @@ Result<std::string> read_key_file(const std::string& path);
 // Reads a secret that another system has chosen. The file must be as private, and its one line can have up to 64 KiB of
 // anything but control characters.
 Result<std::string> read_foreign_secret(const std::string& path);
+
+// The secret that signs tokens (auth/token.h): a file as private, with 256 bits in hex.
+Result<std::string> read_token_secret(const std::string& path);
+// Returns that of a single node, <data>/weir.token-secret, and creates it if needed. Empty: it cannot be written.
+std::string own_token_secret(const std::string& data_dir);
+
+// Creates a file that only its owner can read, unlike those that os::Disk creates. Errors: io, also if it exists.
+Status write_private_file(const std::string& path, const std::string& text);
 
 }  // namespace weir::server

@@ -566,6 +566,9 @@ constexpr std::array records{
     text_record<is_path, &Settings::root_key_file>("auth", "root_key_file", "",
                                                    "file with the API key of one more admin, in plain text",
                                                    "a file that only its owner can read", true),
+    text_record<is_path, &Settings::door, &Door::token_secret_file>(
+        "auth", "token_secret_file", "", "file with the secret that signs tokens; a single node creates its own",
+        "a file with 64 hex digits that only its owner can read", true),
     oidc_record<&auth::Provider::issuer, is_issuer>("issuer", "", "the OpenID Connect provider for single sign-on",
                                                     "an https URL, or an http URL of this machine"),
     oidc_record<&auth::Provider::client_id>("client_id", "", "this server's name at the provider", "a client id"),

@@ -102,6 +102,11 @@ Status settle_oidc(Settings& settings) {
     return {};
 }
 
+Status load_token_secret(http::AccessRules& door) {
+    if (!door.token_secret_file.empty()) door.token_secret = TRY(read_token_secret(door.token_secret_file));
+    return {};
+}
+
 class Loader {
   public:
     Loader(const TextMap& flags, const TextMap& environment, const ConfigFile& file)
@@ -256,6 +261,7 @@ class Loader {
                 people_bytes(static_cast<double>(large_requests_bytes)), "; allow the server's process at least ",
                 people_bytes(static_cast<double>(settings.memory_bytes + large_requests_bytes))));
         settle_keys();
+        check("auth.token_secret_file", load_token_secret(settings.door));
         if (const Status good = settle_oidc(settings); !good) add("auth.oidc: " + good.error().detail);
         if (const std::string& ca_file = settings.door.oidc.ca_file; !ca_file.empty()) {
             if (const auto trust = tls::Context::client(ca_file); !trust)

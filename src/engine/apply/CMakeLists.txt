@@ -2,7 +2,7 @@ room(apply LEVEL 5
   SOURCES activity_tables.cc applier.cc definitions.cc known_ids.cc recompute.cc change_notes.cc checkpoint.cc checkpointing.cc copy.cc stored_files.cc look.cc repair.cc rewrites.cc parts.cc recovery.cc rows.cc ticks.cc view_plan.cc
           detail/dedup_ids.cc detail/view_database.cc detail/waiting_rows.cc flow_state.cc
           field_sampler.cc id_changes.cc purge.cc flows/erase.cc registry.cc stream_schemas.cc
-          catalog_kind.cc claims.cc kinds/archive.cc kinds/revised.cc kinds/dashboard.cc kinds/key.cc kinds/plain_view.cc kinds/saved_query.cc group_store.cc object_store.cc sections.cc tables_check.cc topics.cc transaction_store.cc trial.cc
+          catalog_kind.cc claims.cc kinds/archive.cc kinds/revised.cc kinds/dashboard.cc kinds/key.cc kinds/plain_view.cc kinds/saved_query.cc group_store.cc object_json.cc object_store.cc sections.cc tables_check.cc topics.cc transaction_store.cc trial.cc
           flow_plan.cc replace_view.cc restate.cc flows/alter.cc flows/build.cc flows/derived_log.cc flows/deriver.cc flows/event_json.cc
           flows/join_plan.cc flows/joins.cc flows/links.cc flows/over_plan.cc
           flows/joined_views.cc flows/readers.cc flows/row_flow.cc flows/row_groups.cc flows/row_values.cc

@@ -253,6 +253,7 @@ Result<Statement> parse_query(Cursor& cursor) {
 Result<Statement> parse_first(Cursor& cursor) {
     if (cursor.peek().kind == TokenKind::end) return cursor.error("the statement is empty");
     if (begins_alert(cursor)) return Statement(TRY(parse_alert(cursor)));
+    if (begins_saved(cursor)) return Statement(TRY(parse_saved(cursor)));
     if (begins_connector(cursor)) return Statement(TRY(parse_connector(cursor)));
     if (cursor.accept({"CREATE"})) return parse_create(cursor);
     if (cursor.accept({"ALTER"})) return parse_alter(cursor);
@@ -341,7 +342,7 @@ std::string without_literals(std::string_view text) {
 }
 
 bool is_read(const Statement& statement) {
-    static_assert(std::variant_size_v<Statement> == 16, "decide whether the new statement only reads");
+    static_assert(std::variant_size_v<Statement> == 17, "decide whether the new statement only reads");
     return std::holds_alternative<Select>(statement) || std::holds_alternative<Show>(statement);
 }
 

@@ -439,6 +439,18 @@ struct ChangeAlert {
     std::string object;      // of SILENCE ... ON; empty: all
 };
 
+// CREATE or DROP of a saved query or a dashboard.
+struct ChangeSaved {
+    bool is_dashboard = false;
+    bool is_drop = false;
+    bool is_optional = false;  // IF EXISTS, IF NOT EXISTS
+    bool or_replace = false;
+    std::string name;
+    std::string json;                 // its members, as PUT takes them; it is not validated yet
+    std::string query;                // of a saved query
+    std::int64_t query_position = 0;  // in the statement that was parsed
+};
+
 struct Show {
     enum class What : std::uint8_t {
         streams,
@@ -463,9 +475,9 @@ struct Select {
     std::string text;  // SELECT, WITH, VALUES; EXPLAIN and EXPLAIN QUERY PLAN before one; EXPLAIN VIEW; DESCRIBE
 };
 
-using Statement =
-    std::variant<CreateStream, CreateView, AlterStream, Insert, DropObject, FlushView, Show, Select, CancelQuery,
-                 CreatePlainView, DeleteRows, ChangeConnector, ChangeAlert, RebuildView, AlterView, Update>;
+using Statement = std::variant<CreateStream, CreateView, AlterStream, Insert, DropObject, FlushView, Show, Select,
+                               CancelQuery, CreatePlainView, DeleteRows, ChangeConnector, ChangeAlert, RebuildView,
+                               AlterView, Update, ChangeSaved>;
 
 // One statement, a trailing ';' allowed. Errors: invalid_argument with position and what was expected; unsupported for
 // statements that are understood and not built, named.

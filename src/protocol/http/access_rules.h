@@ -33,7 +33,8 @@ struct AccessRules {
     std::vector<auth::Login> logins = {};  // by token
     std::vector<auth::PublicKey> public_keys = {};
     std::vector<auth::Hook> hooks = {};
-    std::vector<os::Network> proxies = {};  // whose X-Forwarded-For is trusted
+    std::vector<os::Network> proxies = {};                  // whose X-Forwarded-For is trusted
+    std::string token_secret_file = {}, token_secret = {};  // "": ServerOptions::own_token_secret counts
 };
 
 // sys.hooks reads these two.

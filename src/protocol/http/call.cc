@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "http/detail/read_wait.h"
 #include "http/live/live_text.h"
+#include "http/serving/endpoint.h"
 #include "shard/copy.h"
 
 #include <chrono>
@@ -23,6 +24,7 @@ bool changes_nothing(const Call& call, const Parameters& parameters, const Answe
     switch (call.route->id) {
         case RouteId::sql:
         case RouteId::plan:
+        case RouteId::make_token:
         case RouteId::proposal:
         case RouteId::unpack:
         case RouteId::test_connection:
@@ -94,6 +96,7 @@ std::optional<std::int64_t> query_deadline_us(const Call& call) {
     // Iceberg and SSO count because a bucket or provider that hangs must not take the threads of lists and definitions.
     if (id == RouteId::shared_dashboard || id == RouteId::resend || id == RouteId::iceberg || id == RouteId::sso)
         return call.usual_deadline_us();
+    if (id == RouteId::query_rows || call.grant != nullptr) return call.usual_deadline_us();
     if (id == RouteId::proposal || id == RouteId::unpack || id == RouteId::plan)
         return call.arrived_us + file_deadline_us;
     const bool is_sql = call.route->handler == handle_sql;
@@ -134,6 +137,8 @@ bool Reply::post(std::string&& bytes, Part part) {
 void Reply::send(Answer&& answer) {
     CHECK(!began_);
     began_ = true;
+    if (!call_.run.empty())
+        return mailbox_.post(RunEnded{call_.run, std::make_shared<const TaggedAnswer>(tagged(std::move(answer)))});
     status_ = answer.status;
     const std::string date = http_date(clock_.wall_ms());
     const std::string lines = concat(interface_lines, call_.headers);
@@ -198,7 +203,7 @@ void handle_call(const RouteContext& context, const Call& call, Reply& reply) {
     answer.headers += staleness;
     // Browsers take a 408 on a connection that they use again for its end, and send the request once more: a query at
     // its deadline would run anew, several times, and its page would hear nothing of it.
-    if (answer.status == 408 && call.is_browser) change_status(answer, 504);
+    if (answer.status == 408 && (call.is_browser || !call.run.empty())) change_status(answer, 504);
     reply.send(std::move(answer));
 }
 

@@ -10,6 +10,7 @@
 #include "http/detail/media_type.h"
 #include "http/live/ws_handshake.h"
 #include "http/routes/page_route.h"
+#include "http/serving/token_check.h"
 #include "sql/statement.h"
 #include "tls/session.h"
 
@@ -42,6 +43,7 @@ constexpr std::string_view home_text =
     "  GET  /v1/streams/{stream}/histogram   events over time\n"
     "  GET  /v1/views                        materialized views\n"
     "  GET  /v1/queries                      saved queries; GET, PUT and DELETE of /v1/queries/{name}\n"
+    "  GET  /v1/queries/{name}/rows          the result of one; POST /v1/tokens opens it to a customer\n"
     "  GET  /iceberg/v1/namespaces           the tables of sinks, as an Iceberg REST catalog\n"
     "  GET  /v1/cluster                      nodes and shards\n"
     "  POST /v1/config/reload                reload the settings\n"
@@ -210,6 +212,7 @@ void Loop::on_head(Connection& c) {
     // For a guest, the node that has the client has applied its own rules.
     const bool is_guest = c.guest != nullptr;
     if (!is_guest) c.cors.clear();
+    if (!is_guest) c.grant.reset();
     if (!is_guest && !head.origin.empty() && allows_origin(*rules_, head.origin)) {
         c.origin = head.origin;
         c.cors = cors_fields(head.origin);
@@ -222,9 +225,13 @@ void Loop::on_head(Connection& c) {
     if (is_open_ingest(match.route)) return on_open_head(c, match);
     const bool is_lost = match.route == nullptr && match.allow.empty() && is_page_address(head, path);
     const RouteId id = match.route != nullptr ? match.route->id : RouteId::none;
-    const bool is_page =
-        is_lost || id == RouteId::home || id == RouteId::shell || (id == RouteId::sso && head.method == "GET");
-    if (auto problem = is_guest ? std::nullopt : check_browser(*rules_, head, is_page))
+    const bool is_page = is_lost || id == RouteId::home || id == RouteId::shell || id == RouteId::embed ||
+                         (id == RouteId::sso && head.method == "GET");
+    // A token has its own list of origins.
+    const bool is_token_preflight = preflights_token(head);
+    const bool is_for_token =
+        (is_token_preflight || offered_token(match.route, head)) && allows_host(*rules_, head.host);
+    if (auto problem = is_guest || is_for_token ? std::nullopt : check_browser(*rules_, head, is_page))
         return refuse(c, *problem, reason_of(problem->status));
     // Without reading a body, so the connection ends if there is one.
     const auto answer_now = [&](Answer reply) {
@@ -236,6 +243,10 @@ void Loop::on_head(Connection& c) {
         Answer shell = page_shell(head, path);  // asks for no key, as at the page's own addresses
         if (shell.status == 200) shell.status = 404;
         return answer_now(shell);
+    }
+    if (is_token_preflight) {
+        c.cors = token_preflight_fields(head.origin);
+        return answer_now({.status = 204, .content_type = {}});
     }
     if (match.route == nullptr && head.method == "OPTIONS" && !c.cors.empty() && !match.allow.empty()) {
         // The preflight of a configured origin.
@@ -252,6 +263,7 @@ void Loop::on_head(Connection& c) {
     // Before 404 and 405: whoever has no key learns nothing of what is here.
     c.route = match.route;
     if (!authenticate(c)) return;
+    if (id == RouteId::openapi && may_run_queries(c)) c.route = match.route = &own_description_route;
     if (match.route == nullptr && match.allow.empty()) {
         const bool wants_registry = path.starts_with("/subjects") || path.starts_with("/schemas/");
         const char* hint =
@@ -315,6 +327,7 @@ void Loop::on_head(Connection& c) {
         c.call->is_browser = is_browser(head);
         c.call->was_passed = is_guest;
         c.call->caller = c.caller;
+        c.call->grant = c.grant;
         c.call->rules = rules_;
         c.call->who = c.who();
         if (id == RouteId::login || id == RouteId::logout || id == RouteId::sso) {
@@ -386,6 +399,8 @@ void Loop::probe(Connection& c) {
     Answer reply{.content_type = "text/plain; charset=utf-8"};
     if (c.route->id == RouteId::shell || (c.route->id == RouteId::home && wants_html(head.accept))) {
         reply = page_shell(head, head.path());
+    } else if (c.route->id == RouteId::embed) {
+        reply = embed_page(c);
     } else if (c.route->id == RouteId::asset) {
         reply = page_asset(head, head.path());
     } else if (c.route->id == RouteId::openapi) {
@@ -417,6 +432,7 @@ void Loop::start_call(Connection& c) {
     call.http10 = c.http10;
     call.arrived_us = parts_.clock.monotonic_us();
     call.committed = parts_.catalog.home().committed();
+    if (c.route->id == RouteId::query_rows || c.route->id == RouteId::embedded_dashboard) return start_run(c);
     if (const auto known = c.route->handler == handle_sql ? short_sql_.answer(call) : std::nullopt) {
         c.call.reset();
         return answer(c, *known);

@@ -6,6 +6,8 @@
 #include "http/detail/bearer.h"
 #include "http/detail/body_pace.h"
 #include "http/live/ws_handshake.h"
+#include "http/serving/token_check.h"
+#include "os/clock.h"
 #include "os/priority.h"
 #include "tls/session.h"
 
@@ -94,6 +96,7 @@ void Connection::set_reading(bool is_on) {
 }
 
 std::string Connection::who() const {
+    if (grant != nullptr) return grant->customer();
     return caller.name + '@' + caller.peer.substr(0, caller.peer.rfind(':'));
 }
 
@@ -126,6 +129,8 @@ Loop::Loop(const ServerOptions& options, ServerParts parts, auth::Authenticator&
       intake_({options.undeclared_streams, kept_answer, true, std::clamp<std::size_t>(os::usable_cores() / 4, 1, 3)},
               {parts.catalog, parts.metrics, parts.clock, options.shards}, budget_),
       short_sql_(parts),
+      runs_(parts, options.shards, short_sql_),
+      token_rates_(os::random_u64()),
       metrics_(parts.metrics),
       open_ingest_(auth, parts.metrics, parts.clock),
       passes_({*this, options, parts.catalog, parts.clock, budget_, mailbox_}, metrics_),
@@ -336,6 +341,7 @@ void Loop::on_tick() {
     date_ = http_date(parts_.clock.wall_ms());
     metrics_.body_bytes_in_flight(budget_.bytes(Account::bodies));
     workers_->expire(now);
+    runs_.tick(now);
     intake_.expire();
     guests_.tick(now);
     if (!connections_.empty() && budget_.free_memory().is_tight() && now >= next_return_us_ &&
@@ -415,6 +421,7 @@ bool Loop::authenticate(Connection& c) {
         guests_.identify(c);
         return true;
     }
+    if (const auto token = offered_token(c.route, c.parser->head())) return authenticate_token(c, *token);
     const Permission needs = c.route != nullptr ? c.route->needs : Permission::read;
     const std::string_view route = c.route != nullptr ? c.route->pattern : "an unknown address";
     RequestHead head = c.parser->head();

@@ -84,6 +84,7 @@ struct ServerOptions {
     std::function<void(IngestTrace&&)> on_trace = {};
     std::uint32_t trace_one_in = 0;     // of the requests without a `traceparent`; 0: none
     login::Keyring* keyring = nullptr;  // null: there are only the keys of `rules`, and no logins
+    std::string own_token_secret = {};  // signs tokens, unless `rules` have a secret; "": there is none
     // See server/first_key.h; empty: this server offers no first key. The second returns the secret, on a pool thread.
     std::function<Result<std::string>()> first_key_token_file = {};
     std::function<Result<std::string>(std::string_view token, const std::string& name)> make_first_key = {};

@@ -5,6 +5,7 @@
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
 #include "http/detail/sql_request.h"
+#include "http/serving/endpoint.h"
 
 #include <algorithm>
 #include <string>
@@ -16,6 +17,10 @@ namespace {
 constexpr std::size_t body_bytes_max = 4 * limits::kib;
 constexpr std::int64_t earned_each_us = 2;  // a microsecond of credit
 constexpr std::int64_t in_vain_factor = 50;
+
+Error for_a_worker() {
+    return {Errc::unsupported, "for a worker"};
+}
 
 // What the caller asked to see, or what was committed when it came. A worker's thread can wait for it.
 bool is_visible(const Call& call, const SqlRequest& request, const shard::Handle& shard) {
@@ -29,14 +34,23 @@ bool is_visible(const Call& call, const SqlRequest& request, const shard::Handle
 }  // namespace
 
 std::optional<Answer> ShortSql::answer(const Call& call) {
-    if (call.coding != Coding::identity) return std::nullopt;
-    if (parts_.short_reads == nullptr || call.body.size() + call.query.size() > body_bytes_max) return std::nullopt;
-    const std::int64_t began_us = call.arrived_us;
-    credit_us_ = std::min(credit_us_ + (began_us - earned_until_us_) / earned_each_us, credit_us_max);
-    earned_until_us_ = began_us;
-    if (credit_us_ <= 0) return std::nullopt;
-    auto answer = read(call);
-    const std::int64_t took_us = parts_.clock.monotonic_us() - began_us;
+    if (call.coding != Coding::identity || call.body.size() + call.query.size() > body_bytes_max) return std::nullopt;
+    return has_credit(call) ? charge(call, read(call)) : std::nullopt;
+}
+
+std::optional<Answer> ShortSql::answer(const Call& call, const BoundQuery& query) {
+    if (query.endpoint->page_table.empty() || query.endpoint->sql.size() > body_bytes_max) return std::nullopt;
+    return has_credit(call) ? charge(call, read(call, query)) : std::nullopt;
+}
+
+bool ShortSql::has_credit(const Call& call) {
+    credit_us_ = std::min(credit_us_ + (call.arrived_us - earned_until_us_) / earned_each_us, credit_us_max);
+    earned_until_us_ = call.arrived_us;
+    return parts_.short_reads != nullptr && credit_us_ > 0;
+}
+
+std::optional<Answer> ShortSql::charge(const Call& call, Result<Answer> answer) {
+    const std::int64_t took_us = parts_.clock.monotonic_us() - call.arrived_us;
     const bool in_vain = !answer && answer.error().code != Errc::unsupported;
     credit_us_ -= in_vain ? took_us * in_vain_factor : took_us;
     if (answer && call.caller.meter != nullptr) call.caller.meter->count_query(took_us);
@@ -44,25 +58,47 @@ std::optional<Answer> ShortSql::answer(const Call& call) {
 }
 
 Result<Answer> ShortSql::read(const Call& call) {
-    Error not_here{Errc::unsupported, "for a worker"};
-    if (call.caller.streams.is_limited()) return not_here;  // only workers know scopes
-    if (parts_.activity != nullptr && parts_.activity->audits_reads()) return not_here;
+    if (call.caller.streams.is_limited()) return for_a_worker();  // only workers know scopes
     const auto parameters = parse_query(call.query);
-    if (!parameters) return not_here;
+    if (!parameters) return for_a_worker();
     auto parsed = read_sql_request(call.content_type, call.body, parameters.value());
-    if (!parsed) return not_here;
+    if (!parsed) return for_a_worker();
     SqlRequest& request = parsed.value();
-    if (request.format == ResultFormat::parquet || !request.time_zone.empty()) return not_here;
+    if (request.format == ResultFormat::parquet || !request.time_zone.empty()) return for_a_worker();
     // A key that asks for more than it may is refused where other statements are.
     const bool asks_for_more =
         request.rows_max > limits::sql_rows_default || request.timeout_ms > limits::sql_timeout_ms_default;
-    if (asks_for_more && call.caller.role != auth::Role::admin) return not_here;
+    if (asks_for_more && call.caller.role != auth::Role::admin) return for_a_worker();
+    const ResultFormat format = request.format;
+    TextSink sink(format);
+    const query::QuerySummary summary = TRY(read_page(call, std::move(request), sink));
+    const ResultEnd end{summary.truncated, index_text(parts_.catalog.home().id(), summary.applied_index),
+                        static_cast<double>(parts_.clock.monotonic_us() - call.arrived_us) / 1000};
+    Answer answer = whole_answer(format, sink.writer, end, std::move(sink.text));
+    answer.headers += interface_lines;
+    return answer;
+}
+
+Result<Answer> ShortSql::read(const Call& call, const BoundQuery& query) {
+    // A page names one view, so this is all that the scope can hide.
+    const auto visible = catalog::within(parts_.catalog.snapshot(), call.caller.streams);
+    if (visible->views.find(query.endpoint->page_table) == nullptr) return for_a_worker();
+    SqlRequest request;
+    request.statement = query.endpoint->sql;
+    request.parameters = query.values;
+    TextSink sink(query.format);
+    if (TRY(read_page(call, std::move(request), sink)).truncated) return for_a_worker();
+    return rows_answer(query.format, std::move(sink.text), {});
+}
+
+Result<query::QuerySummary> ShortSql::read_page(const Call& call, SqlRequest request, TextSink& sink) {
+    if (parts_.activity != nullptr && parts_.activity->audits_reads()) return for_a_worker();
     const shard::Handle& shard = parts_.catalog.home();
     const bool is_current = shard.ready() && shard.knows_read_index() && is_visible(call, request, shard);
-    if (!is_current || parts_.queries.held()) return not_here;
+    if (!is_current || parts_.queries.held()) return for_a_worker();
     if (const catalog::HealthReport::Ptr health = parts_.catalog.health(); !health->is_all_current()) {
         const auto page = query::parse_page_statement(request.statement);
-        if (!page || !health->faults_of(page->table).empty()) return not_here;  // only statements word warnings
+        if (!page || !health->faults_of(page->table).empty()) return for_a_worker();  // only statements word warnings
     }
     query::QueryRequest query;
     query.sql = std::move(request.statement);
@@ -70,13 +106,7 @@ Result<Answer> ShortSql::read(const Call& call) {
     query.rows_max = request.rows_max;
     query.now_ms = parts_.clock.wall_ms();
     query.append_ms = shard.append_clock_ms();
-    TextSink sink(request.format);
-    const query::QuerySummary summary = TRY(parts_.short_reads->read(query, sink));
-    const ResultEnd end{summary.truncated, index_text(shard.id(), summary.applied_index),
-                        static_cast<double>(parts_.clock.monotonic_us() - call.arrived_us) / 1000};
-    Answer answer = whole_answer(request.format, sink.writer, end, std::move(sink.text));
-    answer.headers += interface_lines;
-    return answer;
+    return parts_.short_reads->read(query, sink);
 }
 
 }  // namespace weir::http

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 namespace weir::http {
@@ -58,15 +59,22 @@ void Workers::control(Job&& job) {
 }
 
 bool Workers::submit_query(std::shared_ptr<Call>&& call) {
-    if (may_start(call->who, free_queries_.size())) {
+    if (may_start(*call, free_queries_.size())) {
         start_query(free_queries_.back(), std::move(call));
         free_queries_.pop_back();
         return true;
     }
-    const auto waiting = std::ranges::count(queries_, call->who, &Call::who);
-    if (static_cast<std::size_t>(waiting) >= waiting_max_ - queries_.size()) return false;
+    if (!has_place_in_line(*call)) return false;
     queries_.push_back(std::move(call));
     return true;
+}
+
+bool Workers::has_place_in_line(const Call& call) const {
+    const auto own = static_cast<std::size_t>(std::ranges::count(queries_, call.who, &Call::who));
+    if (own >= waiting_max_ - queries_.size()) return false;
+    if (call.grant == nullptr) return true;
+    const auto tokens = std::ranges::count_if(queries_, [](const auto& one) { return one->grant != nullptr; });
+    return own + static_cast<std::size_t>(tokens) < waiting_max_ / 2;
 }
 
 std::size_t Workers::running_of(const std::string& who) const {
@@ -74,9 +82,13 @@ std::size_t Workers::running_of(const std::string& who) const {
         workers_, [&](const auto& worker) { return worker->query != nullptr && worker->query->who == who; }));
 }
 
-bool Workers::may_start(const std::string& who, std::size_t free) const {
-    const std::size_t running = running_of(who);
-    return running == 0 ? free > 0 : free > 1 && running < each_max();
+bool Workers::may_start(const Call& call, std::size_t free) const {
+    const std::size_t running = running_of(call.who);
+    if (call.grant == nullptr) return running == 0 ? free > 0 : free > 1 && running < each_max();
+    const auto tokens = static_cast<std::size_t>(std::ranges::count_if(
+        workers_, [](const auto& worker) { return worker->query != nullptr && worker->query->grant != nullptr; }));
+    const std::size_t share = std::max<std::size_t>(workers_.size() / 5, 1);
+    return tokens == 0 ? free > 0 : free > 1 && tokens + (running == 0 ? 0 : 1) < share;
 }
 
 void Workers::start_query(std::size_t worker, std::shared_ptr<Call>&& call) {
@@ -102,11 +114,11 @@ void Workers::on_free(std::size_t worker) {
 void Workers::start_next_query(std::size_t worker) {
     const std::int64_t now_us = context_.parts.clock.monotonic_us();
     const auto claim = [&](const std::shared_ptr<Call>& call) {
-        return std::pair(running_of(call->who), taken_.of(call->who, now_us));
+        return std::tuple(!may_start(*call, free_queries_.size() + 1), running_of(call->who),
+                          taken_.of(call->who, now_us));
     };
     const auto next = std::ranges::min_element(queries_, {}, claim);
-    if (next == queries_.end() || !may_start((*next)->who, free_queries_.size() + 1))
-        return free_queries_.push_back(worker);
+    if (next == queries_.end() || !may_start(**next, free_queries_.size() + 1)) return free_queries_.push_back(worker);
     std::shared_ptr<Call> call = std::move(*next);
     queries_.erase(next);
     start_query(worker, std::move(call));

@@ -1,1 +1,1 @@
-room(auth LEVEL 5 SOURCES activity.cc api_key.cc authenticator.cc hook.cc meter.cc origins.cc rate_limiter.cc scram.cc DECODERS hook.cc scram.cc USES base obs os sql)
+room(auth LEVEL 5 SOURCES activity.cc api_key.cc authenticator.cc hook.cc meter.cc origins.cc rate_limiter.cc scram.cc token.cc DECODERS hook.cc scram.cc token.cc USES base obs os sql)

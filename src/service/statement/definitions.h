@@ -11,12 +11,14 @@ namespace weir::statement {
 
 struct Definition {
     std::string name;
-    std::string kind;       // stream, table, view, plain view, sink, source or alert
+    std::string kind;       // stream, table, view, plain view, sink, source, alert, query or dashboard
     std::string statement;  // its CREATE, as a person would write it, without a ';'
 };
 
 // Returns each object after those that it reads. Tables that a source has created are left out. With a `name`, it
 // returns only what has that name. Errors: corrupt.
 Result<std::vector<Definition>> definitions_of(const Context& context, const std::string& name);
+// The same for saved queries and dashboards. Defined in detail/saved.cc.
+std::vector<Definition> saved_definitions(const Context& context, const std::string& name);
 
 }  // namespace weir::statement

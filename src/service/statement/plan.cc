@@ -16,6 +16,7 @@
 #include "statement/detail/placement.h"
 #include "statement/detail/retyping.h"
 #include "statement/detail/run.h"
+#include "statement/detail/saved.h"
 #include "statement/freshness.h"
 #include "statement/row_fate.h"
 #include "store/expression.h"
@@ -498,7 +499,8 @@ class Planner {
 
 Result<std::vector<PlanStep>> make_plan(const Context& context, const auth::Caller& caller,
                                         const PlanRequest& request) {
-    const std::vector<PipelineObject> listed = TRY(listed_objects(request.script));
+    std::vector<PipelineObject> listed = TRY(listed_objects(request.script));
+    const std::vector<PipelineObject> saved = take_saved(listed);
     TRY(check_ready(context));
     TRY(check_disk_space(context));
     if (!catch_up_with_leader(context).is_current())
@@ -517,7 +519,9 @@ Result<std::vector<PlanStep>> make_plan(const Context& context, const auth::Call
     tried.disk = context.disk;
     tried.declared = context.declared;
     if (context.make_trial) context.make_trial(tried);
-    return Planner(context, tried, *trial, caller, request).run(listed);
+    std::vector<PlanStep> steps = TRY(Planner(context, tried, *trial, caller, request).run(listed));
+    add_saved_steps(tried, caller, saved, steps);
+    return steps;
 }
 
 }  // namespace weir::statement

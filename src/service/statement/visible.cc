@@ -60,6 +60,10 @@ bool VisibleTables::has_dashboard(std::string_view tiles, std::string_view varia
     for (const std::string_view list : {tiles, variables})
         for (const Json& item : list.empty() ? Json::array() : json_or_discarded<Json>(list))
             if (item.contains("sql")) queries.push_back(item.value("sql", ""));
+    return has_queries(queries);
+}
+
+bool VisibleTables::has_queries(const std::vector<std::string>& queries) const {
     bool has_any = false;
     for (const std::string& query : queries) {
         const std::vector<std::string> names = table_names(query);

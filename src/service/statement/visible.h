@@ -21,8 +21,9 @@ class VisibleTables {
     // Blocks. The tables of a shard that does not answer are left out. Errors: those of SHOW TABLES.
     static Result<VisibleTables> of(const Context& context, const auth::Caller& caller);
     bool has(std::string_view name) const;
-    // Takes the JSON arrays of a dashboard. False also if their queries name no table at all, or a `sys` table, or
-    // one of them cannot be understood.
+    // False also if the queries name no table at all, or a `sys` table, or one of them cannot be understood.
+    bool has_queries(const std::vector<std::string>& queries) const;
+    // The same for the JSON arrays of a dashboard.
     bool has_dashboard(std::string_view tiles, std::string_view variables) const;
     bool has_dashboard(const apply::CatalogObject& dashboard) const;
 

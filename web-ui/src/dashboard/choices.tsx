@@ -1,5 +1,5 @@
 // The time range and the variables that a viewer has chosen. They are in the address; the dashboard has the defaults.
-import { tokens, useResource } from "../api.ts";
+import { tokensIn, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { plain } from "../json.ts";
 import { setQuery } from "../router.tsx";
@@ -44,12 +44,14 @@ export function ChosenText({ of, chosen: { range, variables } }: { of: Dashboard
   return <span class="dim">{[...(hasRange(of) ? [span] : []), ...variables.filter(([, value]) => value).map(([name, value]) => `${name}: ${value}`)].join(" · ")}</span>;
 }
 
-export function Choices({ of, chosen }: { of: Dashboard; chosen: Chosen }) {
+// `list` runs the query of a variable's choices, and gives the text of its response.
+type ListChoices = (variable: Variable, abort: AbortSignal) => Promise<string>;
+export function Choices({ of, chosen, list }: { of: Dashboard; chosen: Chosen; list: ListChoices }) {
   if (!hasRange(of) && chosen.variables.length === 0) return null;
   return (
     <div class="row board-choices" role="group" aria-label="Time range and variables">
       {hasRange(of) && <Range range={chosen.range} usual={of.range ?? usualRange} />}
-      {of.variables?.map((v, i) => <VariableChoice key={`${JSON.stringify(v)} ${zoneOf(of)}`} of={v} zone={zoneOf(of)} value={chosen.variables[i]![1]} />)}
+      {of.variables?.map((v, i) => <VariableChoice key={`${JSON.stringify(v)} ${zoneOf(of)} ${keyOf(v.sql ?? "", chosen)}`} of={v} list={list} value={chosen.variables[i]![1]} />)}
     </div>
   );
 }
@@ -79,8 +81,9 @@ function Range({ range, usual }: { range: Chosen["range"]; usual: string }) {
   );
 }
 
-function VariableChoice({ of: { name, sql, default: usual = "" }, value, zone }: { of: Variable; value: string; zone: string | undefined }) {
-  const listed = useResource((signal) => (sql ? tokens(sql, { zone, signal }) : undefined), 60_000);
+function VariableChoice({ of, value, list }: { of: Variable; value: string; list: ListChoices }) {
+  const { name, sql, default: usual = "" } = of;
+  const listed = useResource((signal) => (sql ? list(of, signal).then(tokensIn) : undefined), 60_000);
   const found = listed.data.value?.rows.filter(([first]) => first !== "null").map(([first]) => plain(first!)) ?? [];
   // An empty value has to stand in the address too, if the default is another.
   const set = (next: string) => setQuery({ [`v.${name}`]: next === usual ? undefined : [next] }, { replace: false });

@@ -1,5 +1,5 @@
 // One tile: its query, when it runs again, and what it shows when the data is missing, old or cannot be read.
-import type { Signal } from "@preact/signals";
+import { type Signal, useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { node, type Resource, useResource } from "../api.ts";
@@ -52,6 +52,16 @@ function useChanges(views: string[], result: Resource<Answer>) {
       held.forEach((s) => s.close());
     };
   }, [views.join()]);
+}
+
+// The time, to the second, while the tab is visible.
+export function useNow() {
+  const now = useSignal(Date.now());
+  useEffect(() => {
+    const timer = setInterval(() => visible.peek() && (now.value = Date.now()), 1000);
+    return () => clearInterval(timer);
+  }, []);
+  return now;
 }
 
 // `run` gives the text of the query's response. `views`: those that the query reads. `polls`: there is no WebSocket to

@@ -1,6 +1,6 @@
 // The list of dashboards, and one of them: in the frame, or alone on a wall screen (?wall, or a shared link).
 import { untracked, useSignal } from "@preact/signals";
-import { useEffect, useRef } from "preact/hooks";
+import { useRef } from "preact/hooks";
 import { answerTo, get, node, text, useResource } from "../api.ts";
 import { recent } from "../dashboard/add.tsx";
 import { Choices, chosenOf, ChosenText, keyOf, valuesOf } from "../dashboard/choices.tsx";
@@ -8,12 +8,11 @@ import { SettingsDialog, ShareDialog, TileDialog } from "../dashboard/dialogs.ts
 import { Handle } from "../dashboard/handle.tsx";
 import { columnsOf, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, moveTile, sharedApi, type Tile, zoneOf } from "../dashboard/model.ts";
 import { bound, usesRange } from "../dashboard/parameters.ts";
-import { TileBox } from "../dashboard/tile.tsx";
+import { TileBox, useNow } from "../dashboard/tile.tsx";
 import * as f from "../format.ts";
 import { useKeys } from "../keys.ts";
 import { may } from "../me.ts";
 import { isWall, type PageProps } from "../pages.ts";
-import { visible } from "../prefs.ts";
 import { go, Link, query, viewPath } from "../router.tsx";
 import { say } from "../say.ts";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
@@ -80,16 +79,6 @@ function Sources() {
   );
 }
 
-// The time, to the second, while the tab is visible.
-function useNow() {
-  const now = useSignal(Date.now());
-  useEffect(() => {
-    const timer = setInterval(() => visible.peek() && (now.value = Date.now()), 1000);
-    return () => clearInterval(timer);
-  }, []);
-  return now;
-}
-
 // With `link`, everything is read through the dashboard's own route, which needs no key.
 function One({ name, link }: { name: string; link: string | null }) {
   const moves = useRef<Promise<unknown>>(Promise.resolve());
@@ -120,11 +109,12 @@ function One({ name, link }: { name: string; link: string | null }) {
   const columns = columnsOf(d);
   const chosen = chosenOf(d, link ? new URLSearchParams() : query.value);
   const zone = zoneOf(d);
-  const run = async (tile: Tile, at: number, signal: AbortSignal) => {
-    if (link) return text(`${sharedApi(name, link)}&tile=${at}${zone ? `&time_zone=${encodeURIComponent(zone)}` : ""}`, { signal });
-    const { query: statement, params } = bound(tile.sql, untracked(() => valuesOf(chosen)));
+  const runSql = async (sql: string, signal: AbortSignal) => {
+    const { query: statement, params } = bound(sql, untracked(() => valuesOf(chosen)));
     return answerTo(statement, { params, zone, signal });
   };
+  const run = (tile: Tile, at: number, signal: AbortSignal) =>
+    link ? text(`${sharedApi(name, link)}&tile=${at}${zone ? `&time_zone=${encodeURIComponent(zone)}` : ""}`, { signal }) : runSql(tile.sql, signal);
   // The screen moves at once. The server gets the moves one after the other.
   const move = (from: number, to: number) => {
     const moved = <T,>(all: T[]) => all.flatMap((one, i) => (i === from ? [] : i !== to ? [one] : to < from ? [all[from]!, one] : [one, all[from]!]));
@@ -159,7 +149,7 @@ function One({ name, link }: { name: string; link: string | null }) {
           </>
         )}
       </div>
-      {!wall && <Choices of={d} chosen={chosen} />}
+      {!wall && <Choices of={d} chosen={chosen} list={(variable, signal) => runSql(variable.sql!, signal)} />}
       {d.tiles.length === 0 ? <Empty title="This dashboard has no tiles yet" icon="dashboard">{!wall && <Sources />}</Empty> : (
         <div class="board" style={{ "--columns": columns }}>
           {d.tiles.map((tile, i) => (

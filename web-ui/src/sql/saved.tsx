@@ -1,6 +1,7 @@
 // Keeping a query on the server, under a name.
 import { useSignal } from "@preact/signals";
 import { get, Problem, text } from "../api.ts";
+import { namesIn } from "../dashboard/parameters.ts";
 import { query } from "../router.tsx";
 import { say } from "../say.ts";
 import { Dialog } from "../ui/dialog.tsx";
@@ -11,6 +12,8 @@ export interface SavedQuery {
   sql: string;
   description: string;
   display?: Display;
+  parameters?: { name: string; type?: string; default?: unknown }[];
+  max_age?: string;
   created_at: string;
   updated_at: string;
 }
@@ -18,7 +21,7 @@ export interface SavedQuery {
 export const savedPath = (q: Pick<SavedQuery, "sql" | "display">) => displayPath(q.sql, q.display);
 
 // Of `from` what is known: the SQL of a new one, all of one that is there.
-export function SaveDialog({ from, close, saved }: { from: { name?: string; sql: string; description?: string; display?: Display }; close: () => void; saved?: () => void }) {
+export function SaveDialog({ from, close, saved }: { from: Partial<SavedQuery> & { sql: string }; close: () => void; saved?: () => void }) {
   const name = useSignal(from.name ?? "");
   const about = useSignal(from.description ?? "");
   const sql = useSignal(from.sql);
@@ -32,7 +35,8 @@ export function SaveDialog({ from, close, saved }: { from: { name?: string; sql:
         const there = await get(path).then(() => true, (e: unknown) => { if (e instanceof Problem && e.status === 404) return false; throw e; });
         if (there) return void (taken.value = name.value);
       }
-      await text(path, { method: "PUT", type: "application/json", body: JSON.stringify({ sql: sql.value, description: about.value, display }) });
+      const parameters = from.parameters?.filter((one) => namesIn(sql.value).includes(one.name));
+      await text(path, { method: "PUT", type: "application/json", body: JSON.stringify({ sql: sql.value, description: about.value, display, parameters: parameters?.length ? parameters : undefined, max_age: from.max_age || undefined }) });
       close();
       say(`Saved as ${name.value}`);
       saved?.();

@@ -124,6 +124,10 @@ inline bool is_qualified_name(const Cursor& cursor, TokenSpan span) {
 // parse_alert.cc and parse_connector.cc. The cursor stands at the first token of a statement.
 bool begins_alert(const Cursor& cursor);
 Result<ChangeAlert> parse_alert(Cursor& cursor);
+
+// parse_saved.cc
+bool begins_saved(const Cursor& cursor);
+Result<ChangeSaved> parse_saved(Cursor& cursor);
 bool begins_connector(const Cursor& cursor);
 Result<ChangeConnector> parse_connector(Cursor& cursor);
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "auth/authenticator.h"
+#include "auth/token.h"
 #include "base/ids.h"
 #include "http/detail/mailbox.h"
 #include "http/detail/media_type.h"
@@ -18,6 +19,8 @@
 #include <string_view>
 
 namespace weir::http {
+
+struct BoundQuery;
 
 struct Call {
     ConnectionId connection;
@@ -47,6 +50,9 @@ struct Call {
     std::int64_t usual_deadline_us() const { return arrived_us + limits::sql_timeout_ms_default * 1000; }
     LogIndex committed;  // of the home shard at arrival: a read waits a little for its caller's own writes
     std::shared_ptr<Flow> flow;
+    std::shared_ptr<const auth::Grant> grant;  // of its token; null: it has none
+    std::string run;                           // its name in SharedRuns, which gets the answer; "": it has none
+    std::shared_ptr<const BoundQuery> bound;   // null: the handler binds the parameters
 };
 
 // What handlers may use. Outlives the pool.

@@ -13,6 +13,7 @@
 #pragma once
 
 #include "auth/authenticator.h"
+#include "auth/rate_limiter.h"
 #include "base/limits.h"
 #include "base/owned.h"
 #include "http/detail/browser.h"
@@ -29,6 +30,7 @@
 #include "http/live/ws_frame.h"
 #include "http/passing/passing.h"
 #include "http/server.h"
+#include "http/serving/shared_runs.h"
 #include "intake/intake.h"
 #include "net/loop.h"
 
@@ -85,7 +87,7 @@ struct WebSocket {
 
 struct Connection {
     void set_reading(bool is_on);
-    // Among whom time is shared out fairly: a key and the address that it is used from.
+    // Among whom time is shared out fairly: a key and the address that it is used from, or a token's customer.
     std::string who() const;
 
     net::Connection* link = nullptr;  // its socket, or `guest`. Not to be used in the state closed
@@ -104,9 +106,10 @@ struct Connection {
     // The present request.
     const Route* route = nullptr;
     auth::Caller caller;
-    std::string origin;              // a configured one that it came from, else ""
-    std::string cors;                // answer lines for it
-    record::Fingerprint body_print;  // of a retry, while its first answer is read
+    std::shared_ptr<const auth::Grant> grant;  // of its token; null: it has none
+    std::string origin;                        // a configured one that it came from, else ""
+    std::string cors;                          // answer lines for it
+    record::Fingerprint body_print;            // of a retry, while its first answer is read
     bool keep_alive = true;
     bool http10 = false;
     bool head_only = false;
@@ -221,6 +224,14 @@ class Loop final : private net::Protocol {
     bool is_over_limit(Connection& c);  // at the head. True: refused
     bool is_held_back(Connection& c);   // with the whole body. True: ask again at the next tick
 
+    // Tokens and saved queries (serving/token_check.cc)
+    bool authenticate_token(Connection& c, std::string_view token);  // false: refused
+    Result<auth::Grant> verified(std::string_view token, const auth::Caller& caller, std::string_view route);
+    bool may_run_queries(Connection& c);  // of a request for /openapi.json
+    Answer embed_page(const Connection& c);
+    void start_run(Connection& c);
+    void send_rows(Connection& c, const TaggedAnswer& rows, std::int64_t age_s = 0);
+
     // Connections that stay (live/web_socket.cc)
     void start_live(Connection& c);
     void on_socket_bytes(Connection& c, std::string_view bytes);
@@ -231,6 +242,7 @@ class Loop final : private net::Protocol {
     void on_mail();
     void on(AnswerRead&& mail);
     void on(QueryFound&& mail);
+    void on(RunEnded&& mail);
     void on(WorkerFree&& mail) { workers_->on_free(mail.worker); }
     void on(SocketRoom&& mail);
     void on(TailsWait&& mail);
@@ -248,6 +260,8 @@ class Loop final : private net::Protocol {
     intake::Budget budget_;
     intake::Intake intake_;
     ShortSql short_sql_;
+    SharedRuns runs_;
+    auth::RateLimiter token_rates_;
     ServerMetrics metrics_;
     OpenIngest open_ingest_;
     Passes passes_;

@@ -38,6 +38,11 @@ struct Call;
 struct QueryFound {  // from a worker: a call that may take its whole time, and belongs to the threads for that
     std::shared_ptr<Call> call;
 };
+struct TaggedAnswer;
+struct RunEnded {  // from a worker: the answer for all that wait for this run (serving/shared_runs.h)
+    std::string run;
+    std::shared_ptr<const TaggedAnswer> answer;
+};
 struct WorkerFree {
     std::size_t worker = 0;
 };
@@ -70,7 +75,7 @@ struct GuestCalled {
     std::string call;
     std::function<void(Result<std::string>)> reply;
 };
-using Mail = std::variant<AnswerRead, ReplyPart, QueryFound, WorkerFree, SocketRoom, TailsWait, RulesChanged,
+using Mail = std::variant<AnswerRead, ReplyPart, QueryFound, RunEnded, WorkerFree, SocketRoom, TailsWait, RulesChanged,
                           StatementElsewhere, PassRefreshed, PassAnswered, GuestCalled>;
 
 class Mailbox {

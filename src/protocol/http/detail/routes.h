@@ -45,6 +45,8 @@ enum class RouteId : std::uint8_t {
     query,
     save_query,
     drop_query,
+    query_rows,
+    make_token,
     dashboards,
     dashboard,
     save_dashboard,
@@ -52,6 +54,7 @@ enum class RouteId : std::uint8_t {
     share_dashboard,
     unshare_dashboard,
     shared_dashboard,
+    embedded_dashboard,
     groups,
     group,
     reset_group,
@@ -88,6 +91,7 @@ enum class RouteId : std::uint8_t {
     openapi,
     home,
     shell,
+    embed,
     asset,
     none,  // no route: for metrics only
 };
@@ -134,6 +138,7 @@ Handler handle_proposal, handle_identity, handle_unpack;
 Handler handle_objects, handle_object, handle_put_object, handle_drop_object;
 Handler handle_dashboard, handle_drop_dashboard, handle_share_dashboard, handle_unshare_dashboard,
     handle_shared_dashboard;
+Handler handle_query_rows, handle_embedded_dashboard, handle_make_token, handle_own_description;  // in serving/
 Handler handle_cluster, handle_add_node, handle_remove_node, handle_replace_node, handle_lead, handle_scrub,
     handle_backup;
 Handler handle_add_shard, handle_remove_shard;
@@ -230,6 +235,10 @@ inline constexpr auto routes = std::to_array<Route>({
      handle_put_object, object_body_bytes_max},
     {RouteId::drop_query, "drop_query", "DELETE", "/v1/queries/{query}", Permission::write, Scope::refused, Place::pool,
      handle_drop_object},
+    {RouteId::query_rows, "query_rows", "GET", "/v1/queries/{query}/rows", Permission::read, Scope::filtered,
+     Place::pool, handle_query_rows},
+    {RouteId::make_token, "make_token", "POST", "/v1/tokens", Permission::read, Scope::filtered, Place::pool,
+     handle_make_token, 16 * limits::kib, true},
     data_route(RouteId::dashboards, "dashboards", "/v1/dashboards", Scope::filtered, handle_objects),
     data_route(RouteId::dashboard, "dashboard", "/v1/dashboards/{dashboard}", Scope::filtered, handle_dashboard),
     {RouteId::save_dashboard, "save_dashboard", "PUT", "/v1/dashboards/{dashboard}", Permission::write, Scope::refused,
@@ -243,6 +252,8 @@ inline constexpr auto routes = std::to_array<Route>({
     // The handler checks the link.
     {RouteId::shared_dashboard, "shared_dashboard", "GET", "/v1/dashboards/{dashboard}/shared", Permission::open,
      Scope::filtered, Place::pool, handle_shared_dashboard},
+    {RouteId::embedded_dashboard, "embedded_dashboard", "GET", "/v1/dashboards/{dashboard}/embedded", Permission::read,
+     Scope::filtered, Place::pool, handle_embedded_dashboard},
     data_route(RouteId::groups, "groups", "/v1/groups", Scope::filtered, handle_groups),
     data_route(RouteId::group, "group", "/v1/groups/{group}", Scope::filtered, handle_group),
     {RouteId::reset_group, "reset_group", "POST", "/v1/groups/{group}/reset", Permission::write, Scope::filtered,
@@ -313,6 +324,7 @@ inline constexpr auto routes = std::to_array<Route>({
     open_route(RouteId::home, "home", "/"),
     // The page: each of its views has an address (web-ui/src/pages.ts).
     open_route(RouteId::asset, "asset", "/assets/*"),
+    open_route(RouteId::embed, "embed", "/embed/{dashboard}"),  // Loop::embed_page() checks the token
     open_route(RouteId::shell, "shell", "/streams"),
     open_route(RouteId::shell, "shell", "/s/*"),
     open_route(RouteId::shell, "shell", "/find"),
@@ -342,6 +354,15 @@ inline constexpr auto routes = std::to_array<Route>({
 });
 
 static_assert(std::ranges::count(routes, Permission::undecided, &Route::needs) == 0);
+
+// Takes the place of the open route for a caller who may run saved queries.
+inline constexpr Route own_description_route{RouteId::openapi, "openapi",       "GET",       "/openapi.json",
+                                             Permission::read, Scope::filtered, Place::pool, handle_own_description};
+
+// The routes that a token opens (serving/token_check.cc). On all others it is a wrong key.
+constexpr bool takes_tokens(RouteId id) {
+    return id == RouteId::query_rows || id == RouteId::embedded_dashboard || id == RouteId::openapi;
+}
 
 // What a request's line leads to.
 struct Match {

@@ -7,6 +7,9 @@
 // Of those threads one caller (Call::who) has half at most, and the last one that is free goes only to a caller who has
 // none: so who comes with one query finds a thread beside two callers who take all they get. In the line the caller
 // goes first who has fewest queries running, then who has taken least time lately, then who came first.
+//
+// Calls with a token have two fifths of those threads and half of the line at most, all customers together. Within that
+// share, the last thread goes only to a customer who has none.
 // Owner: the loop (submit, on_free); the constructor and destructor are for the main thread, before and after the loop
 // runs.
 #pragma once
@@ -63,8 +66,9 @@ class Workers {
     void start_query(std::size_t worker, std::shared_ptr<Call>&& call);
     void start_next_query(std::size_t worker);
     std::size_t running_of(const std::string& who) const;
-    bool may_start(const std::string& who, std::size_t free) const;  // a query, where `free` threads have none
-    void control(Job&& job);                                         // a thread that is free, or the line
+    bool has_place_in_line(const Call& call) const;
+    bool may_start(const Call& call, std::size_t free) const;  // a query, where `free` threads have none
+    void control(Job&& job);                                   // a thread that is free, or the line
     void run(std::size_t index);
 
     const RouteContext& context_;

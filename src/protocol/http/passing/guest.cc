@@ -4,6 +4,7 @@
 #include "http/detail/loop.h"
 #include "statement/other_shards.h"
 
+#include <memory>
 #include <string>
 #include <utility>
 #include <variant>
@@ -114,6 +115,9 @@ Status Guests::admit(const GuestId& id, WireReader& in, const cluster::Shards::D
     auth::Caller caller = TRY(statement::read_caller(in));
     const std::string_view cors = in.bytes(), message = in.bytes(), request = in.take(in.left());
     if (!in.ok()) return statement::malformed_call();
+    std::shared_ptr<const auth::Grant> grant;
+    if (!message.empty() && !request.starts_with("POST ") && !request.starts_with("GET /v1/ws "))
+        grant = std::make_shared<const auth::Grant>(TRY(auth::Grant::decode(message)));
     drop(id);  // of an attempt whose call was lost
     Guest& guest = guests_.try_emplace(id, *this, id).first->second;
     Connection* added = parts_.loop.add_guest(guest);
@@ -128,6 +132,7 @@ Status Guests::admit(const GuestId& id, WireReader& in, const cluster::Shards::D
     guest.reply = reply;
     guest.called_us = parts_.clock.monotonic_us();
     c.caller = std::move(caller);
+    c.grant = std::move(grant);
     c.cors = cors;
     if (!is_placed && !name.empty() && !statement::has_name(*parts_.catalog.snapshot(), name)) {
         guest.move_to(-1);

@@ -22,7 +22,7 @@ constexpr int pass_attempts_max = 6;
 constexpr std::int64_t pass_pause_us = 200'000;  // before another attempt
 
 constexpr auto routes_of_first_shard =
-    std::to_array<std::string_view>({"/v1/queries", "/v1/dashboards", "/v1/groups", "/registry/"});
+    std::to_array<std::string_view>({"/v1/queries", "/v1/dashboards", "/v1/tokens", "/v1/groups", "/registry/"});
 
 constexpr std::string_view subscription_head =
     "GET /v1/ws HTTP/1.1\r\nHost: weir\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
@@ -60,8 +60,8 @@ bool Passes::take_request(Connection& c) {
         pass.name = name;
     } else {
         const auto has_it = [&route](std::string_view start) { return route.pattern.starts_with(start); };
-        if (parts_.options.shards->own() == cluster::first_shard || std::ranges::none_of(routes_of_first_shard, has_it))
-            return false;
+        const bool is_of_first = &route == &own_description_route || std::ranges::any_of(routes_of_first_shard, has_it);
+        if (parts_.options.shards->own() == cluster::first_shard || !is_of_first) return false;
         pass.shard = cluster::first_shard;
     }
     const std::string body = c.parser->take_body();
@@ -120,7 +120,7 @@ void Passes::begin_pass(Connection& c, Pass pass, std::string_view head, std::st
     out.bytes(pass.name);
     statement::write_caller(out, c.caller);
     out.bytes(c.cors);
-    out.bytes(message);
+    out.bytes(c.grant != nullptr ? c.grant->encode() : message);  // a token opens no subscription
     out.raw(head);
     out.raw(body);
     if (!pass.shard) {

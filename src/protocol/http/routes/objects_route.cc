@@ -1,5 +1,6 @@
 // List, get, put and drop for every kind of catalog object (apply/catalog_kind.h): /v1/PLURAL and /v1/PLURAL/{name}.
 #include "apply/catalog_kind.h"
+#include "apply/object_json.h"
 #include "base/check.h"
 #include "base/json_text.h"
 #include "http/detail/call.h"
@@ -59,33 +60,6 @@ void append_catalog_object(std::string& out, const CatalogKind& kind, std::strin
     out += '}';
 }
 
-// "sql and description"
-std::string member_names(const CatalogKind& kind) {
-    std::string text;
-    for (const CatalogKind::Member& member : kind.members)
-        text += (text.empty() ? "" : &member == &kind.members.back() ? " and " : ", ") + member.name;
-    return text;
-}
-
-Result<apply::ObjectBody> parse_object_body(const CatalogKind& kind, std::string_view text) {
-    const Json json = TRY(read_json_object(text, "the body must be a JSON object with " + member_names(kind)));
-    apply::ObjectBody body(kind.members.size());
-    for (const auto& item : json.items()) {
-        const auto member = std::ranges::find(kind.members, item.key(), &CatalogKind::Member::name);
-        if (member == kind.members.end()) {
-            return make_error(Errc::invalid_argument, "unknown member ", item.key().substr(0, 100), "; a ", kind.noun,
-                              " has ", member_names(kind));
-        }
-        const Json& value = item.value();
-        if (!member->is_json && !value.is_string())
-            return make_error(Errc::invalid_argument, member->name, " must be a string");
-        if (value.is_null()) continue;
-        body[static_cast<std::size_t>(member - kind.members.begin())] =
-            member->is_json ? json_text(value) : value.get<std::string>();
-    }
-    return body;
-}
-
 Answer object_changed(const RouteContext& context, const Call& call, const catalog::Changed& changed) {
     return json_answer(
         {{"name", call.parameter}, {"applied_index", index_text(context.parts.catalog.home().id(), changed.index)}});
@@ -117,7 +91,9 @@ Result<Answer> handle_object(const RouteContext& context, const Call& call, cons
 
 Result<Answer> handle_put_object(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     const CatalogKind& kind = kind_of_call(call);
-    apply::ObjectBody body = TRY(parse_object_body(kind, call.body));
+    const Json json =
+        TRY(read_json_object(call.body, "the body must be a JSON object with " + apply::member_names(kind)));
+    apply::ObjectBody body = TRY(apply::object_body_of(kind, json));
     TRY(statement::check_disk_space(context.statements));
     return object_changed(context, call, TRY(context.parts.catalog.put_object(kind, call.parameter, std::move(body))));
 }

@@ -16,11 +16,12 @@ namespace {
 constexpr std::string_view assets = "/assets/";
 constexpr std::string_view placeholder = "@assets@";  // in index.html, where the folder of the files belongs
 
-// No inline script or style, nothing from elsewhere, no frame; what is shown is text, never markup (trusted types).
+// No inline script or style, and nothing from elsewhere; what is shown is text, never markup (trusted types).
 constexpr std::string_view policy =
     "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; "
-    "connect-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; "
-    "require-trusted-types-for 'script'\r\n"
+    "connect-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors ";
+constexpr std::string_view policy_end =
+    "; require-trusted-types-for 'script'\r\n"
     "Cross-Origin-Opener-Policy: same-origin\r\n";
 constexpr std::string_view fences =
     "X-Content-Type-Options: nosniff\r\n"
@@ -66,11 +67,11 @@ bool wants_html(std::string_view accept) {
     return is_accepted(accept, "text/html");
 }
 
-Answer page_shell(const RequestHead& head, std::string_view path) {
+Answer page_shell(const RequestHead& head, std::string_view path, std::string_view ancestors) {
     const std::string folder = folder_of(head, path);
     const std::string tag = concat('"', page::version(), '"');
-    const std::string fields =
-        concat("Cache-Control: no-cache\r\nVary: Accept, X-Forwarded-Prefix\r\nETag: ", tag, "\r\n", policy, fences);
+    const std::string fields = concat("Cache-Control: no-cache\r\nVary: Accept, X-Forwarded-Prefix\r\nETag: ", tag,
+                                      "\r\n", policy, ancestors, policy_end, fences);
     if (head.if_none_match.find(tag) != std::string_view::npos)
         return {.status = 304, .content_type = {}, .headers = fields};
     const page::File* index = page::find("index.html");

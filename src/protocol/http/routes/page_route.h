@@ -23,7 +23,8 @@ std::string with_replaced(std::string text, std::string_view mark, std::string_v
 bool wants_html(std::string_view accept);
 // The shell at `path`. Addresses in it are relative, so it works below any prefix that a proxy takes away; where the
 // proxy tells the prefix (X-Forwarded-Prefix), also at the prefix without its last slash.
-Answer page_shell(const RequestHead& head, std::string_view path);
+// `ancestors`: the origins that may show it in a frame, as a Content-Security-Policy lists them.
+Answer page_shell(const RequestHead& head, std::string_view path, std::string_view ancestors = "'none'");
 // A file; `path` is "/assets/VERSION/NAME". Another version, or no such name: 404.
 Answer page_asset(const RequestHead& head, std::string_view path);
 // The OpenAPI description, which is built with the page from web-ui/api/. `version` is the program's.

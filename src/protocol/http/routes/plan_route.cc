@@ -8,6 +8,7 @@
 #include "statement/plan.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <vector>
@@ -41,7 +42,7 @@ Result<std::optional<ShardId>> other_shard_asked(const RouteContext& context, co
 
 Result<Answer> handle_definitions(const RouteContext& context, const Call&, const Parameters& parameters,
                                   Reply& reply) {
-    TRY(check_known(parameters, {"shard", "name"}));
+    TRY(check_known(parameters, {"shard", "name", "saved"}));
     if (const std::optional<ShardId> other = TRY(other_shard_asked(context, parameters))) {
         reply.pass_to(*other, true);
         return Answer();
@@ -49,7 +50,10 @@ Result<Answer> handle_definitions(const RouteContext& context, const Call&, cons
     TRY(statement::check_ready(context.statements));
     std::string list = "[";
     const std::string name(parameter(parameters, "name").value_or(""));
-    for (const statement::Definition& one : TRY(statement::definitions_of(context.statements, name)))
+    std::vector<statement::Definition> all = TRY(statement::definitions_of(context.statements, name));
+    if (TRY(flag_parameter(parameters, "saved")))
+        std::ranges::move(statement::saved_definitions(context.statements, name), std::back_inserter(all));
+    for (const statement::Definition& one : all)
         append_object(list, {{"name", one.name}, {"kind", one.kind}, {"statement", one.statement}});
     return json_answer({{"definitions", RawJson{list + ']'}}});
 }

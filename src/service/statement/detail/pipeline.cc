@@ -58,6 +58,8 @@ Result<PipelineObject> object_of(sql::Statement statement, std::string text) {
     } else if (const auto* alert = object.as<sql::ChangeAlert>()) {
         if (alert->verb == sql::ChangeAlert::Verb::create) object.name = alert->name;
         add_queried(alert->query, object.reads);
+    } else if (const auto* saved = object.as<sql::ChangeSaved>()) {
+        if (!saved->is_drop) object.name = saved->name;
     }
     if (!object.name.empty()) return object;
     return sql::error_at(0, "a pipeline's file has only CREATE statements; send others with `weir sql`");
@@ -134,12 +136,14 @@ std::string relation_key(std::string_view name) {
 const char* PipelineObject::kind() const {
     if (const auto* stream = as<sql::CreateStream>()) return stream->is_table ? "table" : "stream";
     if (const auto* connector = as<sql::ChangeConnector>()) return connector->is_source ? "source" : "sink";
+    if (const auto* saved = as<sql::ChangeSaved>()) return saved->is_dashboard ? "dashboard" : "query";
     if (as<sql::CreateView>() != nullptr) return "view";
     return as<sql::CreatePlainView>() != nullptr ? "plain view" : "alert";
 }
 
 std::string PipelineObject::key() const {
     if (as<sql::ChangeConnector>() != nullptr) return "connector/" + name;
+    if (as<sql::ChangeSaved>() != nullptr) return concat(kind(), '/', name);
     return as<sql::ChangeAlert>() != nullptr ? "alert/" + name : relation_key(name);
 }
 

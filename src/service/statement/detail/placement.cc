@@ -125,6 +125,7 @@ class ChangePlacer {
         return for_flow(create.name, -1, create.stream, create.joins);
     }
     Result<ShardId> operator()(const sql::CreatePlainView&) const { return cluster::first_shard; }
+    Result<ShardId> operator()(const sql::ChangeSaved&) const { return cluster::first_shard; }
     Result<ShardId> operator()(const sql::DropObject& drop) const {
         if (!drop.is_view || names_.find(drop.name)) return for_name(drop.name);
         TRY(Status(refreshed_));

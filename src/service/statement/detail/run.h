@@ -135,6 +135,9 @@ Result<std::string> answer_copy(const Context& context, const auth::Caller& call
 // delete.cc
 Outcome perform(const Run& run, const sql::DeleteRows& deletion);
 
+// saved.cc. The caller is an admin.
+Outcome perform(const Run& run, const sql::ChangeSaved& change);
+
 // plain_views.cc
 Outcome perform(const Run& run, const sql::CreatePlainView& create);
 // field_view.cc. Creates the view of AS FIELDS OF.

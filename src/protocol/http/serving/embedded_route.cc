@@ -1,0 +1,137 @@
+// GET /v1/dashboards/{dashboard}/embedded: a dashboard for a token's holder. It has the layout without any SQL, the
+// rows of a tile (`tile=N`), or the choices of a variable (`choices=NAME`). Values come as `v.NAME`.
+#include "apply/object_json.h"
+#include "base/json.h"
+#include "http/detail/read_wait.h"
+#include "http/serving/endpoint.h"
+#include "record/time.h"
+#include "record/time_math.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::http {
+namespace {
+
+using apply::DashboardMember;
+
+Json dashboard_list(const apply::CatalogObject& dashboard, std::size_t member) {
+    return dashboard.body[member].empty() ? Json::array() : json_or_discarded<Json>(dashboard.body[member]);
+}
+
+// The range and the variables, with the defaults that the page would use.
+std::vector<apply::DeclaredParameter> dashboard_parameters(const apply::CatalogObject& dashboard, std::int64_t now_ms) {
+    constexpr std::int64_t usual_range_ms = 3'600'000;
+    const std::int64_t range_ms =
+        record::parse_duration_ms(dashboard.body[DashboardMember::range]).value_or(usual_range_ms);
+    std::vector<apply::DeclaredParameter> all{
+        {"from", apply::ParameterType::timestamp, true, record::format_rfc3339(now_ms - range_ms)},
+        {"to", apply::ParameterType::timestamp, true, record::format_rfc3339(now_ms)}};
+    for (const Json& variable : dashboard_list(dashboard, DashboardMember::variables)) {
+        all.push_back({variable.value("name", ""), apply::ParameterType::text, true});
+        if (variable.contains("default")) all.back().default_text = variable.value("default", "");
+    }
+    return all;
+}
+
+Status check_dashboard_query(const auth::Grant& grant, const apply::CatalogObject& dashboard, const Json& item) {
+    const std::vector<apply::DeclaredParameter> declared = dashboard_parameters(dashboard, 0);
+    const Endpoint endpoint = TRY(Endpoint::of(item.value("sql", ""), declared));
+    for (const apply::DeclaredParameter& used : endpoint.parameters)
+        if (std::ranges::count(declared, used.name, &apply::DeclaredParameter::name) == 0)
+            return bad_input(concat(':', used.name, " is no variable of this dashboard; add it under Settings"));
+    return check_endpoint_for(grant, endpoint);
+}
+
+// Replaces the SQL of a tile or a variable by the names of the parameters that the holder may choose.
+Status hide_sql(const auth::Grant& grant, OrderedJson& item) {
+    if (!item.contains("sql")) return {};
+    OrderedJson names = OrderedJson::array();
+    const Endpoint endpoint = TRY(Endpoint::of(item.value("sql", ""), {}));
+    for (const apply::DeclaredParameter& one : endpoint.parameters)
+        if (grant.fixed_value(one.name) == nullptr) names.push_back(one.name);
+    item.erase("sql");
+    item["parameters"] = std::move(names);
+    return {};
+}
+
+Result<Answer> embedded_layout(const auth::Grant& grant, const apply::CatalogObject& dashboard) {
+    OrderedJson layout = apply::json_of_object(*apply::find_catalog_kind("dashboard"), dashboard.body);
+    for (OrderedJson& tile : layout["tiles"])
+        TRY(hide_sql(grant, tile));
+    OrderedJson variables = OrderedJson::array();
+    for (OrderedJson& variable : layout["variables"]) {
+        if (grant.fixed_value(variable.value("name", "")) != nullptr) continue;
+        TRY(hide_sql(grant, variable));
+        variables.push_back(std::move(variable));
+    }
+    layout["variables"] = std::move(variables);
+    return Answer{.body = json_text(layout) + '\n'};
+}
+
+Result<std::string> asked_sql(const auth::Grant& grant, const apply::CatalogObject& dashboard, const Parameters& url) {
+    if (const auto name = parameter(url, "choices")) {
+        for (const Json& variable : dashboard_list(dashboard, DashboardMember::variables))
+            if (variable.value("name", "") == *name && variable.contains("sql") && grant.fixed_value(*name) == nullptr)
+                return variable.value("sql", "");
+        return bad_input("parameter choices must name a variable that has choices");
+    }
+    const Json tiles = dashboard_list(dashboard, DashboardMember::tiles);
+    const auto tile = parse_unsigned(parameter(url, "tile").value_or(""), std::ssize(tiles) - 1);
+    if (!tile) return bad_input(concat("parameter tile must be a number below ", tiles.size()));
+    return tiles[static_cast<std::size_t>(*tile)].value("sql", "");
+}
+
+}  // namespace
+
+os::Digest dashboard_digest(const apply::CatalogObject& dashboard) {
+    std::vector<std::string> queries;
+    for (const Json& tile : dashboard_list(dashboard, DashboardMember::tiles))
+        queries.push_back(tile.value("sql", ""));
+    std::ranges::sort(queries);  // moving a tile ends no token
+    return os::Sha256().of(json_strings(queries) + dashboard.body[DashboardMember::variables]);
+}
+
+Status check_dashboard_for(const auth::Grant& grant, const apply::CatalogObject& dashboard) {
+    for (const Json& tile : dashboard_list(dashboard, DashboardMember::tiles))
+        TRY(prefixed(check_dashboard_query(grant, dashboard, tile), "tile \"", tile.value("title", ""), "\": "));
+    for (const Json& variable : dashboard_list(dashboard, DashboardMember::variables)) {
+        const std::string name = variable.value("name", "");
+        if (variable.contains("sql") && grant.fixed_value(name) == nullptr)
+            TRY(prefixed(check_dashboard_query(grant, dashboard, variable), "the choices of ", name, ": "));
+    }
+    return {};
+}
+
+Result<Answer> handle_embedded_dashboard(const RouteContext& context, const Call& call, const Parameters& parameters,
+                                         Reply&) {
+    if (call.grant == nullptr) return Error{Errc::forbidden, "this address takes only a token: see POST /v1/tokens"};
+    const auth::Grant& grant = *call.grant;
+    (void)catch_up_with_leader(context);
+    const auto dashboard = TRY(find_saved(context, call, true, call.parameter));
+    TRY(check_target(grant, true, call.parameter, dashboard_digest(*dashboard)));
+    if (parameters.empty()) return embedded_layout(grant, *dashboard);
+    std::vector<apply::DeclaredParameter> declared = dashboard_parameters(*dashboard, context.parts.clock.wall_ms());
+    Parameters values;
+    for (const auto& [name, value] : parameters) {
+        if (name == "tile" || name == "choices" || name == "time_zone") continue;
+        if (!name.starts_with("v.")) return bad_input("unknown parameter " + name.substr(0, 100));
+        // An empty value is the choice "All", which is NULL. bind_values() refuses it for a fixed variable.
+        const auto known = std::ranges::find(declared, name.substr(2), &apply::DeclaredParameter::name);
+        const bool is_all = value.empty() && known != declared.end() && grant.fixed_value(known->name) == nullptr;
+        is_all ? known->default_text.reset() : values.push_back({name.substr(2), value});
+    }
+    BoundQuery query{
+        std::make_shared<const Endpoint>(TRY(Endpoint::of(TRY(asked_sql(grant, *dashboard, parameters)), declared)))};
+    query.values = TRY(bind_values(*query.endpoint, values, &grant));
+    query.time_zone = dashboard->body[DashboardMember::time_zone];
+    if (query.time_zone == apply::zone_of_viewer) query.time_zone = parameter(parameters, "time_zone").value_or("");
+    if (!query.time_zone.empty()) TRY(record::LocalClock::of(query.time_zone, record::sql_zone_table));
+    query.is_for_page = true;
+    return run_bound(context, call, query);
+}
+
+}  // namespace weir::http

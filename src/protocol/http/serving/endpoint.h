@@ -1,0 +1,73 @@
+// A stored query with named parameters, from the URL that asks for it to its answer. It is a saved query, or a tile or
+// the choices of a dashboard. Pure functions unless noted; any thread.
+#pragma once
+
+#include "apply/catalog_kind.h"
+#include "apply/saved_query.h"
+#include "auth/token.h"
+#include "http/detail/call.h"
+#include "http/detail/result_writer.h"
+#include "os/digest.h"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::http {
+
+struct Endpoint {
+    std::string sql;                                   // with ?1, ?2, ...
+    std::vector<apply::DeclaredParameter> parameters;  // in that order. Those that are not declared are TEXT
+    std::string page_table = {};                       // set if the query can only be a page (query/short_reads.h)
+    std::int64_t max_age_ms = 0;
+    os::Digest digest{};  // of a saved query's SQL and parameters
+
+    bool uses(std::string_view name) const;
+    // Errors of both: invalid_argument, if the SQL has a parameter without a name, or one that the URL needs itself.
+    static Result<Endpoint> of(std::string_view text, const std::vector<apply::DeclaredParameter>& declared);
+    static Result<Endpoint> of_saved(const apply::CatalogObject& query);
+};
+
+struct BoundQuery {
+    std::shared_ptr<const Endpoint> endpoint;
+    std::vector<query::OwnedValue> values = {};
+    ResultFormat format = ResultFormat::rows;
+    std::string time_zone = {};
+    bool is_for_page = false;  // which shows that a result was cut, and needs the time buckets of its columns
+};
+
+// Takes each value from the token, or else from the URL, or else from its default. `grant` may be null.
+// Errors, which name the parameter: invalid_argument; forbidden, if the URL has one that the token fixes.
+Result<std::vector<query::OwnedValue>> bind_values(const Endpoint& endpoint, const Parameters& url,
+                                                   const auth::Grant* grant);
+// The same for a call of /v1/queries/{query}/rows, which also has `format`. Errors: also as check_target().
+Result<BoundQuery> bind_call(std::shared_ptr<const Endpoint> endpoint, const Call& call, Parameters url);
+
+// Whether the token opens this, as it is now. Errors: forbidden; unauthorised, if it has changed since.
+Status check_target(const auth::Grant& grant, bool is_dashboard, std::string_view name, const os::Digest& digest);
+Error target_changed();  // unauthorised
+
+// Block. Errors: not_found, also if the caller's key may not read all that the query names; those of check_ready().
+Result<std::shared_ptr<const apply::CatalogObject>> find_saved(const RouteContext& context, const Call& call,
+                                                               bool is_dashboard, const std::string& name);
+// Blocks. An error is an answer too. A token's holder gets only sentences that do not depend on the SQL.
+Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery& query);
+
+// `text` has the columns and the rows. Equal results get equal bytes, so the answer has no index and no time.
+Answer rows_answer(ResultFormat format, std::string text, const ResultEnd& end);
+
+struct TaggedAnswer {
+    Answer answer;
+    std::string etag;  // with its quotes; "": the answer is an error
+};
+TaggedAnswer tagged(Answer answer);
+
+// Of a dashboard (embedded_route.cc). The digest is of the SQL of its tiles and of its variables.
+os::Digest dashboard_digest(const apply::CatalogObject& dashboard);
+// Whether each query that a holder could run uses all that `grant` fixes. Errors: invalid_argument.
+Status check_dashboard_for(const auth::Grant& grant, const apply::CatalogObject& dashboard);
+Status check_endpoint_for(const auth::Grant& grant, const Endpoint& endpoint);
+
+}  // namespace weir::http

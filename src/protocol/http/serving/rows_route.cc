@@ -1,0 +1,127 @@
+// GET /v1/queries/{query}/rows, and how a bound query runs on a pool thread.
+#include "base/reason.h"
+#include "http/detail/read_wait.h"
+#include "http/serving/endpoint.h"
+#include "statement/execute.h"
+#include "statement/visible.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::http {
+namespace {
+
+constexpr std::size_t served_bytes_max = 8 * limits::mib;
+
+// Keeps the whole result, which has to be known for its ETag.
+class ServedRows final : public query::ResultSink {
+  public:
+    ServedRows(ResultFormat format, const Call& call) : writer_(format), call_(call) {}
+    bool columns(const std::vector<query::QueryColumn>& columns) override {
+        writer_.columns(columns, text);
+        return true;
+    }
+    bool row(const std::vector<store::Value>& values) override {
+        writer_.row(values, text);
+        return fits();
+    }
+    bool part(const query::RowPart& part) override {
+        writer_.part(part, text);
+        return fits();
+    }
+    bool wanted() override { return !call_.flow->hung_up.load(); }
+    bool fits() const { return text.size() <= served_bytes_max; }
+
+    std::string text;
+
+  private:
+    ResultWriter writer_;
+    const Call& call_;
+};
+
+Problem problem_for_holder(const Error& error) {
+    if (error.reason == Reason::not_current)
+        return {.status = 409, .code = "not_current", .detail = "these rows are not available now"};
+    const Problem full = problem_of(error);
+    if (full.status == 503 || full.status == 504 || error.code == Errc::deadline)
+        return problem_of({Errc::overloaded, "the server could not answer in time; try again later"});
+    return {.status = full.status == 500 ? 500 : 400,
+            .code = "query_failed",
+            .detail = "the query failed; the server's operator can see why in the query log"};
+}
+
+std::vector<std::string> warnings_for_holder(const ResultEnd& end) {
+    if (!end.health.empty()) return {concat("these rows are not current: their health is '", end.health, '\'')};
+    if (end.behind) return {"the result may lack the newest events"};
+    if (end.warnings.empty()) return {};
+    return {"the query has a warning, which a caller with an API key can see"};
+}
+
+}  // namespace
+
+Result<std::shared_ptr<const apply::CatalogObject>> find_saved(const RouteContext& context, const Call& call,
+                                                               bool is_dashboard, const std::string& name) {
+    TRY(statement::check_ready(context.statements));
+    const apply::CatalogKind& kind = *apply::find_catalog_kind(is_dashboard ? "dashboard" : "query");
+    const auto objects = context.parts.catalog.snapshot()->objects;
+    const auto found = objects->find({kind.name, name});
+    if (found == objects->end()) return call.grant != nullptr ? target_changed() : apply::no_object(kind, name);
+    // A token was checked when it was made, and the worker applies its key's scope.
+    if (call.grant != nullptr || !call.caller.streams.is_limited()) return found->second;
+    const auto visible = TRY(statement::VisibleTables::of(context.statements, call.caller));
+    const apply::CatalogObject& object = *found->second;
+    if (is_dashboard ? visible.has_dashboard(object) : visible.has_queries({object.body[apply::QueryMember::sql]}))
+        return found->second;
+    return apply::no_object(kind, name);
+}
+
+Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery& query) {
+    const bool is_holder = call.grant != nullptr;
+    statement::Freshness read;
+    const statement::Request request{
+        .text = query.endpoint->sql,
+        .parameters = query.values,
+        .arrived_us = call.arrived_us,
+        .committed = call.committed,
+        .on_read = [&read](const statement::Freshness& freshness, std::int64_t) { read = freshness; },
+        .logged_text = concat("/* ", call.parameter, is_holder ? ", with a token */ " : " */ ", query.endpoint->sql),
+        .hides_causes = is_holder,
+        .query_zone = query.time_zone,
+        .wants_buckets = query.is_for_page};
+    ServedRows rows(query.format, call);
+    const statement::Outcome outcome = statement::execute(context.statements, call.caller, request, rows);
+    if (!rows.fits() || (outcome.summary && outcome.summary.value().truncated && !query.is_for_page))
+        return refused(make_error(Errc::too_large, "the result has more than ", limits::sql_rows_default, " rows or ",
+                                  served_bytes_max / limits::mib, " MiB; ask for less"));
+    if (!outcome.summary) {
+        Error error = outcome.summary.error();
+        if (is_holder) return answer_of(problem_for_holder(error));
+        if (error.reason == Reason::not_current)
+            return answer_of({.status = 409, .code = "not_current", .detail = error.detail});
+        error.position = -1;  // it is not one in the stored text
+        return refused(error, request.text);
+    }
+    ResultEnd end{outcome.summary.value().truncated, {}, 0, !read.is_current(), outcome.summary.value().warnings};
+    if (!read.faults.empty()) end.health = enum_name(read.faults.front().health);
+    if (is_holder) end.warnings = warnings_for_holder(end);
+    Answer answer = rows_answer(query.format, std::move(rows.text), end);
+    answer.headers += freshness_fields(read);
+    if (!read.faults.empty()) answer.headers += health_fields(read.faults.front());
+    return answer;
+}
+
+Result<Answer> handle_query_rows(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    // The loop binds what it can. The rest is wrong, or names a query that this node does not have yet.
+    if (call.bound == nullptr) (void)catch_up_with_leader(context);
+    if (call.bound != nullptr && (call.grant != nullptr || !call.caller.streams.is_limited()))
+        return run_bound(context, call, *call.bound);
+    const auto object = TRY(find_saved(context, call, false, call.parameter));
+    Result<Endpoint> endpoint = Endpoint::of_saved(*object);
+    if (!endpoint) return call.grant != nullptr ? target_changed() : endpoint.error();
+    const auto shared = std::make_shared<const Endpoint>(std::move(endpoint).value());
+    return run_bound(context, call, TRY(bind_call(shared, call, parameters)));
+}
+
+}  // namespace weir::http

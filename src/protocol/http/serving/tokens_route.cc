@@ -1,0 +1,130 @@
+// POST /v1/tokens: a key makes a token for one customer (auth/token.h).
+#include "auth/activity.h"
+#include "auth/origins.h"
+#include "base/text.h"
+#include "http/detail/json_object.h"
+#include "http/serving/endpoint.h"
+#include "http/serving/token_check.h"
+#include "record/time.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::http {
+namespace {
+
+constexpr std::size_t token_targets_max = 32, token_fixed_max = 8, fixed_value_bytes_max = 256;
+constexpr std::int64_t token_lifetime_ms_usual = 3'600'000, token_lifetime_ms_max = 30 * std::int64_t{86'400'000};
+constexpr std::uint32_t token_rate_usual = 20, token_rate_max = 1'000'000;
+
+Result<std::vector<std::string>> strings_of_member(const Json& value, const std::string& name) {
+    if (!value.is_array() || !std::ranges::all_of(value, [](const Json& one) { return one.is_string(); }))
+        return bad_input(name + " must be an array of strings");
+    std::vector<std::string> all;
+    for (const Json& one : value)
+        all.push_back(one.get<std::string>());
+    return all;
+}
+
+// A backend that has lost its customer's id sends {}, null or "". None of them may open all rows.
+Result<std::vector<auth::Grant::Fixed>> fixed_parameters(const Json& value) {
+    std::vector<auth::Grant::Fixed> all;
+    if (value.is_string() && value.get<std::string>() == "none") return all;
+    if (!value.is_object() || value.empty() || value.size() > token_fixed_max)
+        return bad_input(concat("parameters must be an object with 1 to ", token_fixed_max,
+                                " values to fix, or \"none\" if the holder may choose all of them"));
+    for (const auto& item : value.items()) {
+        const Json& one = item.value();
+        const std::string text = one.is_string()                               ? one.get<std::string>()
+                                 : one.is_number_integer() || one.is_boolean() ? json_text(one)
+                                                                               : "";
+        if (text.empty() || text.size() > fixed_value_bytes_max)
+            return bad_input(concat("parameter ", printable(item.key().substr(0, 100)),
+                                    " must be an integer, a boolean, or a string of 1 to ", fixed_value_bytes_max,
+                                    " bytes"));
+        all.push_back({item.key(), text});
+    }
+    return all;
+}
+
+Status read_token_member(const std::string& name, const Json& value, std::int64_t now_ms, auth::Grant& grant) {
+    const std::string text = value.is_string() ? value.get<std::string>() : "";
+    if (name == "queries") {
+        for (std::string& query : TRY(strings_of_member(value, name)))
+            grant.targets.push_back({false, std::move(query)});
+    } else if (name == "dashboard") {
+        if (text.empty()) return bad_input("dashboard must be a name");
+        grant.targets.push_back({true, text});
+    } else if (name == "origins") {
+        grant.origins = TRY(strings_of_member(value, name));
+        if (!grant.origins.empty()) TRY(auth::check_origins(grant.origins));
+    } else if (name == "expires") {
+        const std::int64_t lifetime_ms = record::parse_duration_ms(text).value_or(0);
+        if (lifetime_ms <= 0 || lifetime_ms > token_lifetime_ms_max)
+            return bad_input("expires must be a duration of at most 30d, such as \"15m\"");
+        grant.expires_at_ms = now_ms + lifetime_ms;
+    } else if (name == "requests_per_second") {
+        const std::uint64_t rate = value.is_number_unsigned() ? value.get<std::uint64_t>() : 0;
+        if (rate == 0 || rate > token_rate_max)
+            return bad_input(concat("requests_per_second must be a whole number from 1 to ", token_rate_max));
+        grant.requests_per_second = static_cast<std::uint32_t>(rate);
+    } else if (name != "parameters") {
+        return bad_input(
+            concat("unknown member ", name.substr(0, 100),
+                   "; a token has queries, dashboard, parameters, origins, expires and requests_per_second"));
+    }
+    return {};
+}
+
+Result<auth::Grant> asked_grant(const Call& call, std::int64_t now_ms) {
+    const Json json = TRY(read_json_object(call.body, "the body must be a JSON object with queries and parameters"));
+    auth::Grant grant{call.caller.name, now_ms + token_lifetime_ms_usual, token_rate_usual};
+    for (const auto& item : json.items())
+        TRY(read_token_member(item.key(), item.value(), now_ms, grant));
+    grant.fixed = TRY(fixed_parameters(json.value("parameters", Json())));
+    if (grant.targets.empty() || grant.targets.size() > token_targets_max)
+        return bad_input(concat("a token must name a dashboard or 1 to ", token_targets_max, " queries"));
+    return grant;
+}
+
+Result<os::Digest> checked_digest(const auth::Grant& grant, bool is_dashboard, const apply::CatalogObject& object) {
+    if (is_dashboard) {
+        TRY(check_dashboard_for(grant, object));
+        return dashboard_digest(object);
+    }
+    const Endpoint endpoint = TRY(Endpoint::of_saved(object));
+    TRY(check_endpoint_for(grant, endpoint));
+    return endpoint.digest;
+}
+
+}  // namespace
+
+Result<Answer> handle_make_token(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    if (!parameters.empty()) return bad_input("this route takes no parameters in the URL");
+    const std::vector<auth::ApiKey>& keys = call.rules->keys;
+    if (keys.empty())
+        return Error{Errc::conflict, "this server has no API keys, so anybody can read everything; add a key first"};
+    const auto key = std::ranges::find(keys, call.caller.name, &auth::ApiKey::name);
+    if (key == keys.end()) return Error{Errc::forbidden, "only an API key that every node knows can make a token"};
+    const std::string& secret = token_secret(context.options, *call.rules);
+    if (secret.empty())
+        return Error{Errc::conflict,
+                     "this node has no secret for tokens: put the output of `openssl rand -hex 32` into a file, the "
+                     "same on every node, and name it in auth.token_secret_file"};
+    auth::Grant grant = TRY(asked_grant(call, context.parts.clock.wall_ms()));
+    for (auth::Grant::Target& target : grant.targets) {
+        const auto object = TRY(find_saved(context, call, target.is_dashboard, target.name));
+        const Result<os::Digest> digest = checked_digest(grant, target.is_dashboard, *object);
+        if (!digest)
+            return bad_input(
+                concat(target.is_dashboard ? "dashboard " : "query ", target.name, ": ", digest.error().detail));
+        target.digest = digest.value();
+        context.statements.auth.activity().note_read(call.caller, "make_token", target.name);
+    }
+    return json_answer({{"token", TRY(auth::sign_token(grant, *key, secret))},
+                        {"expires_at", record::format_rfc3339(grant.expires_at_ms)}});
+}
+
+}  // namespace weir::http

@@ -1,0 +1,54 @@
+// A dashboard in a frame of another site: /embed/NAME?token=. It reads everything through the one route that its token
+// opens, and never sees SQL.
+import { untracked } from "@preact/signals";
+import { apiKey, get, text, useResource } from "../api.ts";
+import { Choices, chosenOf, keyOf, valuesOf } from "../dashboard/choices.tsx";
+import { columnsOf, type Dashboard, dashboardApi, type Tile, type Variable, zoneOf } from "../dashboard/model.ts";
+import { namesIn, usesRange } from "../dashboard/parameters.ts";
+import { TileBox, useNow } from "../dashboard/tile.tsx";
+import type { PageProps } from "../pages.ts";
+import { query } from "../router.tsx";
+import { Empty, Loading } from "../ui/states.tsx";
+
+type Hidden<T> = Omit<T, "sql"> & { parameters?: string[] };
+type Layout = Omit<Dashboard, "tiles" | "variables"> & { tiles: Hidden<Tile>[]; variables: Hidden<Variable>[] };
+
+apiKey.value = query.peek().get("token") ?? ""; // setApiKey() would store it
+
+// Tiles and choices look into SQL only for its parameters, so their names stand in for it.
+const sqlOf = (parameters: string[]) => ["SELECT", ...parameters.map((name) => `:${name}`)].join(" ");
+const dashboardOf = (layout: Layout): Dashboard => ({
+  ...layout,
+  tiles: layout.tiles.map((tile) => ({ ...tile, sql: sqlOf(tile.parameters ?? []) })),
+  variables: layout.variables.map((variable) => ({ ...variable, sql: variable.parameters && sqlOf(variable.parameters) })),
+});
+
+export default function Embed({ rest: [name] }: PageProps) {
+  const api = `${dashboardApi(name!)}/embedded`;
+  const board = useResource((signal) => get<Layout>(api, { signal }).then(dashboardOf), 10_000);
+  const now = useNow();
+  const error = board.error.value;
+  const hasEnded = error?.status === 401;
+  const d = hasEnded ? undefined : board.data.value;
+  if (!d) return <main class="embed">{error ? <Empty title={hasEnded ? "This view has expired" : "This view is not available"} icon="clock"><p>Reload the page to see it again.</p></Empty> : <Loading />}</main>;
+  const chosen = chosenOf(d, query.value);
+  const zone = zoneOf(d);
+  const columns = columnsOf(d);
+  const run = (what: Record<string, string>, sql: string, signal: AbortSignal) => {
+    const values = untracked(() => valuesOf(chosen));
+    const url = new URLSearchParams({ ...what, ...(zone && { time_zone: zone }) });
+    for (const parameter of namesIn(sql)) url.set(`v.${parameter}`, values.get(parameter) ?? "");
+    return text(`${api}?${url}`, { signal });
+  };
+  return (
+    <main class="embed main" aria-label={d.title}>
+      <Choices of={d} chosen={chosen} list={(variable, signal) => run({ choices: variable.name }, variable.sql!, signal)} />
+      <div class="board" style={{ "--columns": columns }}>
+        {d.tiles.map((tile, i) => (
+          <TileBox key={`${i} ${JSON.stringify(tile)} ${keyOf(tile.sql, chosen)} ${zone}`} tile={tile} views={[]} polls columns={columns} now={now} handle={null}
+            run={(signal) => run({ tile: String(i) }, tile.sql, signal)} isPast={typeof chosen.range !== "string" && usesRange(tile.sql)} />
+        ))}
+      </div>
+    </main>
+  );
+}
