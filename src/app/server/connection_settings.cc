@@ -44,6 +44,12 @@ Status read_delivered(const FileField& field, connection::Connection& made) {
 
 Status check_connection_kind(const std::string& key, connection::Kind kind) {
     const bool is_webhook = kind == connection::Kind::webhook, is_s3 = kind == connection::Kind::s3;
+    const bool is_of_catalog = key == "storage" || key == "storage_secret_file";
+    if (kind == connection::Kind::iceberg && (is_of_catalog || key == "headers" || key == "credential_process" ||
+                                              key == "kms_key_id" || key == "use_environment"))
+        return {};
+    if (kind == connection::Kind::clickhouse && key == "use_environment") return {};
+    if (is_of_catalog) return bad_connection("only a connection to an Iceberg catalog can have " + key);
     if (!is_webhook &&
         (key == "headers" || key == "token_file" || key == "batch" || key == "alert_body" || key == "delivered"))
         return bad_connection("only a webhook can have " + key);
@@ -63,6 +69,8 @@ Status read_connection_field(const FileField& field, connection::Connection& mad
                                                     {"reader_secret_file", &made.reader_secret_file},
                                                     {"token_file", &made.token_file},
                                                     {"kms_key_id", &made.kms_key_id},
+                                                    {"storage", &made.storage},
+                                                    {"storage_secret_file", &made.storage_secret_file},
                                                     {"alert_body", &made.alert_body}};
     TRY(check_connection_kind(key, made.kind));
     if (key == "delivered") return read_delivered(field, made);
@@ -86,9 +94,22 @@ Status read_connection_field(const FileField& field, connection::Connection& mad
             "unknown key " + printable(key) +
             "; there are url, secret_file, ca_file, reader_key_id, reader_secret_file, "
             "credential_process, use_environment, kms_key_id, list_every, headers, token_file, batch, "
-            "delivered and alert_body");
+            "storage, storage_secret_file, delivered and alert_body");
     }
     return {};
+}
+
+Status check_catalog_settings(const connection::Connection& made) {
+    if (!made.parts.user.empty() && made.secret_file.empty())
+        return bad_connection("a client's id in url needs its secret in secret_file");
+    if (!made.parts.option("sign").empty() && !(made.secret_file.empty() && made.headers.empty()))
+        return bad_connection("with sign, the key of `storage` signs the requests; remove secret_file and headers");
+    if (made.storage.empty())
+        return made.storage_secret_file.empty() ? Status() : bad_connection("storage_secret_file needs storage");
+    const auto storage = connection::make_connection("", made.storage);
+    if (!storage) return bad_connection("storage: " + storage.error().detail);
+    if (storage.value().kind == connection::Kind::s3 || storage.value().kind == connection::Kind::folder) return {};
+    return bad_connection("storage must begin with s3:// or file://");
 }
 
 Result<connection::Connection> read_connection(const FileItem& table) {
@@ -104,7 +125,11 @@ Result<connection::Connection> read_connection(const FileItem& table) {
     TRY(connection::check_webhook_settings(made));
     if (!made.credential_process.empty() && !made.credential_process[0].starts_with('/'))
         return bad_connection("credential_process must begin with the whole path of a program");
-    if (!made.credential_process.empty() && !(made.secret_file.empty() && made.parts.user.empty()))
+    const bool is_catalog = made.kind == connection::Kind::iceberg;
+    if (is_catalog) TRY(check_catalog_settings(made));
+    const bool has_key =
+        is_catalog ? !made.storage_secret_file.empty() : !made.secret_file.empty() || !made.parts.user.empty();
+    if (!made.credential_process.empty() && has_key)
         return bad_connection("use either credential_process, or a key in url and secret_file");
     if (!made.kms_key_id.empty() && !os::is_host_text(made.kms_key_id))
         return bad_connection("kms_key_id must be the id, alias or ARN of a key, without spaces");
@@ -172,12 +197,14 @@ Status read_connection_secrets(Settings& settings) {
     for (connection::Connection& one : connections->all) {
         one.secret = TRY(connection_secret("secret_file of " + one.name, one.secret_file));
         one.reader_secret = TRY(connection_secret("reader_secret_file of " + one.name, one.reader_secret_file));
+        one.storage_secret = TRY(connection_secret("storage_secret_file of " + one.name, one.storage_secret_file));
         one.token = TRY(connection_secret("token_file of " + one.name, one.token_file));
     }
     const std::string from_variable = connection::process_variable("AWS_SECRET_ACCESS_KEY");
     for (const connection::Connection& one : connections->all) {
         if (one.reader_secret.empty()) continue;
         if (std::ranges::count(connections->all, one.reader_secret, &connection::Connection::secret) > 0 ||
+            std::ranges::count(connections->all, one.reader_secret, &connection::Connection::storage_secret) > 0 ||
             one.reader_secret == from_variable)
             return bad_connection("reader_secret_file of " + one.name +
                                   " has a secret that sinks write with, and the Iceberg catalog would give it to every "

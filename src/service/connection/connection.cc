@@ -20,7 +20,8 @@ struct Scheme {
     Kind kind;
     const char* options;  // those that the query may have; null: any, because the client or the receiver reads them
 };
-constexpr std::array<Scheme, 11> schemes{{
+constexpr const char* catalog_options = "warehouse,token_url,scope,sign,region";
+constexpr std::array<Scheme, 14> schemes{{
     {"postgresql", Kind::postgresql, nullptr},
     {"postgres", Kind::postgresql, nullptr},
     {"mongodb", Kind::mongodb, nullptr},
@@ -32,6 +33,9 @@ constexpr std::array<Scheme, 11> schemes{{
     {"http", Kind::webhook, nullptr},
     {"https", Kind::webhook, nullptr},
     {"kafka", Kind::kafka, "tls,mechanism"},
+    {"clickhouse", Kind::clickhouse, "tls"},
+    {"iceberg+http", Kind::iceberg, catalog_options},
+    {"iceberg+https", Kind::iceberg, catalog_options},
 }};
 
 Error bad_url(const std::string& why) {
@@ -83,6 +87,21 @@ Status check_options(const Url& url, const Scheme& scheme) {
     return {};
 }
 
+Status check_catalog_url(const Url& url) {
+    const std::string token_url = url.option("token_url");
+    if (!is_word_with("a" + url.option("sign") + url.option("region"), "-"))
+        return bad_url("needs a service and a region of AWS, such as sign=glue&region=eu-central-1");
+    if (!url.option("sign").empty() && !url.user.empty())
+        return bad_url("can have either a client's id or sign, because the catalog has one way to log in");
+    if (token_url.empty()) return {};
+    if (url.user.empty()) return bad_url("with token_url needs a client's id: iceberg+https://ID@host");
+    const Result<Url> server = split_url(token_url);
+    if (server && (server.value().scheme == "http" || server.value().scheme == "https") &&
+        !server.value().hosts.empty() && server.value().user.empty())
+        return {};
+    return bad_url("needs a token_url such as https://login.example/oauth/token");
+}
+
 Status check_parts(const Url& url, Kind kind) {
     const auto is_one_of = [&url](std::string_view option, std::initializer_list<std::string_view> values) {
         return std::ranges::count(values, url.option(option)) > 0;
@@ -116,6 +135,12 @@ Status check_parts(const Url& url, Kind kind) {
             return bad_url("can have the mechanism PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
         case Kind::webhook:
             return url.user.empty() ? Status() : bad_url("of a webhook has no user; its requests are signed");
+        case Kind::clickhouse:
+            if (!is_one_of("tls", {"", "true", "false"})) return bad_url("can have tls=true or tls=false");
+            if (url.path.find('/', 1) == std::string::npos) return {};
+            return bad_url("can only have a database as its path: clickhouse://host/shop");
+        case Kind::iceberg:
+            return check_catalog_url(url);
         case Kind::postgresql:
             return {};
     }
@@ -125,7 +150,8 @@ Status check_parts(const Url& url, Kind kind) {
 }  // namespace
 
 const char* kind_name(Kind kind) {
-    constexpr std::array names{"postgresql", "mongodb", "redis", "s3", "folder", "webhook", "kafka"};
+    constexpr std::array names{"postgresql", "mongodb", "redis",      "s3",     "folder",
+                               "webhook",    "kafka",   "clickhouse", "iceberg"};
     return names.at(static_cast<std::size_t>(kind));
 }
 
@@ -139,6 +165,19 @@ std::string Url::option(std::string_view name) const {
     return {};
 }
 
+Connection Connection::storage_connection() const {
+    Result<Connection> made = make_connection(name, storage);
+    Connection store = made ? std::move(made).value() : Connection();
+    if (store.url.empty()) store.kind = Kind::s3;
+    if (store.url.empty() && !parts.option("region").empty()) store.parts.query = "region=" + parts.option("region");
+    store.secret = storage_secret;
+    store.ca_file = ca_file;
+    store.credential_process = credential_process;
+    store.kms_key_id = kms_key_id;
+    store.uses_environment = uses_environment;
+    return store;
+}
+
 std::string Connection::address() const {
     return concat(parts.scheme, "://", parts.hosts, kind == Kind::webhook ? "" : parts.path);
 }
@@ -148,7 +187,8 @@ std::string Connection::without_secrets(std::string text) const {
     const bool has_token = kind == Kind::webhook && parts.path.size() > 1;
     std::string quoted;  // as a body has the token
     append_json_text(quoted, token, JsonStyle::stored);
-    for (const std::string& hidden : {secret, token, quoted, parts.query, has_token ? parts.path : std::string()}) {
+    for (const std::string& hidden :
+         {secret, storage_secret, token, quoted, parts.query, has_token ? parts.path : std::string()}) {
         if (hidden.empty()) continue;
         for (std::size_t at = text.find(hidden); at != std::string::npos; at = text.find(hidden, at + mask.size()))
             text.replace(at, hidden.size(), mask);
@@ -156,14 +196,18 @@ std::string Connection::without_secrets(std::string text) const {
     return text;
 }
 
-// No setting has a NUL. Only a webhook has headers, and only S3 a program.
+// No setting has a NUL. No header is empty.
 std::string Connection::options() const {
     std::string text = ca_file + '\0' + token + '\0' + (batches ? "" : "single") + '\0' + kms_key_id + '\0' +
                        std::to_string(list_every_ms) + '\0' + (uses_environment ? "environment" : "") + '\0';
+    text += storage + '\0' + storage_secret + '\0';
     for (const int status : delivered)
         text += std::to_string(status) + '\0';
     text += '\0';
-    for (const std::string& item : kind == Kind::s3 ? credential_process : headers)
+    for (const std::string& header : headers)
+        text += header + '\0';
+    text += '\0';
+    for (const std::string& item : credential_process)
         text += item + '\0';
     return text;
 }
@@ -180,10 +224,14 @@ void Connection::set_options(std::string_view text) {
     kms_key_id = next();
     list_every_ms = leading_number<std::int64_t>(next());
     uses_environment = !next().empty();
+    storage = next();
+    storage_secret = next();
     for (std::string status = next(); !status.empty(); status = next())
         delivered.push_back(leading_number<int>(status));
+    for (std::string header = next(); !header.empty(); header = next())
+        headers.push_back(header);
     while (!text.empty())
-        (kind == Kind::s3 ? credential_process : headers).push_back(next());
+        credential_process.push_back(next());
 }
 
 Result<Connection> make_connection(std::string name, std::string url) {
@@ -191,7 +239,9 @@ Result<Connection> make_connection(std::string name, std::string url) {
     made.parts = TRY(split_url(url));
     const auto scheme = std::ranges::find(schemes, made.parts.scheme, &Scheme::name);
     if (scheme == schemes.end())
-        return bad_url("must begin with postgresql, mongodb, redis, rediss, s3, file, http, https or kafka, then ://");
+        return bad_url(
+            "must begin with postgresql, mongodb, redis, rediss, s3, file, http, https, kafka, "
+            "clickhouse, iceberg+http or iceberg+https, then ://");
     TRY(check_options(made.parts, *scheme));
     TRY(check_parts(made.parts, scheme->kind));
     made.name = std::move(name);

@@ -15,7 +15,7 @@ namespace weir::connection {
 
 inline constexpr std::size_t connections_max = 100;
 
-enum class Kind : std::uint8_t { postgresql, mongodb, redis, s3, folder, webhook, kafka };
+enum class Kind : std::uint8_t { postgresql, mongodb, redis, s3, folder, webhook, kafka, clickhouse, iceberg };
 const char* kind_name(Kind kind);
 
 // scheme://user@hosts/path?query
@@ -43,7 +43,7 @@ struct Connection {
     std::vector<std::string> credential_process;  // of S3: a program that prints keys, and its arguments
     std::string kms_key_id;              // of S3: new files are encrypted with this key; "": as the bucket says
     std::int64_t list_every_ms = 5'000;  // of S3: how often a source lists it while files arrive
-    // Of S3 or a webhook: the proxy's variables apply, and so do AWS's profiles and metadata services.
+    // Over HTTP: the proxy's variables apply, and so do AWS's profiles and metadata services.
     bool uses_environment = false;
     // Of a webhook. `{{token}}` in a header or in `alert_body` stands for the content of `token_file`.
     std::vector<std::string> headers;  // "Name: value"
@@ -52,6 +52,11 @@ struct Connection {
     bool batches = true;         // false: a request has one row
     std::vector<int> delivered;  // statuses that count as success, besides 2xx
 
+    // Of an Iceberg catalog: the URL of S3 or of a folder, by which its files are reached. "": it hands out keys.
+    std::string storage, storage_secret_file, storage_secret;
+
+    // Of an Iceberg catalog: `storage` as a connection of its own. Without one, it is S3 with neither bucket nor key.
+    Connection storage_connection() const;
     // What may be shown. It has no query, and of a webhook no path, because tokens stand there.
     std::string address() const;
     // For texts of libraries and servers, which may quote what they were given.

@@ -98,6 +98,11 @@ Result<std::string> fill_alert_body(const Connection& webhook, std::map<std::str
     return body;
 }
 
+void add_own_headers(HttpRequest& request, const Connection& connection) {
+    for (const std::string& header : connection.headers)
+        add_header(request, header, connection.token);
+}
+
 Status check_webhook_settings(const Connection& webhook) {
     for (const std::string& header : webhook.headers)
         TRY(check_header(header, webhook));
@@ -140,8 +145,7 @@ Result<HttpResponse> WebhookSender::exchange(const WebhookMessage& message,
         };
     }
     if (!message.body.empty()) request.headers["Content-Type"] = "application/json";
-    for (const std::string& header : connection_.headers)
-        add_header(request, header, connection_.token);
+    add_own_headers(request, connection_);
     request.headers["webhook-id"] = message.id;
     request.on_attempt = [&](HttpHeaders& headers) -> Status {
         if (has_passed_on) return make_error(Errc::io, connection_.address(), " did not finish its answer");

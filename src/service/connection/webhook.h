@@ -37,6 +37,9 @@ Result<std::string> fill_alert_body(const Connection& webhook, std::map<std::str
 // Checks `headers` and `alert_body`. Errors: invalid_argument, which quotes no value.
 Status check_webhook_settings(const Connection& webhook);
 
+// Adds the `headers` of the settings.
+void add_own_headers(HttpRequest& request, const Connection& connection);
+
 class WebhookSender {
   public:
     explicit WebhookSender(const Connection& connection, OnRetry on_retry = {},

@@ -39,13 +39,29 @@ System system_of(Kind kind, FileFormat format, bool replaces_files = false) {
             return {webhook_target, test_webhook, {.repeats_ranges = true, .rows_max = 1'000, .bytes_max = 512 << 10}};
         case Kind::kafka:
             return {kafka_target, test_kafka, {}};
+        case Kind::clickhouse:
+            return {clickhouse_target,
+                    test_clickhouse,
+                    {.repeats_ranges = true,
+                     .reads_columns = true,
+                     .widens_decimals = true,
+                     .widens_integers = true,
+                     .retypes_keyed = true,
+                     .reads_events = false,
+                     .rows_max = 100'000,
+                     .bytes_max = 32 << 20,
+                     .reads_back = true,
+                     .deduplicates = true,
+                     .rest_ms = 1'000}};
+        case Kind::iceberg:
         case Kind::s3:
         case Kind::folder:
             break;
     }
+    const auto test = kind == Kind::iceberg ? test_iceberg_catalog : test_files;
     if (replaces_files) {
         return {iceberg_ranges_target,
-                test_files,
+                test,
                 {.stores_position = true,
                  .replaces_files = true,
                  .reads_columns = true,
@@ -60,7 +76,7 @@ System system_of(Kind kind, FileFormat format, bool replaces_files = false) {
                           .reads_columns = format != FileFormat::ndjson,
                           .widens_decimals = is_iceberg,
                           .reads_events = format == FileFormat::ndjson};
-    return {is_iceberg ? iceberg_target : files_target, test_files, of_files};
+    return {is_iceberg ? iceberg_target : files_target, test, of_files};
 }
 
 }  // namespace

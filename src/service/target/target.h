@@ -50,8 +50,10 @@ struct Column {
     bool is_widened =
         false;  // the sink has written it with another type that may not fit, and nobody has used RESUME since
     std::vector<record::ColumnPath> further_paths = {};  // as in record::Column
-    std::string new_type = {};  // of keyed rows: its declared type, if the sink has written it with another one
+    std::string new_type = {};   // of keyed rows: its declared type, if the sink has written it with another one
+    bool has_any_scale = false;  // of a decimal: its type names none, so `scale` is only what files give it
 };
+inline constexpr int clickhouse_places_max = 30;  // of such a decimal
 
 struct Relation {
     enum class Kind : std::uint8_t {
@@ -136,6 +138,11 @@ struct Traits {
     bool retypes_keyed = false;                             // and Column::new_type
     bool reads_events = true;                               // Row::json, value and headers of events
     std::size_t rows_max = 10'000, bytes_max = 4 << 20;     // of a batch
+    bool reads_back = false;    // it has describe() and scan(), although the log has its position
+    bool deduplicates = false;  // by a batch's id, so the range of each part of a split batch is logged too
+    std::int64_t rest_ms = 0;   // after a batch that was not full, unless the sink has EVERY
+
+    bool can_verify() const { return stores_position || reads_back; }
 };
 // `replaces_files`: the rows of an Iceberg table change.
 Traits traits_of(connection::Kind kind, FileFormat format, bool replaces_files = false);
@@ -180,7 +187,7 @@ class Target {
         return false;
     }
 
-    // To verify a target that stores its position; neither changes it. describe() shows what it would have of these
+    // With Traits::can_verify(); neither changes it. describe() shows what it would have of these
     // rows, all or none, and refuses rows as write() does. Of a deleted row only the key counts.
     virtual Status describe(std::span<const Row> /*rows*/, const OnContent& /*on_row*/) { return cannot_verify(); }
     // Shows what it has, without the rows of a view whose window starts before `from_ms`.

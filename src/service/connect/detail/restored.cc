@@ -11,8 +11,8 @@ namespace {
 
 std::string repeats_after_restore(const Definition& sink, const target::Traits& traits, std::int64_t written) {
     if (sink.is_keyed && !traits.collects_files)
-        return traits.stores_position ? "It writes all rows again, and deletes those that the copy lacks"
-                                      : "It sends all rows again, but no deletion of those that the copy lacks";
+        return traits.can_verify() ? "It writes all rows again, and deletes those that the copy lacks"
+                                   : "It sends all rows again, but no deletion of those that the copy lacks";
     if (traits.stores_position)
         return "It goes on after the last row that both have. MongoDB may get its last batch again, and a target that "
                "no longer has the sink's position gets all rows again";

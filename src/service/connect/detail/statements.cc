@@ -30,6 +30,7 @@ using Change = sql::ChangeConnector;
 
 constexpr std::chrono::seconds leader_patience{5};
 constexpr std::chrono::milliseconds position_look_every{20};
+constexpr std::int64_t clickhouse_every_ms_max = 30'000;  // a verification waits for that long
 constexpr std::int64_t position_wait_us_max = 25'000'000, failing_wait_us_max = 5'000'000;
 
 Error invalid_connector(std::string why) {
@@ -37,7 +38,16 @@ Error invalid_connector(std::string why) {
 }
 
 bool has_files(Kind kind) {
-    return kind == Kind::s3 || kind == Kind::folder;
+    return kind == Kind::s3 || kind == Kind::folder || kind == Kind::iceberg;
+}
+
+Status check_catalog_target(const Change& said) {
+    if (said.format != "iceberg")
+        return invalid_connector(concat("a sink into the catalog ", said.connection, " needs FORMAT ICEBERG"));
+    if (said.target.find('.') != std::string::npos && concat('.', said.target, '.').find("..") == std::string::npos)
+        return {};
+    return invalid_connector(
+        concat("a table of a catalog needs its namespace, such as ", said.connection, "('shop.orders')"));
 }
 
 Status check_endpoint(const Change& said, Kind kind) {
@@ -45,7 +55,7 @@ Status check_endpoint(const Change& said, Kind kind) {
     const auto is_format = [&said](std::initializer_list<std::string_view> formats) {
         return said.format.empty() || std::ranges::count(formats, said.format) > 0;
     };
-    if (said.is_source && !has_files(kind) && kind != Kind::kafka && kind != Kind::postgresql)
+    if (said.is_source && kind != Kind::s3 && kind != Kind::folder && kind != Kind::kafka && kind != Kind::postgresql)
         return invalid_connector(of_kind + " cannot be a source: sources read files, Kafka or PostgreSQL");
     if (said.is_source && kind != Kind::postgresql && !said.tables.empty())
         return invalid_connector("a source of " + of_kind + " reads one target, and needs INTO and a stream");
@@ -66,6 +76,11 @@ Status check_endpoint(const Change& said, Kind kind) {
                                                       : std::ranges::any_of(said.tables, is_no_target) ||
                                                             std::ranges::any_of(said.excepted, is_no_target)))
         return invalid_connector(concat(of_kind, " needs a target, such as ", said.connection, "('orders')"));
+    if (kind == Kind::iceberg) return check_catalog_target(said);
+    if (kind == Kind::clickhouse)
+        return said.format.empty() && said.every_ms <= clickhouse_every_ms_max
+                   ? Status()
+                   : invalid_connector("a sink to ClickHouse has no FORMAT, and its EVERY is at most 30s");
     if (!has_files(kind))
         return said.format.empty() && said.every_ms == 0 ? Status()
                                                          : invalid_connector("FORMAT and EVERY are only for files");
@@ -187,6 +202,8 @@ Result<Kind> kind_of_endpoint(const Parts& parts, const Change& said) {
 Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, const Change& said,
                                   std::vector<std::string>& warnings) {
     const Kind kind = TRY(kind_of_endpoint(parts, said));
+    if (kind == Kind::clickhouse || kind == Kind::iceberg)
+        TRY(require_format(parts.catalog.snapshot()->format, Format::v6, "a sink to ClickHouse or an Iceberg catalog"));
     if (said.follows) TRY(require_format(parts.catalog.snapshot()->format, Format::v4, "FOLLOW"));
     if (said.is_source && (said.format == "parquet" || said.format == "xlsx"))
         TRY(require_format(parts.catalog.snapshot()->format, Format::v5, "a source with FORMAT PARQUET or XLSX"));
@@ -221,19 +238,22 @@ std::vector<std::string> warnings_of_tombstones(const Parts& parts, const Change
                    ". To delete the row of its key instead, create the sink with KEY (...) DELETE ON TOMBSTONE")};
 }
 
-// Returns a warning for each DECIMAL without a scale, if the new sink's files must give it one.
+// Returns a warning for each DECIMAL without a scale, if the new sink's target must give it one.
 std::vector<std::string> warnings_of_rounding(const Parts& parts, const Definition& definition) {
     const record::StreamPtr relation = parts.catalog.snapshot()->source(definition.said.relation);
     const Result<Kind> kind = kind_of_endpoint(parts, definition.said);
-    if (definition.said.is_source || relation == nullptr || !kind || !has_files(kind.value()) ||
-        definition.file_format() == target::FileFormat::ndjson)
+    if (definition.said.is_source || relation == nullptr || !kind) return {};
+    const bool is_clickhouse = kind.value() == Kind::clickhouse;
+    if (!is_clickhouse && (!has_files(kind.value()) || definition.file_format() == target::FileFormat::ndjson))
         return {};
     std::vector<std::string> warnings;
     for (const record::Column& column : relation->schema.columns) {
         const record::DecimalType type{column.precision, column.scale};
         if (!column.is_exact() || type.scale != record::DecimalType::no_scale) continue;
-        warnings.push_back(concat("column ", column.name, " is a DECIMAL without a scale, and files need one, so its ",
-                                  "values are rounded to ", int{type.in_files().scale},
+        warnings.push_back(concat("column ", column.name, " is a DECIMAL without a scale, and ",
+                                  is_clickhouse ? "ClickHouse needs" : "files need", " one, so its ",
+                                  "values are rounded to ",
+                                  is_clickhouse ? target::clickhouse_places_max : int{type.in_files().scale},
                                   " places there. To keep more, give it a scale or make it TEXT"));
     }
     return warnings;
@@ -264,8 +284,8 @@ Result<catalog::Changed> request_verification(const Parts& parts, const Definiti
     const record::StreamPtr filled = parts.catalog.snapshot()->stream(definition.said.relation);
     if (definition.said.is_source && (definition.slot.empty() || (filled != nullptr && !filled->is_table())))
         return invalid_connector("only a source that mirrors tables of PostgreSQL can be verified");
-    if (!definition.said.is_source && !target::traits_of(kind, definition.file_format()).stores_position)
-        return invalid_connector("only sinks to PostgreSQL, MongoDB, Redis and Iceberg can be verified");
+    if (!definition.said.is_source && !target::traits_of(kind, definition.file_format()).can_verify())
+        return invalid_connector("only sinks to PostgreSQL, MongoDB, Redis, ClickHouse and Iceberg can be verified");
     if (definition.is_paused)
         return make_error(Errc::conflict, definition.noun(), ' ', definition.said.name, " is paused; resume it first");
     const std::string name = state_name(definition.id, request_part);

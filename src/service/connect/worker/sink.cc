@@ -117,7 +117,7 @@ class SinkRun {
         may_lack_tombstones_ = progress_.warning.starts_with(tombstones_warning);
         show_warning();
         started_ms_ = job_.clock.wall_ms();
-        if (traits_.stores_position) {
+        if (traits_.can_verify()) {
             progress_.has_begun = true;
             note_added_columns();
             for (const target::Column& column : sink_.relation.columns)
@@ -206,7 +206,7 @@ class SinkRun {
             TRY(pass_gaps());
             use_up_skip();
             const bool is_collecting = traits_.collects_files && position_ != progress_.position;
-            const bool verifies = traits_.stores_position && TRY(verifier_.is_asked());
+            const bool verifies = traits_.can_verify() && TRY(verifier_.is_asked());
             if (is_collecting && (verifies || is_commit_due())) {
                 TRY(commit());
             } else if (!is_collecting) {
@@ -215,8 +215,16 @@ class SinkRun {
             if (verifies) TRY(verifier_.verify(sink_, *target_, position_));
             if (!rows_.rows.empty()) idle_ms_ = 0;
             if (!rows_.is_last) continue;
+            if (!rows_.rows.empty()) TRY(rest());
             TRY(is_collecting ? job_.wait(std::min(idle_wait_ms_min, job_.definition.said.every_ms)) : wait_for_news());
         }
+    }
+
+    // Lets rows gather, for a target that suffers from many small batches.
+    Status rest() {
+        if (traits_.rest_ms == 0) return {};
+        TRY(job_.save_progress());
+        return job_.pause("", sink_.every_ms > 0 ? sink_.every_ms : traits_.rest_ms);
     }
 
     // Those that no row has taken with it.
@@ -287,6 +295,13 @@ class SinkRun {
         if (!traits_.repeats_ranges || is_single()) return {};  // one event has the same id without that
         progress_.until = until;
         return job_.save_progress();
+    }
+
+    // After a crash, the whole batch would have another id than the parts of it that the target has.
+    Status log_part(const target::Batch& batch) {
+        if (!traits_.deduplicates || job_.definition.is_keyed) return {};
+        progress_.position = position_;
+        return log_range(resent_.empty() ? batch.after.passed : progress_.until);
     }
 
     std::string range_id(std::int64_t from, std::int64_t until) const {
@@ -408,7 +423,8 @@ class SinkRun {
     Status write_changes(ViewReader& view, Message changed) {
         for (; changed.kind != Message::Kind::gap; changed = TRY(next_changes())) {
             std::vector<std::string>& keys = changed.texts;
-            if (!keys.empty()) idle_ms_ = 0;
+            const bool has_changes = !keys.empty();
+            if (has_changes) idle_ms_ = 0;
             std::ranges::sort(keys, std::greater());  // they are taken from the back
             keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
             do {
@@ -422,6 +438,7 @@ class SinkRun {
             } while (!keys.empty());
             rows_.clear();
             TRY(job_.hold(0));
+            if (has_changes) TRY(rest());
         }
         return {};
     }
@@ -436,7 +453,7 @@ class SinkRun {
     }
 
     Result<Message> next_changes() {
-        const bool verifies = traits_.stores_position && TRY(verifier_.is_asked());
+        const bool verifies = traits_.can_verify() && TRY(verifier_.is_asked());
         return verifies ? verifier_.verify(sink_, *target_, position_) : wait_for_news();
     }
 
@@ -566,6 +583,7 @@ class SinkRun {
             const auto [first, end] = ranges.back();
             const target::Batch batch = batch_of(first, end);
             TRY(drop_outdated_letters(batch.rows));
+            TRY(log_part(batch));
             Status written = target_->write(batch);
             if (written) {
                 letters_.settle(batch.rows);
@@ -759,7 +777,9 @@ target::Column column_of(const Job& job, const std::string& name, std::string_vi
         column.subtype = record::Subtype::decimal;
         column.precision = digits->in_files().precision;
         column.scale = digits->in_files().scale;
+        column.has_any_scale = digits->scale == record::DecimalType::no_scale;
     }
+    if (sql_type == "UUID") column.subtype = record::Subtype::uuid;
     if (sql_type == record::microseconds_type) {
         column.type = timestamp;
         column.subtype = record::Subtype::microseconds;

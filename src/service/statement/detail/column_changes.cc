@@ -157,9 +157,10 @@ class ColumnChangeCheck {
             const std::string sinks = names_of(ask_for_warning(sinks_of(stream_.name) + stopping));
             if (sinks.empty()) return;
             if (stream_.is_table() && present_.format >= Format::v6) {
-                warnings_.push_back(concat("a PostgreSQL sink that has not created its table stops at the new type of ",
-                                           column.name, ": change that table, then use RESUME SINK. The sinks of ",
-                                           stream_.name, " are ", sinks));
+                warnings_.push_back(
+                    concat("a PostgreSQL or ClickHouse sink that has not created its table stops at the new type of ",
+                           column.name, ": change that table, then use RESUME SINK. The sinks of ", stream_.name,
+                           " are ", sinks));
                 continue;
             }
             if (sql::is_wider(stream_.schema.columns[static_cast<std::size_t>(old)], column)) {
@@ -174,7 +175,8 @@ class ColumnChangeCheck {
 
     void warn_of_wider_sinks(const std::string& relation, const std::string& sinks) {
         std::string warning = concat(
-            "a PostgreSQL sink follows a wider type in a table that it has created, and an Iceberg sink follows a "
+            "a PostgreSQL or ClickHouse sink follows a wider type in a table that it has created, and an Iceberg sink "
+            "follows a "
             "DECIMAL. Any other sink that writes typed columns stops: change its target, then use RESUME SINK. The "
             "sinks of ",
             relation, " are ", sinks);

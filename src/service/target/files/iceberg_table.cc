@@ -97,12 +97,22 @@ std::string key_text(const parquet::Field& field, const parquet::PlainValue& val
 
 IcebergTable::IcebergTable(const Sink& sink)
     : sink_(sink),
-      store_(file_store(sink.connection, sink.on_retry)),
+      catalog_(sink.connection.kind == connection::Kind::iceberg ? std::make_unique<CatalogTable>(sink) : nullptr),
+      store_(catalog_ ? nullptr : file_store(sink.connection, sink.on_retry)),
       folder_(sink.target + "/metadata/"),
-      table_(TableMetadata::of_new_table(store_->uri(sink.target))) {}
+      data_folder_(sink.target + "/data/"),
+      table_(TableMetadata::of_new_table(place())) {}
+
+std::string IcebergTable::place() const {
+    return catalog_ ? sink_.target : store_->uri(sink_.target);
+}
+
+std::string IcebergTable::path_of(const std::string& uri) const {
+    return (catalog_ ? catalog_->path_of(uri) : std::nullopt).value_or(folder_ + name_of(uri));
+}
 
 Error IcebergTable::unusable(const std::string& why, Errc code) const {
-    return make_error(code, "the Iceberg table ", store_->uri(sink_.target), ' ', why);
+    return make_error(code, "the Iceberg table ", place(), ' ', why);
 }
 
 Error IcebergTable::busy() const {
@@ -129,35 +139,60 @@ std::string IcebergTable::ranges_path(const std::string& list_uri) const {
 }
 
 Result<std::optional<std::string>> IcebergTable::read_version(std::int64_t version) {
-    Result<VersionFiles::File> file = VersionFiles(*store_, folder_).read(version);
+    Result<VersionFiles::File> file = VersionFiles(store(), folder_).read(version);
     if (file) return std::optional(std::move(file.value().text));
     if (file.error().code == Errc::not_found) return std::optional<std::string>();
     return file.error().code == Errc::corrupt ? unusable("has a " + file.error().detail) : file.error();
 }
 
 Result<std::vector<Manifest>> IcebergTable::read_list(const std::string& uri) {
-    auto read = decode_manifest_list(TRY(store_->get(path_of(uri))));
+    auto read = decode_manifest_list(TRY(store().get(path_of(uri))));
     if (!read) return unusable(concat("has a manifest list that cannot be read, ", uri, ": ", read.error().detail));
     return read;
 }
 
-Status IcebergTable::read_newest_version() {
-    checked_us_ = clock_.elapsed_us();
-    const VersionFiles::Range listed = TRY(VersionFiles(*store_, folder_).list());
+Result<std::optional<std::string>> IcebergTable::read_from_folder() {
+    const VersionFiles::Range listed = TRY(VersionFiles(store(), folder_).list());
     version_ = listed.newest;
     oldest_ = listed.oldest;
+    if (version_ == 0) return std::optional<std::string>();
+    std::optional<std::string> text = TRY(read_version(version_));
+    if (!text) return busy();
+    return text;
+}
+
+Result<std::optional<std::string>> IcebergTable::read_from_catalog() {
+    std::optional<std::string> text = TRY(catalog_->load());
+    if (!text) return text;
+    version_++;
+    const TableMetadata loaded(*text);
+    const auto folder_of = [&](const std::string& part) -> Result<std::string> {
+        std::string uri = loaded.property(concat("write.", part, ".path"));
+        const bool is_set = !uri.empty();
+        if (!is_set) uri = loaded.location();
+        uri.erase(uri.find_last_not_of('/') + 1);
+        if (const auto path = catalog_->path_of(is_set ? uri : concat(uri, '/', part))) return *path + '/';
+        return unusable(concat("has its ", part, " in ", uri, ", which is not in ", uri_of("")));
+    };
+    folder_ = TRY(folder_of("metadata"));
+    data_folder_ = TRY(folder_of("data"));
+    return text;
+}
+
+Status IcebergTable::read_newest_version() {
+    checked_us_ = clock_.elapsed_us();
+    std::optional<std::string> text = TRY(catalog_ ? read_from_catalog() : read_from_folder());
     manifests_.clear();
-    if (version_ == 0) {
-        table_ = TableMetadata::of_new_table(store_->uri(sink_.target));
+    if (!text) {
+        table_ = TableMetadata::of_new_table(place());
         oldest_ = 1;
         position_.clear();
         return {};
     }
-    std::optional<std::string> text = TRY(read_version(version_));
-    if (!text) return busy();
     text_ = std::move(*text);
     table_ = TableMetadata(text_);
-    if (const Status usable = table_.check(store_->uri(sink_.target)); !usable) return unusable(usable.error().detail);
+    if (const Status usable = table_.check(catalog_ ? table_.location() : place()); !usable)
+        return unusable(usable.error().detail);
     if (const std::string list = table_.current_list(); !list.empty()) manifests_ = TRY(read_list(list));
     forget_empty_manifests();
     if (leading_number<std::uint64_t>(table_.property(run_property())) > sink_.run) return superseded();
@@ -189,7 +224,7 @@ bool IcebergTable::follow_renames() {
 Status IcebergTable::check_store() {
     if (sink_.connection.kind != connection::Kind::s3) return {};
     const Status again =
-        store_->put(VersionFiles(*store_, folder_).hint_path(), std::to_string(version_), FileStore::Put::if_absent);
+        store().put(VersionFiles(store(), folder_).hint_path(), std::to_string(version_), FileStore::Put::if_absent);
     if (!again && again.error().code == Errc::already_exists) return {};
     if (!again && again.error().code != Errc::unsupported) return again.error();
     store_warning_ = concat("the store ", again ? "ignores" : "refuses",
@@ -202,19 +237,21 @@ Status IcebergTable::check_store() {
 // The text is compared too: on a local disk, Hadoop's commit can replace one that came just before it.
 Result<bool> IcebergTable::is_current() {
     checked_us_ = clock_.elapsed_us();
+    if (catalog_) return !text_.empty() && TRY(catalog_->load()) == text_;
     if (text_.empty() || TRY(read_version(version_)) != text_) return false;
     return !TRY(read_version(version_ + 1));
 }
 
 // The metadata is not trusted to stay within the table's folder.
 Result<std::string> IcebergTable::data_path_of(const std::string& uri) const {
-    const std::string path = uri.substr(std::min(uri.size(), store_->uri("").size()));
-    if (uri.starts_with(store_->uri(sink_.target) + '/') && check_path(path)) return path;
+    if (const auto in_store = catalog_ ? catalog_->path_of(uri) : std::nullopt) return *in_store;
+    const std::string path = uri.substr(std::min(uri.size(), uri_of("").size()));
+    if (!catalog_ && uri.starts_with(place() + '/') && check_path(path)) return path;
     return unusable("has a file outside its folder, " + uri, Errc::io);
 }
 
 Status IcebergTable::read_file(const OwnFile& file, const OnPlainRow& on_row) {
-    return read_data_file(*store_, {TRY(data_path_of(file.uri)), "", file.size}, sink_.scratch_dir, fields_, on_row);
+    return read_data_file(store(), {TRY(data_path_of(file.uri)), "", file.size}, sink_.scratch_dir, fields_, on_row);
 }
 
 OnPlainRow IcebergTable::shower(std::int64_t from_ms, const OnContent& on_row) const {
@@ -238,7 +275,7 @@ bool IcebergTable::has_delete_files() const {
 }
 
 Result<std::vector<OwnFile>> IcebergTable::files_in(const Manifest& manifest) {
-    auto files = decode_own_manifest(TRY(store_->get(path_of(manifest.uri))));
+    auto files = decode_own_manifest(TRY(store().get(path_of(manifest.uri))));
     if (files && std::ssize(files.value()) == manifest.added_files + manifest.existing_files) return files;
     return unusable("has a damaged manifest: " + manifest.uri);
 }
@@ -246,7 +283,7 @@ Result<std::vector<OwnFile>> IcebergTable::files_in(const Manifest& manifest) {
 Status IcebergTable::put_manifest(ManifestWriter& manifest, const std::string& name) {
     if (manifest.empty()) return {};
     const std::string path = folder_ + name;
-    TRY(store_->put(path, manifest.finish(store_->uri(path), table_.manifest_metadata(manifest.listed().spec))));
+    TRY(store().put(path, manifest.finish(uri_of(path), table_.manifest_metadata(manifest.listed().spec))));
     manifests_.push_back(manifest.listed());
     return {};
 }
@@ -259,6 +296,13 @@ void IcebergTable::forget_empty_manifests(std::int64_t but_of_snapshot) {
 
 // Notes the metadata files that only the expired snapshots had.
 Status IcebergTable::expire_snapshots() {
+    if (catalog_) {
+        snapshots_warning_ = table_.snapshot_count() <= many_snapshots
+                                 ? ""
+                                 : "the table has over 1,000 snapshots, which each commit reads. Let the catalog "
+                                   "expire them, or raise EVERY";
+        return {};
+    }
     const TableMetadata::Expired expired = table_.expire_snapshots(clock_.wall_ms());
     snapshots_warning_ = table_.snapshot_count() <= many_snapshots
                              ? ""
@@ -267,7 +311,7 @@ Status IcebergTable::expire_snapshots() {
     if (expired.gone.empty()) return {};
     std::set<std::string> unused(expired.gone.begin(), expired.gone.end());
     for (const std::string& list : expired.gone) {
-        if (is_keyed()) unused.insert(store_->uri(ranges_path(list)));
+        if (is_keyed()) unused.insert(uri_of(ranges_path(list)));
         const Result<std::vector<Manifest>> manifests = read_list(list);
         if (!manifests && manifests.error().code == Errc::io) return manifests.error();
         if (!manifests) continue;  // it must be able to expire although it is lost or damaged
@@ -286,8 +330,28 @@ Status IcebergTable::expire_snapshots() {
     return {};
 }
 
+// The catalog chooses the place of a new table, and the ids of its fields.
+Result<bool> IcebergTable::publish_in_catalog() {
+    if (version_ == 0) {
+        TRY(catalog_->create(table_));
+        return false;
+    }
+    CatalogTable::Outcome outcome = TRY(catalog_->commit(table_));
+    if (!outcome.is_committed) return false;
+    version_++;
+    if (outcome.metadata.empty()) return true;
+    TableMetadata committed(outcome.metadata);
+    if (committed.current_list() != table_.current_list()) return true;  // manifests_ is outdated, and is read again
+    if (committed.property(position_property()) != table_.property(position_property()))
+        return unusable("is in a catalog that does not keep table properties, so a restart would repeat its rows");
+    table_ = std::move(committed);
+    text_ = std::move(outcome.metadata);
+    return true;
+}
+
 Result<bool> IcebergTable::publish() {
     text_.clear();
+    if (catalog_) return publish_in_catalog();
     std::string text = table_.text(clock_.wall_ms());
     if (clock_.elapsed_us() - checked_us_ > commit_us_max)
         return Error{Errc::io, "an Iceberg commit took over a minute"};
@@ -300,25 +364,26 @@ Result<bool> IcebergTable::publish() {
 
 // Returns false if somebody else has created it.
 Result<bool> IcebergTable::create_version(const std::string& text) {
-    const std::string path = VersionFiles(*store_, folder_).path(version_ + 1);
-    const Status created = store_->put(path, text, FileStore::Put::if_absent);
+    const std::string path = VersionFiles(store(), folder_).path(version_ + 1);
+    const Status created = store().put(path, text, FileStore::Put::if_absent);
     if (created) return true;
     // The response to an earlier attempt may have been lost.
     if (created.error().code == Errc::already_exists) return TRY(read_version(version_ + 1)) == text;
     if (created.error().code != Errc::unsupported) return created.error();
     if (TRY(read_version(version_ + 1))) return false;
-    TRY(store_->put(path, text));  // check_store() warns of this
+    TRY(store().put(path, text));  // check_store() warns of this
     return true;
 }
 
 Status IcebergTable::write_hint() {
-    return store_->put(VersionFiles(*store_, folder_).hint_path(), std::to_string(version_));
+    if (catalog_) return {};
+    return store().put(VersionFiles(store(), folder_).hint_path(), std::to_string(version_));
 }
 
 // Hadoop keeps a checksum beside each local file that it writes, and would refuse our next hint.
 Status IcebergTable::remove_hint_checksum() {
     if (sink_.connection.kind != connection::Kind::folder) return {};
-    return store_->remove(folder_ + ".version-hint.text.crc");
+    return store().remove(folder_ + ".version-hint.text.crc");
 }
 
 void IcebergTable::shut_out_older_runs() {
@@ -328,7 +393,7 @@ void IcebergTable::shut_out_older_runs() {
 Result<bool> IcebergTable::commit_snapshot(std::int64_t snapshot, Json summary, std::string position) {
     text_.clear();
     const std::string list = list_path(snapshot);
-    TRY(store_->put(list, encode_manifest_list(manifests_)));
+    TRY(store().put(list, encode_manifest_list(manifests_)));
     forget_empty_manifests();
     std::int64_t files = 0, rows = 0;
     for (const Manifest& one : manifests_) {
@@ -339,7 +404,7 @@ Result<bool> IcebergTable::commit_snapshot(std::int64_t snapshot, Json summary, 
     summary["total-data-files"] = std::to_string(files);
     summary["total-records"] = std::to_string(rows);
     summary[position_member] = position;
-    table_.add_snapshot(snapshot, store_->uri(list), std::move(summary), clock_.wall_ms());
+    table_.add_snapshot(snapshot, uri_of(list), std::move(summary), clock_.wall_ms());
     table_.set_property(position_property(), position);
     if (cleaned_ > 0) table_.set_property(cleaned_property, std::to_string(cleaned_));
     shut_out_older_runs();
@@ -361,7 +426,7 @@ Status IcebergTable::describe(std::span<const Row> rows, const OnContent& on_row
 Status IcebergTable::scan(std::int64_t from_ms, const OnContent& on_row) {
     if (has_delete_files()) return unusable("has delete files, which are not read. Compact it first", Errc::io);
     for (const Manifest& manifest : manifests_) {
-        for (const OwnFile& file : TRY(decode_live_files(TRY(store_->get(path_of(manifest.uri))))))
+        for (const OwnFile& file : TRY(decode_live_files(TRY(store().get(path_of(manifest.uri))))))
             TRY(read_file(file, shower(from_ms, on_row)));
     }
     return {};
@@ -370,7 +435,7 @@ Status IcebergTable::scan(std::int64_t from_ms, const OnContent& on_row) {
 // The snapshot that replaced these files has expired. A tag may still have them, and so may the table after a rollback.
 // Changing rows replace files all the time, so there a tag keeps only its own.
 Status IcebergTable::remove_replaced_files(const std::string& manifest_uri) {
-    const Result<std::string> bytes = store_->get(path_of(manifest_uri));
+    const Result<std::string> bytes = store().get(path_of(manifest_uri));
     if (!bytes && bytes.error().code != Errc::not_found) return bytes.error();
     const auto replaced = decode_own_manifest(bytes ? bytes.value() : "");
     const std::optional<std::vector<std::string>> tagged = table_.tagged_lists();
@@ -383,14 +448,14 @@ Status IcebergTable::remove_replaced_files(const std::string& manifest_uri) {
         for (const Manifest& manifest : TRY(read_list(list)))
             if (manifest.added_files + manifest.existing_files > 0) needed.push_back(manifest);
     for (const Manifest& manifest : needed) {
-        const std::string entries = TRY(store_->get(path_of(manifest.uri)));
+        const std::string entries = TRY(store().get(path_of(manifest.uri)));
         const auto own = decode_own_manifest(entries), live = own ? own : decode_live_files(entries);
         if (!live) return {};
         for (const OwnFile& file : live.value())
             unused.erase(file.uri);
     }
     for (const std::string& uri : unused)
-        if (const auto path = data_path_of(uri)) TRY(store_->remove(path.value()));
+        if (const auto path = data_path_of(uri)) TRY(store().remove(path.value()));
     return {};
 }
 
@@ -399,13 +464,14 @@ Status IcebergTable::remove_expired_files(const TableMetadata& of_version) {
     const std::string files = table_.allows_gc() ? of_version.property(expired_files_property) : "";
     for (const Json& uri : Json::parse(files.empty() ? "[]" : files)) {
         if (path_of(uri).starts_with(folder_ + "replaced-")) TRY(remove_replaced_files(uri));
-        TRY(store_->remove(path_of(uri)));
+        TRY(store().remove(path_of(uri)));
     }
     return {};
 }
 
 // Each call of these two takes several versions, to catch up.
 Status IcebergTable::remove_replaced_rows() {
+    if (catalog_) return {};
     cleaned_ = std::max({cleaned_, oldest_ - 1, leading_number<std::int64_t>(table_.property(cleaned_property))});
     for (int left = 4; left > 0 && cleaned_ < version_ && clock_.wall_ms() >= next_cleaning_ms_; left--) {
         if (const std::optional<std::string> text = TRY(read_version(cleaned_ + 1))) {
@@ -421,6 +487,7 @@ Status IcebergTable::remove_replaced_rows() {
 }
 
 Status IcebergTable::remove_old_versions() {
+    if (catalog_) return {};
     for (int left = 4; left > 0 && oldest_ < version_ && clock_.wall_ms() >= next_removal_ms_; left--) {
         if (const std::optional<std::string> text = TRY(read_version(oldest_ + 1))) {  // others remove them too
             const TableMetadata next(*text);
@@ -429,7 +496,7 @@ Status IcebergTable::remove_old_versions() {
             if (oldest_ >= cleaned_) TRY(remove_expired_files(next));
         }
         for (const bool is_gzip : {false, true})
-            TRY(store_->remove(VersionFiles(*store_, folder_).path(oldest_, is_gzip)));
+            TRY(store().remove(VersionFiles(store(), folder_).path(oldest_, is_gzip)));
         oldest_++;
     }
     return {};

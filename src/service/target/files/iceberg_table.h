@@ -1,4 +1,4 @@
-// An Iceberg table (format version 2) that needs no catalog, as one run of a sink knows it.
+// An Iceberg table (format version 2) as one run of a sink knows it. Without a catalog, its folder has:
 //
 //   TARGET/metadata/vN.metadata.json     a commit is the creation of the next one, if it is absent
 //   TARGET/metadata/version-hint.text    N; readers trust it, so every start repairs it
@@ -6,12 +6,16 @@
 // Iceberg's Hadoop tables commit in the same way. Old metadata files are removed oldest first, and only after a day: a
 // run that wakes up late finds either the next name taken, or its own version gone.
 //
+// A table of an outside catalog (catalog_table.h) has neither file. The catalog may compact and expire it, so the sink
+// expires no snapshot there, and removes no file.
+//
 // Calls that look at the metadata belong inside guarded(). Errors: those of target.h. Owner: one thread.
 #pragma once
 
 #include "base/json.h"
 #include "os/clock.h"
 #include "target/file_store.h"
+#include "target/files/catalog_table.h"
 #include "target/files/manifests.h"
 #include "target/files/table_files.h"
 #include "target/files/table_metadata.h"
@@ -45,7 +49,10 @@ class IcebergTable {
     Error busy() const;
     std::string warning(const std::string& own) const;  // `own`, together with this table's
 
-    FileStore& store() { return *store_; }
+    bool has_catalog() const { return catalog_ != nullptr; }
+    FileStore& store() { return catalog_ ? catalog_->store() : *store_; }  // with a catalog, once the table exists
+    std::string uri_of(const std::string& path) const { return catalog_ ? catalog_->uri_of(path) : store_->uri(path); }
+    const std::string& data_folder() const { return data_folder_; }
     TableMetadata& metadata() { return table_; }
     std::vector<Manifest>& manifests() { return manifests_; }  // of the current snapshot
     std::vector<parquet::Field>& fields() { return fields_; }
@@ -62,7 +69,7 @@ class IcebergTable {
     Status check_store();  // after write_hint() or a commit
 
     static std::string name_of(const std::string& uri) { return uri.substr(uri.rfind('/') + 1); }
-    std::string path_of(const std::string& uri) const { return folder_ + name_of(uri); }  // of a metadata file
+    std::string path_of(const std::string& uri) const;  // of a metadata file
     Result<std::string> data_path_of(const std::string& uri) const;
     // Returns how the manifests of the next snapshot end. No other run has these names.
     std::string file_name(std::int64_t snapshot) const {
@@ -87,7 +94,7 @@ class IcebergTable {
     void shut_out_older_runs();  // from the next version on
     // Commits manifests() as a snapshot, and adds their totals to `summary`. False: somebody else has committed first.
     Result<bool> commit_snapshot(std::int64_t snapshot, Json summary, std::string position);
-    Result<bool> publish();  // commits metadata() as it is. False: that version exists already
+    Result<bool> publish();  // commits metadata() as it is. False: it must be read again
 
     // Removes each version a day after the next one took its place, with the files that had expired by then.
     Status remove_old_versions();
@@ -98,6 +105,10 @@ class IcebergTable {
     bool is_keyed() const { return sink_.relation.kind == Relation::Kind::keyed; }
     std::string position_property() const;
     std::string run_property() const;
+    std::string place() const;  // of the table, for people
+    Result<std::optional<std::string>> read_from_folder();
+    Result<std::optional<std::string>> read_from_catalog();
+    Result<bool> publish_in_catalog();
     Result<std::optional<std::string>> read_version(std::int64_t version);
     Result<std::vector<Manifest>> read_list(const std::string& uri);
     OnPlainRow shower(std::int64_t from_ms, const OnContent& on_row) const;
@@ -107,8 +118,9 @@ class IcebergTable {
     Status remove_expired_files(const TableMetadata& of_version);
 
     const Sink& sink_;
-    const std::unique_ptr<FileStore> store_;
-    const std::string folder_;  // of the metadata
+    const std::unique_ptr<CatalogTable> catalog_;
+    const std::unique_ptr<FileStore> store_;  // null with a catalog
+    std::string folder_, data_folder_;        // the first has the metadata
     std::vector<parquet::Field> fields_;
     os::RealClock clock_;
     TableMetadata table_;  // of version_

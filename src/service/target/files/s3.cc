@@ -86,13 +86,15 @@ std::string s3_origin(const AwsSettings& settings) {
 
 class S3Store final : public FileStore {
   public:
-    S3Store(const AwsSettings& settings, const connection::OnRetry& on_retry)
+    S3Store(const AwsSettings& settings, const connection::OnRetry& on_retry,
+            std::function<Result<S3Keys>()> given_keys = {})
         : bucket_(settings.bucket().parts.hosts),
           prefix_(percent_decoded(settings.bucket().parts.path)),
           region_(settings.region()),
           origin_(s3_origin(settings)),
           kms_key_id_(settings.bucket().kms_key_id),
           key_source_(settings, on_retry),
+          given_keys_(std::move(given_keys)),
           client_(origin_, settings.bucket().ca_file, {settings.bucket().uses_environment, on_retry}) {
         if (!prefix_.ends_with('/')) prefix_ += '/';
         prefix_.erase(0, 1);
@@ -195,7 +197,7 @@ class S3Store final : public FileStore {
         const bool is_if_absent = request.headers.contains("if-none-match");
         S3Keys keys;
         request.on_attempt = [&, reset = std::move(request.on_attempt)](connection::HttpHeaders& headers) -> Status {
-            keys = TRY(key_source_.keys(os::RealClock().wall_ms()));
+            keys = TRY(given_keys_ ? given_keys_() : key_source_.keys(os::RealClock().wall_ms()));
             sign_request(covered, keys, headers);
             return reset ? reset(headers) : Status();
         };
@@ -227,6 +229,7 @@ class S3Store final : public FileStore {
     std::string bucket_path_;  // "": the bucket is part of the host name
     const std::string region_, origin_, kms_key_id_;
     S3KeySource key_source_;
+    const std::function<Result<S3Keys>()> given_keys_;
     connection::HttpClient client_;
     os::Sha256 sha256_;
 };
@@ -246,6 +249,12 @@ std::string xml_value(std::string_view xml, const std::string& name) {
 
 std::unique_ptr<FileStore> s3_store(const connection::Connection& connection, const connection::OnRetry& on_retry) {
     return std::make_unique<S3Store>(AwsSettings(connection), on_retry);
+}
+
+std::unique_ptr<FileStore> s3_store_with_keys(const connection::Connection& connection,
+                                              const connection::OnRetry& on_retry,
+                                              std::function<Result<S3Keys>()> keys) {
+    return std::make_unique<S3Store>(AwsSettings(connection), on_retry, std::move(keys));
 }
 
 std::map<std::string, std::string> s3_reader_settings(const connection::Connection& connection) {

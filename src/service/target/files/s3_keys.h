@@ -16,9 +16,12 @@
 
 #include "base/result.h"
 #include "connection/http_client.h"
+#include "target/file_store.h"
 #include "target/files/aws_settings.h"
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -46,6 +49,11 @@ class S3KeySource {
     S3Keys keys_{"", "", "", INT64_MIN};
     std::int64_t renew_ms_ = INT64_MIN;
 };
+
+// A store that asks `keys` before each request, instead of the sources above.
+std::unique_ptr<FileStore> s3_store_with_keys(const connection::Connection& connection,
+                                              const connection::OnRetry& on_retry,
+                                              std::function<Result<S3Keys>()> keys);
 
 // What AWS Signature Version 4 covers, besides the headers. The parameters of `target` must be sorted.
 struct SignedRequest {

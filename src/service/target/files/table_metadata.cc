@@ -59,6 +59,14 @@ std::string random_uuid() {
 
 }  // namespace
 
+// Catalogs leave out what is empty.
+TableMetadata::TableMetadata(std::string_view text) : json_(nlohmann::json::parse(text)) {
+    for (const char* list : {"snapshots", "snapshot-log"})
+        if (json_[list].is_null()) json_[list] = Json::array();
+    for (const char* object : {"properties", "refs"})
+        if (json_[object].is_null()) json_[object] = Json::object();
+}
+
 TableMetadata TableMetadata::of_new_table(const std::string& location) {
     TableMetadata table(R"({"format-version": 2, "last-sequence-number": 0, "last-updated-ms": 0, "last-column-id": 0,
         "current-schema-id": -1, "schemas": [], "default-spec-id": 0, "partition-specs": [], "last-partition-id": 1000,
@@ -248,6 +256,62 @@ void TableMetadata::add_snapshot(std::int64_t id, const std::string& list, nlohm
     json_["refs"]["main"]["type"] = "branch";
     json_["snapshot-log"].push_back({{"snapshot-id", id}, {"timestamp-ms", time_ms}});
     json_["snapshots"].push_back(std::move(snapshot));
+}
+
+nlohmann::json TableMetadata::create_request(const std::string& name) const {
+    Json properties = json_.at("properties");
+    properties["format-version"] = "2";
+    return {{"name", name},
+            {"schema", schema()},
+            {"partition-spec", json_.at("partition-specs").at(0)},
+            {"stage-create", false},
+            {"properties", properties}};
+}
+
+// A catalog gives a schema the id of an equal one, or else the next free id.
+nlohmann::json TableMetadata::request_schema(const TableMetadata& base, nlohmann::json& request) const {
+    Json &requirements = request["requirements"], &updates = request["updates"];
+    requirements.push_back(
+        {{"type", "assert-current-schema-id"}, {"current-schema-id", base.json_.at("current-schema-id")}});
+    if (schema().at("fields") == base.schema().at("fields")) return base.json_.at("current-schema-id");
+    requirements.push_back(
+        {{"type", "assert-last-assigned-field-id"}, {"last-assigned-field-id", base.json_.at("last-column-id")}});
+    int id = 0;
+    for (const Json& known : base.json_.at("schemas")) {
+        id = std::max(id, known.at("schema-id").get<int>() + 1);
+        if (known.at("fields") != schema().at("fields")) continue;
+        updates.push_back({{"action", "set-current-schema"}, {"schema-id", known.at("schema-id")}});
+        return known.at("schema-id");
+    }
+    Json added = schema();
+    added["schema-id"] = id;
+    updates.push_back({{"action", "add-schema"}, {"schema", added}, {"last-column-id", json_.at("last-column-id")}});
+    updates.push_back({{"action", "set-current-schema"}, {"schema-id", -1}});
+    return id;
+}
+
+nlohmann::json TableMetadata::commit_request(const TableMetadata& base) const {
+    const Json parent = base.current_list().empty() ? Json() : base.json_.at("current-snapshot-id");
+    Json request{{"requirements", Json::array()}, {"updates", Json::array()}};
+    Json &requirements = request["requirements"], &updates = request["updates"];
+    requirements.push_back({{"type", "assert-table-uuid"}, {"uuid", base.json_.at("table-uuid")}});
+    requirements.push_back({{"type", "assert-ref-snapshot-id"}, {"ref", "main"}, {"snapshot-id", parent}});
+    const Json schema_id = request_schema(base, request);
+    for (const Json& spec : json_.at("partition-specs"))
+        if (base.find("partition-specs", "spec-id", spec.at("spec-id")) == nullptr)
+            updates.push_back({{"action", "add-spec"}, {"spec", spec}});
+    if (current_list() != base.current_list()) {
+        Json snapshot = json_.at("snapshots").back(), branch = json_.at("refs").at("main");
+        snapshot["schema-id"] = schema_id;
+        branch.update({{"action", "set-snapshot-ref"}, {"ref-name", "main"}});
+        updates.push_back({{"action", "add-snapshot"}, {"snapshot", snapshot}});
+        updates.push_back(branch);
+    }
+    Json changed = Json::object();
+    for (const auto& one : json_.at("properties").items())
+        if (base.property(one.key()) != one.value()) changed[one.key()] = one.value();
+    if (!changed.empty()) updates.push_back({{"action", "set-properties"}, {"updates", changed}});
+    return request;
 }
 
 bool TableMetadata::allows_gc() const {

@@ -23,11 +23,12 @@ namespace weir::target {
 class TableMetadata {
   public:
     static TableMetadata of_new_table(const std::string& location);
-    explicit TableMetadata(std::string_view text) : json_(nlohmann::json::parse(text)) {}
+    explicit TableMetadata(std::string_view text);
     std::string text(std::int64_t now_ms);  // of the next version
 
     // Errors: unsupported, with the end of a sentence about the table.
     Status check(const std::string& location) const;
+    std::string location() const { return json_.at("location"); }
     std::int64_t updated_ms() const { return json_.at("last-updated-ms"); }
     std::int64_t next_sequence() const { return json_.at("last-sequence-number").get<std::int64_t>() + 1; }
     std::string property(const std::string& name) const;  // "": it is not set
@@ -63,8 +64,17 @@ class TableMetadata {
     Expired expire_snapshots(std::int64_t now_ms);
     bool allows_gc() const;  // false: other tables may share its files
     std::size_t snapshot_count() const { return json_.at("snapshots").size(); }
+    bool has_snapshot_with(const std::string& list) const {
+        return find("snapshots", "manifest-list", list) != nullptr;
+    }
+
+    // Bodies for a REST catalog. The second has the changes since `base`, and requires what they build on.
+    nlohmann::json create_request(const std::string& name) const;
+    nlohmann::json commit_request(const TableMetadata& base) const;
 
   private:
+    // Adds the change of the schema to a commit_request(). Returns the id that the catalog will have for it.
+    nlohmann::json request_schema(const TableMetadata& base, nlohmann::json& request) const;
     const nlohmann::json* find(const char* list, const char* id_member, const nlohmann::json& id) const;
     const nlohmann::json& schema() const;
     void add_schema(nlohmann::json next);

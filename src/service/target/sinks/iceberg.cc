@@ -8,7 +8,8 @@
 // once.
 //
 // Now and then a round of merges splits the mixed files by day, and joins the small files of each finished day. It
-// changes no row. Version 0.2 knows neither, so both wait for format 4.
+// changes no row. Version 0.2 knows neither, so both wait for format 4. An outside catalog compacts its tables itself,
+// so there each day gets its own file at once.
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/number_text.h"
@@ -52,7 +53,7 @@ class IcebergTarget final : public Target {
             return lake_.check_store();
         }));
         files_ = std::make_unique<DataFiles>(sink_, lake_.fields());
-        if (sink_.in_force >= Format::v4) files_->mix_days();
+        if (merges()) files_->mix_days();
         return stored_position(lake_.position());
     }
 
@@ -76,7 +77,7 @@ class IcebergTarget final : public Target {
     // the round.
     Status maintain() override {
         if (is_void_) return superseded();
-        if (sink_.in_force < Format::v4) return {};
+        if (!merges()) return {};
         if (round_sequence_ == 0) {
             if (std::abs(clock_.wall_ms() - round_ms_) < std::min(sink_.every_ms * round_commits, round_ms_max))
                 return {};
@@ -105,6 +106,8 @@ class IcebergTarget final : public Target {
     }
 
   private:
+    bool merges() const { return sink_.in_force >= Format::v4 && !lake_.has_catalog(); }
+
     Status open_table() {
         for (int attempt = 0; attempt < IcebergTable::commit_attempts_max; attempt++) {
             TRY(lake_.read_newest_version());
@@ -132,9 +135,9 @@ class IcebergTarget final : public Target {
 
     Status put_files(DataFiles& files, const std::string& name, Change& change) {
         for (DataFile& file : files.take()) {
-            const std::string path = concat(sink_.target, "/data/", file.folder, '/', name, ".parquet");
+            const std::string path = concat(lake_.data_folder(), file.folder, '/', name, ".parquet");
             TRY(lake_.store().put(path, std::move(file.bytes)));
-            change.added.emplace_back(lake_.store().uri(path), std::move(file));
+            change.added.emplace_back(lake_.uri_of(path), std::move(file));
         }
         return {};
     }
@@ -224,7 +227,7 @@ class IcebergTarget final : public Target {
             TRY(lake_.put_manifest(live, (is_mixed ? "mixed-" : "manifest-") + name));
             TRY(lake_.put_manifest(gone, "replaced-" + name));
         }
-        lake_.metadata().set_property(round_property, std::to_string(round_ms_));
+        if (!lake_.has_catalog()) lake_.metadata().set_property(round_property, std::to_string(round_ms_));
         return lake_.commit_snapshot(snapshot, summary(change), std::move(position));
     }
 

@@ -150,7 +150,7 @@ class IcebergRangesTarget final : public Target {
 
   private:
     static Error outdated() { return {Errc::recovering, "another program has changed the Iceberg table"}; }
-    std::string data_path(const std::string& name) const { return concat(sink_.target, "/data/", name); }
+    std::string data_path(const std::string& name) const { return lake_.data_folder() + name; }
 
     // Returns how the names of this sink's files for the next snapshot begin. The run's number follows.
     std::string uncommitted_prefix() {
@@ -208,6 +208,7 @@ class IcebergRangesTarget final : public Target {
     Result<std::vector<std::string>> abandoned_files() {
         const std::string prefix = data_path(uncommitted_prefix());
         std::vector<std::string> paths;
+        if (lake_.has_catalog()) return paths;
         TRY(lake_.store().list(prefix, [&](const StoredFile& file) {
             if (leading_number<std::uint64_t>(std::string_view(file.path).substr(prefix.size())) < sink_.run)
                 paths.push_back(file.path);
@@ -262,7 +263,7 @@ class IcebergRangesTarget final : public Target {
         is_outdated_ = lake_.version() == 0 || lake_.metadata().current_list() != list_ ||
                        lake_.position() != position || has_new_schema_ != had_new_schema ||
                        !std::ranges::equal(fields, lake_.fields(), {}, &parquet::Field::id, &parquet::Field::id);
-        if (!is_outdated_) return {};
+        if (!is_outdated_ || lake_.has_catalog()) return {};
         for (const auto& file : std::exchange(added_, {}))
             TRY(lake_.store().remove(data_path(file.first)));
         return {};
@@ -278,7 +279,7 @@ class IcebergRangesTarget final : public Target {
         for (const auto& [last, file] : files_) {
             kept.insert(file.name);
             if (const auto added = added_.find(file.name); added != added_.end())
-                live.add(added->second, lake_.store().uri(data_path(file.name)), lake_.fields());
+                live.add(added->second, lake_.uri_of(data_path(file.name)), lake_.fields());
             else
                 live.keep(listed_.at(file.name));
         }
@@ -294,7 +295,7 @@ class IcebergRangesTarget final : public Target {
                      {"added-records", std::to_string(live.listed().added_rows)},
                      {"deleted-data-files", std::to_string(gone.listed().deleted_files)},
                      {"deleted-records", std::to_string(gone.listed().deleted_rows)},
-                     {ranges_member, lake_.store().uri(ranges_file)}};
+                     {ranges_member, lake_.uri_of(ranges_file)}};
         return lake_.commit_snapshot(snapshot, std::move(summary), std::move(position));
     }
 

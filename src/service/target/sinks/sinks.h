@@ -14,6 +14,7 @@ std::unique_ptr<Target> redis_target(const Sink& sink);
 std::unique_ptr<Target> mongo_target(const Sink& sink);
 std::unique_ptr<Target> kafka_target(const Sink& sink);
 std::unique_ptr<Target> webhook_target(const Sink& sink);
+std::unique_ptr<Target> clickhouse_target(const Sink& sink);
 std::unique_ptr<Target> files_target(const Sink& sink);
 std::unique_ptr<Target> iceberg_target(const Sink& sink);
 std::unique_ptr<Target> iceberg_ranges_target(const Sink& sink);
@@ -23,6 +24,8 @@ Result<std::string> test_redis(const connection::Connection& connection);
 Result<std::string> test_mongo(const connection::Connection& connection);
 Result<std::string> test_kafka(const connection::Connection& connection);
 Result<std::string> test_webhook(const connection::Connection& connection);
+Result<std::string> test_clickhouse(const connection::Connection& connection);
+Result<std::string> test_iceberg_catalog(const connection::Connection& connection);
 Result<std::string> test_files(const connection::Connection& connection);
 
 // `loss`: what the sink would do to those rows.

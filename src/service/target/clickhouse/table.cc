@@ -1,0 +1,294 @@
+#include "target/clickhouse/table.h"
+
+#include "base/ascii.h"
+#include "base/text.h"
+#include "target/column_names.h"
+
+#include <algorithm>
+#include <array>
+#include <span>
+#include <string_view>
+#include <utility>
+
+namespace weir::target {
+namespace {
+
+using FieldSource = ClickHouseField::Source;
+
+struct AddedColumn {
+    FieldSource source;
+    const char *name, *type;
+};
+constexpr std::array<AddedColumn, 3> columns_of_events{{{FieldSource::time, "_time", "DateTime64(3, 'UTC')"},
+                                                        {FieldSource::partition, "_partition", "Int32"},
+                                                        {FieldSource::offset, "_offset", "Int64"}}};
+constexpr std::array<AddedColumn, 3> columns_of_keyed{{{FieldSource::key, "_key", "String"},
+                                                       {FieldSource::version, "_version", "UInt256"},
+                                                       {FieldSource::deleted, "_deleted", "UInt8"}}};
+constexpr auto names_of_merge_tree = std::to_array<std::string_view>({"_row_exists", "_block_number", "_block_offset"});
+constexpr const char* dedup_setting = "non_replicated_deduplication_window = 1000";
+
+// A row of system.columns.
+struct PresentColumn {
+    std::string name, type, default_kind;
+    bool is_in_key = false;
+};
+
+class TableOpener {
+  public:
+    TableOpener(const Sink& sink, ClickHouseClient& client)
+        : sink_(sink),
+          client_(client),
+          columns_(sink.relation.columns),
+          is_keyed_(sink.relation.kind == Relation::Kind::keyed),
+          added_(is_keyed_ ? columns_of_keyed : columns_of_events),
+          mark_("Written by the Weirhouse sink " + sink.id),
+          choices_(name_choices(sink.relation)) {
+        const std::size_t dot = sink.target.find('.');
+        const std::string database = dot == std::string::npos ? client.database() : sink.target.substr(0, dot);
+        table_.name = concat(clickhouse_name(database), '.', clickhouse_name(sink.target.substr(dot + 1)));
+        place_ = concat(" WHERE database = ", clickhouse_text(database),
+                        " AND table = ", clickhouse_text(sink.target.substr(dot + 1)));
+        for (NameChoice& choice : choices_)
+            choice = {unreserved(choice.first), unreserved(choice.wanted)};
+    }
+
+    Result<ClickHouseTable> open() {
+        TRY(read_columns());
+        if (present_.empty()) TRY(create());
+        const std::vector<std::string> facts = TRY(client_.texts(
+            "SELECT toString(uuid), engine, engine_full, comment, (SELECT ifNull(any(value), '0') FROM "
+            "system.merge_tree_settings WHERE name = 'non_replicated_deduplication_window') || '' FROM (SELECT *, name "
+            "AS table FROM system.tables)" +
+            place_));
+        if (facts.size() != 5)
+            return make_error(Errc::io, "the table ", table_.name, " was dropped; it is created again");
+        table_.uuid = facts[0];
+        table_.is_own = facts[3].starts_with(mark_);
+        TRY(follow_renames(table_.is_own ? facts[3].substr(mark_.size()) : ""));
+        for (std::size_t c = 0; c < columns_.size(); c++)
+            TRY(follow_column(c));
+        TRY(find_fields());
+        if (is_keyed_) TRY(check_replacing(facts[1], facts[2]));
+        if (!is_keyed_) check_deduplication(facts[1], facts[2], facts[4]);
+        TRY(ask_for_ranges_and_blanks());
+        return std::move(table_);
+    }
+
+  private:
+    std::string unreserved(const std::string& name) const {
+        const auto is_it = [&name](std::string_view other) { return same_text(name, other); };
+        if (std::ranges::none_of(added_, is_it, &AddedColumn::name) && std::ranges::none_of(names_of_merge_tree, is_it))
+            return name;
+        std::string own = "_own" + name;
+        while (std::ranges::count(columns_, own, &Column::name) > 0)
+            own.insert(0, "_own");
+        return own;
+    }
+
+    Error unusable(const std::string& why) const {
+        return make_error(Errc::unsupported, "the table ", table_.name, ' ', why, "; change it, then use RESUME SINK");
+    }
+
+    Status read_columns() {
+        const std::vector<std::string> cells = TRY(client_.texts(
+            "SELECT name, type, toString(default_kind), toString(is_in_sorting_key OR is_in_partition_key) FROM "
+            "system.columns" +
+            place_ + " ORDER BY position"));
+        present_.clear();
+        for (std::size_t at = 0; at + 3 < cells.size(); at += 4)
+            present_.push_back({cells[at], cells[at + 1], cells[at + 2], cells[at + 3] == "1"});
+        return {};
+    }
+
+    const PresentColumn* find(const std::string& name) const {
+        auto at = std::ranges::find(present_, name, &PresentColumn::name);
+        if (at == present_.end())
+            at =
+                std::ranges::find_if(present_, [&name](const PresentColumn& one) { return same_text(one.name, name); });
+        return at == present_.end() ? nullptr : &*at;
+    }
+
+    // The table has no partitions, so that each INSERT is atomic.
+    Status create() {
+        std::vector<std::string> definitions;
+        definitions.reserve(columns_.size() + added_.size());
+        for (std::size_t c = 0; c < columns_.size(); c++)
+            definitions.push_back(concat(clickhouse_name(choices_[c].first), ' ', clickhouse_type_of(columns_[c])));
+        for (const AddedColumn& column : added_)
+            definitions.push_back(concat(column.name, ' ', column.type));
+        const std::string engine =
+            is_keyed_ ? "ReplacingMergeTree(_version, _deleted) ORDER BY _key"
+                      : concat("MergeTree ORDER BY (_time, _partition, _offset) SETTINGS ", dedup_setting);
+        TRY(client_.texts(concat("CREATE TABLE IF NOT EXISTS ", table_.name, " (", join_with(definitions, ", "),
+                                 ") ENGINE = ", engine, " COMMENT ", clickhouse_text(mark_))));
+        return read_columns();
+    }
+
+    Status alter(const std::string& changes) {
+        TRY(client_.run_long(concat("ALTER TABLE ", table_.name, ' ', changes)));
+        return read_columns();
+    }
+
+    FollowedNames names_for(const std::string& note, bool may_rename) const {
+        std::vector<std::string> names;
+        names.reserve(present_.size());
+        for (const PresentColumn& column : present_)
+            names.push_back(column.name);
+        return follow_names(sink_, choices_, names, note, may_rename);
+    }
+
+    Status follow_renames(const std::string& note) {
+        names_ = names_for(note, table_.is_own);
+        // A column that takes the name of a dropped one replaces it. The relation has all rows, so nothing is lost.
+        for (std::size_t c = 0; table_.is_own && is_keyed_ && c < choices_.size(); c++) {
+            const std::string& wanted = choices_[c].wanted;
+            if (std::ranges::count(names_.names, wanted) > 0 ||
+                std::ranges::count(present_, wanted, &PresentColumn::name) == 0)
+                continue;
+            TRY(alter("DROP COLUMN IF EXISTS " + clickhouse_name(wanted)));
+            names_ = names_for(note, true);
+        }
+        // One ALTER cannot give a column the name that another one gives up.
+        if (std::ranges::any_of(names_.renames, [this](const auto& one) { return find(one.second) != nullptr; }))
+            names_ = names_for(note, false);
+        if (std::string warning = old_names_warning(choices_, names_.names); !warning.empty())
+            table_.warnings.push_back(std::move(warning));
+        if (!table_.is_own || names_.note == note) return {};
+        std::string changes;
+        for (const auto& [from, to] : names_.renames)
+            append_all(changes, "RENAME COLUMN IF EXISTS ", clickhouse_name(from), " TO ", clickhouse_name(to), ", ");
+        return alter(concat(changes, "MODIFY COMMENT ", clickhouse_text(mark_ + names_.note)));
+    }
+
+    Status follow_column(std::size_t c) {
+        const Column& column = columns_[c];
+        const std::string name = clickhouse_name(names_.names[c]), type = clickhouse_type_of(column);
+        const bool is_added = table_.is_own && is_keyed_ && std::ranges::count(names_.added, c) > 0;
+        const PresentColumn* const present = find(names_.names[c]);
+        if (present == nullptr)
+            return column.is_new || is_added ? alter(concat("ADD COLUMN IF NOT EXISTS ", name, ' ', type)) : Status();
+        const bool is_retyped = table_.is_own && is_keyed_ && (is_added || !column.new_type.empty());
+        if (present->type == type || (!column.is_widened && !is_retyped)) return {};
+        if (!table_.is_own)
+            return unusable(
+                concat("was not created by this sink, and its column ", name, " may not hold a new or wider type"));
+        // A String that cannot be converted becomes NULL, until the next pass. Other conversions can fail, and a failed
+        // mutation blocks the table.
+        if (is_retyped) TRY(alter(concat("MODIFY COLUMN ", name, " Nullable(String)")));
+        return alter(concat("MODIFY COLUMN ", name, ' ', type));
+    }
+
+    bool add_field(const std::string& name, FieldSource source, std::size_t column = 0) {
+        const PresentColumn* const found = find(name);
+        if (found == nullptr || found->default_kind == "MATERIALIZED" || found->default_kind == "ALIAS") return false;
+        if (found->default_kind == "EPHEMERAL") return false;  // it could not be read back
+        table_.fields.push_back({found->name, ClickHouseType::named(found->type), source, column,
+                                 !found->default_kind.empty(), found->is_in_key});
+        return true;
+    }
+
+    Status find_fields() {
+        std::vector<std::string> left_out;
+        for (std::size_t c = 0; c < columns_.size(); c++)
+            if (!add_field(names_.names[c], FieldSource::column, c)) left_out.push_back(names_.names[c]);
+        if (table_.fields.empty()) return unusable("has no column of the same name as one of the sink's");
+        for (const AddedColumn& column : added_)
+            add_field(column.name, column.source);
+        if (!left_out.empty())
+            table_.warnings.push_back(concat("the table ", table_.name, " has no column for ",
+                                             join_with(left_out, ", "),
+                                             ", so these values are left out. Add the columns and use RESUME SINK"));
+        for (const ClickHouseField& field : table_.fields)
+            if (field.type.is_converted() && field.type.is_nullable)
+                table_.warnings.push_back(concat("ClickHouse converts the values of ", field.name,
+                                                 ", and may store NULL if one does not fit. To have such rows "
+                                                 "refused, remove Nullable from its type"));
+        return {};
+    }
+
+    // Versions of one row meet only if they agree in all that sorts and partitions the table.
+    Status check_replacing(const std::string& engine, const std::string& definition) const {
+        const ClickHouseField* const version = table_.field_of(FieldSource::version);
+        if (!engine.ends_with("ReplacingMergeTree") || definition.find("_version, _deleted)") == std::string::npos ||
+            version == nullptr || version->type.sent_name != "UInt256" ||
+            table_.field_of(FieldSource::deleted) == nullptr)
+            return unusable(
+                "needs the columns _version UInt256 and _deleted UInt8, and the engine "
+                "ReplacingMergeTree(_version, _deleted)");
+        std::vector<std::string> allowed;
+        const auto sorts_by = [&](FieldSource source, std::size_t column) {
+            const ClickHouseField* const field = table_.field_of(source, column);
+            if (field != nullptr) allowed.push_back(field->name);
+            return field != nullptr && field->is_in_key;
+        };
+        bool has_key = !sink_.relation.key.empty();
+        for (const std::size_t c : sink_.relation.key)
+            has_key = sorts_by(FieldSource::column, c) && has_key;
+        if (!sorts_by(FieldSource::key, 0) && !has_key)
+            return unusable("must be ordered by all columns of the key, or by a column _key String");
+        for (const PresentColumn& column : present_)
+            if (column.is_in_key && std::ranges::count(allowed, column.name) == 0)
+                return unusable(concat("is ordered or partitioned by ", column.name, ", which is not part of the key"));
+        return {};
+    }
+
+    void check_deduplication(const std::string& engine, const std::string& definition, const std::string& by_default) {
+        const auto sets = [&definition](const char* setting) { return definition.find(setting) != std::string::npos; };
+        const bool is_merge_tree = engine.ends_with("MergeTree");
+        const bool has_window = engine.starts_with("Replicated") || engine.starts_with("Shared") ||
+                                sets("non_replicated_deduplication_window = ") || by_default != "0";
+        if (is_merge_tree && has_window && !sets("replicated_deduplication_window = 0")) return;
+        table_.warnings.push_back(
+            is_merge_tree ? concat("a batch can arrive twice after a failure. To prevent that: ALTER TABLE ",
+                                   table_.name, " MODIFY SETTING ", dedup_setting)
+                          : concat("a batch can arrive twice after a failure, because the engine is ", engine));
+    }
+
+    // ClickHouse converts the text under a NULL too, so that must be a value of the column's type.
+    Status ask_for_ranges_and_blanks() {
+        std::string query =
+            "SELECT ifNull(toString(toDate32OrNull('9999-12-31')), ''), "
+            "ifNull(toString(toDateTime64OrNull('9999-12-31 00:00:00', 0, 'UTC')), '')";
+        for (const ClickHouseField& field : table_.fields)
+            append_all(query, ", ",
+                       field.type.is_converted() ? "toString(assumeNotNull(defaultValueOfTypeName(" +
+                                                       clickhouse_text(find(field.name)->type) + ")))"
+                                                 : "''");
+        const std::vector<std::string> cells = TRY(client_.texts(query));
+        if (cells.size() != 2 + table_.fields.size()) return Error{Errc::io, "ClickHouse's answer is incomplete"};
+        for (std::size_t f = 0; f < table_.fields.size(); f++) {
+            ClickHouseField& field = table_.fields[f];
+            field.type.has_all_years = cells[field.type.kind == ClickHouseType::Kind::date ? 0 : 1].starts_with("9999");
+            field.blank.assign(field.type.bytes, '\0');
+            if (field.type.bytes == 0) append_clickhouse_string(field.blank, cells[2 + f]);
+        }
+        return {};
+    }
+
+    const Sink& sink_;
+    ClickHouseClient& client_;
+    const std::vector<Column>& columns_;
+    const bool is_keyed_;
+    const std::span<const AddedColumn> added_;
+    const std::string mark_;
+    std::string place_;  // a WHERE clause for ClickHouse's system tables
+    std::vector<NameChoice> choices_;
+    FollowedNames names_;
+    std::vector<PresentColumn> present_;
+    ClickHouseTable table_;
+};
+
+}  // namespace
+
+Result<ClickHouseTable> ClickHouseTable::open(const Sink& sink, ClickHouseClient& client) {
+    return TableOpener(sink, client).open();
+}
+
+const ClickHouseField* ClickHouseTable::field_of(ClickHouseField::Source source, std::size_t column) const {
+    const auto at = std::ranges::find_if(
+        fields, [&](const ClickHouseField& field) { return field.source == source && field.column == column; });
+    return at == fields.end() ? nullptr : &*at;
+}
+
+}  // namespace weir::target

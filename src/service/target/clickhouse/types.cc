@@ -1,0 +1,248 @@
+#include "target/clickhouse/types.h"
+
+#include "base/encodings.h"
+#include "base/json.h"
+#include "base/number_text.h"
+#include "base/varint.h"
+#include "base/wire.h"
+#include "record/exact_number.h"
+#include "record/subtypes.h"
+#include "target/clickhouse/client.h"
+#include "target/values.h"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cmath>
+#include <limits>
+#include <optional>
+
+namespace weir::target {
+namespace {
+
+using ClickHouseKind = ClickHouseType::Kind;
+using store::ValueType;
+
+constexpr std::int64_t us_a_day = 86'400'000'000;
+constexpr std::int64_t day_of_1900 = -25'567, day_of_2300 = 120'530, day_of_0000 = -719'528, day_of_10000 = 2'932'897;
+
+// Takes "wrapper(" and ")" off the name, if it has them.
+bool unwrap_type(std::string_view& name, std::string_view wrapper) {
+    if (!name.starts_with(wrapper) || !name.substr(wrapper.size()).starts_with('(')) return false;
+    name = name.substr(wrapper.size() + 1, name.size() - wrapper.size() - 2);
+    return true;
+}
+
+std::int64_t floor_divided(std::int64_t number, std::int64_t divisor) {
+    return number / divisor - (number % divisor < 0 ? 1 : 0);
+}
+
+bool append_small_integer(std::string& out, std::int64_t number, const ClickHouseType& to) {
+    if (number < 0 && !to.is_signed) return false;
+    if (to.bytes < 8) {
+        const std::int64_t end = std::int64_t{1} << (8 * to.bytes - (to.is_signed ? 1 : 0));
+        if (number >= end || number < -end) return false;
+    }
+    out += bytes_of(lei64(number)).substr(0, to.bytes);
+    if (to.bytes > 8) out.append(to.bytes - 8, number < 0 ? '\xff' : '\0');
+    return true;
+}
+
+// `digits` may have a minus sign.
+bool append_integer_digits(std::string& out, std::string_view digits, const ClickHouseType& to) {
+    if (const auto small = number_from<std::int64_t>(digits)) return append_small_integer(out, *small, to);
+    const bool is_negative = digits.starts_with('-');
+    std::string bytes(to.bytes, '\0');
+    // Multiplies by `factor` and adds `carry`. False: the result needs more bytes.
+    const auto scale_up = [&bytes](unsigned factor, unsigned carry) {
+        for (char& byte : bytes) {
+            carry += static_cast<unsigned char>(byte) * factor;
+            byte = static_cast<char>(carry & 0xff);
+            carry >>= 8;
+        }
+        return carry == 0;
+    };
+    for (const char digit : digits.substr(is_negative ? 1 : 0))
+        if (!scale_up(10, static_cast<unsigned>(digit - '0'))) return false;
+    if (is_negative) {
+        std::ranges::transform(bytes, bytes.begin(), [](char byte) { return static_cast<char>(~byte); });
+        scale_up(1, 1);
+    }
+    out += bytes;
+    return to.is_signed ? ((bytes.back() & 0x80) != 0) == is_negative : !is_negative;
+}
+
+// An integer takes no fraction. A decimal is rounded to its scale.
+bool append_exact_number(std::string& out, const store::Value& value, const ClickHouseType& to) {
+    const bool is_integer = to.kind == ClickHouseKind::integer;
+    if (is_integer && value.type == ValueType::integer) return append_small_integer(out, value.integer, to);
+    std::optional<record::ExactNumber> number = value.type == ValueType::integer ? record::ExactNumber(value.integer)
+                                                : value.type == ValueType::real
+                                                    ? record::ExactNumber::of_real(value.real)
+                                                    : record::ExactNumber::parse(value.text);
+    if (!number || (is_integer && number->places() > 0)) return false;
+    number = number->rounded(to.scale);
+    if (!is_integer && number->whole_digits() > to.precision - to.scale) return false;
+    std::string digits = number->digits(to.scale);
+    std::erase(digits, '.');
+    return append_integer_digits(out, digits, to);
+}
+
+bool append_float(std::string& out, const store::Value& value, const ClickHouseType& to) {
+    const std::optional<double> real = value.is_number() ? value.as_double() : number_from<double>(value.text);
+    constexpr std::int64_t exact_max = std::int64_t{1} << std::numeric_limits<double>::digits;
+    if (!real || (value.type == ValueType::integer && (value.integer > exact_max || value.integer < -exact_max)))
+        return false;
+    if (to.bytes == 8) {
+        WireWriter(out).u64(std::bit_cast<std::uint64_t>(*real));
+        return true;
+    }
+    if (std::isfinite(*real) && std::abs(*real) > double{std::numeric_limits<float>::max()}) return false;
+    WireWriter(out).u32(std::bit_cast<std::uint32_t>(static_cast<float>(*real)));
+    return true;
+}
+
+bool append_boolean(std::string& out, const store::Value& value) {
+    const bool is_integer = value.type == ValueType::integer;
+    const bool is_true = is_integer ? value.integer == 1 : value.text == "true";
+    out += static_cast<char>(is_true);
+    return is_true || (is_integer ? value.integer == 0 : value.text == "false");
+}
+
+// A number counts milliseconds. Digits that the column has no room for are cut off.
+bool append_date_or_time(std::string& out, const store::Value& value, const ClickHouseType& to) {
+    std::optional<std::int64_t> us =
+        value.type == ValueType::text ? record::parse_microseconds(value.text) : std::nullopt;
+    if (value.type == ValueType::integer && __builtin_mul_overflow(value.integer, 1000, &us.emplace())) return false;
+    if (!us) return false;
+    const std::int64_t day = floor_divided(*us, us_a_day);
+    if (to.has_all_years ? day < day_of_0000 || day >= day_of_10000 : day < day_of_1900 || day >= day_of_2300)
+        return false;
+    if (to.kind == ClickHouseKind::date) return append_small_integer(out, day, to);
+    std::int64_t ticks = *us;
+    for (int scale = 6; scale > to.scale; scale--)
+        ticks = floor_divided(ticks, 10);
+    for (int scale = 6; scale < to.scale; scale++)
+        if (__builtin_mul_overflow(ticks, 10, &ticks)) return false;
+    return append_small_integer(out, ticks, to);
+}
+
+// It is held as two little-endian halves.
+bool append_uuid(std::string& out, std::string_view text) {
+    std::string digits = record::uuid_of_text(text).value_or("");
+    std::erase(digits, '-');
+    const std::string bytes = from_hex(digits).value_or("");
+    if (bytes.size() != 16) return false;
+    out.append(bytes.rbegin() + 8, bytes.rend()).append(bytes.rbegin(), bytes.rbegin() + 8);
+    return true;
+}
+
+// ClickHouse reads an Array or a Map as it would JSON, except that strings have single quotes.
+std::string collection_literal(std::string_view json) {
+    std::string literal;
+    for (std::size_t at = 0; at < json.size(); at++) {
+        if (json[at] != '"') {
+            literal += json[at];
+            continue;
+        }
+        const std::size_t from = at++;
+        while (at < json.size() && json[at] != '"')
+            at += json[at] == '\\' ? 2U : 1U;
+        const Json text = json_or_null<Json>(json.substr(from, at + 1 - from));
+        if (!text.is_string()) return std::string(json);
+        literal += clickhouse_text(text.get_ref<const std::string&>());
+    }
+    return literal;
+}
+
+void append_as_string(std::string& out, Type from, const store::Value& value, const ClickHouseType& to) {
+    if (to.kind == ClickHouseKind::collection && from == Type::json && value.type == ValueType::text)
+        return append_clickhouse_string(out, collection_literal(value.text));
+    if (!value.is_number()) return append_clickhouse_string(out, value.text);
+    std::string text;
+    append_plain(text, from, value);
+    append_clickhouse_string(out, text);
+}
+
+}  // namespace
+
+ClickHouseType ClickHouseType::named(std::string_view name) {
+    ClickHouseType type;
+    unwrap_type(name, "LowCardinality");
+    type.is_nullable = unwrap_type(name, "Nullable");
+    const auto as = [&type, name](Kind known, std::size_t width, bool has_sign = true) {
+        type.kind = known;
+        type.sent_name = name;
+        type.bytes = width;
+        type.is_signed = has_sign;
+        return type;
+    };
+    const bool is_unsigned = name.starts_with("UInt");
+    if (is_unsigned || name.starts_with("Int")) {
+        const auto bits = number_from<std::size_t>(name.substr(is_unsigned ? 4 : 3));
+        return bits ? as(Kind::integer, *bits / 8, !is_unsigned) : type;
+    }
+    if (name == "Float32" || name == "Float64") return as(Kind::real, name == "Float32" ? 4 : 8);
+    if (name == "Bool") return as(Kind::boolean, 1);
+    if (name == "UUID") return as(Kind::uuid, 16);
+    if (name == "String") return as(Kind::string, 0);
+    if (name == "Date") return as(Kind::date, 2, false);
+    if (name == "Date32") return as(Kind::date, 4);
+    if (name == "DateTime" || name.starts_with("DateTime(")) return as(Kind::time, 4, false);
+    if (unwrap_type(name, "DateTime64")) {
+        type.scale = leading_number<int>(name);
+        return as(Kind::time, 8);
+    }
+    if (unwrap_type(name, "Decimal")) {
+        type.precision = leading_number<int>(name);
+        type.scale = leading_number<int>(name.substr(name.find(' ') + 1));
+        const int digits = type.precision;
+        return as(Kind::decimal, digits <= 9 ? 4 : digits <= 18 ? 8 : digits <= 38 ? 16 : 32);
+    }
+    if (name.starts_with("Array(") || name.starts_with("Map(")) type.kind = Kind::collection;
+    return type;
+}
+
+std::string clickhouse_type_of(const Column& column) {
+    using record::Subtype;
+    if (column.subtype == Subtype::decimal && column.has_any_scale)
+        return concat("Nullable(Decimal(76, ", clickhouse_places_max, "))");
+    if (column.subtype == Subtype::decimal)
+        return concat("Nullable(Decimal(", int{column.precision}, ", ", int{column.scale}, "))");
+    if (column.subtype == Subtype::date) return "Nullable(Date32)";
+    if (column.subtype == Subtype::uuid) return "Nullable(UUID)";
+    if (column.subtype == Subtype::microseconds) return "Nullable(DateTime64(6, 'UTC'))";
+    constexpr std::array names{"String", "Int64", "Float64", "Float64", "Bool", "DateTime64(3, 'UTC')",
+                               "String", "String"};
+    return concat("Nullable(", names.at(static_cast<std::size_t>(column.type)), ')');
+}
+
+void append_clickhouse_string(std::string& out, std::string_view text) {
+    append_varint(out, text.size());
+    out += text;
+}
+
+bool append_clickhouse_value(std::string& out, Type from, const store::Value& value, const ClickHouseType& to) {
+    switch (to.kind) {
+        case ClickHouseKind::integer:
+        case ClickHouseKind::decimal:
+            return append_exact_number(out, value, to);
+        case ClickHouseKind::real:
+            return append_float(out, value, to);
+        case ClickHouseKind::boolean:
+            return append_boolean(out, value);
+        case ClickHouseKind::date:
+        case ClickHouseKind::time:
+            return append_date_or_time(out, value, to);
+        case ClickHouseKind::uuid:
+            return append_uuid(out, value.text);
+        case ClickHouseKind::string:
+        case ClickHouseKind::collection:
+        case ClickHouseKind::other:
+            break;
+    }
+    append_as_string(out, from, value, to);
+    return true;
+}
+
+}  // namespace weir::target

@@ -1,0 +1,42 @@
+// ClickHouse's types, and values in the binary form that its formats Native and RowBinary share.
+//
+// ClickHouse wraps or clamps a number or a time that does not fit its column, and reports no error. So values are
+// converted and checked here, for the type that the column has. Pure functions.
+#pragma once
+
+#include "store/value.h"
+#include "target/target.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace weir::target {
+
+struct ClickHouseType {
+    // A value of the last two kinds is sent as a String, which ClickHouse converts.
+    enum class Kind : std::uint8_t { integer, real, boolean, decimal, date, time, uuid, string, collection, other };
+
+    // `name` as system.columns has it.
+    static ClickHouseType named(std::string_view name);
+
+    Kind kind = Kind::other;
+    std::string sent_name = "String";  // without Nullable and LowCardinality
+    bool is_nullable = false;
+    std::size_t bytes = 0;  // of a value; 0: its length comes first
+    bool is_signed = true;
+    int precision = 0, scale = 0;  // of a decimal. A time has a scale too
+    bool has_all_years = false;    // of Date32 and DateTime64; older servers have only 1900 to 2299
+
+    bool is_converted() const { return kind == Kind::collection || kind == Kind::other; }
+};
+
+// The type that a table of the sink's own gets, as system.columns spells it.
+std::string clickhouse_type_of(const Column& column);
+
+// Appends a value that is not NULL. False: it does not fit, and `out` may have a part of it.
+bool append_clickhouse_value(std::string& out, Type from, const store::Value& value, const ClickHouseType& to);
+void append_clickhouse_string(std::string& out, std::string_view text);
+
+}  // namespace weir::target

@@ -1,0 +1,171 @@
+#include "target/files/rest_client.h"
+
+#include "base/encodings.h"
+#include "base/limits.h"
+#include "base/utf8.h"
+#include "connection/webhook.h"
+#include "os/address.h"
+#include "os/clock.h"
+#include "os/digest.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::target {
+namespace {
+
+constexpr std::size_t catalog_answer_bytes_max = 64 * limits::mib, catalog_message_bytes_max = 500;
+constexpr int catalog_depth_max = 100;
+constexpr std::int64_t token_s_default = 3'600, token_s_max = 86'400;
+
+// Returns null for text that is not JSON. Documents are copied by recursion, so their depth has a limit.
+Json shallow_json(const std::string& text) {
+    int depth = 0;
+    bool is_in_string = false;
+    for (std::size_t at = 0; at < text.size(); at++) {
+        const char c = text[at];
+        if (c == '\\') at++;
+        if (c == '"') is_in_string = !is_in_string;
+        if (!is_in_string && (c == '[' || c == '{') && ++depth > catalog_depth_max) return nullptr;
+        if (!is_in_string && (c == ']' || c == '}')) depth--;
+    }
+    return json_or_null<Json>(text);
+}
+
+// The catalog, OAuth2 and AWS each have their own form of an error.
+Error catalog_failure(const std::string& who, const connection::HttpResponse& response) {
+    const Json body = shallow_json(response.body);
+    std::string text = body.contains("error") ? string_member(body.at("error"), "message") : "";
+    for (const char* name : {"error_description", "error", "message"})
+        if (text.empty()) text = string_member(body, name);
+    return make_error(Errc::io, who, " answered ", response.status, ": ",
+                      cut_utf8(text.empty() ? response.body : text, catalog_message_bytes_max));
+}
+
+Result<RestCatalogClient::Answer> ask_for_json(const std::string& who, connection::HttpClient& client,
+                                               connection::HttpRequest request) {
+    std::string text;
+    request.on_body = [&](std::string_view bytes) {
+        text += bytes;
+        if (text.size() <= catalog_answer_bytes_max) return Status();
+        return Status(make_error(Errc::io, who, " answered with over 64 MiB; expire the table's old snapshots"));
+    };
+    request.on_attempt = [&text, sign = std::move(request.on_attempt)](connection::HttpHeaders& headers) {
+        text.clear();
+        return sign ? sign(headers) : Status();
+    };
+    request.explain = [&who](const connection::HttpResponse& response) { return catalog_failure(who, response); };
+    const connection::HttpResponse response = TRY(client.send(std::move(request)));
+    if (!response.is_success())
+        return RestCatalogClient::Answer{response.status, nullptr, catalog_failure(who, response)};
+    RestCatalogClient::Answer answer{response.status, text.empty() ? Json::object() : shallow_json(text), {}};
+    if (answer.body.is_object()) return answer;
+    return make_error(Errc::io, who, " did not answer with a JSON object; check the connection's url");
+}
+
+}  // namespace
+
+std::string string_member(const Json& object, const std::string& name) {
+    return object.contains(name) && object.at(name).is_string() ? object.at(name).get<std::string>() : "";
+}
+
+RestCatalogClient::RestCatalogClient(const connection::Connection& catalog, connection::OnRetry on_retry)
+    : catalog_(catalog),
+      on_retry_(std::move(on_retry)),
+      origin_(concat(catalog.parts.scheme.substr(catalog.parts.scheme.find('+') + 1), "://", catalog.parts.hosts)),
+      root_(catalog.parts.path.substr(0, catalog.parts.path.find_last_not_of('/') + 1) + "/v1/"),
+      aws_(catalog.storage_connection()),
+      signing_keys_(aws_, on_retry_),
+      client_(origin_, catalog.ca_file, {catalog.uses_environment, on_retry_}) {}
+
+// A token is renewed after half of its life.
+Status RestCatalogClient::log_in() {
+    const connection::Url& url = catalog_.parts;
+    const std::int64_t now_ms = os::RealClock().wall_ms();
+    if (url.user.empty()) token_ = catalog_.secret;
+    if (url.user.empty() || now_ms < renew_token_ms_) return {};
+    const std::string address =
+        url.option("token_url").empty() ? origin_ + root_ + "oauth/tokens" : url.option("token_url");
+    const std::size_t path_at = std::min(address.find('/', address.find("://") + 3), address.size());
+    connection::HttpClient client(address.substr(0, path_at), catalog_.ca_file, {catalog_.uses_environment, on_retry_});
+    connection::HttpRequest request{
+        "POST",
+        path_at < address.size() ? address.substr(path_at) : "/",
+        {{"Content-Type", "application/x-www-form-urlencoded"}},
+        concat("grant_type=client_credentials&client_id=", percent_encoded(url.user),
+               "&client_secret=", percent_encoded(catalog_.secret),
+               "&scope=", percent_encoded(url.option("scope").empty() ? "catalog" : url.option("scope")))};
+    if (url.option("token_url").empty()) connection::add_own_headers(request, catalog_);
+    const Answer answer = TRY(ask_for_json("the catalog's OAuth2 server", client, std::move(request)));
+    if (!answer.is_success()) return answer.failure;
+    token_ = string_member(answer.body, "access_token");
+    if (token_.empty()) return Error{Errc::io, "the catalog's OAuth2 server gave no access_token"};
+    const Json life = answer.body.value("expires_in", Json());
+    const std::int64_t life_s = life.is_number_integer() ? life.get<std::int64_t>() : token_s_default;
+    renew_token_ms_ = now_ms + std::clamp<std::int64_t>(life_s, 0, token_s_max) * 1000 / 2;
+    return {};
+}
+
+Status RestCatalogClient::authorise(const SignedRequest& request, connection::HttpHeaders& headers) {
+    if (!request.service.empty()) {
+        sign_request(request, TRY(signing_keys_.keys(os::RealClock().wall_ms())), headers);
+        return {};
+    }
+    TRY(log_in());
+    if (token_.empty()) return {};
+    if (!os::is_host_text(token_)) return Error{Errc::io, "the catalog's token must be one word of ASCII"};
+    headers["authorization"] = "Bearer " + token_;
+    return {};
+}
+
+Result<RestCatalogClient::Answer> RestCatalogClient::exchange(connection::HttpClient& client, const std::string& target,
+                                                              const Json& body) {
+    connection::HttpRequest request{body.is_null() ? "GET" : "POST", target, {}, body.is_null() ? "" : json_text(body)};
+    if (!body.is_null()) request.headers["content-type"] = "application/json";
+    if (catalog_.storage.empty()) request.headers["x-iceberg-access-delegation"] = "vended-credentials";
+    connection::add_own_headers(request, catalog_);
+    // Except for S3, AWS signs a path that is encoded twice.
+    const std::size_t query_at = std::min(target.find('?'), target.size());
+    SignedRequest covered{origin_,
+                          request.method,
+                          percent_encoded(target.substr(0, query_at), "/") + target.substr(query_at),
+                          os::hex_of(os::Sha256().of(request.body)),
+                          catalog_.parts.option("region"),
+                          catalog_.parts.option("sign")};
+    if (covered.region.empty() && !covered.service.empty()) covered.region = aws_.region();
+    request.on_attempt = [&](connection::HttpHeaders& headers) { return authorise(covered, headers); };
+    Answer answer = TRY(ask_for_json("the catalog", client, request));
+    // The token may have ended before its time. The request has had no effect then.
+    if ((answer.status == 401 || answer.status == 419) && !catalog_.parts.user.empty()) {
+        renew_token_ms_ = INT64_MIN;
+        answer = TRY(ask_for_json("the catalog", client, std::move(request)));
+    }
+    answer.failure.detail = S3Keys{"", "", token_}.without_secrets(std::move(answer.failure.detail));
+    return answer;
+}
+
+Status RestCatalogClient::read_settings() {
+    if (prefix_) return {};
+    const std::string warehouse = catalog_.parts.option("warehouse");
+    const Answer answer = TRY(exchange(
+        client_, concat(root_, "config", warehouse.empty() ? "" : "?warehouse=", percent_encoded(warehouse)), nullptr));
+    if (!answer.is_success()) return answer.failure;
+    for (const char* part : {"defaults", "overrides"})
+        if (answer.body.contains(part) && answer.body.at(part).is_object()) settings_.update(answer.body.at(part));
+    const std::string prefix = string_member(settings_, "prefix");
+    prefix_ = root_ + percent_encoded(prefix, "/%:") + (prefix.empty() || prefix.ends_with('/') ? "" : "/");
+    return {};
+}
+
+Result<RestCatalogClient::Answer> RestCatalogClient::send(const std::string& path, const Json& body) {
+    TRY(read_settings());
+    return exchange(client_, prefix_.value_or("") + path, body);
+}
+
+Result<RestCatalogClient::Answer> RestCatalogClient::send_once(const std::string& path, const Json& body) {
+    TRY(read_settings());
+    connection::HttpClient client(origin_, catalog_.ca_file, {catalog_.uses_environment});
+    return exchange(client, prefix_.value_or("") + path, body);
+}
+
+}  // namespace weir::target
