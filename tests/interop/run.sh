@@ -19,7 +19,7 @@ finish() {
 }
 trap finish EXIT
 
-"$weir" serve --data "$work/data" --http 127.0.0.1:0 --kafka 127.0.0.1:0 2>"$work/log" >/dev/null &
+"$weir" serve --config webhooks/hooks.toml --data "$work/data" --http 127.0.0.1:0 --kafka 127.0.0.1:0 2>"$work/log" >/dev/null &
 server=$!
 url=
 for _ in $(seq 600); do

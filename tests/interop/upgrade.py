@@ -71,6 +71,7 @@ NEW_STATEMENTS = [
     "CREATE STREAM {}dated (d DATE, t TIME, EVENT TIME (d, t) ZONE 'Europe/Berlin')",
     "ALTER STREAM {}prices ADD COLUMN day DATE FORMAT '%d/%m/%Y'",
     "CREATE STREAM {}later AS SELECT to_timestamp(price) AS due FROM {}prices EVENT TIME due",
+    "CREATE STREAM {}hosts AS SELECT url_host(note) AS host, user_agent_os(note) AS os FROM {}prices",
     "UPDATE {}rates SET rate = rate + 1",
     "ALTER STREAM {}prices ADD COLUMN initial TEXT FROM '$.note' MATCH '^(.)'",
     "ALTER STREAM {}prices ADD COLUMN owner INTEGER FROM KEY '$.id'",

@@ -42,7 +42,50 @@ const sqlResult = {
   ),
 };
 
+const publicKey = query("key!", "A public key that names the stream.");
+const publicResult = object({ accepted: integer("Duplicates count too."), rejected: integer(), errors: list(object({ index: integer(), code: text() })) });
+const oneOrMany = json({ anyOf: [anyObject("One event."), list(anyObject(), "A batch of events.")] });
+
 export const dataPaths: Paths = {
+  "/v1/hooks/{hook}": {
+    post: events({
+      id: "deliverWebhook",
+      summary: "Store a signed webhook",
+      about: "The headers have a signature in the scheme that the hook's settings name. A body can have 4 MiB.",
+      role: "none",
+      parameters: [segment("hook", "The hook's name in the settings.", "stripe")],
+      body: oneOrMany,
+      responses: {
+        200: response("The event is on disk, also if it became a dead letter.", json(ref("IngestResult"))),
+        400: response("A stream without dead letters rejected the event, or the request itself is wrong.", { ...json(ref("IngestResult")), ...problem }),
+        401: response("The signature is missing, wrong or too old.", problem),
+      },
+      fails: [404, 409, 429, 504],
+    }),
+  },
+  "/v1/public/{stream}": {
+    post: events({
+      id: "sendPublicEvents",
+      summary: "Store a web page's events",
+      about: "Origin must be among the origins of the public key. A body can have 64 KiB and 500 events.",
+      role: "none",
+      parameters: [stream, publicKey],
+      body: { ...oneOrMany, "text/plain": text("JSON or NDJSON.") },
+      responses: {
+        200: response("Everything that was not rejected is on disk.", json(publicResult)),
+        400: response("All events were rejected, or the request itself is wrong.", { ...json(publicResult), ...problem }),
+        401: response("The public key is missing or wrong.", problem),
+      },
+      fails: [404, 429, 504],
+    }),
+    options: events({
+      id: "preflightPublicEvents",
+      summary: "Answer a browser's preflight",
+      role: "none",
+      parameters: [stream, publicKey],
+      responses: { 204: response("This origin may send."), 401: response("The public key is missing or wrong.", problem) },
+    }),
+  },
   "/v1/streams/{stream}/events": {
     post: events({
       id: "sendEvents",

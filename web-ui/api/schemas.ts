@@ -2,7 +2,8 @@
 import { anyObject, choice, closed, count, flag, integer, list, number, object, orNull, type Part, ref, text, time } from "./parts.ts";
 
 export const appliedIndex = text("A position in the log, as shard:index. Pass it as min_index to read what it includes.", { pattern: "^[0-9]+:[0-9]+$" });
-export const role = choice(["sender", "reader", "writer", "admin"]);
+const role = choice(["sender", "reader", "writer", "admin"]);
+export const newRole = choice(["sender", "reader", "writer", "admin", "public"]);
 const position = integer("The event's position in the request, from 0.");
 const label = text(undefined, { minLength: 1, maxLength: 1024 });
 const counters = { received: integer(), stored: integer(), duplicate: integer(), dead_lettered: integer(), refused: integer() };
@@ -304,6 +305,6 @@ export const schemas: Record<string, Part> = {
     resolution_ms: integer(),
     series: list(object({ name: text(), unit: text(), help: text(), values: list(orNull(number())) })),
   }),
-  NewKey: object({ name: text(), role, key: text("The secret. The server stores only its digest."), "expires_at?": time(), "warning?": text() }),
+  NewKey: object({ name: text(), role: newRole, key: text("The secret. The server stores only its digest."), "expires_at?": time(), "warning?": text() }),
   Message: object({ message: text() }),
 };

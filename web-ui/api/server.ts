@@ -1,6 +1,6 @@
 // The routes for operators and for the page: nodes, settings, keys, logins, metrics and health checks.
 import { anyObject, bytes, count, flag, json, list, object, ok, operationsOf, type Part, type Paths, problem, query, ref, response, segment, text } from "./parts.ts";
-import { role } from "./schemas.ts";
+import { newRole } from "./schemas.ts";
 
 const cluster = operationsOf("Cluster");
 const keys = operationsOf("Keys and logins");
@@ -80,11 +80,13 @@ export const serverPaths: Paths = {
       role: "admin",
       parameters: [
         key,
-        query("role!", "What it may do.", role, "reader"),
+        query("role!", "What it may do.", newRole, "reader"),
         query("streams", "Limits it to these streams, such as shop_*,returns."),
         query("groups", "Limits it to these consumer groups. The default is streams."),
         query("events_per_second", "Limits what it may send to each node.", count(1, 1e12)),
         query("bytes_per_second", "The same in bytes.", count(1, 1e12)),
+        query("origins", "The sites that may use a public key, such as https://shop.example."),
+        query("per_address", "A public key's events per second from one address.", count(1, 1e6, 20)),
         query("expires", "A duration such as 90d, or a date.", text(), "90d"),
       ],
       responses: ok(ref("NewKey")),

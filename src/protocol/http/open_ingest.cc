@@ -143,10 +143,14 @@ Refusal open_refusal_reason(int status) {
 }  // namespace
 
 bool OpenRequest::hold(std::size_t body_bytes) {
-    all_bytes_ = all_bytes_ - held_bytes_ + body_bytes;
+    bodies_.bytes = bodies_.bytes - held_bytes_ + body_bytes;
+    const std::size_t senders_bytes = bodies_.by_sender[sender] - held_bytes_ + body_bytes;
+    bodies_.by_sender[sender] = senders_bytes;
+    if (senders_bytes == 0) bodies_.by_sender.erase(sender);
     held_bytes_ = body_bytes;
-    // Small bodies always pass, so that a few large ones cannot stop the others. The connections are limited.
-    return all_bytes_ <= open_bodies_bytes_max || body_bytes <= intake::buffer_bytes_free;
+    // Small bodies always pass, so that large ones cannot stop the beacons. The number of connections limits them.
+    return body_bytes <= intake::buffer_bytes_free ||
+           (bodies_.bytes <= OpenBodies::bytes_max && senders_bytes <= OpenBodies::sender_bytes_max);
 }
 
 Answer OpenRequest::answer(const intake::Receipt& receipt) const {
@@ -179,7 +183,7 @@ OpenIngest::OpenIngest(auth::Authenticator& auth, obs::Metrics& metrics, Clock& 
 
 std::optional<Problem> OpenIngest::begin(Connection& c, const AccessRules& rules, const std::string& parameter) {
     const bool is_hook = c.route->id == RouteId::hook;
-    c.open = std::make_unique<OpenRequest>(is_hook, body_bytes_);
+    c.open = std::make_unique<OpenRequest>(is_hook, bodies_);
     c.plan = {};
     if (c.guest != nullptr) {
         c.plan.stream = c.guest->name;
@@ -215,6 +219,7 @@ std::optional<Problem> OpenIngest::begin_hook(Connection& c, const AccessRules& 
     c.open->signature = std::move(signature).value();
     const Result<os::SocketAddress> sender = sender_of(c.link->peer(), fields, rules.proxies);
     if (!sender) return problem_of(sender.error());
+    c.open->sender = os::subscriber_of(sender.value());
     c.caller.meter = &auth_.activity().meter(c.caller.name);
     c.caller.meter->set_limit(hook->limit);
     c.plan.stream = hook->stream;
@@ -257,9 +262,9 @@ std::optional<Problem> OpenIngest::begin_public(Connection& c, const AccessRules
     const auth::HeaderFields fields = c.parser->fields();
     const Result<os::SocketAddress> sender = sender_of(c.link->peer(), fields, rules.proxies);
     if (!sender) return problem_of(sender.error());
-    request.limited_as = concat(request.name, ' ', os::subscriber_of(sender.value()));
+    request.sender = os::subscriber_of(sender.value());
     request.per_address = key->per_address;
-    const std::int64_t wait_us = addresses_.take(request.limited_as, key->per_address,
+    const std::int64_t wait_us = addresses_.take(concat(request.name, ' ', request.sender), key->per_address,
                                                  key->per_address * auth::PublicKey::burst_seconds, c.began_us);
     c.caller.meter = &auth_.activity().meter(request.name);
     c.caller.meter->set_limit(key->key.limit);
@@ -303,8 +308,9 @@ std::optional<Problem> OpenIngest::verify(Connection& c, const AccessRules& rule
 
 // begin() has charged the first event.
 void OpenIngest::charge(const OpenRequest& request, std::uint32_t events) {
-    if (events > 1 && !request.limited_as.empty())
-        addresses_.charge(request.limited_as, events - 1, request.per_address, clock_.monotonic_us());
+    if (events > 1 && request.per_address > 0)
+        addresses_.charge(concat(request.name, ' ', request.sender), events - 1, request.per_address,
+                          clock_.monotonic_us());
 }
 
 void OpenIngest::count(const OpenRequest& request, int status) {

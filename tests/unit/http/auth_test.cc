@@ -206,6 +206,10 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
             client.send(request(method, target, all, route.id == RouteId::sql ? "SELECT 1" : posts ? "{}" : ""));
             return client.receive(method == "HEAD" || route.place == Place::live);  // a tail does not end
         };
+        if (route.id == RouteId::hook || route.id == RouteId::public_events) {  // no API key opens these
+            CHECK(ask(bearer("own-me"), route.method).status == (route.id == RouteId::hook ? 404 : 401));
+            continue;
+        }
         const auto found = from.find(route.id);
         INFO(route.method << " " << target);
         REQUIRE(found != from.end());

@@ -2,6 +2,7 @@
 import { useSignal } from "@preact/signals";
 import { ident, Problem, rows, sql, text, useResource } from "../api.ts";
 import { SinkDialog, SourceDialog } from "../connectors/create.tsx";
+import { type Hook, Hooks, hooksStatement } from "../connectors/hooks.tsx";
 import { IcebergCatalog, PostgresSessions, type Session } from "../connectors/readers.tsx";
 import { type SourceTable, SourceTables, sourceTablesStatement } from "../connectors/tables.tsx";
 import * as f from "../format.ts";
@@ -54,6 +55,7 @@ export default function Connectors() {
     tables: await rows<SourceTable>(sourceTablesStatement, { signal }),
     refused: await rows<Refusal>(refusals, { signal }),
     connections: await rows<Connection>("SELECT * FROM sys.connections ORDER BY name", { signal }),
+    hooks: await rows<Hook>(hooksStatement, { signal }),
     sessions: await rows<Session>("SELECT * FROM sys.postgres_sessions ORDER BY started_at DESC", { signal }),
   }), 2_000);
   return (
@@ -67,7 +69,7 @@ export default function Connectors() {
         ))}
       </div>
       <Shown of={all} what="The list of connectors">
-        {({ connectors, tables, refused, connections, sessions }) => (
+        {({ connectors, tables, refused, connections, hooks, sessions }) => (
           <>
             {connectors.length > 0 ? <List connectors={connectors} tables={tables} reload={all.reload} /> : (
               <Empty title="No sinks or sources yet" icon="send">
@@ -77,6 +79,7 @@ export default function Connectors() {
             )}
             {connectors.filter((c) => c.kind === "SOURCE").map((c) => <SourceTables key={c.name} source={c} tables={tables.filter((t) => t.source === c.name)} />)}
             {refused.length > 0 && <Refused refused={refused} />}
+            <Hooks all={hooks} />
             <IcebergCatalog sinks={connectors} />
             <PostgresSessions all={sessions} />
             {connections.length > 0 && (

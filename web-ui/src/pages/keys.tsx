@@ -1,6 +1,6 @@
 // Who can use the server: the keys of the settings and the catalog, and the users of single sign-on.
 import { signal, useSignal } from "@preact/signals";
-import { get, rows, setApiKey, text, useResource } from "../api.ts";
+import { get, origin, rows, setApiKey, text, useResource } from "../api.ts";
 import { parse } from "../json.ts";
 import { say } from "../say.ts";
 import { logIn } from "../ui/account.tsx";
@@ -10,7 +10,7 @@ import { Dialog } from "../ui/dialog.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { Status, Time } from "../ui/values.tsx";
 
-interface Key { name: string; role: string; streams: string | null; origin: string; state: string; user_name: string | null; expires_at: string | null; made_by: string | null }
+interface Key { name: string; role: string; streams: string | null; origin: string; state: string; user_name: string | null; expires_at: string | null; made_by: string | null; origins: string | null }
 
 const listing = "SELECT * FROM sys.keys ORDER BY name";
 const pathOf = (name: string) => `/v1/keys/${encodeURIComponent(name)}`;
@@ -50,7 +50,7 @@ export default function Keys() {
               <li class="panel" key={`${key.origin} ${key.name} ${key.role} ${key.streams}`}>
                 <div class="panel-head">
                   <h2>{key.user_name ?? key.name}</h2>
-                  <span>{key.role} of {key.streams?.replaceAll(",", ", ") ?? "all streams"}</span>
+                  <span>{key.role} of {key.streams?.replaceAll(",", ", ") ?? "all streams"}{key.origins && `, from ${key.origins.replaceAll(",", ", ")}`}</span>
                   <span class="dim">{origins[key.origin]}{key.made_by && `, added by ${key.made_by}`}{key.expires_at && <>, until <Time at={key.expires_at} /></>}</span>
                   {key.state !== "active" && <Status tone="warn">{key.state}</Status>}
                   <span class="spring" />
@@ -73,10 +73,11 @@ export default function Keys() {
   );
 }
 
-const Secret = ({ secret, close }: { secret: string; close: () => void }) => (
+const Secret = ({ secret, use, close }: { secret: string; use?: string; close: () => void }) => (
   <div class="form">
     <p role="status">Copy the key now. The server stores only its digest.</p>
     <pre class="access-secret">{secret}</pre>
+    {use && <><p>A page sends an event like this:</p><pre class="access-secret">{use}</pre></>}
     <div class="row"><Copy text={secret} label="Copy the key" /><button type="button" class="button primary" onClick={close}>Done</button></div>
   </div>
 );
@@ -118,6 +119,8 @@ function FirstKey({ close }: { close: () => void }) {
 
 function NewKey({ close, added }: { close: () => void; added: () => void }) {
   const secret = useSignal("");
+  const use = useSignal("");
+  const isPublic = useSignal(false);
   const failed = useSignal("");
   const add = async (form: HTMLFormElement) => {
     const said = new URLSearchParams();
@@ -126,6 +129,8 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
     said.delete("name");
     try {
       secret.value = (parse(await text(`${pathOf(name)}?${said}`, { method: "POST" })) as { key: string }).key;
+      const stream = encodeURIComponent(said.get("streams")?.split(",")[0]?.trim() ?? "");
+      if (isPublic.value) use.value = `navigator.sendBeacon("${origin}/v1/public/${stream}?key=${secret.value}", JSON.stringify({ url: location.href }));`;
       added();
     } catch (e) {
       failed.value = (e as Error).message;
@@ -134,14 +139,17 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
   const field = (name: string, label: string, placeholder: string) => <label><span>{label}</span><input type="text" name={name} placeholder={placeholder} required={name === "name"} autocomplete="off" spellcheck={false} /></label>;
   return (
     <Dialog title="New key" onClose={close}>
-      {secret.value ? <Secret secret={secret.value} close={close} /> : (
+      {secret.value ? <Secret secret={secret.value} use={use.value} close={close} /> : (
         <form class="form" onInput={() => (failed.value = "")} onSubmit={(e) => { e.preventDefault(); void add(e.currentTarget); }}>
           {field("name", "Name", "who or what uses it")}
-          <label><span>Role</span><select name="role">{["reader", "writer", "admin", "sender"].map((role) => <option key={role}>{role}</option>)}</select></label>
-          {field("streams", "Streams", "all, or such as shop_*, returns")}
+          <label><span>Role</span><select name="role" onChange={(e) => (isPublic.value = e.currentTarget.value === "public")}>{["reader", "writer", "admin", "sender", "public"].map((role) => <option key={role}>{role}</option>)}</select></label>
+          {isPublic.value && <p class="dim">A public key stands in a web page, where anybody can read it. It can only send.</p>}
+          {field("streams", "Streams", isPublic.value ? "whole names, such as visits" : "all, or such as shop_*, returns")}
+          {isPublic.value && field("origins", "Origins", "such as https://shop.example")}
+          {isPublic.value && field("per_address", "Events per second from one address", "20")}
           {field("expires", "Expires", "never, or such as 90d")}
-          {field("groups", "Consumer groups", "named like its streams")}
-          {field("events_per_second", "Events per second", "no limit")}
+          {!isPublic.value && field("groups", "Consumer groups", "named like its streams")}
+          {field("events_per_second", "Events per second", isPublic.value ? "10000" : "no limit")}
           {field("bytes_per_second", "Bytes per second", "no limit")}
           {failed.value && <p class="status err" role="alert">{failed.value}</p>}
           <div class="row"><button type="submit" class="button primary">Add the key</button></div>

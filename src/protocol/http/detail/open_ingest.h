@@ -30,8 +30,13 @@ namespace weir::http {
 
 struct Connection;
 
-// Of all bodies that are still arriving on these routes. Strangers cannot take more from senders with an API key.
-inline constexpr std::size_t open_bodies_bytes_max = 16 * limits::mib;
+// The memory of bodies that are still arriving on these routes. A stranger can take only a part of it, and all
+// strangers together only a part of what senders with an API key have.
+struct OpenBodies {
+    static constexpr std::size_t bytes_max = 16 * limits::mib, sender_bytes_max = 6 * limits::mib;
+    std::size_t bytes = 0;
+    std::map<std::string, std::size_t> by_sender;  // at most one for each connection
+};
 
 inline bool is_open_ingest(const Route* route) {
     return route != nullptr && (route->id == RouteId::hook || route->id == RouteId::public_events);
@@ -52,12 +57,12 @@ enum class OpenOutcome : std::uint8_t {
 // One request on these routes.
 class OpenRequest {
   public:
-    OpenRequest(bool of_hook, std::size_t& all_bytes) : is_hook(of_hook), all_bytes_(all_bytes) {}
+    OpenRequest(bool of_hook, OpenBodies& bodies) : is_hook(of_hook), bodies_(bodies) {}
     OpenRequest(const OpenRequest&) = delete;
     OpenRequest& operator=(const OpenRequest&) = delete;
     ~OpenRequest() { hold(0); }
 
-    bool hold(std::size_t body_bytes);  // false: above open_bodies_bytes_max
+    bool hold(std::size_t body_bytes);  // false: above a limit of OpenBodies
     Answer answer(const intake::Receipt& receipt) const;
     // A server error may name nodes and paths, which a public key must not learn.
     void hide_details(Answer& reply) const;
@@ -66,11 +71,11 @@ class OpenRequest {
     std::string name;  // of the hook or key; "": it is not counted
     std::optional<OpenOutcome> refusal;
     auth::HookSignature signature;
-    std::string limited_as;  // a public key's sender in the rate limiter
-    std::uint64_t per_address = 0;
+    std::string sender;             // os::subscriber_of() its address
+    std::uint64_t per_address = 0;  // of its public key
 
   private:
-    std::size_t& all_bytes_;
+    OpenBodies& bodies_;
     std::size_t held_bytes_ = 0;
 };
 
@@ -95,7 +100,7 @@ class OpenIngest {
     obs::Metrics& metrics_;
     Clock& clock_;
     auth::RateLimiter addresses_;
-    std::size_t body_bytes_ = 0;
+    OpenBodies bodies_;
     // By whether it is a hook, its name and the outcome. Only admins can add names.
     std::map<std::tuple<bool, std::string, OpenOutcome>, obs::Counter> counters_;
 };

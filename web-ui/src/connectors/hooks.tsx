@@ -1,0 +1,54 @@
+// The hooks of this node's settings, and what became of their requests.
+import * as f from "../format.ts";
+import { Link } from "../router.tsx";
+import { Count, Status, Time, Wide } from "../ui/values.tsx";
+
+export interface Hook {
+  name: string;
+  stream: string;
+  scheme: string;
+  path: string;
+  accepted: number;
+  failed: number;
+  rate_limited: number;
+  no_signature: number;
+  wrong_signature: number;
+  old_timestamp: number;
+  signed_at: string | null;
+}
+
+export const hooksStatement = "SELECT *, greatest(secret_used_at, second_secret_used_at) AS signed_at FROM sys.hooks ORDER BY name";
+
+const refusals = [["no_signature", "unsigned"], ["wrong_signature", "wrongly signed"], ["old_timestamp", "too old"], ["rate_limited", "over the rate limit"], ["failed", "failed"]] as const;
+
+export function Hooks({ all }: { all: Hook[] }) {
+  if (all.length === 0) return null;
+  return (
+    <section class="panel">
+      <div class="panel-head">
+        <h2>Incoming webhooks</h2>
+        <span class="dim">on this node, since its start</span>
+      </div>
+      <Wide name="Incoming webhooks">
+        <table class="table cards connectors">
+          <thead><tr><th>Address</th><th>Scheme</th><th>Stream</th><th class="right">Accepted</th><th>Not stored</th><th>Last valid signature ({f.zoneName()})</th></tr></thead>
+          <tbody>
+            {all.map((hook) => {
+              const refused = refusals.filter(([count]) => hook[count] > 0).map(([count, why]) => `${hook[count]} ${why}`);
+              return (
+                <tr key={hook.name}>
+                  <td class="connectors-text whole">{hook.path}</td>
+                  <td>{hook.scheme}</td>
+                  <td><Link to={`/s/${encodeURIComponent(hook.stream)}`}>{hook.stream}</Link></td>
+                  <td class="right" data-name="accepted"><Count of={hook.accepted} /></td>
+                  <td data-name="not stored">{refused.length > 0 ? <Status tone="warn">{refused.join(", ")}</Status> : <span class="dim">none</span>}</td>
+                  <td data-name="last valid signature">{hook.signed_at ? <Time at={hook.signed_at} short /> : <span class="dim">never</span>}</td>
+                </tr>
+              );
+            })}
+          </tbody>
+        </table>
+      </Wide>
+    </section>
+  );
+}
