@@ -52,6 +52,12 @@ Result<Message> Job::ask(const Message& question) const {
     return channel_.receive();
 }
 
+Result<Message> Job::ask(const Message& question, const std::function<void()>& while_waiting) const {
+    TRY(channel_.send(question));
+    if (while_waiting) while_waiting();
+    return channel_.receive();
+}
+
 Status Job::save(const std::string& part, std::string text) const {
     TRY(ask({Message::Kind::save, {part, definition.id, std::move(text)}}));
     return {};

@@ -17,6 +17,7 @@
 #include "store/reader.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -32,6 +33,8 @@ class Job {
     Status begin(const Job* first = nullptr);  // the sources of a slot share the `tables` of the first
 
     Result<Message> ask(const Message& question) const;
+    // Calls `while_waiting` while the server works on it. That must not ask anything.
+    Result<Message> ask(const Message& question, const std::function<void()>& while_waiting) const;
     Result<std::string> load(const std::string& part) const {
         return TRY(ask({Message::Kind::load, {part, definition.id}})).text(0);
     }

@@ -145,7 +145,11 @@ Status MirrorCopy::take_piece() {
     request_.rows_max = std::clamp<std::size_t>(fitting_rows, 1, std::min(8 * request_.rows_max, piece_rows_max));
     (writes_ ? table_.state.copied_rows : counts_.target_rows) += static_cast<std::int64_t>(piece.rows);
     TRY(compare(compared));
-    return parts_.store.flush();
+    Status read;
+    TRY(parts_.store.flush(false, [&] {
+        if (!piece.is_last) read = read_piece();
+    }));
+    return read;
 }
 
 Status MirrorCopy::compare(std::vector<PieceRow>& piece) {

@@ -5,7 +5,8 @@
 //   2  Follow the slot up to now. Later changes have the table's present columns and values.
 //   3  From here on, note the key of each change. A change brings a whole row, so it wins over every piece. Wait for
 //      the writers again: a commit that waits for a standby may have arrived already, and no snapshot sees it yet.
-//   4  Read a piece in key order, follow the slot up to that moment, and compare it. Repeat.
+//   4  Read a piece in key order, follow the slot up to that moment, and compare it. Repeat. The next piece
+//      is read while the server stores the last one.
 //   5  Follow the slot past every commit that a piece has seen, flushed or not.
 //   6  Delete the rows that neither a piece nor a change has had.
 //

@@ -34,7 +34,7 @@ bool SlotStore::is_full(bool is_in_transaction) const {
                              : bytes_ >= batch_of_changes_bytes;
 }
 
-Status SlotStore::flush(bool saves_all) {
+Status SlotStore::flush(bool saves_all, const std::function<void()>& while_waiting) {
     std::vector<std::string> parts, batches;
     std::vector<Job*> writers;  // of each batch
     std::set<Job*> changed;
@@ -66,7 +66,7 @@ Status SlotStore::flush(bool saves_all) {
     Message message{Message::Kind::store_tables, {std::to_string(parts.size())}};
     std::ranges::move(parts, std::back_inserter(message.texts));
     std::ranges::move(batches, std::back_inserter(message.texts));
-    const Message answer = TRY(saved_.begin()->first->ask(message));
+    const Message answer = TRY(saved_.begin()->first->ask(message, while_waiting));
     for (std::size_t batch = 0; batch < writers.size(); batch++) {
         writers[batch]->progress.position.written -= answer.number(batch);
         writers[batch]->progress.position.refused += answer.number(batch);

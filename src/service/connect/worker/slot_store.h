@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -54,7 +55,8 @@ class SlotStore {
     bool has_lines() const { return bytes_ > 0; }
 
     // Stores the lines. With `saves_all`, it also stores each position and state that has changed without them.
-    Status flush(bool saves_all = false);
+    // `while_waiting` is as for Job::ask(), and is not called if there is nothing to store.
+    Status flush(bool saves_all = false, const std::function<void()>& while_waiting = {});
     // Forgets the lines of a source's only table, and puts its progress back to what is stored.
     void discard(SlotTable& table);
     // Waits until view.db has all lines that were stored. It does not flush.
