@@ -165,9 +165,10 @@ bool row_key_values(std::string_view key, std::vector<store::Value>& values, std
 }
 
 void append_key_value(std::string& key, const store::Value& value) {
-    detail::KeyWriter writer;
+    thread_local detail::KeyWriter writer;  // a new one would allocate for each value
+    writer.begin(0);
     writer.add_value(value);
-    key += writer.key();
+    key += writer.key().substr(detail::window_bytes);
 }
 
 std::string row_key_from(std::int64_t window_start_ms) {
