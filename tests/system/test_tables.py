@@ -3,8 +3,8 @@ import json
 import subprocess
 
 import harness
-from harness import Server
-from test_delete import ANN, files_with, send, wait_until_done
+from harness import Server, wait_live
+from test_delete import ANN, check_doctor, files_with, send, wait_until_done
 
 PEOPLE = "CREATE TABLE people (id INTEGER PRIMARY KEY, mail TEXT, n INTEGER)"
 TOTAL = "CREATE MATERIALIZED VIEW total AS SELECT count(*) AS people, sum(n) AS n FROM people"
@@ -42,6 +42,46 @@ def test_tables_replay_joins_as_before_through_alter_and_kills():
         assert server.stop() == 0
         checked = subprocess.run([harness.WEIR, "doctor", "--data", f"{server.data}/d"], capture_output=True)
         assert checked.returncode == 0, checked
+
+
+KEYS = {"INTEGER": [1, -2, 2**53 + 1], "REAL": [1, -0.0, 2.5], "TEXT": ["", "a\0b", "1"], "BOOLEAN": [True, False],
+        "TIMESTAMP": [1_700_000_000_000, "1960-01-01T00:00:00Z"], "DECIMAL(10, 2)": [1.5, -3],
+        "DATE": ["2024-02-29", "1999-01-01"], "UUID": ["A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11"]}
+
+
+def test_tables_joins_look_up_keys_of_all_types_through_alter_and_a_kill():
+    def check():
+        for name, select in views.items():
+            rows = server.sql(f"SELECT * FROM {name} ORDER BY 1, 2")
+            assert rows == server.sql(select + " ORDER BY 1, 2") and any(row[1] for row in rows), (select, rows)
+
+    def change(n):
+        for number, keys in enumerate(KEYS.values()):
+            send(server, f"l{number}", [{"part": 1, "k": key, "id": 10 * n + i} for i, key in enumerate(keys)])
+            send(server, f"r{number}", [{"part": 1, "k": key, "n": n, "_deleted": n == 3 and i == 1}
+                                        for i, key in enumerate(keys)])
+
+    with Server() as server:
+        views = {}
+        for number, kind in enumerate(KEYS):
+            for side, column in ("l", "id"), ("r", "n"):
+                server.sql(f"CREATE TABLE {side}{number} (unread TEXT, part INTEGER, k {kind}, {column} INTEGER, "
+                           f"PRIMARY KEY ({'id' if side == 'l' and number % 2 else 'part, k'}))")
+            views[f"v{number}"] = (f"SELECT l.id, r.n FROM l{number} l LEFT JOIN r{number} r "
+                                   "ON r.k = l.k AND r.part = l.part")
+        change(1)
+        for name, select in views.items():
+            server.sql(f"CREATE MATERIALIZED VIEW {name} AS {select}")
+            wait_live(server, name)
+        check()
+        for statement in "r0 DROP COLUMN unread", "l0 DROP COLUMN unread", "r1 ALTER COLUMN n TYPE REAL":
+            server.sql("ALTER TABLE " + statement)
+        change(2)
+        check()
+        restart(server)
+        change(3)
+        check()
+        check_doctor(server)
 
 
 def test_tables_keep_no_deleted_value_in_their_undo_log_or_in_earlier_columns():

@@ -508,6 +508,7 @@ Result<std::int64_t> Applier::settle(bool force) {
     };
     if (recovered_ && !paused_ && std::erase_if(fields_->emptied(), is_sampled_again) > 0) unsettled_ = true;
     const std::int64_t build_due_us = recovered_ && builds_ > 0 && has_room ? TRY(flows_->run_builds()) : INT64_MAX;
+    const bool is_migrating = recovered_ && has_room && !paused_ && TRY(flows_->migrate_slice());
     const std::int64_t rows_every_us = defers_rows() ? deferred_rows_us : options_.rows_every_us;
     if (unsettled_ &&
         (force || !answers_.empty() || late_bytes_ >= late_bytes_max || now_us - last_rows_us_ >= rows_every_us)) {
@@ -532,6 +533,7 @@ Result<std::int64_t> Applier::settle(bool force) {
     TRY(database_->let_readers_in());
     if (database_->holds_readers()) return 5'000;
     if (!has_room) return 100'000;
+    if (is_migrating) return 0;
     if (build_due_us != INT64_MAX) return std::max<std::int64_t>(0, build_due_us - clock_.monotonic_us());
     if (unsettled_) return std::max<std::int64_t>(1000, last_rows_us_ + rows_every_us - now_us);
     if (rewrites_->is_busy() || is_purging) return rewrite_look_us;

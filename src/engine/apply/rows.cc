@@ -328,6 +328,8 @@ Status Applier::write_view_rows(View& view) {
 }
 
 Result<std::string> Applier::digest() {
+    while (recovered_ && TRY(flows_->migrate_slice())) {  // each replica migrates at its own pace
+    }
     TRY(commit_rows(false));
     std::string all;
     auto add_table = [&](const std::string& sql) -> Status {

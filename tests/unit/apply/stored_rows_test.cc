@@ -5,6 +5,7 @@
 
 #include <catch2/catch_test_macros.hpp>
 
+#include <array>
 #include <map>
 #include <string>
 #include <utility>
@@ -37,6 +38,9 @@ struct TableBench : Bench {
         REQUIRE(answers.back().has_value());
     }
     void send(const std::string& to, const std::vector<std::string>& members) {
+        REQUIRE(add({section_of(to, members)}).has_value());
+    }
+    log::BatchSection section_of(const std::string& to, const std::vector<std::string>& members) {
         std::vector<std::pair<std::int64_t, std::string>> records;
         records.reserve(members.size());
         for (const std::string& some : members) {
@@ -45,7 +49,7 @@ struct TableBench : Bench {
             records.emplace_back(time_ms, concat('{', some, '}'));
         }
         const std::int64_t base = std::exchange(ends[to], ends[to] + std::ssize(members));
-        REQUIRE(add({batch_of(definitions->stream(to)->id, 0, base, records)}).has_value());
+        return batch_of(definitions->stream(to)->id, 0, base, records);
     }
     ObjectId id(const std::string& name) const { return definitions->flow(name)->id; }
     std::string table(const std::string& name, const std::string& columns = "c0, c1") {
@@ -122,7 +126,66 @@ std::vector<std::string> random_table_history(TableBench& b, std::uint64_t seed,
             b.rows("SELECT view, row_count FROM _views ORDER BY 1 LIMIT 1")};
 }
 
+// Views whose joins meet a table that is ahead of them: an entry changes several sides, or one table reaches both.
+constexpr std::array key_join_selects{
+    "a.k, b.n FROM a JOIN b ON b.k = a.n",
+    "a.k, b.n FROM a LEFT JOIN b ON b.k = a.k",
+    "a.k, b.n FROM a JOIN (SELECT k, n + 1 AS n FROM b WHERE n % 3 > 0) b ON b.k = a.k WHERE a.n % 2 = 0",
+    "x.k, y.n FROM a x JOIN a y ON y.k = x.n",
+    "x.k, y.n + z.n AS n FROM a x JOIN a y ON y.k = x.k LEFT JOIN b z ON z.k = y.n",
+    "u.k, a.n FROM upper_view u JOIN a ON a.k = u.n",
+    "a.k, a.n FROM a WHERE EXISTS (SELECT 1 FROM b WHERE b.k = a.k AND b.n % 2 = a.n % 2)",
+    "e.k, b.n + e.c AS n FROM (SELECT k, count(*) AS c FROM s GROUP BY k) e JOIN b ON b.k = e.k",
+};
+
+// Returns the rows of those views. A wrong old row would stay in the sums.
+std::vector<std::string> key_join_history(TableBench& b, bool crashes) {
+    constexpr std::uint64_t keys = 2600;  // more than a slice of changes
+    b.create("CREATE TABLE a (k INTEGER PRIMARY KEY, n INTEGER)");
+    b.create("CREATE TABLE b (k INTEGER PRIMARY KEY, n INTEGER)");
+    b.create("CREATE MATERIALIZED VIEW upper_view AS SELECT k, n FROM a WHERE n > 5");
+    Prng values(7);
+    for (int round = 0; round < 5; ++round) {
+        std::vector<log::Section> sections;
+        for (const std::string to : {"b", "s", "a"}) {
+            std::vector<std::string> members;
+            for (std::uint64_t k = 0; k < keys; k += (round % 2 == 0 && to != "s" ? 1 : 1 + values.below(40)))
+                members.push_back(k_and_n(k, values.below(keys)) + (values.chance(0.05) ? ",\"_deleted\":true" : ""));
+            sections.emplace_back(b.section_of(to, members));
+        }
+        REQUIRE(b.add(sections).has_value());
+        b.settle();
+        for (std::size_t v = 0; round == 0 && v < key_join_selects.size(); ++v)
+            b.create(concat("CREATE MATERIALIZED VIEW j", v,
+                            " AS SELECT count(*) AS c, sum(k * n) AS total FROM (SELECT ", key_join_selects[v], ")"));
+        if (round == 1) b.finish_checkpoints();
+        if (round == 2) b.make_live();  // the last view has been built until now
+        if (crashes && round == 3) b.reopen_and_replay();
+    }
+    std::vector<std::string> rows;
+    for (std::size_t v = 0; v < key_join_selects.size(); ++v)
+        rows.push_back(b.table(concat("j", v)));
+    return rows;
+}
+
 }  // namespace
+
+TEST_CASE("stored rows: joins that look into tables equal those that copy them") {
+    TableBench copying(Format::v5);
+    const std::vector<std::string> wanted = key_join_history(copying, false);
+    for (const std::string& rows : wanted)
+        REQUIRE(rows.size() > 10);
+    TableBench b(Format::v6, [](ApplyOptions& options) {
+        options.views_cache_bytes = 1;
+        options.checkpoint_dirty_bytes = 100'000;
+    });
+    CHECK(key_join_history(b, true) == wanted);
+    b.finish_checkpoints();
+    for (const char* both_by_key : {"j1", "j2"})
+        CHECK(b.records_of(both_by_key) < 5);
+    // Only the left side, which has one record for each join key.
+    CHECK(b.records_of("j0") < 2000);
+}
 
 TEST_CASE("stored rows: tables and what reads them equal those of format 5, with a small cache and crashes") {
     for (const std::uint64_t seed : {1u, 2u}) {
@@ -167,7 +230,7 @@ TEST_CASE("stored rows: a replayed event joins the row of its time, also if the 
     CHECK(b.rows("SELECT sum(length(rows)) FROM _undo") == "0");
 }
 
-TEST_CASE("stored rows: the migration takes the rows out of the state store, and a crash repeats it") {
+TEST_CASE("stored rows: the migration takes the rows out of the state store, also if a crash repeats its entry") {
     TableBench b(Format::v5);
     b.create("CREATE TABLE t AS SELECT k, n FROM s PRIMARY KEY (k) DELETE WHEN n = 0");
     const auto change = [&b](int k, int n, int second) {
@@ -190,6 +253,63 @@ TEST_CASE("stored rows: the migration takes the rows out of the state store, and
     change(1, 11, 4);  // older than the row
     change(2, 22, 4);  // older than the deletion
     CHECK(b.table("t") == rows_before);
+}
+
+TEST_CASE("stored rows: a migration runs beside apply, and goes on after a crash where its checkpoint was") {
+    TableBench b(Format::v5);
+    b.create("CREATE TABLE t AS SELECT k, n FROM s PRIMARY KEY (k) DELETE WHEN n = 0");
+    const auto change = [](int k, int n, int second) {
+        return concat(k_and_n(k, n), ",\"ts\":", t0 - 60'000 + std::int64_t{second} * 1000);
+    };
+    std::vector<std::string> all;
+    for (int k = 1; k <= 3000; ++k)
+        all.push_back(change(k, 1, 5));
+    b.send("s", all);
+    b.finish_checkpoints();
+    const auto left = [&b] {
+        return std::stoi(b.rows(concat("SELECT total(_x IS NULL) FROM ", view_table(b.id("t")))));
+    };
+    REQUIRE(b.add({log::RaiseFormat{Format::v6}}));
+    b.send("s", {change(1, 2, 6), change(2, 7, 4), change(3, 0, 6)});  // of rows that it reaches last
+    CHECK(b.table("t", "c0, c1").starts_with("1|2 2|1 4|1 "));
+    CHECK(left() > 2500);
+    while (left() > 1500)
+        b.settle();
+    b.finish_checkpoints();
+    const int at_checkpoint = left();
+    REQUIRE(at_checkpoint > 500);
+    b.send("s", {change(4, 3, 6), change(3000, 3, 6)});
+    b.reopen_and_replay();
+    b.settle();
+    CHECK(left() <= at_checkpoint - 256);  // it would first visit the finished rows if it began again
+    while (left() > 0)
+        b.settle();
+    b.settle();
+    b.finish_checkpoints();
+    CHECK(b.records_of("t") < 6);
+    b.reopen_and_replay();
+    for (std::string& older : all)
+        older.replace(older.find("\"n\""), std::string::npos, concat("\"n\":9,\"ts\":", t0 - 60'000));
+    b.send("s", all);
+    b.settle();
+    CHECK(b.rows(concat("SELECT count(*), sum(c1) FROM ", view_table(b.id("t")))) == "2999|3004");
+}
+
+TEST_CASE("stored rows: a state store from before the migration still gives each event its row") {
+    TableBench b(Format::v5);
+    b.create(plain_table_sql);
+    b.create(seen_table_sql);
+    b.send("t", {k_and_n(1, 10)});
+    REQUIRE(b.add({log::RaiseFormat{Format::v6}}));
+    b.send("s", {k_and_n(1, 1), k_and_n(2, 2)});
+    b.send("t", {k_and_n(1, 11), k_and_n(2, 20)});
+    b.finish_checkpoints();
+    const std::string before = b.digest();
+    b.applier.reset();
+    b.state = stream::make_memory_store();
+    b.reopen_and_replay();
+    CHECK(b.table("seen") == "1|10 2|NULL");
+    CHECK(b.digest() == before);
 }
 
 TEST_CASE("stored rows: a view keeps no copy of its table, and is told each change once") {

@@ -49,6 +49,7 @@ Status TableUndo::roll_back(stream::StateReader& checkpoint) {
             return Error{Errc::corrupt,
                          "the checkpoint is older than the undo log of tables in view.db: the state folder was "
                          "replaced by an older copy. Restore the data directory from a backup"};
+        has_gap_ = has_gap_ || table.empty();
         TRY(database_.begin());
         TRY(restore_rows(table, rows));
         if (!retired.empty() && retired != table)

@@ -32,6 +32,8 @@ class TableUndo {
 
     // At a start. If anything changes, the transaction stays open until the replay has reached view.db's index.
     Status roll_back(stream::StateReader& checkpoint);
+    // Whether roll_back() could not reach the checkpoint, which is from before the first record.
+    bool has_gap() const { return has_gap_; }
     // The next two need an open transaction. `rows` has each key at most once.
     Status add_rows(const std::string& table, std::string_view rows, std::uint64_t count);
     // `retired`: the table's name by now.
@@ -49,6 +51,7 @@ class TableUndo {
     ViewDatabase& database_;
     std::uint64_t next_ = 0, collected_ = 0, removed_below_ = 0;  // numbers of records
     std::uint64_t rows_ = 0;                                      // since the last checkpoint began
+    bool has_gap_ = false;
 };
 
 }  // namespace weir::apply

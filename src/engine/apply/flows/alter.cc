@@ -316,11 +316,13 @@ Status Applier::Flows::rewrite_rows(View& table, const record::StreamPtr& def) {
                                 rows_table_ddl(table.id, table.plan.columns, key)));
     self_.checkpoint_wanted_ = true;  // or each start would repeat this
     const record::StreamPtr topic = def->is_from_topic ? table.inputs[0]->def : nullptr;
-    return table.table->rewrite_rows(def, topic, [&](std::size_t bytes) -> Status {
+    TRY(table.table->rewrite_rows(def, topic, [&](std::size_t bytes) -> Status {
         table.changed = table.touched = true;
         TRY(self_.write_dirty_rows(table));
         return count_fed(bytes);
-    });
+    }));
+    follow_migration(table);
+    return {};
 }
 
 Status Applier::Flows::restate(const std::vector<log::Restated>& readers, std::int64_t append_ms) {

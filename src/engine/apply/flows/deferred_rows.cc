@@ -29,6 +29,13 @@ Status DeferredRows::remove_before(ObjectId source, std::string_view key) {
     return {};
 }
 
+Result<bool> DeferredRows::find_before(ObjectId source, std::string_view key, std::vector<store::Value>& row) {
+    const auto change = TRY(state_->get_name(object_key('c', source), key));
+    row.clear();
+    if (change) TRY(read_row(key_and_row(*change).first, row));
+    return change.has_value();
+}
+
 Status DeferredRows::for_each_change(ObjectId source, const OnChange& on_change) {
     return for_each_item(*state_, drafts_, object_key('c', source), [&](StateItems::value_type& item) -> Result<bool> {
         const auto [first, last] = key_and_row(item.second);

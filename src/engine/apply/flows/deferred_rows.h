@@ -36,6 +36,8 @@ class DeferredRows {
     Status add(ObjectId source, std::string_view key, Row before, Row after);
     Status remove_before(ObjectId source, std::string_view key);
 
+    // Reads the row before its first change, which is valid until the next call. False: it has not changed.
+    Result<bool> find_before(ObjectId source, std::string_view key, std::vector<store::Value>& row);
     Status for_each_change(ObjectId source, const OnChange& on_change);  // in the order of the keys
     Result<std::string> removed_before(ObjectId source);                 // empty: KEEP has removed nothing
 

@@ -83,7 +83,8 @@ class Applier::Flows {
 
     // ---- table_storage.cc. Errors end the process.
 
-    Status migrate_tables();  // in the entry that puts format 6 in force
+    Status migrate_tables();       // in the entry that puts format 6 in force
+    Result<bool> migrate_slice();  // between entries. Returns whether more is left
 
     // ---- alter.cc. Errors are answers to the statement, except io and disk_full.
 
@@ -229,10 +230,13 @@ class Applier::Flows {
     StoredRows::Options stored_options(const View& view) const;
     Status open_table(View& view);
     Status create_table_rows(View& view);
-    static Status use_stored_rows(View& view, Result<std::unique_ptr<StoredRows>> stored);
+    Status use_stored_rows(View& view, Result<std::unique_ptr<StoredRows>> stored);
+    Status migrate_table(View& view);
+    void follow_migration(View& view);
 
     Status check_followed(const View& view, const FlowPlan& plan) const;
     Status open_follower(View& view, FlowPlan& plan);
+    Result<bool> find_told_row(View& reader, const RowFlow::RowQuestion& question, SqlRow& row);
     Status after_telling(View& reader, Status told);
     bool defers_for(const View& reader) const;
     static Status tell_deferred(View& reader);
@@ -269,8 +273,9 @@ class Applier::Flows {
 
     Applier& self_;
     Entry live_;
-    std::set<ObjectId> due_;    // flows, in this entry
-    std::set<ObjectId> timed_;  // the row views that read the clock, and the rollups
+    std::set<ObjectId> due_;        // flows, in this entry
+    std::set<ObjectId> timed_;      // the row views that read the clock, and the rollups
+    std::set<ObjectId> migrating_;  // the tables whose rows are on their way to format 6
     record::ColumnBatch columns_;
     const View* seeded_ = nullptr;         // by seed(), right now
     std::set<std::string> seeds_;          // tables of view.db

@@ -250,6 +250,7 @@ std::string Applier::Flows::view_rows_ddl(const View& view, const sql::CreateVie
 
 void Applier::Flows::remove(View& view) {
     timed_.erase(view.id);
+    migrating_.erase(view.id);
     unlink(view);
     if (view.output != nullptr) view.output->flow = nullptr;
     for (Stream* stream : view.sources())

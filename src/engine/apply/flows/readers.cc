@@ -2,7 +2,8 @@
 //
 // A table or view tells its readers of its changed rows in each entry, and not only at a row commit, whose timing
 // differs between nodes. The readers keep what they need of each row. A table also tells the old row, and each
-// change only once, so a row view needs no copy of it. One without readers pays nothing.
+// change only once, so a row view needs no copy of it, not even for a join on its key. One without readers pays
+// nothing.
 //
 // A new reader begins with the rows that view.db has, because those of closed windows are nowhere else. After a crash,
 // view.db may be ahead of the entry that created the reader. So that entry copies the rows to a seed table, in its own
@@ -48,6 +49,9 @@ Status Applier::Flows::open_follower(View& view, FlowPlan& plan) {
         view.rows = TRY(RowFlow::open(std::move(*plan.rows), timeline_options(view, row_flow_letter), self_.drafts_,
                                       items_a_key * self_.options_.groups_max, output));
         view.timelines.push_back(&view.rows->state());
+        view.rows->look_into_tables([this, &view](const RowFlow::RowQuestion& question, SqlRow& row) {
+            return find_told_row(view, question, row);
+        });
     } else if (!plan.followed.empty()) {
         const auto waits_at = [this, &view] {
             return view.build && seeded_ != &view ? std::optional(self_.applied_) : std::nullopt;
@@ -60,6 +64,22 @@ Status Applier::Flows::open_follower(View& view, FlowPlan& plan) {
     for (const record::StreamPtr& followed : plan.followed)
         view.followed.push_back(self_.views_.at(followed->id).get());
     return {};
+}
+
+// A table is ahead of a reader that is being seeded, that is being built, or that has not got all of its dirty rows
+// yet.
+Result<bool> Applier::Flows::find_told_row(View& reader, const RowFlow::RowQuestion& question, SqlRow& row) {
+    Table& table = *self_.views_.at(question.table)->table;
+    std::optional<std::string_view> cells;
+    if (!question.is_told) {
+        if (seeded_ == &reader) return false;
+        if (reader.deferred && TRY(reader.deferred->find_before(question.table, question.key, row.values)))
+            return !row.values.empty();
+        cells = table.old_cells_of(question.key);
+    }
+    if (!cells) cells = TRY(table.cells_at(question.key));
+    if (!cells->empty()) TRY(row.read_cells(table.definition(), *cells));
+    return !cells->empty();
 }
 
 // Its state must be in the drafts. It can be opened and seeded again afterwards.
@@ -92,15 +112,16 @@ Status Applier::Flows::tell_deferred(View& reader) {
             }));
         const std::string first_key = TRY(reader.deferred->removed_before(source->id));
         if (!first_key.empty()) TRY(reader.rows->remove_before(source->id, first_key));
+        TRY(reader.rows->drain());
     }
-    return reader.rows->drain();
+    return {};
 }
 
 Status Applier::Flows::tell_readers(View& source, std::string_view key, const std::vector<store::Value>* before,
                                     const std::vector<store::Value>* row) {
     if (row == nullptr) TRY(tell_expiry(source));
     const auto show = [&source](const std::vector<store::Value>* values, std::vector<store::Value>& shown) {
-        if (values == nullptr) return values;
+        if (values == nullptr || source.table) return values;
         shown.reserve(source.plan.columns.size());
         for (const ViewColumn& column : source.plan.columns)
             shown.push_back(as_stored(values->at(column.slot), column.type));
@@ -135,6 +156,7 @@ Status Applier::Flows::drain_readers(View& source) {
                                                            : reader->follower().remove_before(source.id, key)));
         }
         if (!reader->stopped()) TRY(after_telling(*reader, reader->follower().drain()));
+        if (source.table && reader->rows && reader != seeded_) reader->rows->end_changes();
     }
     return {};
 }
@@ -207,6 +229,7 @@ Status Applier::Flows::seed(View& view) {
             seeded = after_telling(view, view.follower().drain());
     }
     seeded_ = nullptr;
+    if (view.rows) view.rows->end_changes();
     make_due(view);
     // The flow exists by now, so a failure cannot be the statement's answer.
     if (seeded || seeded.error().code == Errc::disk_full) return seeded;

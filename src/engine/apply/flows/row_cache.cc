@@ -22,10 +22,12 @@ RowCache::Entry& RowCache::slot_of(std::string_view key, std::uint32_t hash) {
     std::size_t at = hash & mask;
     while (slots_[at].bytes != nullptr && (slots_[at].hash != hash || slots_[at].key() != key))
         at = (at + 1) & mask;
+    last_slot_ = at;
     return slots_[at];
 }
 
 RowCache::Entry* RowCache::find(std::string_view key) {
+    if (Entry& last = slots_[last_slot_]; last.bytes != nullptr && last.key() == key) return &last;
     Entry& entry = slot_of(key, cache_hash(key));
     return entry.bytes != nullptr ? &entry : nullptr;
 }
@@ -65,8 +67,19 @@ void RowCache::set(Entry& entry, std::string_view item) {
     entry.item_bytes = static_cast<std::uint32_t>(item.size());
 }
 
+void RowCache::clear(std::uint64_t kept_bytes_max) {
+    std::vector<Entry> slots = std::exchange(*this, RowCache()).slots_;
+    if (slots.size() * sizeof(Entry) > kept_bytes_max) return;
+    std::ranges::fill(slots, Entry());
+    slots_ = std::move(slots);
+}
+
 void RowCache::expect(std::string_view key) {
     __builtin_prefetch(&slots_[expected_.emplace_back(cache_hash(key)) & (slots_.size() - 1)]);
+}
+
+void RowCache::prefetch_slot(std::string_view key) const {
+    __builtin_prefetch(&slots_[cache_hash(key) & (slots_.size() - 1)]);
 }
 
 void RowCache::prefetch() {

@@ -24,10 +24,11 @@ class RowCache {
     Entry* find(std::string_view key);  // null: it is not cached. Valid until add() or clear()
     Entry& add(std::string_view key, std::string_view item);
     void set(Entry& entry, std::string_view item);
-    void clear() { *this = RowCache(); }
+    void clear(std::uint64_t kept_bytes_max = 0);  // of empty slots, which save growing them again
     // For speed alone: these keys are used next.
     void expect(std::string_view key);
     void prefetch();
+    void prefetch_slot(std::string_view key) const;
 
     std::uint64_t rows() const { return rows_; }  // entries with an item
     std::uint64_t memory_bytes() const { return block_bytes_ + slots_.size() * sizeof(Entry); }
@@ -39,6 +40,7 @@ class RowCache {
     std::vector<Entry> slots_ = std::vector<Entry>(8);  // linear probing, at most three quarters full
     std::deque<std::vector<char>> blocks_;
     std::size_t last_block_used_ = 0, block_bytes_ = 0, entries_ = 0;
+    std::size_t last_slot_ = 0;  // a change asks for its key several times in a row
     std::uint64_t rows_ = 0;
     std::vector<std::uint32_t> expected_;  // hashes
 };

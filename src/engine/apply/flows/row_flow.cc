@@ -90,9 +90,7 @@ Status RowFlow::give_to(Step& reader, std::size_t input, std::span<RowChange> ch
             if (reader.plan.rollup) return roll_up(reader, changes);
             return change_groups(reader.plan, reader.prefix, *state_, changes, on_change);
         case Kind::join:
-            return change_join({reader.plan, reader.prefix, reader.where.get(), *state_, drafts_, items_max_, on_change,
-                                [this](std::uint64_t rows) { count_cost(rows); }},
-                               input, changes);
+            return change_side(reader, input, changes);
         case Kind::clock:
             return change_clock(reader, changes);
         case Kind::over:
@@ -205,7 +203,8 @@ Result<std::vector<std::string>> RowFlow::mapped(Step& step, std::span<const Row
     const std::size_t width = step.plan.schema.columns.size();
     std::vector<store::Value> cells;
     std::vector<std::size_t> places;  // in the answer, by row of `cells`
-    cells.reserve(changes.size() * width);
+    cells.reserve(2 * changes.size() * width);
+    places.reserve(2 * changes.size());
     for (std::size_t place = 0; place < 2 * changes.size(); ++place) {
         const std::string& row = place % 2 == 0 ? changes[place / 2].before : changes[place / 2].after;
         if (!row.empty()) places.push_back(place);
@@ -223,11 +222,13 @@ Result<std::vector<std::string>> RowFlow::mapped(Step& step, std::span<const Row
     if (step.terms && !rows.empty()) TRY(step.terms->evaluate_values(cells, rows, evaluated));
     std::vector<std::string> made(2 * changes.size());
     std::size_t next = 0, bytes = 0;
+    std::string out;  // so that each row is allocated only once
     for (const std::uint32_t row : rows) {
-        std::string& out = made[places[row]];
+        out.clear();
         for (const sql::RowTerm& term : step.plan.terms)
             append_row_value(out, term.column < 0 ? evaluated.values[next++]
                                                   : cells[row * width + static_cast<std::size_t>(term.column)]);
+        made[places[row]] = out;
         bytes += out.size();
         if (bytes > 16 * limits::mib && changes.size() > 1) return Error{Errc::overloaded, "too much at once"};
     }

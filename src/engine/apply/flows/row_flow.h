@@ -20,16 +20,19 @@
 
 #include "apply/flows/follower.h"
 #include "apply/flows/row_values.h"
+#include "apply/flows/sql_row.h"
 #include "base/limits.h"
 #include "sql/row_plan.h"
 #include "store/expression.h"
 #include "stream/operator.h"
 #include "stream/timeline.h"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -77,6 +80,18 @@ class RowFlow final : public Follower {
     static Result<std::unique_ptr<RowFlow>> open(sql::RowPlan plan, stream::Timeline::Options options,
                                                  stream::StateDrafts& drafts, std::uint64_t items_max, Output output);
 
+    // Lets joins on the key of a table look into that table (row_tables.cc). Call it before the first change, or never.
+    struct RowQuestion {
+        ObjectId table;
+        std::string_view key;  // `_k`
+        bool is_told = false;  // the step has got the latest change of this row, if there is one
+    };
+    // Reads the row as the step knows it, which is valid until the next call. False: there is none.
+    using FindRow = std::function<Result<bool>(const RowQuestion& question, SqlRow& row)>;
+    void look_into_tables(FindRow find);
+    // Each table gives its rows or changes in the order of their `_k`. This ends such a series.
+    void end_changes();
+
     Status start(std::int64_t clock_ms);  // once, when the view is created
     Status add_events(ObjectId source, const stream::PartitionRows& events);
     Status put(ObjectId source, std::string_view key, const std::vector<store::Value>* row) override;
@@ -91,7 +106,7 @@ class RowFlow final : public Follower {
     // From now on put() gets the rows of this table with these columns. All that the view reads are among them.
     void follow_columns(const record::StreamPtr& table);
     // Goes on with the steps of `other`, which differ only in a source of which this one has no rows. After drain().
-    void take_steps(RowFlow&& other) { steps_ = std::move(other.steps_); }
+    void take_steps(RowFlow&& other);
 
     // Until release(), rows stay in the state. A build may pass other rows after a restart than it did before, and
     // nothing would delete the earlier ones from view.db.
@@ -137,6 +152,11 @@ class RowFlow final : public Follower {
     Result<stream::LimitUse> limit_use();
 
   private:
+    // A side of a join that is not stored.
+    struct TableSide {
+        std::vector<std::size_t> steps;  // the source, and the `map` steps up to the join
+        std::vector<std::size_t> parts;  // for each column of the table's key: its place in the join key
+    };
     struct Step {
         sql::RowStep plan;
         std::string prefix;
@@ -144,6 +164,8 @@ class RowFlow final : public Follower {
         std::unique_ptr<store::Expression> where = {}, terms = {};
         std::vector<RowChange> waiting = {};  // for the reader
         std::size_t waiting_bytes = 0;
+        std::array<std::optional<TableSide>, 2> tables = {};  // of a join
+        std::string told_key = {};                            // of a source: the last `_k` since end_changes()
     };
 
     RowFlow(stream::StateDrafts& drafts, std::uint64_t items_max, Output output)
@@ -175,6 +197,12 @@ class RowFlow final : public Follower {
     Status unite(Step& step, std::size_t input, std::span<RowChange> changes);
     Status expand(Step& step, std::span<const RowChange> changes);
     Status add_windows(Step& step, std::span<const RowChange> changes);
+
+    // ---- row_tables.cc
+
+    std::optional<TableSide> table_side_of(const sql::RowStep& join, std::size_t side) const;
+    Result<KeyedRow> find_in_table(const TableSide& side, std::string_view join_key);
+    Status change_side(Step& step, std::size_t side, std::span<RowChange> changes);
 
     // ---- row_over.cc
 
@@ -212,6 +240,9 @@ class RowFlow final : public Follower {
     stream::StateDrafts& drafts_;
     std::uint64_t items_max_;
     Output output_;
+    FindRow find_row_;
+    SqlRow found_row_;
+    std::vector<store::Value> key_parts_;
     std::unique_ptr<stream::Timeline> state_;
     std::vector<Step> steps_;
     bool holds_ = false, reads_clock_ = false;
@@ -224,6 +255,7 @@ class RowFlow final : public Follower {
     std::int64_t oldest_bucket_ms_ = INT64_MAX, removal_watermark_ms_ = INT64_MAX;
     std::vector<store::Value> values_;  // of one row, between two calls of other steps
     std::vector<std::string> scratch_;
+    std::string used_;  // a source's row grows here, so that it is allocated only once
 };
 
 }  // namespace weir::apply

@@ -81,16 +81,27 @@ class JoinSlice {
 
     // ---- A left row has one partner at most
 
+    // Of the side that is not changing.
+    Result<KeyedRow> find_in_table(const std::string& key) {
+        KeyedRow found = key.empty() ? KeyedRow() : TRY(step_.find_row[other_](key));
+        // The join key may have further parts, and the table converts some values that are not equal here.
+        if (TRY(step_.join_key(other_, found.row, values_)) != key) found.row.clear();
+        return found;
+    }
+
     // Should two right rows have the key, as 1 and '1' do, the first is the partner. Empty: there is none.
     // The row is valid until the next use of the state.
     Result<std::string_view> partner(const std::string& key) {
+        if (step_.find_row[1]) return std::string_view(partner_ = TRY(find_in_table(key)).row);
         const auto found = key.empty() ? std::nullopt : TRY(state_.at_or_after_name(step_.place_of(1, key), ""));
         return found ? found->value : std::string_view();
     }
 
     Status look_up(RowChange& change, const std::string& old_key, const std::string& new_key) {
-        if (!old_key.empty() && old_key != new_key) TRY(state_.erase_name(step_.place_of(0, old_key), change.key));
-        if (!new_key.empty()) TRY(state_.put_name(step_.place_of(0, new_key), change.key, change.after));
+        if (!step_.find_row[0]) {
+            if (!old_key.empty() && old_key != new_key) TRY(state_.erase_name(step_.place_of(0, old_key), change.key));
+            if (!new_key.empty()) TRY(state_.put_name(step_.place_of(0, new_key), change.key, change.after));
+        }
         std::string_view right = TRY(partner(old_key));
         if (!change.before.empty()) change.before = step_.joined(change.before, right);
         if (new_key != old_key) right = TRY(partner(new_key));
@@ -99,6 +110,11 @@ class JoinSlice {
     }
 
     Status change_partner(const RowChange& change, const std::string& old_key, const std::string& new_key) {
+        if (step_.find_row[1]) {
+            if (old_key == new_key) return pass_partner(new_key, change.before, change.after);
+            TRY(pass_partner(old_key, change.before, {}));
+            return pass_partner(new_key, {}, change.after);
+        }
         if (!old_key.empty() && old_key != new_key) TRY(put_partner(old_key, change.key, {}));
         return new_key.empty() ? Status() : put_partner(new_key, change.key, change.after);
     }
@@ -112,7 +128,17 @@ class JoinSlice {
         TRY(row.empty() ? state_.erase_name(place, name) : state_.put_name(place, name, row));
         if (stays_hidden) return {};
         const std::string after(row.empty() ? TRY(partner(key)) : row);
-        if (before == after) return {};
+        return pass_partner(key, before, after);
+    }
+
+    Status pass_partner(const std::string& key, std::string_view before, std::string_view after) {
+        if (key.empty() || before == after) return {};
+        if (step_.find_row[0]) {
+            KeyedRow left = TRY(find_in_table(key));
+            if (left.row.empty()) return {};
+            return step_.on_change(
+                {std::move(left.key), step_.joined(left.row, before), step_.joined(left.row, after)});
+        }
         return for_each_item(
             state_, step_.drafts, step_.place_of(0, key), [&](StateItems::value_type& left) -> Result<bool> {
                 ++visited_;
@@ -374,6 +400,7 @@ class JoinSlice {
     std::uint64_t view_pairs_ = 0, view_pairs_before_ = 0;
     std::vector<store::Value> values_;
     store::Evaluated evaluated_;
+    std::string partner_;  // from a table
 };
 
 }  // namespace

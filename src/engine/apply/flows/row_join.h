@@ -10,6 +10,7 @@
 //
 // A look-up has none of those numbers. With ranges, a name begins with the row's range (row_ranges.h). ASOF has its own
 // layout (row_asof.cc). The pairs of all joins of the view are counted under the key ff ff.
+// A look-up does not store a side that it can find in a table (row_tables.cc).
 #pragma once
 
 #include "apply/flows/row_values.h"
@@ -18,6 +19,7 @@
 #include "store/expression.h"
 #include "stream/timeline.h"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -42,6 +44,8 @@ struct JoinStep {
     std::uint64_t items_max;                        // of the state's items and the view's pairs together
     std::function<Status(RowChange&&)> on_change;   // may use `state`
     std::function<void(std::uint64_t)> on_visited;  // is told how many rows of the other side a change has read
+    // For a side that is not stored: finds the only row that may have this join key. Its row is empty if there is none.
+    std::array<std::function<Result<KeyedRow>(std::string_view key)>, 2> find_row = {};
 
     std::string place_of(std::size_t side, std::string_view key) const;  // of a side's rows with this join key
     // Reads the row into `values`. Empty: it can have no partner, or there is no row. Errors: corrupt.

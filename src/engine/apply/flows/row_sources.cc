@@ -63,6 +63,7 @@ Status RowFlow::change(ObjectId source, std::string_view key, const std::vector<
             TRY(change_source(step, key, std::move(own_key), std::move(used)));
             continue;
         }
+        step.told_key = key;
         RowChange old;
         if (before != nullptr) TRY(read_source_row(step, key, *before, old.key, old.before));
         TRY(emit_source(step, std::move(old), std::move(own_key), std::move(used)));
@@ -78,9 +79,11 @@ Status RowFlow::read_source_row(const Step& step, std::string_view stored_key, c
     for (std::size_t part = 0; part < table.primary_key.size(); ++part)
         stream::append_key_value(
             key, table.view ? values_[part] : row.at(static_cast<std::size_t>(table.primary_key[part])));
+    used_.clear();
     for (std::size_t c = 0; c < step.plan.used.size(); ++c)
-        append_row_value(used,
+        append_row_value(used_,
                          step.plan.used[c] ? row.at(static_cast<std::size_t>(step.plan.columns[c])) : store::Value());
+    used += used_;
     return {};
 }
 

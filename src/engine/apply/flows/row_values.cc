@@ -6,20 +6,28 @@
 #include "stream/row_key.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <cmath>
 #include <cstdint>
+#include <cstring>
 
 namespace weir::apply {
 
 void append_row_value(std::string& row, const store::Value& value) {
-    WireWriter out(row);
     const bool is_nan = value.type == store::ValueType::real && std::isnan(value.real);
     const store::ValueType type = is_nan ? store::ValueType::null : value.type;
-    out.u8(static_cast<std::uint8_t>(type));
-    if (type == store::ValueType::integer) out.i64(value.integer);
-    if (type == store::ValueType::real) out.u64(std::bit_cast<std::uint64_t>(value.real == 0 ? 0.0 : value.real));
-    if (type >= store::ValueType::text) out.bytes(value.text);
+    if (type == store::ValueType::null) return row.push_back(static_cast<char>(type));
+    const bool is_text = type >= store::ValueType::text;
+    // The first four bytes of the number are also a length.
+    const le64 number(is_text ? std::uint64_t{value.text.size()}
+                      : type == store::ValueType::real
+                          ? std::bit_cast<std::uint64_t>(value.real == 0 ? 0.0 : value.real)
+                          : static_cast<std::uint64_t>(value.integer));
+    std::array<char, 1 + sizeof number> head{static_cast<char>(type)};
+    std::memcpy(head.data() + 1, &number, sizeof number);
+    row.append(head.data(), is_text ? 1 + sizeof(le32) : head.size());
+    if (is_text) row += value.text;
 }
 
 Status read_row(std::string_view row, std::vector<store::Value>& values) {

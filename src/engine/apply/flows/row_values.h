@@ -28,6 +28,10 @@ struct RowChange {
     std::string key, before, after;
 };
 
+struct KeyedRow {
+    std::string key, row;
+};
+
 void append_row_value(std::string& row, const store::Value& value);
 // Appends the row's values, whose texts point into it. Errors: corrupt.
 Status read_row(std::string_view row, std::vector<store::Value>& values);

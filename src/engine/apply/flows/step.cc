@@ -396,6 +396,8 @@ Status Applier::Flows::make_live(View& view) {
     if (view.rows || !view.followed.empty()) make_due(view);
     view.changed = view.touched = view.state_changed = true;
     end_build(view);
+    if (view.rows) view.rows->end_changes();
+    if (self_.format() >= Format::v6) TRY(migrate_table(view));
     if (!view.stopped()) view.state = FlowState::live();
     if (view.replaces != nullptr) return self_.finish_replacement(view);
     if (view.history.has_kept_rows()) TRY(keep_saved_rows(view));

@@ -19,6 +19,8 @@ constexpr std::uint64_t row_cache_bytes_min = 64 * limits::kib;  // however many
 constexpr std::size_t undo_record_bytes = 256 * limits::kib;     // and one more row
 constexpr std::uint64_t counted_row_bytes = 24;                  // beside its `_k` and its item
 constexpr unsigned stored_rows_a_turn = 32;
+constexpr std::size_t prefetched_rows = 4;
+constexpr std::size_t migrated_rows_max = 256, migrated_bytes_max = limits::mib;  // in one slice
 
 std::uint64_t counted_bytes(std::string_view key, std::string_view item) {
     return item.empty() ? 0 : counted_row_bytes + key.size() + item.size();
@@ -60,20 +62,33 @@ StoredRows::~StoredRows() {
 }
 
 Result<std::unique_ptr<StoredRows>> StoredRows::recover(const record::StreamPtr& table, const Options& options,
-                                                        stream::StateReader& state) {
+                                                        stream::StateReader& state, stream::Timeline& old_rows) {
     const std::optional<std::string> totals = TRY(state.get(options.state_key));
     if (!totals) return std::unique_ptr<StoredRows>();
     auto stored = std::make_unique<StoredRows>(table, options);
     WireReader in(*totals);
     stored->rows_ = in.u64();
     stored->bytes_ = in.u64();
+    if (!in.at_end()) {
+        stored->old_rows_ = &old_rows;
+        stored->migrated_rows_ = in.u64();
+        stored->migrated_key_ = in.bytes();
+    }
     if (!in.ok() || !in.at_end()) return Error{Errc::corrupt, "the totals of a table in the checkpoint are malformed"};
     return stored;
 }
 
 Status StoredRows::collect_checkpoint(stream::StateChanges& changes) const {
     CHECK(dirty_keys_.empty());
-    return changes.add({options_.state_key, concat(bytes_of(le64(rows_)), bytes_of(le64(bytes_)))});
+    std::string totals;
+    WireWriter out(totals);
+    out.u64(rows_);
+    out.u64(bytes_);
+    if (is_migrating()) {
+        out.u64(migrated_rows_);
+        out.bytes(migrated_key_);
+    }
+    return changes.add({options_.state_key, std::move(totals)});
 }
 
 // ---- The SQL table
@@ -111,14 +126,19 @@ Status StoredRows::write(std::string_view key, std::string_view item) {
     return statements_.put->run(store::Value::of_blob(key));
 }
 
+Status StoredRows::read_item(const record::Stream& table, const store::Statement& row, std::string& item) {
+    const std::string_view key = row.column(0).text;
+    if (key.size() < sizeof(beu64)) return malformed_row();
+    if (is_migrating() && !(item = TRY(old_item(key))).empty()) return {};
+    return item_of_row(table, row, item);
+}
+
 Status StoredRows::scan(const record::Stream& table, const std::string& name, const OnItem& on_item) {
     const auto all = TRY(options_.database->prepare(concat("SELECT * FROM ", name, " ORDER BY _k")));
     os::Pauses pauses(stored_rows_a_turn);
     for (std::string item; TRY(all->step()); pauses.step()) {
-        const std::string_view key = all->column(0).text;
-        if (key.size() < sizeof(beu64)) return malformed_row();
-        TRY(item_of_row(table, *all, item));
-        TRY(on_item(key, item));
+        TRY(read_item(table, *all, item));
+        TRY(on_item(all->column(0).text, item));
     }
     return {};
 }
@@ -143,12 +163,14 @@ Status StoredRows::rewrite(record::StreamPtr table,
     TRY(make_table());
     TRY(prepare());
     bytes_ = 0;
-    return scan(*old, retired, [&](std::string_view key, std::string_view item) -> Status {
+    TRY(scan(*old, retired, [&](std::string_view key, std::string_view item) -> Status {
         TRY(convert(item, item_));
         bytes_ += counted_bytes(key, item_);
         options_.on_written(key, true);
         return write(key, item_);
-    });
+    }));
+    old_rows_ = nullptr;
+    return {};
 }
 
 Status StoredRows::drop() {
@@ -158,49 +180,67 @@ Status StoredRows::drop() {
 
 // ---- From an earlier format
 
-// Makes each row of the SQL table what `rows` has under its key. Returns how many are left.
-Result<std::uint64_t> StoredRows::align_rows(stream::Timeline& rows) {
-    const auto all = TRY(options_.database->prepare(concat("SELECT * FROM ", name_, " ORDER BY _k")));
-    os::Pauses pauses(stored_rows_a_turn);
-    std::uint64_t count = 0;
-    for (std::string key; TRY(all->step()); pauses.step()) {
-        if (all->column(0).text == key) continue;  // SQLite may return a row again that was just changed
-        key = all->column(0).text;
-        if (key.size() < sizeof(beu64)) return malformed_row();
-        const TableKey parts = split_key(key);
-        const auto found = TRY(rows.at_or_before(parts.bytes, parts.moment));
-        const std::string_view item = found && found->moment == parts.moment ? found->value : std::string_view();
-        if (!item.empty()) {
-            ++count;
-            TRY(row_.read_item(*table_, item));
-        }
-        if (item.empty() || !has_same_values(*all, row_.values)) TRY(write(key, item));
-    }
-    return count;
-}
-
-// `rows` stays in the state store until a checkpoint has the totals. So this needs no undo records: after a crash the
-// replay comes here again, and finds less to do.
-Result<std::unique_ptr<StoredRows>> StoredRows::migrate(const record::StreamPtr& table, const Options& options,
-                                                        stream::Timeline& rows) {
+Result<std::unique_ptr<StoredRows>> StoredRows::begin_migration(const record::StreamPtr& table, const Options& options,
+                                                                stream::Timeline& old_rows) {
     auto stored = std::make_unique<StoredRows>(table, options);
+    stored->rows_ = old_rows.items();
+    stored->bytes_ = old_rows.bytes();
     ViewDatabase& database = *options.database;
     TRY(database.begin());
-    auto any = TRY(database.prepare("SELECT * FROM " + stored->name_));
-    const bool has_extra = static_cast<std::size_t>(any->columns()) > table->schema.columns.size();
-    if (!has_extra) TRY(database.exec(concat("ALTER TABLE ", stored->name_, " ADD COLUMN _x BLOB")));
+    TRY(database.undo().add_rows(stored->name_, "", 0));  // so that each later checkpoint has a number
+    if (!database.undo().has_gap()) {
+        const int columns = TRY(database.prepare("SELECT * FROM " + stored->name_))->columns();
+        if (std::cmp_less_equal(columns, table->schema.columns.size()))  // a replay finds the column
+            TRY(database.exec(concat("ALTER TABLE ", stored->name_, " ADD COLUMN _x BLOB")));
+        stored->old_rows_ = &old_rows;
+        return stored;
+    }
+    // The SQL table has the rows of a later entry.
+    TRY(stored->make_table());
     TRY(stored->prepare());
-    stored->rows_ = rows.items();
-    stored->bytes_ = rows.bytes();
-    if (TRY(stored->align_rows(rows)) == rows.items()) return stored;
-    // A table that is being built may have other rows after a restart than view.db has.
-    TRY(rows.walk_keys("", [&](const std::string& key) {
-        return rows.for_each(key, stream::first_moment, [&](const stream::Timeline::Item& item) -> Result<bool> {
+    TRY(old_rows.walk_keys("", [&](const std::string& key) {
+        return old_rows.for_each(key, stream::first_moment, [&](const stream::Timeline::Item& item) -> Result<bool> {
             TRY(stored->write(whole_key({key, item.moment}), item.value));
             return true;
         });
     }));
     return stored;
+}
+
+// Empty: the row has changed since the format was raised, or there was none.
+Result<std::string_view> StoredRows::old_item(std::string_view key) {
+    const TableKey parts = split_key(key);
+    const auto found = TRY(old_rows_->at_or_before(parts.bytes, parts.moment));
+    return found && found->moment == parts.moment ? found->value : std::string_view();
+}
+
+// It changes no item, so it needs no undo records.
+Status StoredRows::migrate_slice() {
+    TRY(options_.database->begin());
+    TRY(prepare());
+    const std::string before = migrated_key_;
+    const auto next = TRY(options_.database->prepare(
+        concat("SELECT * FROM ", name_, before.empty() ? "" : " WHERE _k < ?1", " ORDER BY _k DESC")));
+    if (!before.empty()) next->bind(1, store::Value::of_blob(before));
+    std::vector<std::string> incomplete;
+    bool has_more = true;
+    for (std::size_t count = 0, bytes = 0; count < migrated_rows_max && bytes < migrated_bytes_max; ++count) {
+        has_more = TRY(next->step());
+        if (!has_more) break;
+        migrated_key_ = next->column(0).text;
+        if (migrated_key_.size() < sizeof(beu64)) return malformed_row();
+        ++migrated_rows_;
+        const std::string_view item = TRY(old_item(migrated_key_));
+        if (item.empty()) continue;
+        bytes += item.size();
+        TRY(row_.read_item(*table_, item));
+        if (!has_same_values(*next, row_.values)) incomplete.push_back(migrated_key_);
+    }
+    next->reset();
+    for (const std::string& key : incomplete)
+        TRY(write(key, TRY(old_item(key))));
+    if (!has_more) old_rows_ = nullptr;
+    return {};
 }
 
 // ---- Reading and changing
@@ -210,22 +250,28 @@ Status StoredRows::make_room() {
     if (used > allowed_bytes_) allowed_bytes_ = options_.shared_cache->grow(allowed_bytes_, used);
     if (used <= std::max(allowed_bytes_, row_cache_bytes_min)) return {};
     TRY(flush());
-    cache_.clear();
+    cache_.clear(allowed_bytes_ / 2);
     return {};
 }
 
-// Returns null if the cache has all rows and this key is not among them. Otherwise a missing row is also cached,
-// because it is usually written next, or looked for again.
+// Returns null if a search is not needed to know that there is no such row, as in a load in the order of the key.
+// Otherwise a missing row is also cached, because it is usually written next, or looked for again.
 Result<RowCache::Entry*> StoredRows::load(std::string_view key) {
     if (RowCache::Entry* cached = cache_.find(key)) return cached;
     TRY(make_room());
     if (cache_.rows() == rows_) return nullptr;
     TRY(prepare());
     TRY(options_.database->begin_reading());
+    if (!last_key_) {
+        const auto last = TRY(options_.database->prepare(concat("SELECT max(_k) FROM ", name_)));
+        TRY(last->step());
+        last_key_ = last->column(0).text;
+    }
+    if (key > *last_key_) return nullptr;
     store::Statement& row = *statements_.find;
     row.bind(1, store::Value::of_blob(key));
     if (!TRY(row.step())) return &cache_.add(key, {});
-    const Status read = item_of_row(*table_, row, item_);
+    const Status read = read_item(*table_, row, item_);
     row.reset();
     TRY(Status(read));
     return &cache_.add(key, item_);
@@ -246,7 +292,7 @@ Result<std::optional<stream::Timeline::Item>> StoredRows::at_or_before(std::stri
     latest.bind(2, store::Value::of_blob(key));
     if (!TRY(latest.step())) return std::optional<stream::Timeline::Item>();
     const std::string_view found = latest.column(0).text;
-    const Status read = found.size() == key.size() ? item_of_row(*table_, latest, item_) : malformed_row();
+    const Status read = found.size() == key.size() ? read_item(*table_, latest, item_) : malformed_row();
     const stream::Moment moment = read ? split_key(found).moment : stream::Moment();
     latest.reset();
     TRY(Status(read));
@@ -273,7 +319,11 @@ Status StoredRows::put(std::string_view key, std::string_view item) {
     if (entry == nullptr) entry = &cache_.add(key, {});
     if (!std::exchange(entry->is_dirty, true)) {
         TRY(keep_earlier(key, entry->item()));
-        dirty_keys_.push_back(entry->key());
+        if (is_migrating()) {
+            const TableKey parts = split_key(key);
+            TRY(old_rows_->erase(parts.bytes, parts.moment));
+        }
+        dirty_keys_.push_back({first_bytes_of(key), entry->key()});
         dirty_bytes_ += counted_bytes(key, item);
     }
     rows_ = rows_ - (entry->item().empty() ? 0 : 1) + (item.empty() ? 0 : 1);
@@ -288,12 +338,17 @@ Status StoredRows::flush() {
     TRY(prepare());
     for (const EarlierRows& earlier : std::exchange(earlier_, {}))
         TRY(options_.database->undo().add_rows(name_, earlier.bytes, earlier.count));
-    std::vector<std::string_view> keys = std::exchange(dirty_keys_, {});
+    std::vector<DirtyKey> keys = std::exchange(dirty_keys_, {});
     dirty_bytes_ = 0;
     std::ranges::sort(keys);
+    if (last_key_ && keys.back().key > *last_key_) last_key_ = keys.back().key;
     os::Pauses pauses(stored_rows_a_turn);
-    for (const std::string_view key : keys) {
+    for (std::size_t i = 0; i < keys.size(); ++i) {
         pauses.step();
+        // In the order of the keys, each row is elsewhere in memory.
+        if (i + 2 * prefetched_rows < keys.size()) __builtin_prefetch(keys[i + 2 * prefetched_rows].key.data());
+        if (i + prefetched_rows < keys.size()) cache_.prefetch_slot(keys[i + prefetched_rows].key);
+        const std::string_view key = keys[i].key;
         RowCache::Entry& entry = *cache_.find(key);
         entry.is_dirty = false;
         options_.on_written(key, !entry.item().empty());

@@ -4,6 +4,11 @@
 // versions (detail/table_undo.h). A replay writes them too, because the start has taken them back to the checkpoint.
 // The state store has only the totals: rows u64 | bytes u64.
 //
+// A table of an earlier format has its SQL rows already, but not their `_x`. Until the migration has added those, its
+// Timeline has the items of the rows that have not changed since the format was raised. The migration goes from the
+// last key to the first, so that new rows at the end cannot prolong it. Its position follows the totals: rows visited
+// u64 | length u32 | the last `_k` visited.
+//
 // Keys are `_k` and values are items (table_item.h). An empty item means that there is no row.
 // Owner: the apply thread.
 #pragma once
@@ -17,6 +22,7 @@
 #include "stream/operator.h"
 #include "stream/timeline.h"
 
+#include <compare>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -43,13 +49,14 @@ class StoredRows {
     using OnItem = std::function<Status(std::string_view key, std::string_view item)>;
 
     // Null: the checkpoint has no such table. It does not use view.db yet.
+    // `old_rows`, here and below, is the table's Timeline. It must live while is_migrating().
     static Result<std::unique_ptr<StoredRows>> recover(const record::StreamPtr& table, const Options& options,
-                                                       stream::StateReader& state);
+                                                       stream::StateReader& state, stream::Timeline& old_rows);
     // Makes the SQL table, without rows.
     static Result<std::unique_ptr<StoredRows>> create(const record::StreamPtr& table, const Options& options);
-    // Takes over the SQL table of an earlier format, and gives it what only `rows` has. Cost: all rows.
-    static Result<std::unique_ptr<StoredRows>> migrate(const record::StreamPtr& table, const Options& options,
-                                                       stream::Timeline& rows);
+    // Takes over the SQL table of an earlier format, which must have the same rows as `old_rows`.
+    static Result<std::unique_ptr<StoredRows>> begin_migration(const record::StreamPtr& table, const Options& options,
+                                                               stream::Timeline& old_rows);
     StoredRows(record::StreamPtr table, Options options);
     ~StoredRows();
     StoredRows(const StoredRows&) = delete;
@@ -71,6 +78,10 @@ class StoredRows {
     void rename_columns(record::StreamPtr table) { table_ = std::move(table); }
     Status drop();  // the SQL table goes after the next checkpoint
 
+    bool is_migrating() const { return old_rows_ != nullptr; }
+    Status migrate_slice();  // into the open transaction; it takes about a millisecond
+    std::uint64_t migrated_rows() const { return migrated_rows_; }
+
     std::uint64_t rows() const { return rows_; }
     std::uint64_t bytes() const { return bytes_; }  // as a Timeline counts them
     std::uint64_t keys_max() const { return options_.keys_max; }
@@ -86,6 +97,12 @@ class StoredRows {
         std::uint64_t count = 0;
     };
 
+    struct DirtyKey {
+        std::uint64_t first_bytes = 0;
+        std::string_view key;
+        auto operator<=>(const DirtyKey&) const = default;
+    };
+
     Status make_table();
     Status prepare();
     Status make_room();
@@ -93,7 +110,8 @@ class StoredRows {
     Status keep_earlier(std::string_view key, std::string_view item);
     Status write(std::string_view key, std::string_view item);
     Status scan(const record::Stream& table, const std::string& name, const OnItem& on_item);
-    Result<std::uint64_t> align_rows(stream::Timeline& rows);
+    Result<std::string_view> old_item(std::string_view key);
+    Status read_item(const record::Stream& table, const store::Statement& row, std::string& item);
 
     record::StreamPtr table_;
     const Options options_;
@@ -102,8 +120,12 @@ class StoredRows {
     RowCache cache_;
     std::uint64_t allowed_bytes_ = 0;  // taken from the shared cache
     std::uint64_t rows_ = 0, bytes_ = 0;
+    std::optional<std::string> last_key_;  // no row of the SQL table has a greater one; none: not known yet
+    stream::Timeline* old_rows_ = nullptr;
+    std::string migrated_key_;  // empty: no row was visited yet
+    std::uint64_t migrated_rows_ = 0;
     // What flush() writes.
-    std::vector<std::string_view> dirty_keys_;
+    std::vector<DirtyKey> dirty_keys_;
     std::vector<EarlierRows> earlier_;
     std::uint64_t dirty_bytes_ = 0;
     SqlRow row_;

@@ -13,7 +13,6 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
-#include <cstring>
 #include <optional>
 #include <set>
 #include <tuple>
@@ -28,7 +27,7 @@ using stream::Timeline;
 constexpr std::string_view no_item = "n";
 constexpr std::string_view deletions_queue = "q";  // the other keys of that Timeline begin with deleted_item
 constexpr std::uint64_t ordered_rows_bytes = 32 * limits::mib;  // of rows whose keys order_keys() sorts at once
-constexpr std::size_t prefetched_keys = 32, unsorted_keys_max = 16'384;
+constexpr std::size_t prefetched_keys = 32, unsorted_keys_max = 16'384, kept_dirty_bytes_max = 128 * limits::kib;
 constexpr std::size_t rewritten_row_bytes = 512, rewritten_bytes_max = limits::mib;  // of memory: a row, and one step
 
 struct ChangePlace {
@@ -244,11 +243,10 @@ Result<std::unique_ptr<Table>> Table::open(record::StreamPtr changes, Timeline::
 
 void Table::use_stored_rows(std::unique_ptr<StoredRows> stored) {
     stored_ = std::move(stored);
-    rows_.reset();
 }
 
 std::vector<Timeline*> Table::timelines() const {
-    if (stored_) return {deleted_.get(), order_.get()};
+    if (!rows_) return {deleted_.get(), order_.get()};
     return {rows_.get(), deleted_.get(), order_.get()};
 }
 
@@ -264,18 +262,21 @@ Result<std::string_view> Table::row_at(const TableKey& key) {
     return value_or_empty(TRY(item_at(*rows_, key.bytes, key.moment)));
 }
 
+Result<std::string_view> Table::cells_at(std::string_view row_key) {
+    return cells_of(TRY(stored_ ? stored_->find(row_key) : row_at(split_key(row_key))));
+}
+
 Result<std::optional<Timeline::Item>> Table::row_at_or_before(const TableKey& key) {
     return stored_ ? stored_->at_or_before(whole(key)) : rows_->at_or_before(key.bytes, key.moment);
 }
 
 Status Table::set_row(const TableKey& key, std::string_view item) {
-    if (is_followed_) {
-        std::string old_cells(cells_of(TRY(row_at(key))));
-        add_dirty(whole(key), std::move(old_cells));
-    } else if (!stored_) {
-        make_dirty(whole(key));
-    }
-    if (stored_) return stored_->put(whole(key), item);
+    const std::string_view row_key = whole(key);
+    if (is_followed_)
+        add_dirty(row_key, TRY(cells_at(row_key)));
+    else if (!stored_)
+        make_dirty(row_key);
+    if (stored_) return stored_->put(row_key, item);
     TRY(item.empty() ? rows_->erase(key.bytes, key.moment) : rows_->put(key.bytes, key.moment, item));
     return {};
 }
@@ -484,6 +485,14 @@ std::optional<TableKey> table_key_of(const Table& table, std::span<const store::
     return key;
 }
 
+std::string row_key_of(const record::Stream& table, std::span<const store::Value> parts) {
+    TableKey key;
+    for (std::size_t part = 0; part < parts.size(); ++part)
+        if (!add_to_table_key(table, key, part, parts[part])) return {};
+    append_key_integer(key.bytes, key.moment.time_ms);
+    return std::move(key.bytes);
+}
+
 Result<std::int64_t> Table::event_time_of(const TableKey& key) {
     const std::string_view item = TRY(row_at(key));
     if (item.empty()) return Error{Errc::corrupt, "a row of a table cannot be found by its key"};
@@ -642,48 +651,75 @@ void Table::make_dirty(std::string_view row_key) {
     add_dirty(row_key, std::nullopt);
 }
 
-void Table::add_dirty(std::string_view row_key, std::optional<std::string> old_cells) {
-    beu64 first;
-    std::memcpy(&first, row_key.data(), sizeof first);
-    if (old_cells) old_bytes_ += sizeof(DirtyRow) + row_key.size() + old_cells->size();
-    dirty_.push_back({first, std::string(row_key), std::move(old_cells)});
+void Table::add_dirty(std::string_view row_key, std::optional<std::string_view> old_cells) {
+    DirtyRow& row = dirty_.emplace_back(
+        DirtyRow{first_bytes_of(row_key), dirty_texts_.size(), static_cast<std::uint32_t>(row_key.size()), {}});
+    dirty_texts_ += row_key;
+    if (old_cells) {
+        row.old_bytes = static_cast<std::uint32_t>(old_cells->size());
+        dirty_texts_ += *old_cells;
+    }
     if (dirty_.size() > 2 * sorted_ + unsorted_keys_max) sort_dirty();
 }
 
-// The first change of a key has the row that readers know, so the order of equal keys stays.
+std::uint64_t Table::dirty_bytes() const {
+    return dirty_.size() * sizeof(DirtyRow) + dirty_texts_.size() + (stored_ ? stored_->dirty_bytes() : 0);
+}
+
+// The first change of a key has the row that readers know, so that one stays.
 void Table::sort_dirty() {
     if (sorted_ == dirty_.size()) return;
+    const auto is_less = [this](const DirtyRow& a, const DirtyRow& b) {
+        if (a.first_bytes != b.first_bytes) return a.first_bytes < b.first_bytes;
+        return std::pair(key_of(a), a.at) < std::pair(key_of(b), b.at);
+    };
     const auto unsorted = dirty_.begin() + static_cast<std::ptrdiff_t>(sorted_);
-    std::stable_sort(unsorted, dirty_.end());
-    std::inplace_merge(dirty_.begin(), unsorted, dirty_.end());
-    const auto has_same_key = [](const DirtyRow& a, const DirtyRow& b) { return a.key == b.key; };
+    std::sort(unsorted, dirty_.end(), is_less);
+    std::inplace_merge(dirty_.begin(), unsorted, dirty_.end(), is_less);
+    const auto has_same_key = [this](const DirtyRow& a, const DirtyRow& b) {
+        return a.first_bytes == b.first_bytes && key_of(a) == key_of(b);
+    };
     dirty_.erase(std::unique(dirty_.begin(), dirty_.end(), has_same_key), dirty_.end());
     sorted_ = dirty_.size();
 }
 
+std::optional<std::string_view> Table::old_cells_of(const DirtyRow& row) const {
+    if (!row.old_bytes) return std::nullopt;
+    return std::string_view(dirty_texts_).substr(row.at + row.key_bytes, *row.old_bytes);
+}
+
+std::optional<std::string_view> Table::old_cells_of(std::string_view row_key) {
+    sort_dirty();
+    const auto found =
+        std::ranges::lower_bound(dirty_, row_key, {}, [this](const DirtyRow& row) { return key_of(row); });
+    return found != dirty_.end() && key_of(*found) == row_key ? old_cells_of(*found) : std::nullopt;
+}
+
 void Table::discard_dirty_rows() {
     dirty_.clear();
+    dirty_texts_.clear();
     if (dirty_.capacity() > unsorted_keys_max) dirty_.shrink_to_fit();
+    if (dirty_texts_.capacity() > kept_dirty_bytes_max) dirty_texts_.shrink_to_fit();
     sorted_ = 0;
-    old_bytes_ = 0;
 }
 
 Status Table::take_dirty_rows(const OnChange& on_change) {
     SqlRow before, after;
+    std::string cells;  // a copy, because readers may look up other rows
     sort_dirty();
     for (std::size_t i = 0; i < dirty_.size(); ++i) {
-        if (rows_ && i % prefetched_keys == 0) {
+        if (!stored_ && i % prefetched_keys == 0) {
             for (const DirtyRow& next : std::span(dirty_).subspan(i, std::min(prefetched_keys, dirty_.size() - i)))
-                rows_->expect(std::string_view(next.key).substr(0, next.key.size() - sizeof(beu64)));
+                rows_->expect(key_of(next).substr(0, next.key_bytes - sizeof(beu64)));
             rows_->prefetch();
         }
-        const DirtyRow& row = dirty_[i];
-        const std::string_view cells = cells_of(TRY(stored_ ? stored_->find(row.key) : row_at(split_key(row.key))));
-        const std::string_view old_cells = row.old_cells ? *row.old_cells : cells;
+        const std::string_view key = key_of(dirty_[i]);
+        cells = TRY(cells_at(key));
+        const std::string_view old_cells = old_cells_of(dirty_[i]).value_or(cells);
         const bool has_before = is_followed_ && !old_cells.empty();
         if (has_before) TRY(before.read_cells(*changes_, old_cells));
         if (!cells.empty()) TRY(after.read_cells(*changes_, cells));
-        TRY(on_change(row.key, has_before ? &before.values : nullptr, cells.empty() ? nullptr : &after.values));
+        TRY(on_change(key, has_before ? &before.values : nullptr, cells.empty() ? nullptr : &after.values));
     }
     discard_dirty_rows();
     return {};

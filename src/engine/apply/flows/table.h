@@ -46,8 +46,9 @@ class Table {
 
     // From now on these are its rows.
     void use_stored_rows(std::unique_ptr<StoredRows> stored);
-    StoredRows* stored_rows() const { return stored_.get(); }  // one of the two is null
-    stream::Timeline* rows_in_state() const { return rows_.get(); }
+    StoredRows* stored_rows() const { return stored_.get(); }        // null before format 6
+    stream::Timeline* rows_in_state() const { return rows_.get(); }  // null once stored_rows() has them all
+    void forget_rows_in_state() { rows_.reset(); }
     // Whether other flows read its changes, and so need the old rows. It is false at first.
     void set_followed(bool is_followed) { is_followed_ = is_followed; }
 
@@ -69,6 +70,7 @@ class Table {
     // The row's cells, valid until the next call; empty: there is none. `is_asof`: the latest up to the key's time.
     // `overlay` null: as the table is now.
     Result<std::string_view> find(const TableKey& key, bool is_asof, stream::Timeline* overlay);
+    Result<std::string_view> cells_at(std::string_view row_key);  // the same by its `_k`
     // The event time of the change that made a row, if the table goes by time.
     Result<std::int64_t> event_time_of(const TableKey& key);
     // As find(), for ASOF: `key` lacks its last column, and the row is the one with the greatest value there that is
@@ -93,10 +95,12 @@ class Table {
     // Dirty rows have changed since they were last taken. Stored rows become dirty only while the table is followed.
     bool has_dirty_rows() const { return !dirty_.empty(); }
     Status take_dirty_rows(const OnChange& on_change);  // each key once, in order
+    // Returns the cells that a dirty row had, which are empty if there was no row. Nothing: it is as it was taken.
+    std::optional<std::string_view> old_cells_of(std::string_view row_key);
     void discard_dirty_rows();
     void make_dirty(std::string_view row_key);  // at least 8 bytes. Its old row is the same as its new one
     Status flush() { return stored_ ? stored_->flush() : Status(); }
-    std::uint64_t dirty_bytes() const { return old_bytes_ + (stored_ ? stored_->dirty_bytes() : 0); }  // not timelines'
+    std::uint64_t dirty_bytes() const;  // without those of its timelines
 
     const record::Stream& definition() const { return *changes_; }
     std::uint64_t rows() const { return stored_ ? stored_->rows() : rows_->items(); }
@@ -105,13 +109,10 @@ class Table {
 
   private:
     struct DirtyRow {
-        std::uint64_t first_bytes = 0;  // of the key, which mostly decide the order
-        std::string key;
-        std::optional<std::string> old_cells;  // empty: there was no row. None: they are the same as now
-
-        bool operator<(const DirtyRow& other) const {
-            return first_bytes != other.first_bytes ? first_bytes < other.first_bytes : key < other.key;
-        }
+        std::uint64_t first_bytes = 0;  // of the key
+        std::size_t at = 0;             // in dirty_texts_: the key, then the old cells
+        std::uint32_t key_bytes = 0;
+        std::optional<std::uint32_t> old_bytes;  // 0: there was no row. None: the cells are the same as now
     };
 
     explicit Table(record::StreamPtr changes) : changes_(std::move(changes)) {}
@@ -127,7 +128,9 @@ class Table {
     Status set_row(const TableKey& key, std::string_view item);
     void expect_rows(const stream::PartitionRows& changes, std::size_t from);
     std::string_view whole(const TableKey& key);
-    void add_dirty(std::string_view row_key, std::optional<std::string> old_cells);
+    void add_dirty(std::string_view row_key, std::optional<std::string_view> old_cells);
+    std::string_view key_of(const DirtyRow& row) const { return {dirty_texts_.data() + row.at, row.key_bytes}; }
+    std::optional<std::string_view> old_cells_of(const DirtyRow& row) const;
     bool read_change(const stream::PartitionRows& changes, std::size_t i);
     Result<std::string_view> item_of_change();
     bool wins_over(std::string_view old) const;
@@ -146,7 +149,7 @@ class Table {
     // The first `sorted_` are in order, and each key is there once.
     std::vector<DirtyRow> dirty_;
     std::size_t sorted_ = 0;
-    std::uint64_t old_bytes_ = 0;  // of their old cells
+    std::string dirty_texts_;
     // The change that is being applied.
     TableKey key_;
     std::string item_, scratch_, whole_;
@@ -154,5 +157,7 @@ class Table {
 
 // Returns the key of a row that has a value for each column of the table. nullopt: no row can have it.
 std::optional<TableKey> table_key_of(const Table& table, std::span<const store::Value> row);
+// Returns the `_k` for these values of the key's columns. Empty: no row can have them.
+std::string row_key_of(const record::Stream& table, std::span<const store::Value> parts);
 
 }  // namespace weir::apply

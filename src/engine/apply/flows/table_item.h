@@ -54,6 +54,13 @@ inline TableKey split_key(std::string_view whole) {
             {static_cast<std::int64_t>(time ^ key_sign_bit), 0}};
 }
 
+// A number that sorts as the key's first 8 bytes do. Most comparisons of keys need no more.
+inline std::uint64_t first_bytes_of(std::string_view whole) {
+    beu64 first;
+    std::memcpy(&first, whole.data(), sizeof first);
+    return first;
+}
+
 // Empty: the item is no row.
 inline std::string_view cells_of(std::string_view item) {
     return item.size() > item_head_bytes && item[0] == row_item ? item.substr(item_head_bytes) : std::string_view();

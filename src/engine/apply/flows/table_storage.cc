@@ -32,8 +32,11 @@ StoredRows::Options Applier::Flows::stored_options(const View& view) const {
 Status Applier::Flows::open_table(View& view) {
     const record::StreamPtr& def = view.output->def;
     view.table = TRY(Table::open(def, timeline_options(view, table_letter), self_.drafts_));
-    if (auto stored = TRY(StoredRows::recover(def, stored_options(view), self_.drafts_)))
+    if (auto stored =
+            TRY(StoredRows::recover(def, stored_options(view), self_.drafts_, *view.table->rows_in_state()))) {
         view.table->use_stored_rows(std::move(stored));
+        follow_migration(view);
+    }
     for (stream::Timeline* timeline : view.table->timelines())
         view.timelines.push_back(timeline);
     return {};
@@ -41,8 +44,8 @@ Status Applier::Flows::open_table(View& view) {
 
 Status Applier::Flows::use_stored_rows(View& view, Result<std::unique_ptr<StoredRows>> stored) {
     if (!stored) return as_apply_failure(stored.error(), view.name);
-    std::erase(view.timelines, view.table->rows_in_state());
     view.table->use_stored_rows(std::move(stored).value());
+    follow_migration(view);
     view.put_row.reset();
     view.delete_row.reset();
     view.changed = view.touched = true;
@@ -57,17 +60,49 @@ Status Applier::Flows::create_table_rows(View& view) {
     return {};
 }
 
-Status Applier::Flows::migrate_tables() {
-    for (auto& [id, view] : self_.views_) {
-        stream::Timeline* const rows = view->table ? view->table->rows_in_state() : nullptr;
-        if (rows == nullptr) continue;
-        obs::log(obs::Level::info, "table_migrating", {{"table", view->name}, {"rows", std::to_string(rows->items())}});
-        TRY(self_.write_dirty_rows(*view));
-        TRY(use_stored_rows(*view, StoredRows::migrate(view->output->def, stored_options(*view), *rows)));
-        self_.removed_.push_back({timeline_options(*view, table_letter).prefix + row_item, std::nullopt, true});
-        self_.checkpoint_wanted_ = true;  // or each start would repeat this
+// After the table's stored rows were opened, and whenever their migration may have ended.
+void Applier::Flows::follow_migration(View& view) {
+    const StoredRows* const stored = view.table->stored_rows();
+    stream::Timeline* const old_rows = view.table->rows_in_state();
+    if (stored == nullptr || old_rows == nullptr) return;
+    if (stored->is_migrating()) {
+        if (!migrating_.insert(view.id).second) return;
+        obs::log(obs::Level::info, "table_migrating",
+                 {{"table", view.name},
+                  {"rows", std::to_string(stored->rows())},
+                  {"done", std::to_string(stored->migrated_rows())}});
+        return;
     }
+    if (migrating_.erase(view.id) > 0 || old_rows->items() > 0) {
+        obs::log(obs::Level::info, "table_migrated", {{"table", view.name}});
+        self_.removed_.push_back({timeline_options(view, table_letter).prefix + row_item, std::nullopt, true});
+        self_.checkpoint_wanted_ = true;
+    }
+    std::erase(view.timelines, old_rows);
+    view.table->forget_rows_in_state();
+}
+
+// After a restart, view.db may have other rows of a build than the state store. So that table waits until it is live.
+Status Applier::Flows::migrate_table(View& view) {
+    if (!view.table || view.table->stored_rows() != nullptr || view.build) return {};
+    TRY(self_.write_dirty_rows(view));
+    return use_stored_rows(
+        view, StoredRows::begin_migration(view.output->def, stored_options(view), *view.table->rows_in_state()));
+}
+
+Status Applier::Flows::migrate_tables() {
+    for (auto& [id, view] : self_.views_)
+        TRY(migrate_table(*view));
     return {};
+}
+
+Result<bool> Applier::Flows::migrate_slice() {
+    if (migrating_.empty()) return false;
+    View& view = *self_.views_.at(*migrating_.begin());
+    TRY(as_apply_failure(view.table->stored_rows()->migrate_slice(), view.name));
+    view.changed = self_.unsettled_ = self_.changed_beside_log_ = true;
+    follow_migration(view);
+    return !migrating_.empty();
 }
 
 }  // namespace weir::apply
