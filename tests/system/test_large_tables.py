@@ -1,0 +1,203 @@
+"""Kills, DELETE, damage, copies, backups and the archive, with a table that is larger than the caches."""
+import contextlib
+import hashlib
+import http.client
+import os
+import random
+import threading
+
+from archives import Vault
+from harness import Server, wait_for
+from test_damage import flip, refusal
+from test_delete import ANN, check_doctor, files_with, send, wait_until_done
+from three_nodes import PATIENCE, Cluster
+
+# The rows have 20 MB. With this setting, apply caches 12 MiB of rows, and SQLite 8 MiB of pages.
+SMALL = {"WEIR_LIMITS_MEMORY": "64MiB"}
+ROWS, CARDS = 20_000, 2_000
+STATEMENTS = [
+    "CREATE TABLE people (id INTEGER PRIMARY KEY, mail TEXT, n INTEGER, note TEXT)",
+    "CREATE TABLE cards (id INTEGER PRIMARY KEY, person INTEGER)",
+    "CREATE STREAM visits (person INTEGER, wanted INTEGER)",
+    "CREATE STREAM seen AS SELECT v.wanted, p.n FROM visits v LEFT JOIN people p ON p.id = v.person",
+    "CREATE MATERIALIZED VIEW total AS SELECT count(*) AS people, sum(n) AS n FROM people",
+    "CREATE MATERIALIZED VIEW holders AS SELECT c.id, p.mail, p.n FROM cards c JOIN people p ON p.id = c.person"]
+
+
+def note_of(key, n):
+    return hashlib.md5(f"{key} {n}".encode()).hexdigest() * 31
+
+
+class People:
+    """Changes the table, and knows what it and its readers must have."""
+
+    def __init__(self, server):
+        self.rows, self.visits, self.chance = {}, 0, random.Random(1)
+        for statement in STATEMENTS:
+            server.sql(statement)
+        send(server, "cards", [{"id": k, "person": k * (ROWS // CARDS)} for k in range(CARDS)])
+        for first in range(0, ROWS, 2000):
+            self.put(server, range(first, first + 2000))
+
+    def put(self, server, keys):
+        changed = {k: (ANN if k % 100 == 0 else f"p{k}", self.chance.randrange(10**6)) for k in keys}
+        rows = [{"id": k, "mail": mail, "n": n, "note": note_of(k, n)} for k, (mail, n) in changed.items()]
+        assert send(server, "people", rows)["accepted"] == len(rows)
+        self.rows.update(changed)
+
+    def change(self, server, rounds=1):
+        """Each visit says which row it must join."""
+        for _ in range(rounds):
+            keys = self.chance.sample(range(ROWS), 1100)
+            send(server, "visits", [{"person": k, "wanted": self.rows.get(k, (0, None))[1]} for k in keys[::10]])
+            self.visits += 110
+            self.put(server, keys[:1000])
+            send(server, "people", [{"id": k, "_deleted": True} for k in keys[1000:]])
+            for k in keys[1000:]:
+                self.rows.pop(k, None)
+
+    def erase(self, server):
+        server.sql(f"DELETE FROM people WHERE mail = '{ANN}' CASCADE", timeout_ms=60_000)
+        self.rows = {k: row for k, row in self.rows.items() if row[0] != ANN}
+
+    def check(self, ask):
+        rows = sorted(self.rows.items())
+        assert ask("SELECT id, mail, n, substr(note, 961) FROM people ORDER BY id") == [
+            [k, mail, n, note_of(k, n)[960:]] for k, (mail, n) in rows]
+        assert ask("SELECT * FROM total") == [[len(rows), sum(n for _, (_, n) in rows)]]
+        step = ROWS // CARDS
+        assert ask("SELECT * FROM holders ORDER BY id") == [[k // step, *row] for k, row in rows if k % step == 0]
+        assert ask("SELECT count(*), count(*) FILTER (WHERE n IS NOT wanted) FROM seen") == [[self.visits, 0]]
+
+
+def asking(server):
+    def ask(query):
+        wait_for(lambda: "x-behind" not in server.sql_answer("SELECT count(*) FROM total")[1], "apply", PATIENCE)
+        return server.sql(query, max_rows=1_000_000, timeout_ms=60_000)
+    return ask
+
+
+def wait_for_checkpoint(server):
+    before = server.metric("weir_checkpoints_total")
+    wait_for(lambda: server.metric("weir_checkpoints_total") > before, "a checkpoint", PATIENCE)
+
+
+@contextlib.contextmanager
+def rewriting(server, people):
+    """Writes rows as they are, so that each moment has the same rows, and the undo log is never empty."""
+    is_over = threading.Event()
+    rows = [{"id": k, "mail": mail, "n": n, "note": note_of(k, n)} for k, (mail, n) in list(people.rows.items())[::200]]
+
+    def run():
+        while not is_over.wait(0.02):
+            send(server, "people", rows)
+    sender = threading.Thread(target=run)
+    sender.start()
+    try:
+        yield
+    finally:
+        is_over.set()
+        sender.join()
+
+
+def flip_all(path, text):
+    with open(path, "rb") as file:
+        data = file.read()
+    at = data.index(text)
+    while at >= 0:
+        flip(path, at)
+        at = data.find(text, at + 4096)
+
+
+def test_large_tables_survive_kills_and_keep_no_deleted_value():
+    with Server(env=SMALL) as server:
+        people = People(server)
+        wait_for_checkpoint(server)
+        for alters in False, True:
+            people.change(server, 3)
+            if alters:
+                server.sql("ALTER TABLE people ADD COLUMN more INTEGER DEFAULT 7", timeout_ms=60_000)
+            people.change(server)
+            server.sql("SELECT * FROM total")
+            server.kill()
+            server.start()
+            people.check(asking(server))
+        people.change(server)
+        assert files_with(server)
+        people.erase(server)
+        server.kill()
+        server.start()
+        wait_until_done(server)
+        assert files_with(server) == []
+        people.check(asking(server))
+        check_doctor(server)
+
+
+def test_large_tables_come_back_from_a_backup_and_from_the_archive():
+    with Vault() as vault, Server(env=vault.env | SMALL) as server:
+        people = People(server)
+        people.change(server, 2)
+        with rewriting(server, people):
+            assert server.cli("backup", "create", vault.folder + "/backup").returncode == 0
+        assert server.cli("backup", "verify", vault.folder + "/backup").returncode == 0
+        assert server.cli("backup", "restore", vault.folder + "/backup", "--data", vault.folder + "/b/d").returncode == 0
+        with Server(vault.folder + "/b", env=SMALL) as copy:
+            people.check(asking(copy))
+            check_doctor(copy)
+        people.change(server, 2)
+        people.erase(server)
+        vault.wait_for(server)
+        server.sql("DROP TABLE people CASCADE")
+        vault.wait_for(server)
+        with Server(vault.restore("--to", vault.rows("drop")[0]["index"])[0], env=SMALL) as copy:
+            people.check(asking(copy))
+            wait_until_done(copy)
+            assert files_with(copy) == []
+
+
+def test_large_tables_with_damage_give_no_wrong_row():
+    with Server(env=SMALL) as server:
+        people = People(server)
+        people.check(asking(server))
+        assert server.stop() == 0
+        data = server.data + "/d"
+        flip_all(data + "/shards/0/view.db", note_of(770, people.rows[770][1])[:64].encode())
+        doctor = server.cli("doctor", "--data", data)
+        assert doctor.returncode != 0 and b"view.db" in doctor.stdout + doctor.stderr, doctor
+        server.start()
+        status, _, body = server.sql_answer("SELECT sum(length(note)) FROM people")
+        assert status == 500 and b"view.db" in body, body
+        assert server.cli("backup", "create", server.data + "/backup").returncode != 0
+        # The sum needs the old row, so apply cannot go on.
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            server.post("people", '{"id":770,"n":1}')
+        assert server.process.wait(PATIENCE) == 74
+        assert "view.db" in refusal(data)
+
+
+def test_large_tables_are_copied_to_a_wiped_and_a_damaged_node_and_erased_on_all():
+    with Cluster(env=SMALL) as cluster:
+        cluster.start()
+        leader, wiped, damaged = cluster.roles()
+        people = People(leader)
+        people.change(leader)
+        wiped.wipe()
+        with rewriting(leader, people):
+            wiped.start()
+            wiped.wait_for_output("weir node replace")
+            leader.command("node", "replace", wiped.name)
+            cluster.wait_until_whole()
+        assert "copy_installed" in wiped.output()
+        people.check(cluster.same_rows)
+        damaged.stop()
+        key, (_, n) = min(people.rows.items())
+        flip_all(os.path.join(damaged.dir, "shards/0/view.db"), note_of(key, n)[:64].encode())
+        cluster.start()
+        wait_for(lambda: leader.cli("node", "scrub").returncode == 0, "a scrub", PATIENCE)
+        damaged.wait_for_output("copy_installed")
+        cluster.wait_until_whole()
+        people.change(leader)
+        people.erase(leader)
+        wait_until_done(leader)
+        people.check(cluster.same_rows)
+        assert [files_with(node) for node in cluster.nodes] == [[], [], []]
