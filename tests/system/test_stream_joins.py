@@ -151,6 +151,30 @@ def test_stream_joins_refusals_give_a_form_that_works():
             assert words in refusal(server, f"CREATE MATERIALIZED VIEW v AS {select}")[0], select
 
 
+def test_stream_joins_advised_forms_mean_what_was_refused():
+    with Server() as server:
+        shop(server, (1, 1), (3, 2), (3, 7), (9, -1))
+        send(server, "o", [{"cust": 2, "sku": "#a and #b, #a", "amt": 4, "ts": START}])
+        pairs = "o.amt, p.amt AS other FROM o JOIN o p ON p.cust = o.cust"
+        tags = "SELECT value AS tag, count(*) AS n FROM o, json_each({}) GROUP BY 1"
+        for number, (refused, words, advised, meant) in enumerate([
+                (f"SELECT {pairs}", "SELECT DISTINCT", f"SELECT DISTINCT {pairs}", None),
+                ("SELECT id, (SELECT count(*) FROM c d WHERE d.id > c.id) AS n FROM c", "LEFT JOIN its tables",
+                 "SELECT c.id, count(d.id) AS n FROM c LEFT JOIN c d ON d.id > c.id GROUP BY 1", None),
+                ("SELECT region, max(amt) AS m FROM o, LATERAL (SELECT * FROM c WHERE id = cust) x GROUP BY 1",
+                 "JOIN t ON", "SELECT region, max(amt) AS m FROM o JOIN c ON id = cust GROUP BY 1",
+                 "VALUES ('north', 4), ('south', 7)"),
+                ("SELECT time_bucket('5', cust) AS b, count(*) AS n FROM o GROUP BY 1", "floor(x / 500.0) * 500",
+                 "SELECT floor(cust / 5.0) * 5 AS b, count(*) AS n FROM o GROUP BY 1", "VALUES (0, 4), (5, 1)"),
+                (tags.format("regexp_matches(sku, '#[a-z]+', 'g')"), "regexp_extract_all(text, pattern)",
+                 tags.format("regexp_extract_all(sku, '#[a-z]+')"), "VALUES ('#a', 2), ('#b', 1)")]):
+            assert words in refusal(server, f"CREATE MATERIALIZED VIEW v AS {refused}")[0], refused
+            create(server, f"v{number}", advised)
+            assert sorted(rows(server, f"v{number}")) == sorted(server.sql(meant or refused)), advised
+        assert server.sql("SELECT json_array_length(regexp_extract_all('ab', 'x*')), regexp_extract_all(NULL, 'a'), "
+                          "json_array_length(regexp_extract_all('', 'a'))") == [[3, None, 0]]
+
+
 def test_stream_joins_keep_groups_and_not_events():
     with Server() as server:
         shop(server, (1, 1), (3, 2))

@@ -4,6 +4,7 @@
 //   regexp_like(text, pattern [, flags])
 //   json_regexp_like(json, pattern [, flags])        a match in any value, but not in a member's name
 //   regexp_extract(text, pattern [, group])          the match, or a group of it; NULL if there is none
+//   regexp_extract_all(text, pattern)                a JSON array of the matches
 //   weir_regexp_substring(text, pattern)             the first group if the pattern has one, else the match
 //   weir_regexp_matches(text, pattern, flags)        a JSON array with one for each match: its groups, or else itself
 //   regexp_replace(text, pattern, by [, flags])      `by` names groups as \1, and the match as \0
@@ -136,6 +137,26 @@ std::size_t after_match(re2::StringPiece text, std::size_t end, bool is_empty) {
     return end;
 }
 
+void regex_extract_all(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const auto regex = regex_argument(context, arguments, 1);
+    if (regex == nullptr) return;
+    const re2::StringPiece text = piece_of(arguments[0]);
+    re2::StringPiece found;
+    std::string out = "[";
+    for (std::size_t from = 0, searched = 0; from <= text.size();) {
+        if (!regex->compiled->Match(text, from, text.size(), RE2::UNANCHORED, &found, 1)) break;
+        searched += text.size() - from;
+        if (searched > searched_bytes_max || out.size() > made_bytes_limit(context))
+            return sqlite3_result_error_toobig(context);
+        if (out.size() > 1) out += ',';
+        record::append_json_string({found.data(), found.size()}, out);
+        from = after_match(text, static_cast<std::size_t>(found.end() - text.begin()), found.empty());
+    }
+    give_string(context, out + "]");
+    sqlite3_result_subtype(context, 'J');  // SQLite's own mark for JSON
+}
+
 void regex_groups(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
     const auto regex = regex_argument(context, arguments, 1, argument_text(arguments[2]));
@@ -208,6 +229,8 @@ Status register_regex_functions(sqlite3* db) {
         {"weir_regexp_matches", 3, regex_groups},
         {"weir_regexp_substring", 2, regex_extract<true>},
     };
+    constexpr ScalarFunction json[] = {{"regexp_extract_all", 2, regex_extract_all}};
+    TRY(register_scalars(db, json, nullptr, gives_subtype));
     return register_scalars(db, functions);
 }
 

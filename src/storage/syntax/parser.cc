@@ -188,7 +188,7 @@ class Parser {
                     fail(at, concat("this clause is not supported: write ", instead), Reason::unsupported_syntax);
         }
         if (at_ > 0 && sees(".") && tree_.tokens[at_ - 1].is(")"))
-            fail(at_, "for a member of a JSON column, write doc.name or doc ->> 'name', without parentheses",
+            fail(at_, "for a member of a JSON column, write doc ->> 'name', without parentheses",
                  Reason::unsupported_syntax);
         std::vector<std::size_t> open;
         for (std::size_t i = 0; !fault_ && i < tree_.tokens.size(); ++i) {
@@ -525,7 +525,8 @@ class Parser {
         if (is_postgres_ && !take("LATERAL")) take("ONLY");
         if (sees("LATERAL") && (sees("(", 1) ? sees("SELECT", 2) : sees("(", 2) && !sees("ON", 1)))
             fail(at_,
-                 "LATERAL is not supported. A function such as json_each needs none. For one value, write a subquery "
+                 "LATERAL is not supported. A function such as json_each needs none. For all matching rows, write "
+                 "JOIN t ON k = ...; for one value, a subquery "
                  "among the columns; for the first rows of each key, JOIN (SELECT * FROM t QUALIFY row_number() OVER "
                  "(PARTITION BY k ORDER BY x) <= 3) ON k = ...",
                  Reason::unsupported_syntax);

@@ -122,6 +122,8 @@ constexpr Function all[] = {
     {"regexp", of(text, text), to_boolean, since_3, "pattern, text", "the same as text REGEXP pattern"},
     {"regexp_extract", at_least(2, of(text, text, integer)), to_text, since_3, "text, pattern [, group]",
      "the first match of the pattern, or the capture group with this number"},
+    {"regexp_extract_all", of(text, text), to_json, since_7, "text, pattern",
+     "a JSON array of all matches of the pattern"},
     {"regexp_like", at_least(2, of(text, text, text)), to_boolean, since_3, "text, pattern [, flags]",
      "whether the pattern matches anywhere in the text"},
     {"regexp_replace", at_least(3, of(text, text, text, text)), to_text, since_3, "text, pattern, new [, flags]",

@@ -82,6 +82,7 @@ constexpr Alias missing_rows[] = {
     {"multiif", 0, "CASE WHEN a THEN b ELSE c END"},
     {"rollup cube", 0, "one query for each level, joined by UNION ALL"},
     {"unnest jsonb_array_elements json_array_elements arrayjoin", 0, "FROM s, json_each(payload->'$.items')"},
+    {"regexp_matches", 0, "FROM s, json_each(regexp_extract_all(text, pattern)) for a row for each match"},
     {"json_build_object jsonb_build_object", 0, "json_object('name', value)"},
 };
 

@@ -200,10 +200,12 @@ bool write_size(TypedTree& typed, const Node& call, Node& size, std::optional<re
         TypedTree::replace(size, *typed.leaf(Kind::string, size, record::format_duration(length->ms)));
     else if (length && length->ms == 0 && length->months > 0 && least > 0)
         TypedTree::replace(size, *typed.leaf(Kind::string, size, concat(length->months, "mo")));
+    else if (is_unit)
+        typed.fail_near(size, "expected 'second', 'minute', 'hour', 'day', 'week', 'month', 'quarter' or 'year'");
     else
-        typed.fail_near(size, is_unit
-                                  ? "expected 'second', 'minute', 'hour', 'day', 'week', 'month', 'quarter' or 'year'"
-                                  : "expected a duration as text, such as '15m', '1h' or '7d'");
+        typed.fail_near(size,
+                        concat("expected a duration as text, such as '15m', '1h' or '7d'",
+                               call.text == "ago" ? "" : ". To group plain numbers, write floor(x / 500.0) * 500"));
     return true;
 }
 

@@ -158,9 +158,12 @@ Result<std::string> RowViewPlanner::add_exists(RowRelation& rows, RowRelation ri
 Error RowViewPlanner::refuse_joined_events(std::size_t token) const {
     return refuse_events(
         refuse(token, concat("this view cannot join a stream's events",
-                             expressions_.semantics() >= 7 ? " unless it groups the result" : "",
-                             ": join them in CREATE STREAM ... AS SELECT, and read that; or first group them in a "
-                             "subquery, or keep only those with WHERE ts > now() - 1h")));
+                             expressions_.semantics() >= 7
+                                 ? " unless it groups the result: write SELECT DISTINCT, or GROUP BY all its columns "
+                                   "and add count(*)"
+                                 : ": first group them in a subquery",
+                             "; or keep only recent events with WHERE ts > now() - 1h. CREATE STREAM ... AS SELECT can "
+                             "join events to a table, or to events that are close in time")));
 }
 
 }  // namespace weir::sql

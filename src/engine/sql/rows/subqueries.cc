@@ -95,7 +95,8 @@ Status RowViewPlanner::take_correlation(RowScope& scope, const syntax::Query& qu
         if (!side && condition.whole.reads(rows) && (is_grouped || is_cut))
             return refuse(condition.expr->span.first,
                           "a subquery with an aggregate or LIMIT can compare with the outer query only by =, joined by "
-                          "AND: for other conditions, JOIN its tables and GROUP BY the outer row");
+                          "AND: for other conditions, LEFT JOIN its tables, GROUP BY the outer row, and write "
+                          "count(t.column) for count(*)");
         if (side) {
             const TypedTerm inner = by_value(TRY(bind(rows, condition.sides[*side].text)));
             const std::size_t column = place(map, inner);
