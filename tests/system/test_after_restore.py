@@ -208,6 +208,8 @@ def test_after_restore_an_empty_node_follows_its_line_of_histories():
             assert server.sql(COUNT) == [[13]]
         empty = vault.folder + "/empty"
         assert "nor a successor" in refused_start(empty, env | {"WEIR_ARCHIVE_RESTORE": "none"})
+        with Vault() as new:
+            assert "leave archive.restore unset" in refused_start(empty, new.env | {"WEIR_ARCHIVE_RESTORE": first})
         with vault.unmounted():
             assert "archive.restore" in refused_start(empty, env)
         with Server(data=vault.restore("--history", histories[1])[0], env=vault.env) as fork:

@@ -51,6 +51,10 @@ Result<Listing> newest_successor(Reader& reader, const std::string& id) {
         Ancestors ancestors = TRY(read_ancestors(reader.store(), history.id));
         if (history.id == id || ancestors.contains(id)) line.emplace_back(std::move(history), std::move(ancestors));
     }
+    if (histories.empty())
+        return make_error(Errc::not_found, "the archive ", reader.store().uri(""),
+                          " is empty. Check its address and its mount. For the first start of a new server, leave "
+                          "archive.restore unset, and then set it to the history in sys.archive");
     if (line.empty())
         return make_error(Errc::not_found, "neither history ", id, " nor a successor of it has a base in ",
                           reader.store().uri(""), ": look at `weir archive ls`");
