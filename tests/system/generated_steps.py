@@ -162,6 +162,18 @@ class Generator:
             "WHERE x.at > now() - 1h AND y.at <= now() GROUP BY 1",
             f"SELECT id, n FROM {source} WHERE {self.clock()} AND k IN (SELECT k FROM b WHERE n > 2)")
 
+    def whole_days(self):
+        """Returns a view that compares whole days or months with the clock."""
+        test = self.pick("d > now()::date - 2", "d <= now()::date", "at >= date_trunc('day', now())",
+                         "at::date = now()::date", "fine >= date_trunc('month', now())",
+                         "date_trunc('hour', at) > now() - 2h", "at < date_trunc('hour', now())")
+        return self.pick(
+            f"SELECT k, d, count(*) AS many, sum(m) AS total FROM s WHERE {test} GROUP BY k, d",
+            f"SELECT count(*) AS many, avg(n) AS mean, max(m) AS most FROM s WHERE {test}",
+            f"SELECT y.t, sum(x.m) AS total FROM (SELECT * FROM s WHERE {test}) x JOIN b y ON y.id = x.k GROUP BY 1",
+            f"SELECT id, d FROM a WHERE {test}",
+            f"SELECT k, max(at) AS latest FROM s GROUP BY k HAVING max(at) > now() + {self.pick(1, 2)}h")
+
 
 def views(seed, count):
     forms = (Generator.windows, Generator.recent, Generator.union, Generator.windows, Generator.elements)
@@ -171,3 +183,7 @@ def views(seed, count):
 def time_views(seed, count):
     forms = (Generator.measured, Generator.windowed)
     return {f"t{seed}_{i}": forms[i % len(forms)](Generator(1000 * seed + i)) for i in range(count)}
+
+
+def day_views(seed, count):
+    return {f"d{seed}_{i}": Generator(1000 * seed + i).whole_days() for i in range(count)}
