@@ -34,6 +34,19 @@ def test_a_kill_of_all_nodes_loses_only_the_last_seconds():
         loses_only_the_last_uploads(vault)
 
 
+def test_an_undo_of_a_drop_and_a_delete():
+    with S3() as s3, Vault(s3.url) as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        server.sql(STREAM)
+        for first in range(0, 30_000, 10_000):  # more than one step of an undo holds
+            assert server.post("s", events(range(first, first + 10_000)))[0] == 200
+        query = "SELECT count(*), count(DISTINCT id), sum(n) FROM s"
+        before = server.sql(query)
+        for mistake, count in ("DROP STREAM s", 30_000), ("DELETE FROM s WHERE n % 3 > 0 FORGET IDS", 20_000):
+            server.sql(mistake)
+            assert vault.undo(server, "s")[1]["s"][0] == count and server.sql(query) == before
+
+
 def test_a_slow_bucket_stops_no_ingest_and_raises_the_alert():
     with S3() as s3, Vault(s3.url) as vault, Server(env=vault.env) as server:
         server.sql(STREAM)

@@ -37,7 +37,7 @@ class Vault:
         assert done.returncode == code, done
         return done.stdout + done.stderr
 
-    def undo(self, server: Server, name: str, *words: str, code: int = 0) -> tuple[str, dict[str, list[Any]]]:
+    def undo(self, server: Any, name: str, *words: str, code: int = 0) -> tuple[str, dict[str, list[Any]]]:
         """Returns what the command said, and for each object how much it has got back, and its note."""
         done = subprocess.run(self.undo_words(server, name, *words), capture_output=True, text=True, timeout=300,
                               env=dict(os.environ, TMPDIR=self.folder, **self.env))
@@ -46,7 +46,7 @@ class Vault:
         return done.stderr, {row["object"]: [row["restored"], row["note"]] for row in rows}
 
     @staticmethod
-    def undo_words(server: Server, name: str, *words: str) -> list[str]:
+    def undo_words(server: Any, name: str, *words: str) -> list[str]:
         return [harness.WEIR, "archive", "undo", *([] if "--backup" in words else ["vault"]), "--object", name,
                 "--server", f"http://127.0.0.1:{server.port}", "-o", "ndjson", *words]
 

@@ -3,13 +3,16 @@ import glob
 import json
 import os
 import random
+import select
+import socket
 import subprocess
 
-from archives import Vault, stored_numbers, wait_for_state
+from archives import Vault, acknowledged, stored_numbers, wait_for_state
 from harness import Server, wait_for, wait_live
 from kafka_port import KafkaServer, Wire, kafka_address
+from networks import Listener
 from sharded import Sharded
-from targets import becomes
+from targets import becomes, settings
 from test_kafka_produce import batch, delete_records, produce, retried
 from three_nodes import PATIENCE, Cluster, Load
 
@@ -29,7 +32,27 @@ SHOP_QUERIES = [EVENTS.format("orders"), EVENTS.format("large"), EVENTS.format("
                 "SELECT * FROM hourly ORDER BY 1", "SELECT * FROM best", "SELECT * FROM orders_dead_letters",
                 "SELECT count(*) FROM orders",
                 "SELECT * FROM sys.counters WHERE stream IN ('orders', 'large') ORDER BY 1",
-                "DESCRIBE orders", "SELECT * FROM sys.lineage ORDER BY 1, 2"]
+                "DESCRIBE orders", "SELECT * FROM sys.lineage ORDER BY 1, 2",
+                "SELECT * FROM sys.changes WHERE statement NOT LIKE '-- restored%' ORDER BY stream, time, statement"]
+
+
+class Gate(Listener):
+    """Stands before a server, and shows `look` each piece of a request first."""
+
+    def __init__(self, server, look):
+        self.upstream, self.look = server.port, look
+        super().__init__(lambda client, *_: self.serve(client))
+
+    def serve(self, client):
+        with socket.create_connection(("127.0.0.1", self.upstream)) as server:
+            while True:
+                for source in select.select([client, server], [], [])[0]:
+                    piece = source.recv(1 << 20)
+                    if not piece:
+                        return
+                    if source is client:
+                        self.look(piece)
+                    (server if source is client else client).sendall(piece)
 
 
 def order(n):
@@ -215,6 +238,52 @@ def test_undo_a_delete_skips_ids_that_were_sent_again():
         assert server.sql("SELECT n FROM loose ORDER BY n") == [[1], [2], [3], [4]]
 
 
+def test_undo_a_delete_skips_ids_that_are_sent_while_it_runs():
+    with Vault() as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        run(server, "CREATE STREAM s (id TEXT, n INTEGER, DEDUP KEY (id) WITHIN 1d) PARTITIONS 2")
+        send(server, "s", [f'{{"id":"e{n}","n":{n}}}' for n in range(12)])
+        (first, _), (second, _) = (
+            server.sql(f"SELECT id FROM s WHERE _partition = {p} ORDER BY _offset LIMIT 2") for p in (0, 1))
+        server.sql("DELETE FROM s WHERE n >= 0 FORGET IDS")
+        waiting = first + second
+
+        def overtake(piece):
+            """One id comes just before the step that has it, and one before an earlier step."""
+            if waiting and f'"id":"{waiting[0]}"'.encode() in piece:
+                assert send(server, "s", [json.dumps({"id": one, "n": 100}) for one in waiting])["accepted"] == 2
+                waiting.clear()
+
+        with Gate(server, overtake) as gate:
+            count, note = vault.undo(gate, "s")[1]["s"]
+        assert not waiting and count == 10 and "2 events skipped" in note, (count, note)
+        assert server.sql("SELECT count(*), count(DISTINCT id), sum(n = 100) FROM s") == [[12, 12, 2]]
+        server.kill()
+        server.start()
+        assert server.sql("SELECT count(*) FROM s") == [[12]]
+
+
+def test_undo_shows_that_it_is_unfinished_and_lists_connectors():
+    with Vault() as vault:
+        vault.env |= settings(vault.folder, vault="file://" + vault.path, out="file://" + vault.folder)
+        with Server(env=vault.env) as server:
+            wait_for_state(server, "running")
+            run(server, "CREATE STREAM s (n INTEGER)", "CREATE SINK copy FROM s INTO out('copy')",
+                "CREATE SOURCE files FROM out('in/*.csv') INTO s")
+            send(server, "s", ['{"n":12345}'])
+            server.sql("DROP STREAM s CASCADE")
+            seen = []
+
+            def look(piece):
+                if b'{"n":12345}' in piece:
+                    seen.append(server.metric("weir_undos_unfinished"))
+
+            with Gate(server, look) as gate:
+                said, lines = vault.undo(gate, "s")
+            assert seen == [1] and server.metric("weir_undos_unfinished") == 0
+            assert "the sink copy" in lines["s"][1] and "the source files" in lines["s"][1] and "sys.changes" in said
+
+
 def test_undo_names_the_mistake_before_the_last_one():
     with Vault() as vault, Server(env=vault.env) as server:
         wait_for_state(server, "running")
@@ -345,6 +414,38 @@ def test_undo_on_three_nodes_through_kills():
         assert cluster.same_rows(values) == before
         load.close()
         assert stored_numbers(cluster.leader()) and not glob.glob(vault.folder + "/weir-undo-*")
+
+
+def test_undo_a_table_a_view_and_a_delete_on_three_nodes_under_load():
+    with Vault() as vault, Cluster(env=vault.env) as cluster:
+        cluster.start()
+        leader, follower, _ = cluster.roles()
+        wait_for_state(leader, "running")
+        load = Load(cluster, pause=0.2, clients=1).start()
+        run(leader, "CREATE TABLE items (id INTEGER PRIMARY KEY, stock INTEGER DEFAULT 0, price DECIMAL(9, 2))",
+            "INSERT INTO items VALUES (1, 7, 1.10), (2, 3, NULL), (3, 0, 5)", SHOP[0], SHOP[3],
+            "CREATE MATERIALIZED VIEW worth AS SELECT i.id, sum(o.n * i.price) AS total FROM items i "
+            "JOIN orders o ON o.n % 4 = i.id GROUP BY 1", "ALTER TABLE items RENAME COLUMN stock TO left_over")
+        send(leader, "orders", [order(n) for n in range(12)])
+        before = {query: cluster.same_rows(query) for query in [
+            "SELECT * FROM items ORDER BY id", "SELECT * FROM worth ORDER BY id", "SELECT * FROM hourly ORDER BY 1",
+            "SELECT *, _partition, _key, _value FROM orders ORDER BY n"]}
+        assert all(before.values())
+        for mistake, name, words, restored in [
+                ("DROP TABLE items CASCADE", "items", [], {"items": 3, "worth": 3}),
+                ("DROP MATERIALIZED VIEW hourly", "hourly", [], {"hourly": 6}),
+                ("DELETE FROM items WHERE id < 3", "items", [], {"items": 2}),
+                ("DELETE FROM orders WHERE n > 8 FORGET IDS", "orders", ["--yes"], {"orders": 3})]:
+            leader.sql(mistake)
+            with load.undisturbed(cluster.nodes):
+                lines = vault.undo(follower, name, *words)[1]
+            assert {one: count for one, (count, _) in lines.items() if count is not None} == restored, lines
+            for query, rows in before.items():
+                is_listed = any(f"FROM {one} " in query and "second time" in (note or "")
+                                for one, (_, note) in lines.items())
+                assert (cluster.same_rows(query) == rows) != is_listed, (mistake, query, lines)
+        load.close()
+        assert acknowledged(load) <= set(load.check_tables())
 
 
 def test_undo_in_another_shard():

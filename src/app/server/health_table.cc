@@ -1,5 +1,6 @@
 #include "server/health_table.h"
 
+#include "apply/undo_step.h"
 #include "catalog/health.h"
 
 #include <optional>
@@ -48,6 +49,16 @@ void register_health_metrics(obs::Metrics& metrics, const catalog::Catalog& cata
             for (const catalog::Health health : {behind, incomplete, stopped})
                 samples.push_back({{{"health", enum_name(health)}}, static_cast<double>(report->count(health))});
             return samples;
+        });
+    metrics.on_scrape(
+        "weir_undos_unfinished", "Dropped objects that an undo has begun to restore, and that are not visible yet.",
+        false, [&catalog] {
+            const auto present = catalog.snapshot();
+            double count = 0;
+            for (const auto& named :
+                 apply::objects_of(*present->objects, *apply::find_catalog_kind(apply::undo_kind_name)))
+                count += apply::UndoRecord::of(named.second->body).state == apply::UndoRecord::State::filling ? 1 : 0;
+            return std::vector<obs::Metrics::Sample>{{{}, count}};
         });
 }
 

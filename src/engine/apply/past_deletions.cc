@@ -122,30 +122,71 @@ Status PastShard::add_live_id(const record::Stream& stream, const std::vector<st
     std::string id;
     if (!record::typed_key(key_schema_, columns, 0, id)) return {};
     if (record::guesses_id(stream.schema)) id += event;
-    return TRY(note("INSERT OR IGNORE INTO live_ids VALUES (?1)"))->run(store::Value::of_blob(id));
+    return TRY(note("INSERT OR IGNORE INTO live_ids VALUES (?1, 0)"))->run(store::Value::of_blob(id));
+}
+
+std::string PastShard::id_of(ObjectId stream, PartitionNo partition, const record::Record& event) {
+    Applier::Stream& copy = *applier_->streams_.at(stream);
+    const record::Schema& schema = copy.def->schema;
+    std::string padded(event.value), id;
+    padded.append(record::JsonDecoder::padding_bytes, '\0');
+    record::StoredEvent stored = record::stored_event(event, partition);
+    stored.bytes = std::string_view(padded).substr(0, event.value.size());
+    record::ColumnBatch columns;
+    columns.reset(schema);
+    copy.decoder.decode_stored(schema, stored, columns);
+    if (stored.is_tombstone() || !record::typed_key(schema, columns, 0, id)) return {};
+    if (record::guesses_id(schema)) id += event.value;
+    return id;
+}
+
+Result<bool> PastShard::is_live_id(std::string_view id) {
+    if (id.empty()) return false;
+    store::Statement& find = *TRY(note("SELECT 1 FROM live_ids WHERE id = ?1 AND NOT is_own"));
+    find.bind(1, store::Value::of_blob(id));
+    const bool is_found = TRY(find.step());
+    find.reset();
+    return is_found;
 }
 
 Result<std::int64_t> PastShard::forget_missing_with_live_ids(ObjectId stream) {
-    Applier::Stream& copy = *applier_->streams_.at(stream);
-    const record::Schema& schema = copy.def->schema;
     const std::int64_t before = TRY(count_missing());
-    store::Statement& forget = *TRY(note("DELETE FROM missing WHERE key = ?1 AND ?2 IN (SELECT id FROM live_ids)"));
+    store::Statement& forget = *TRY(note("DELETE FROM missing WHERE key = ?1"));
     const auto rows = TRY(notes_->prepare(concat("SELECT ", missing_event_columns, ", key FROM missing")));
-    record::ColumnBatch columns;
-    std::string padded, id;
     while (TRY(rows->step())) {
-        const record::Record one = missing_event_of(*rows);
-        padded.assign(one.value).append(record::JsonDecoder::padding_bytes, '\0');
-        record::StoredEvent event = record::stored_event(one, static_cast<PartitionNo>(rows->column(0).integer));
-        event.bytes = std::string_view(padded).substr(0, one.value.size());
-        columns.reset(schema);
-        copy.decoder.decode_stored(schema, event, columns);
-        if (event.is_tombstone() || !record::typed_key(schema, columns, 0, id)) continue;
-        if (record::guesses_id(schema)) id += one.value;
+        const std::string id =
+            id_of(stream, static_cast<PartitionNo>(rows->column(0).integer), missing_event_of(*rows));
         const std::string key(rows->column(7).text);
-        TRY(forget.run(blob_unless_null(true, key), store::Value::of_blob(id)));
+        if (TRY(is_live_id(id))) TRY(forget.run(blob_unless_null(true, key)));
     }
     return before - TRY(count_missing());
+}
+
+Result<std::int64_t> PastShard::drop_live_ids(UndoResend& step, ObjectId stream) {
+    const record::BatchView batch = TRY(record::read_batch(step.batch));
+    auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
+    record::BatchBuilder builder;
+    std::int64_t dropped = 0;
+    for (record::Record one; TRY(records.next(one));) {
+        const std::string id = id_of(stream, step.partition, one);
+        if (TRY(is_live_id(id)))
+            dropped++;
+        else
+            builder.add_record(one, one.timestamp_ms);
+    }
+    const bool is_empty = builder.empty();
+    if (!is_empty) builder.finish(0, 0, record::Codec::none, batch.reader());
+    step.batch = is_empty ? std::string() : builder.take();
+    return dropped;
+}
+
+Status PastShard::note_sent_ids(const UndoResend& step, ObjectId stream) {
+    store::Statement& put = *TRY(note("INSERT OR REPLACE INTO live_ids VALUES (?1, 1)"));
+    auto records = TRY(record::RecordIterator::open(TRY(record::read_batch(step.batch)), limits::batch_bytes_max));
+    for (record::Record one; TRY(records.next(one));)
+        if (const std::string id = id_of(stream, step.partition, one); !id.empty())
+            TRY(put.run(store::Value::of_blob(id)));
+    return {};
 }
 
 Result<bool> PastShard::is_live_key(std::string_view key) {

@@ -167,6 +167,7 @@ Status PastShard::send_stream(const Wanted& wanted, const Send& send) {
     if (const auto binding = TRY(find_in(moment_definitions_.objects)(StreamBinding::name_of(def.id))))
         show.binding = binding->body;
     show.commits = TRY(commits_of(def.id));
+    if (wanted.name == def.name) show.changes = TRY(changes_of(def.id));
     const auto resent =
         TRY(applier_->database_->prepare(concat("SELECT * FROM _resent WHERE stream = ", def.id.packed())));
     while (TRY(resent->step()))
@@ -262,6 +263,18 @@ Result<std::vector<log::GroupCommit>> PastShard::commits_of(ObjectId id) {
     return commits;
 }
 
+Result<std::vector<UndoShow::Change>> PastShard::changes_of(ObjectId id) {
+    TRY(applier_->settle(true));
+    const auto rows = TRY(applier_->database_->prepare(
+        concat("SELECT time, coalesce(key, ''), object, statement FROM _changes WHERE stream = ", id.packed(),
+               " ORDER BY number")));
+    std::vector<UndoShow::Change> changes;
+    while (TRY(rows->step()))
+        changes.push_back({rows->column(0).integer, std::string(rows->column(1).text),
+                           std::string(rows->column(2).text), std::string(rows->column(3).text)});
+    return changes;
+}
+
 Status PastShard::send_flow(const Wanted& wanted, const Send& send) {
     const Applier::View& flow = *applier_->views_.at(wanted.id);
     UndoShow show{flow.kind == FlowKind::view ? NameType::view : flow.table ? NameType::table : NameType::stream};
@@ -277,6 +290,7 @@ Status PastShard::send_flow(const Wanted& wanted, const Send& send) {
         show.statement = TRY(wanted_statement(*flow.output->def, wanted));
         const sql::CreateStream create = TRY(stored_stream(wanted.name, show.statement));
         is_from_now = create.query && create.query->from_now;
+        if (wanted.name == flow.output->def->name) show.changes = TRY(changes_of(flow.id));
     }
     if (is_from_now) show.after = flow.id.index;
     TRY(send(UndoBegin{flow.id, {}, has_windows ? static_cast<std::uint32_t>(flow.plan.columns.size()) : 0}));

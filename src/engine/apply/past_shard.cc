@@ -16,10 +16,11 @@ namespace weir::apply {
 namespace {
 
 // live: the keys of add_live_key(). absent: the rows of a table that the running shard lacks.
+// live_ids: those of add_live_id(), and with `is_own` those of note_sent_ids().
 // missing: the events that are to be sent again.
 constexpr const char* past_notes_ddl = R"sql(
 CREATE TABLE live(key BLOB PRIMARY KEY) WITHOUT ROWID;
-CREATE TABLE live_ids(id BLOB PRIMARY KEY) WITHOUT ROWID;
+CREATE TABLE live_ids(id BLOB PRIMARY KEY, is_own INTEGER NOT NULL) WITHOUT ROWID;
 CREATE TABLE absent(key BLOB PRIMARY KEY, row BLOB NOT NULL);
 CREATE TABLE missing(key BLOB PRIMARY KEY, partition INTEGER NOT NULL, "offset" INTEGER NOT NULL,
   reader INTEGER NOT NULL, time INTEGER NOT NULL, record_key BLOB, value BLOB, headers BLOB);

@@ -97,7 +97,11 @@ class PastShard {
     // the event's bytes, which count only if the id is guessed (record/identity.h).
     Status add_live_id(const record::Stream& stream, const std::vector<std::string>& parts, std::string_view event);
     Result<std::int64_t> forget_missing_with_live_ids(ObjectId stream);    // returns how many
-    Status send_missing(const std::function<Status(UndoResend&&)>& send);  // without `stream` and `checked_end`
+    Status send_missing(const std::function<Status(UndoResend&&)>& send);  // without `stream` and the checked ends
+    // Takes the events with live ids out of the batch, which is empty if none is left. Returns how many.
+    Result<std::int64_t> drop_live_ids(UndoResend& step, ObjectId stream);
+    // The ids of this batch will not count as live, because the undo itself has stored them.
+    Status note_sent_ids(const UndoResend& step, ObjectId stream);
     std::vector<std::int64_t> end_offsets(ObjectId stream) const;
     bool has_dead_letters(ObjectId stream) const;
     bool loses_deleted_events(ObjectId flow) const;  // even without CASCADE; false if the copy lacks it
@@ -125,6 +129,7 @@ class PastShard {
     Status send_events(ObjectId id, const Send& send);
     Status send_table_rows(ObjectId id, const Send& send);
     Result<std::vector<log::GroupCommit>> commits_of(ObjectId id);
+    Result<std::vector<UndoShow::Change>> changes_of(ObjectId id);
     struct Digest {
         std::int64_t count = 0;
         std::uint64_t sum = 0;
@@ -134,6 +139,8 @@ class PastShard {
 
     record::ColumnBatch decode_key(const record::Stream& stream, const std::vector<int>& key_columns,
                                    const std::vector<std::string>& parts);
+    std::string id_of(ObjectId stream, PartitionNo partition, const record::Record& event);  // empty: it has none
+    Result<bool> is_live_id(std::string_view id);
     Status keep_missing(std::string_view key, PartitionNo partition, const record::Record& event);
     Result<bool> is_live_key(std::string_view key);
     Result<bool> keep_row_as_event(ObjectId table, std::string_view key, std::string_view row);

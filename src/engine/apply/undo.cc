@@ -301,6 +301,7 @@ Status Applier::Undo::show_stream(const std::string& name, const UndoRecord& rec
         if (create.is_table) TRY(self_.flows_->fill_table(*stream.flow, append_ms_));
         self_.exec_later("DROP TABLE IF EXISTS " + saved_rows_table(record.id));
         restore_commits(stream, show.commits);
+        restore_changes(record.id, show.changes);
         for (const auto& [letter, time_ms] : show.resent)
             self_.exec_later(
                 concat("INSERT OR IGNORE INTO _resent VALUES (", record.id.packed(), ", ", letter, ", ", time_ms, ")"));
@@ -365,6 +366,16 @@ void Applier::Undo::restore_commits(const Stream& stream, std::vector<log::Group
     }
 }
 
+// They are numbered up to 0, so they come before the row of the undo itself, and are the first to be forgotten.
+void Applier::Undo::restore_changes(ObjectId stream, const std::vector<UndoShow::Change>& changes) {
+    std::int64_t number = 0;
+    for (auto one = changes.rbegin(); one != changes.rend() && number > 1 - changes_kept; ++one, --number)
+        self_.write_later([id = stream.packed(), number, change = *one](store::Database& database) {
+            return database.run("INSERT OR IGNORE INTO _changes VALUES (?1, ?2, ?3, nullif(?4, ''), ?5, ?6)", id,
+                                number, change.time_ms, change.key, change.object, change.statement);
+        });
+}
+
 // The flow gets the id of this entry, as with CREATE.
 Status Applier::Undo::show_flow(const std::string& name, UndoRecord& record, const UndoShow& show,
                                 const log::Undo& section) {
@@ -389,6 +400,7 @@ Status Applier::Undo::show_flow(const std::string& name, UndoRecord& record, con
         self_.drop_catalog(id);
         return defined;
     }
+    if (!is_view) restore_changes(id, show.changes);
     const std::string rows = saved_rows_table(std::exchange(record.id, id));
     View* const view = is_view ? self_.views_.at(id).get() : nullptr;
     if (view == nullptr || !view->history.has_kept_rows()) {

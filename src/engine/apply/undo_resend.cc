@@ -25,10 +25,24 @@ Result<bool> has_row_of(Table& table, const record::ColumnBatch& change) {
     return !TRY(as_failure_of_node(table.find(key, false, nullptr), "reading a table: ")).empty();
 }
 
+// Decodes a stored event into the only row of `columns`. Returns its dedup id, which may have no key.
+record::Fingerprint decode_for_resend(record::JsonDecoder& decoder, const record::Schema& schema,
+                                      const record::FingerprintKey& key, const record::Record& one,
+                                      record::ColumnBatch& columns) {
+    std::string padded(one.value), typed;
+    padded.append(record::JsonDecoder::padding_bytes, '\0');
+    record::StoredEvent event = record::stored_event(one);
+    event.bytes = std::string_view(padded).substr(0, one.value.size());
+    columns.reset(schema);
+    decoder.decode_stored(schema, event, columns);
+    if (schema.dedup_key.empty() || event.is_tombstone() || !record::typed_key(schema, columns, 0, typed)) return {};
+    return record::event_fingerprint(key, schema, typed, one.value);
+}
+
 }  // namespace
 
 // False: these events are back already.
-Result<bool> Applier::Undo::note_resend(const UndoStep& step, const UndoResend& resend, const Stream& stream) {
+Result<bool> Applier::Undo::note_resend(const UndoStep& step, const UndoResend& resend, Stream& stream) {
     // The stream may have been renamed since its last undo.
     std::string name = stream.def->name;
     std::optional<UndoRecord> record;
@@ -49,6 +63,7 @@ Result<bool> Applier::Undo::note_resend(const UndoStep& step, const UndoResend& 
     if (!goes_by_keys && done >= resend.former.to) return false;
     if (!goes_by_keys && done > resend.former.from)
         return make_error(Errc::conflict, "another undo of ", stream.def->name, " is running");
+    TRY(check_ids_since(stream, resend));
     done = resend.former.to;
     record->state = UndoRecord::State::resent;
     record->moment = step.moment;
@@ -58,26 +73,56 @@ Result<bool> Applier::Undo::note_resend(const UndoStep& step, const UndoResend& 
     return true;
 }
 
-// Returns the keys that have come since the sender looked. Below `sealed_below`, nodes may have different records.
-Result<std::set<std::string>> Applier::Undo::keys_since(Stream& stream, const UndoResend& resend) {
+// Below `sealed_below`, nodes may have different records.
+Status Applier::Undo::for_each_since(Stream& stream, PartitionNo partition, std::int64_t from,
+                                     const std::function<void(const record::Record&)>& on_record) {
     TRY(self_.flush_logs());
-    const log::PartitionState& state = stream.partition(resend.partition).state();
-    if (resend.checked_end < std::max(state.start_offset, state.rewrites.sealed_below))
-        return make_error(Errc::conflict, stream.def->name, " was compacted during the undo: run it again");
-    std::set<std::string> keys;
+    const log::PartitionState& state = stream.partition(partition).state();
+    if (from < std::max(state.start_offset, state.rewrites.sealed_below))
+        return make_error(Errc::conflict, "events of ", stream.def->name,
+                          " were compacted or removed during the undo: run it again");
     const auto read = [&]() -> Status {
-        const auto batches = TRY(
-            log::PartitionReader::open(self_.disk_, partition_dir(self_.options_.dir, resend.stream, resend.partition),
-                                       log::read_bound(state), {.from_offset = resend.checked_end}, true));
+        const auto batches =
+            TRY(log::PartitionReader::open(self_.disk_, partition_dir(self_.options_.dir, stream.def->id, partition),
+                                           log::read_bound(state), {.from_offset = from}, true));
         while (const auto bytes = TRY(batches->next())) {
             auto records = TRY(record::RecordIterator::open(TRY(record::read_batch(*bytes)), limits::batch_bytes_max));
             for (record::Record one; TRY(records.next(one));)
-                if (one.offset >= resend.checked_end) keys.emplace(one.key);
+                if (one.offset >= from) on_record(one);
         }
         return {};
     };
-    if (resend.checked_end < state.end_offset) TRY(as_failure_of_node(read(), "reading the keys of a stream: "));
+    return from < state.end_offset ? as_failure_of_node(read(), "reading the latest events of a stream: ") : Status();
+}
+
+// Returns the keys that have come since the sender looked.
+Result<std::set<std::string>> Applier::Undo::keys_since(Stream& stream, const UndoResend& resend) {
+    std::set<std::string> keys;
+    TRY(for_each_since(stream, resend.partition, resend.checked_end,
+                       [&keys](const record::Record& one) { keys.emplace(one.key); }));
     return keys;
+}
+
+// Reads the events, because each node rewrites and repairs its runs of ids at its own pace.
+Status Applier::Undo::check_ids_since(Stream& stream, const UndoResend& resend) {
+    const std::vector<std::int64_t>& ends = resend.id_checked_ends;
+    if (ends.empty()) return {};
+    record::ColumnBatch columns;
+    const auto id_of = [&](const record::Record& one) {
+        return decode_for_resend(stream.decoder, stream.def->schema, self_.options_.fingerprint_key, one, columns);
+    };
+    std::set<record::Fingerprint> ids;
+    auto records = TRY(record::RecordIterator::open(TRY(record::read_batch(resend.batch)), limits::batch_bytes_max));
+    for (record::Record one; TRY(records.next(one));)
+        ids.insert(id_of(one));
+    ids.erase(record::Fingerprint());
+    bool is_stored = false;
+    for (std::size_t p = 0; p < stream.partitions.size() && !is_stored; p++)
+        TRY(for_each_since(stream, static_cast<PartitionNo>(p), p < ends.size() ? ends[p] : 0,
+                           [&](const record::Record& one) { is_stored = is_stored || ids.contains(id_of(one)); }));
+    if (!is_stored) return {};
+    return make_error(Errc::conflict, "a deleted event of ", stream.def->name,
+                      " was sent again during the undo: run it again");
 }
 
 Result<Applier::Undo::Resent> Applier::Undo::resend(const UndoStep& step, const UndoResend& resend) {
@@ -99,22 +144,14 @@ Result<Applier::Undo::Resent> Applier::Undo::resend(const UndoStep& step, const 
     log::BatchSection& section = resent.section;
     record::BatchBuilder builder;
     record::ColumnBatch columns;
-    std::string padded, typed;
     auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
     for (record::Record one; TRY(records.next(one));) {
-        padded.assign(one.value).append(record::JsonDecoder::padding_bytes, '\0');
-        record::StoredEvent event = record::stored_event(one);
-        event.bytes = std::string_view(padded).substr(0, one.value.size());
-        columns.reset(schema);
-        stream.decoder.decode_stored(schema, event, columns);
+        const record::Fingerprint id =
+            decode_for_resend(stream.decoder, schema, self_.options_.fingerprint_key, one, columns);
         if (written.contains(std::string(one.key))) continue;
         if (stream.def->is_table() && TRY(has_row_of(*stream.flow->table, columns))) continue;
         builder.add_record(one, schema.event_time < 0 ? append_ms_ : one.timestamp_ms);
-        if (schema.dedup_key.empty()) continue;
-        const bool has_id = !event.is_tombstone() && record::typed_key(schema, columns, 0, typed);
-        section.fingerprints.push_back(
-            has_id ? record::event_fingerprint(self_.options_.fingerprint_key, schema, typed, one.value)
-                   : record::Fingerprint());
+        if (!schema.dedup_key.empty()) section.fingerprints.push_back(id);
     }
     if (builder.empty()) return Resent();
     section.stream = resend.stream;

@@ -41,13 +41,14 @@ struct UndoFields {
         wire(s.type, s.stream, s.statement, s.after, s.kept_before_ms, s.seen, s.filtered, s.unmatched, s.was_replaced,
              s.binding);
         wire.list(s.resent, [&](auto& letter) { wire(letter.first, letter.second); });
+        wire.list(s.changes, [&](auto& one) { wire(one.time_ms, one.key, one.object, one.statement); });
         wire.list(s.commits, [&](auto& commit) {
             wire(commit.group);
             log::group_offset_fields(wire, commit.offsets);
         });
     }
     void operator()(Of<UndoResend>& s) {
-        wire(s.stream, s.partition, s.batch, s.former.from, s.former.to, s.checked_end);
+        wire(s.stream, s.partition, s.batch, s.former.from, s.former.to, s.checked_end, s.id_checked_ends);
     }
     void operator()(Of<UndoCancel>&) {}
 };

@@ -66,6 +66,10 @@ struct UndoRows {
 };
 
 struct UndoShow {
+    struct Change {  // a row of sys.changes
+        std::int64_t time_ms = 0;
+        std::string key, object, statement;
+    };
     NameType type = NameType::stream;
     std::string stream = {};                              // as in UndoBegin
     std::string statement = {};                           // of a flow that is built again
@@ -76,6 +80,7 @@ struct UndoShow {
     ObjectBody binding = {};  // the StreamBinding; empty: it has none
     std::vector<log::GroupCommit> commits = {};
     std::vector<std::pair<std::int64_t, std::int64_t>> resent = {};  // dead letters that were sent again, and when
+    std::vector<Change> changes = {};                                // the oldest first
 };
 
 // Deleted events of one partition, which get new offsets.
@@ -86,6 +91,9 @@ struct UndoResend {
     // The offsets that they had. A table and a compacted stream go by keys instead.
     log::OffsetRange former = {};
     std::int64_t checked_end = 0;  // of a compacted stream: the sender knows which keys came before this offset
+    // After FORGET IDS, for each partition: the sender has compared the batch's ids with the events before this offset.
+    // The step is refused if a later event has one of them. Empty: ids are not compared.
+    std::vector<std::int64_t> id_checked_ends = {};
 };
 
 // Removes what an unfinished undo has stored.

@@ -66,15 +66,29 @@ class DeleteUndo {
         describe(missing);
         if (missing.count == 0) undo_.risks.clear();
         if (missing.count > 0 && !then_.is_table()) describe_flows();
-        if (!undo_.may_change()) return {};
-        return undo_.past.send_missing([this](apply::UndoResend&& resend) {
-            resend.stream = live_.id;
-            resend.checked_end = live_.end_offsets.at(static_cast<std::size_t>(resend.partition));
-            return undo_.server.send(undo_.live.shard, {live_.name, undo_.past.moment(), 0, 0, std::move(resend)});
-        });
+        if (undo_.may_change())
+            TRY(undo_.past.send_missing([this](apply::UndoResend&& resend) {
+                resend.stream = live_.id;
+                resend.checked_end = live_.end_offsets.at(static_cast<std::size_t>(resend.partition));
+                return id_checked_ends_.empty() ? send(resend) : send_without_live_ids(resend);
+            }));
+        if (sent_again_ > 0)
+            undo_.lines.front().notes.push_back(concat(
+                people_count_of(sent_again_, "event"),
+                " skipped, because the same id was sent again after FORGET IDS: --as restores the stream as it was"));
+        if (missing.count > 0)
+            undo_.console.say("The counters in the sys tables include what comes back as new events.");
+        return {};
     }
 
   private:
+    Result<LiveShard::Object> look_again() {
+        const LiveShard later = TRY(undo_.server.look(undo_.live.shard));
+        const LiveShard::Object* const same = later.find(live_.id);
+        if (same != nullptr && same->name == live_.name) return *same;
+        return make_error(Errc::conflict, live_.name, " was dropped or renamed during the undo: run it again");
+    }
+
     // Returns the condition for the events that came after the moment.
     std::string since() const {
         std::string ends;
@@ -139,14 +153,11 @@ class DeleteUndo {
         };
         const Missing missing = TRY(undo_.past.find_missing_events(then_.id, from, find));
         // Events that have expired during the search look as if they were deleted.
-        const catalog::LiveShard later = TRY(undo_.server.look(undo_.live.shard));
-        const LiveShard::Object* const same = later.find(live_.id);
-        if (same == nullptr || same->name != live_.name)
-            return make_error(Errc::conflict, live_.name, " was dropped or renamed during the undo: run it again");
+        const LiveShard::Object later = TRY(look_again());
         std::int64_t expired = 0;
         for (std::size_t p = 0; p < ends_.size(); p++)
             expired += TRY(undo_.past.forget_missing(static_cast<PartitionNo>(p),
-                                                     {live_.start_offsets[p], same->start_offsets.at(p)}));
+                                                     {live_.start_offsets[p], later.start_offsets.at(p)}));
         return Missing{missing.count - expired, missing.skipped};
     }
 
@@ -159,18 +170,54 @@ class DeleteUndo {
                        " has changed, so events that were sent again after FORGET IDS will be stored twice"));
             return {};
         }
-        std::string query = "SELECT ";
+        id_checked_ends_ = ends_;
+        TRY(read_live_ids());
+        sent_again_ = TRY(undo_.past.forget_missing_with_live_ids(then_.id));
+        return {};
+    }
+
+    // Reads the ids of the events that the stream has stored since the last call.
+    Status read_live_ids() {
+        const LiveShard::Object now = TRY(look_again());
+        std::string select = "SELECT ";
         for (const int column : now_.schema.dedup_key)
-            append_all(query, sql::quoted_name(now_.schema.columns[static_cast<std::size_t>(column)].name), ", ");
-        append_all(query, record::guesses_id(then_.schema) ? "hex(_value)" : "''", " FROM ",
-                   sql::quoted_name(live_.name), since());
-        TRY(undo_.server.select(query, [this](const std::vector<Cell>& row) {
+            append_all(select, sql::quoted_name(now_.schema.columns[static_cast<std::size_t>(column)].name), ", ");
+        append_all(select, record::guesses_id(then_.schema) ? "hex(_value)" : "''", " FROM ",
+                   sql::quoted_name(live_.name));
+        const auto add_id = [this](const std::vector<Cell>& row) {
             std::vector<std::string> parts = json_of_cells(row);
             parts.pop_back();
             return undo_.past.add_live_id(then_, parts, from_hex(row.back().text).value_or(""));
-        }));
-        sent_again_ = TRY(undo_.past.forget_missing_with_live_ids(then_.id));
+        };
+        id_checked_ends_.resize(now.end_offsets.size());
+        for (std::size_t p = 0; p < now.end_offsets.size(); p++) {
+            const std::int64_t from = std::exchange(id_checked_ends_[p], now.end_offsets[p]);
+            if (from >= now.end_offsets[p]) continue;
+            TRY(undo_.server.select(concat(select, " WHERE _partition = ", p, " AND _offset >= ", from,
+                                           " AND _offset < ", now.end_offsets[p]),
+                                    add_id));
+        }
         return {};
+    }
+
+    Status send(const apply::UndoResend& resend) {
+        return undo_.server.send(undo_.live.shard, {live_.name, undo_.past.moment(), 0, 0, resend});
+    }
+
+    // The server refuses a batch if one of its ids has come since read_live_ids(). Each further round has fewer events.
+    Status send_without_live_ids(apply::UndoResend& resend) {
+        for (Status sent;;) {
+            TRY(read_live_ids());
+            const std::int64_t dropped = TRY(undo_.past.drop_live_ids(resend, then_.id));
+            sent_again_ += dropped;
+            undo_.lines.front().count -= dropped;
+            if (resend.batch.empty()) return {};
+            if (!sent && dropped == 0) return sent;
+            resend.id_checked_ends = id_checked_ends_;
+            sent = send(resend);
+            if (sent) return undo_.past.note_sent_ids(resend, then_.id);
+            if (!undo_.server.was_refused()) return sent;
+        }
     }
 
     // Once events are back, apply::check_resend() refuses every earlier moment.
@@ -193,10 +240,6 @@ class DeleteUndo {
         if (missing.count > 0 && !then_.is_table()) notes.emplace_back("they have new offsets, and arrive now");
         if (then_.is_table())
             notes.emplace_back("a key that was written since keeps what it has: --as restores the table as it was");
-        if (sent_again_ > 0)
-            notes.push_back(concat(
-                people_count_of(sent_again_, "event"),
-                " skipped, because the same id was sent again after FORGET IDS: --as restores the stream as it was"));
         if (missing.skipped > 0)
             notes.push_back(concat(people_count_of(missing.skipped, "key"), " skipped, which had been written since"));
         if (missing.altered > 0)
@@ -256,7 +299,8 @@ class DeleteUndo {
     const sql::CreateStream now_;
     const std::vector<std::int64_t> ends_;  // of the copy
     bool has_expired_ = false;
-    std::int64_t sent_again_ = 0;  // missing events whose ids the stream has again
+    std::int64_t sent_again_ = 0;                // missing events whose ids the stream has again
+    std::vector<std::int64_t> id_checked_ends_;  // up to which read_live_ids() has read; empty: ids are not compared
 };
 
 }  // namespace

@@ -1,8 +1,10 @@
 // Brings back a dropped object, and the flows that went with it.
+#include "base/ascii.h"
 #include "cli/undo/undo.h"
 #include "os/clock.h"
 #include "record/time.h"
 #include "sql/statement.h"
+#include "sql/tokens.h"
 
 #include <algorithm>
 #include <map>
@@ -47,10 +49,16 @@ class DropUndo {
         }
         for (Part& part : parts_)
             TRY(compare(part));
+        TRY(note_connectors("sink", "SINKS"));
+        TRY(note_connectors("source", "SOURCES"));
         for (Part& part : parts_)
             if (undo_.may_change()) TRY(restore(part));
         for (Part& part : parts_)
             TRY(report(part));
+        undo_.console.say(
+            "In the sys tables, restored objects get new ids and a row in sys.changes, and sys.fields is "
+            "sampled again.\nA flow that is computed again gets a new creation time, counters, "
+            "watermarks, open windows and late events.");
         return {};
     }
 
@@ -152,6 +160,20 @@ class DropUndo {
         if (!rehearsal.difference.empty()) notes.push_back(rehearsal.difference);
         part.differs = part.differs || !rehearsal.difference.empty();
         return {};
+    }
+
+    // A connector belongs to the id that its object had. One that an earlier run has listed may have been resumed.
+    Status note_connectors(std::string_view kind, std::string_view plural) {
+        if (!undo_.options.as.empty()) return {};
+        return undo_.server.select(concat("SHOW ", plural), [&](const std::vector<Cell>& row) {
+            const std::string name = sql::quoted_if_needed(row.at(0).text);
+            for (Part& part : parts_) {
+                if (part.is_there || !same_text(part.def->name, row.at(1).text)) continue;
+                part.line.notes.push_back(
+                    concat("the ", kind, ' ', name, " does not go on by itself: see SHOW ", plural));
+            }
+            return Status();
+        });
     }
 
     Status send(const apply::PastShard::Wanted& wanted) {

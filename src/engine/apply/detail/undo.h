@@ -9,8 +9,10 @@
 
 #include "apply/applier.h"
 #include "apply/undo_step.h"
+#include "record/batch.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -50,12 +52,16 @@ class Applier::Undo {
                        const log::Undo& section);
     Status take_over(Stream& stream, const StreamRecord& former);
     void restore_commits(const Stream& stream, std::vector<log::GroupCommit> commits);
+    void restore_changes(ObjectId stream, const std::vector<UndoShow::Change>& changes);
     Status show_flow(const std::string& name, UndoRecord& record, const UndoShow& show, const log::Undo& section);
 
     // undo_resend.cc
     Result<Resent> resend(const UndoStep& step, const UndoResend& resend);
-    Result<bool> note_resend(const UndoStep& step, const UndoResend& resend, const Stream& stream);
+    Result<bool> note_resend(const UndoStep& step, const UndoResend& resend, Stream& stream);
+    Status for_each_since(Stream& stream, PartitionNo partition, std::int64_t from,
+                          const std::function<void(const record::Record&)>& on_record);
     Result<std::set<std::string>> keys_since(Stream& stream, const UndoResend& resend);
+    Status check_ids_since(Stream& stream, const UndoResend& resend);
 
     Applier& self_;
     const std::int64_t append_ms_;
