@@ -143,6 +143,7 @@ export const standing = (v: ViewInfo): { tone: "ok" | "warn" | "err"; word: stri
 // What EXPLAIN VIEW tells: the definition, its lateness, and from that which columns are measured and which are keys.
 export interface Definition {
   lines: string[];
+  warnings: string[]; // the planner's, which CREATE has given too
   statement: string;
   lateness: string;
   size: string;
@@ -178,6 +179,7 @@ export function readDefinition(lines: string[]): Definition {
   }
   return {
     lines: lines.filter((l) => l !== stored),
+    warnings: lines.flatMap((l) => /^warning: ([^]*)/.exec(l)?.[1] ?? []),
     statement: shownStatement(stored),
     measures,
     primaryKey: /^CREATE TABLE\b[^]*?\bPRIMARY KEY \(((?:"[^"]*"|[^")])*)\)/.exec(stored)?.[1]?.match(/"(?:[^"]|"")+"|[^\s,]+/g)?.map(unquoted),

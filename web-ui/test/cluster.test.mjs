@@ -41,10 +41,15 @@ test("the archive: off, failing, running, and a restored copy on hold", async ()
     await page.context().close();
   };
   await look(node, (panel) => panel.getByText("It is off.").waitFor());
-  await look(await Node.start({ env }), async (panel) => {
+  await look(await Node.start({ env }), async (panel, page) => {
     await panel.getByRole("row", { name: /retrying.*cannot open the folder/ }).waitFor();
     fs.mkdirSync(vault);
     await panel.getByText("running").waitFor();
+    await panel.getByText("weir archive undo CONNECTION").waitFor();
+    await page.route("**/v1/sql*", (route) => (route.request().postData()?.includes("sys.undos")
+      ? route.continue({ postData: route.request().postData().replace("sys.undos", "(SELECT 'orders' AS name, now() AS updated_at, 'filling' AS state)") })
+      : route.continue()));
+    await panel.getByText("The undo of orders has not finished.").waitFor();
   });
   const folder = `${node.folder}/restored`;
   execFileSync(binary, ["archive", "restore", "vault", "--data", `${folder}/data`], { env: { ...process.env, ...env }, stdio: "ignore" });

@@ -136,7 +136,7 @@ test("deleting by words shows the SQL and some of the events, and removes only t
   await page.locator(".samples li", { hasText: "WARN sent to Ann" }).waitFor();
   assert.equal(await page.locator(".samples li").count(), 2);
   await onPhoneAndLaptop(page, "logs-delete");
-  await page.getByLabel("There is no undo").fill("mail");
+  await page.getByLabel("to confirm").fill("mail");
   await page.getByRole("button", { name: "Delete 2 events" }).click();
   await page.getByRole("heading", { name: "Deleted 2 events" }).waitFor();
   assert.deepEqual((await node.sql("SELECT message FROM mail")).rows, [["sent to Bob"]]);

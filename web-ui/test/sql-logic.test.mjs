@@ -38,6 +38,8 @@ test("what only reads is run by a link; what deletes names what it deletes", () 
   for (const writes of ["DROP STREAM a", "create stream a (b TEXT)", "ALTER STREAM a SET RETAIN 1h", "FLUSH v", "-- SELECT\nDROP STREAM a", ""]) assert.ok(!lex.onlyReads(writes), writes);
   assert.equal(lex.dangerOf('drop materialized view if exists "a.b-c"').name, "a.b-c");
   assert.equal(lex.dangerOf("DROP STREAM orders CASCADE").name, "orders");
+  assert.match(lex.dangerOf("DROP TABLE prices").about, /weir archive undo/);
+  assert.match(lex.dangerOf("DROP SINK copy").about, /There is no undo/);
   assert.ok(lex.dangerOf("ALTER STREAM a SET RETAIN 1h"));
   assert.equal(lex.dangerOf("CREATE STREAM a (b TEXT)"), undefined);
   assert.equal(lex.dangerOf("SELECT 'DROP STREAM a'"), undefined);

@@ -308,3 +308,15 @@ test("a view that is not there, one without events, one that is dropped while it
   noFaults(page);
   await page.context().close();
 });
+
+test("a view shows the planner's warnings above its rows", async () => {
+  const own = await Node.start();
+  await own.send("raw", [{ uid: 7 }]);
+  await own.sql("CREATE TABLE users (id TEXT PRIMARY KEY, name TEXT)");
+  await own.sql("CREATE MATERIALIZED VIEW by_uid AS SELECT uid, count(*) AS n FROM raw GROUP BY uid");
+  await own.sql("CREATE MATERIALIZED VIEW named AS SELECT u.name FROM by_uid v JOIN users u ON u.id = v.uid SEMANTICS 6");
+  const page = await tab(`${own.url}/v/named`);
+  await page.getByText("the number 7 does not match '7'").waitFor();
+  noFaults(page);
+  await page.context().close();
+});

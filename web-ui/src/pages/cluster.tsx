@@ -30,6 +30,7 @@ interface Archive {
 
 const archiveTones = { off: "warn", starting: "warn", running: "ok", retrying: "err", held: "warn" } as const;
 const archiveSql = "SELECT shard, history, state, lag_ms, error FROM sys.archive ORDER BY shard";
+const undosSql = "SELECT name, updated_at FROM sys.undos WHERE state = 'filling' ORDER BY name";
 const nodesSql = "SELECT name, address, role, version, started_at FROM sys.nodes ORDER BY name";
 const settings = ["storage.wal_bytes", "limits.memory", "node.data_dir"];
 const configSql = `SELECT key, value FROM sys.config WHERE key IN (${settings.map((s) => `'${s}'`).join(", ")})`;
@@ -146,7 +147,22 @@ function Archives({ archives }: { archives: Archive[] }) {
             </tbody>
           </table>
         )}
+      <Undos isArchived={archives.some((a) => a.state !== "off")} />
     </section>
+  );
+}
+
+function Undos({ isArchived }: { isArchived: boolean }) {
+  const unfinished = useResource((signal) => rows<{ name: string; updated_at: string }>(undosSql, { signal }), 3_000).data.value ?? [];
+  return (
+    <>
+      {unfinished.map(({ name, updated_at }) => (
+        <p class="pad" key={name}>
+          <Status tone="warn">The undo of {name} has not finished.</Status> Its last step was at <Time at={updated_at} />. If the command was interrupted, run it again, or add <code>--cancel</code>.
+        </p>
+      ))}
+      {isArchived && <p class="dim pad">To <Link to="/manual/undo">undo a DROP or a DELETE</Link>, run <code>weir archive undo CONNECTION --object NAME</code>.</p>}
+    </>
   );
 }
 

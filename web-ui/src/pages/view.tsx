@@ -51,6 +51,7 @@ function One({ name, tab }: { name: string; tab: string }) {
           <>
             <HealthNotice name={name} saysOwn={s.view.state !== "live"} />
             <Why s={s} withholds={definition.data.value?.withholds ?? false} />
+            {tab !== "definition" && definition.data.value?.warnings.map((warning) => <Says key={warning} tone="warn" head="Warning:">{warning}.</Says>)}
             <nav class="tabs" aria-label="Of this view">
               {Object.entries(tabs).filter(([id]) => (id === "windows" ? hasFixedWindows(s.view) : id !== "late" || s.view.windows !== null)).map(([id, title]) => (
                 <Link key={id} to={viewPath(name, id)} aria-current={id === tab ? "page" : undefined}>{id === "late" && Number(s.view.late) > 0 ? `${title} (${f.count(s.view.late)})` : title}</Link>

@@ -74,7 +74,8 @@ export function Erase({ info, close }: { info: StreamInfo; close: () => void }) 
         </div>
       )}
       {plan && explained.data.value?.warnings.map((warning) => <Status key={warning} tone="warn">{warning}</Status>)}
-      <Field label={`There is no undo. Type ${info.name} to confirm`} name="name" />
+      <p class="dim">Only <Link to="/manual/undo">weir archive undo</Link> can bring them back, and it needs the archive or a backup.</p>
+      <Field label={`Type ${info.name} to confirm`} name="name" />
     </FormDialog>
   );
 }
