@@ -22,6 +22,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 harness: Any = importlib.import_module("harness")
 
 Rows = list[Any]
+Request = tuple[str, str, str, str, str]  # MEMBERS, as JSON text
 Questions = dict[str, tuple[str, str]]  # name: (ours, DuckDB's if that differs)
 TARGETS = {"dashboard": (1.0, 4.0), "analyst": (2.0, 10.0)}  # times DuckDB's CPU time: the geometric mean, the worst
 BYTES_MAX = 140
@@ -42,25 +43,30 @@ ORDERS_TABLE = """CREATE TABLE orders AS FROM read_json(?, format = 'newline_del
   tags: 'TEXT[]'})"""
 COUNTRIES = ("US", "US", "US", "DE", "DE", "FR", "GB", "IN", "BR", "JP")
 TAGS = ("gift", "sale", "express", "new", "bulk", "return", "mobile", "coupon")
-MEMBERS = ("method", "path", "status", "bytes", "referrer", "agent")
+MEMBERS = (("method",), ("path",), ("status",), ("bytes",), ("referrer", "agent"))
 CODES = {200: "ok", 206: "ok", 301: "redirect", 304: "cached", 403: "refused", 404: "refused", 500: "failed"}
 
 
-def visits() -> list[list[dict[str, Any]]]:
-    by_user: dict[str, list[dict[str, Any]]] = {}
+def members_of(request: dict[str, Any], names: tuple[str, ...]) -> str:
+    return json.dumps({name: request[name] for name in names}, separators=(",", ":"))[1:-1]
+
+
+def visits() -> list[list[Request]]:
+    by_user: dict[str, list[Request]] = {}
     for line in harness.example_lines():
         try:
             event = json.loads(line)
-            request = {name: event["properties"][name] for name in MEMBERS}
+            request = event["properties"]
+            method, path, status, size, rest = (members_of(request, names) for names in MEMBERS)
         except (ValueError, KeyError, TypeError):
             continue  # the file has bad lines on purpose
         if isinstance(request["status"], int) and isinstance(request["bytes"], int | None):
-            by_user.setdefault(event.get("user_id"), []).append(request)
+            by_user.setdefault(event.get("user_id"), []).append((method, path, status, size, rest))
     return [requests[i:i + 30] for requests in by_user.values() for i in range(0, len(requests), 30)]
 
 
-def order_of(number: int, event: dict[str, Any], chance: random.Random) -> dict[str, Any]:
-    return {"order_id": number, "event_id": event["event_id"], "user_id": event["user_id"], "ts": event["timestamp"],
+def order_of(number: int, event_id: str, user: str, stamp: str, chance: random.Random) -> dict[str, Any]:
+    return {"order_id": number, "event_id": event_id, "user_id": user, "ts": stamp,
             "country": chance.choice(COUNTRIES), "price": round(chance.lognormvariate(3, 1), 2),
             "quantity": chance.randint(1, 5), "tags": chance.sample(TAGS, chance.randrange(4))}
 
@@ -68,8 +74,9 @@ def order_of(number: int, event: dict[str, Any], chance: random.Random) -> dict[
 def write_events(path: str, orders_path: str, count: int) -> None:
     """2,000 visitors at a time; a fifth of their requests go to a long tail of paths."""
     chance, order_chance, all_visits = random.Random(1), random.Random(2), visits()
+    seconds = [time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(START_MS // 1000 + i)) for i in range(DAY_MS // 1000)]
 
-    def visitor() -> tuple[str, list[dict[str, Any]]]:
+    def visitor() -> tuple[str, list[Request]]:
         n = int(count // 10 * chance.random() ** 2) * 2654435761 % (1 << 24)
         return f"10.{n >> 16}.{n >> 8 & 255}.{n & 255}", chance.choice(all_visits)[::-1]
 
@@ -77,19 +84,21 @@ def write_events(path: str, orders_path: str, count: int) -> None:
     with open(path, "w") as out, open(orders_path, "w") as orders:
         for i in range(count):
             slot = chance.randrange(len(active))
-            user, rest = active[slot]
-            request = dict(rest.pop(), duration_ms=int(chance.lognormvariate(3.5, 1.1)))
-            if not rest:
+            user, left = active[slot]
+            method, page, status, size, rest = left.pop()
+            duration_ms = int(chance.lognormvariate(3.5, 1.1))
+            if not left:
                 active[slot] = visitor()
             if chance.random() < 0.2:
-                request.update(path=f"/items/{int(200_000 ** chance.random())}", bytes=2000 + chance.getrandbits(15))
-            ms = START_MS + max(0, i * DAY_MS // count - chance.getrandbits(11))
-            stamp = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(ms // 1000)) + f".{ms % 1000:03}Z"
-            event = {"event_id": f"{chance.getrandbits(104):026x}", "event_type": "http_access", "timestamp": stamp,
-                     "user_id": user, "properties": request}
-            out.write(json.dumps(event, separators=(",", ":")) + "\n")
+                page = f'"path":"/items/{int(200_000 ** chance.random())}"'
+                size = f'"bytes":{2000 + chance.getrandbits(15)}'
+            ms = max(0, i * DAY_MS // count - chance.getrandbits(11))
+            stamp, event_id = f"{seconds[ms // 1000]}.{ms % 1000:03}Z", f"{chance.getrandbits(104):026x}"
+            out.write(f'{{"event_id":"{event_id}","event_type":"http_access","timestamp":"{stamp}","user_id":"{user}",'
+                      f'"properties":{{{method},{page},{status},{size},{rest},"duration_ms":{duration_ms}}}}}\n')
             if i % 10 == 9:
-                orders.write(json.dumps(order_of(i // 10, event, order_chance), separators=(",", ":")) + "\n")
+                order = order_of(i // 10, event_id, user, stamp, order_chance)
+                orders.write(json.dumps(order, separators=(",", ":")) + "\n")
 
 
 def dashboard_questions(user: str) -> Questions:

@@ -275,6 +275,7 @@ void Node::make_pools(const Opening& opening) {
     pool.fingerprint_key = {opening.identity.hash_seed};
     pool.workers_max = http::ServerOptions().pool_threads;  // who may run is decided at the door
     pool.worker_memory_bytes = opening.settings.query_memory_bytes;
+    pool.worker_threads = opening.settings.query_threads;
     pool.spill = make_spill_budget(*metrics_, opening.settings);
     pool.server_tables = {config_table([this] { return settings_.now()->effective; }),
                           nodes_table([this] { return shard_states(); }),

@@ -394,6 +394,12 @@ Status apply_query_spill(const SettingInput& input, Settings& settings) {
     return input.text == "off" ? Status() : apply_size(input, 16 * limits::mib, settings.query_spill_bytes);
 }
 
+Status apply_query_threads(const SettingInput& input, Settings& settings) {
+    constexpr std::uint32_t threads_max = 64;
+    settings.query_threads = number_from<std::uint32_t>(input.text).value_or(UINT32_MAX);
+    return allowed_if(settings.query_threads <= threads_max);
+}
+
 Status apply_fsync(const SettingInput& input, Settings& /*settings*/) {
     return allowed_if(input.text == "quorum");
 }
@@ -620,9 +626,12 @@ constexpr std::array records{
     size_record<memory_min, &Settings::query_memory_bytes>(
         "limits", "query_memory", "512MiB", "memory of each query's process", "a size such as 512MiB, at least 64MiB"),
     SettingRecord{"limits", "query_spill", SettingType::size, "", "", "16GiB",
-                  "disk space for the sorts and joins of all running queries",
+                  "disk space for the sorts, groups and joins of all running queries",
                   "off, or a size such as 16GiB, at least 16MiB", apply_query_spill,
                   [](const Settings& s) { return s.query_spill_bytes == 0 ? "off" : size_text(s.query_spill_bytes); }},
+    SettingRecord{"limits", "query_threads", SettingType::integer, "", "", "0",
+                  "threads of each query; 0: one for each core, up to 16", "a number from 0 to 64", apply_query_threads,
+                  [](const Settings& s) { return std::to_string(s.query_threads); }},
     size_record<wal_bytes_min, &Settings::wal_bytes>("storage", "wal_bytes", "1GiB",
                                                      "start a checkpoint when the write-ahead log reaches this size",
                                                      "a size such as 1GiB, at least 256MiB"),

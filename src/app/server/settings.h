@@ -73,6 +73,7 @@ struct Settings {
     std::uint64_t memory_bytes = 0;
     std::uint64_t dedup_memory_bytes = 0;  // a quarter of memory_bytes unless told
     std::uint64_t query_memory_bytes = 0, query_spill_bytes = 0;
+    std::uint32_t query_threads = 0;
     std::uint64_t wal_bytes = 0;
     std::uint64_t wal_keep_bytes = 0;
     std::uint64_t apply_lag_bytes = 0;

@@ -90,6 +90,11 @@ class CatalogReader {
         os::TaskPool* threads = nullptr;                  // may be null; outlives this object
         std::int64_t rows_min = 2'000;                    // SQLite reads a smaller stream in the time that a plan takes
         std::size_t group_bytes_max = 128 * limits::mib;  // of a query
+        std::size_t block_bytes_max = 128 * limits::mib;  // of the blocks that the threads of one scan hold
+        store::SpillSpace* spill = nullptr;               // for groups; outlives this object. Null: they never spill
+        // Opens a reader without tables for a scan thread, which calls it. Empty: only the query's own thread evaluates
+        // expressions in SQLite.
+        std::function<Result<std::unique_ptr<store::Reader>>()> open_thread_reader = {};
     };
     void set_scan_options(const ScanOptions& options) { scan_options_ = options; }
 

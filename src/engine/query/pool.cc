@@ -239,7 +239,8 @@ class WorkerPool final : public Pool {
             return Error{Errc::io, "cannot start a process for the query: " + child.error().detail,
                          child.error().os_errno};
         auto worker = std::make_unique<Worker>(Worker{std::move(spill), std::move(child).value()});
-        const std::string hello = hello_frame({options_.worker_memory_bytes, options_.fingerprint_key.seed});
+        const std::string hello =
+            hello_frame({options_.worker_memory_bytes, options_.fingerprint_key.seed, options_.worker_threads});
         if (!send_all(*worker, hello, now_us() + std::int64_t{reap_ms} * 1000))
             return Error{Errc::io, "the query's process did not start"};
         return worker;

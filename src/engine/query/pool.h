@@ -87,6 +87,7 @@ struct PoolOptions {
     std::uint32_t workers_max = 2;
     std::uint32_t waiting_max = 64;  // above: overloaded
     std::uint64_t worker_memory_bytes = 512ull << 20;
+    std::uint32_t worker_threads = 0;    // that scan for one query. 0: one for each core, up to 16
     std::shared_ptr<SpillBudget> spill;  // null: sorts and joins must fit into a worker's memory
     std::int64_t grace_ms = 300;         // between the worker's own deadline, which it sees itself, and SIGKILL
     std::vector<ServerTable> server_tables;

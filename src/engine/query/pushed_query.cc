@@ -145,6 +145,9 @@ Result<bool> CatalogReader::add_pushed_tables(const sql::Pushdown& plan, const s
     // The keys take their memory before the groups do, and then leave only the lists of rows.
     const auto pushed = std::make_shared<PushedQuery>(PushedQuery{
         plan, {&reader_, parameters, scan_options_.threads, scan_options_.group_bytes_max / 2, &met_damage_}});
+    pushed->context.block_bytes_max = scan_options_.block_bytes_max;
+    pushed->context.spill = scan_options_.spill;
+    pushed->context.open_thread_reader = scan_options_.open_thread_reader;
     pushed->is_explained = notes_ != nullptr;
     PushedContext context = pushed->context;
     // All lookups together get half of what groups get. A KeyTable holds less than 4 GiB.

@@ -2,12 +2,12 @@
 
 #include "query/explain.h"
 #include "query/row_source.h"
-#include "query/scan/groups.h"
+#include "query/scan/group_rows.h"
+#include "query/scan/partial_groups.h"
 #include "query/scan/terms.h"
 #include "store/native_functions.h"
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
 #include <string>
 #include <utility>
@@ -20,7 +20,6 @@ using PushedOrder = sql::PushedScan::Condition;
 
 constexpr std::int64_t top_rows_max = 20'000;
 constexpr std::size_t top_text_bytes_max = 1'024;
-constexpr std::uint32_t hash_range_min = UINT32_MAX / 1'024;  // so the stream is read at most that many times
 
 // The rows that pass the filters.
 class PassedRows final : public store::Scan {
@@ -117,87 +116,6 @@ class TopSearch {
     std::size_t nulls_ = 0;
 };
 
-// Groups, as many at a time as fit into memory.
-class GroupRows final : public store::Scan {
-  public:
-    // `kept`: gets the groups if all of them fit at once, and serves them from then on. May be null.
-    GroupRows(std::shared_ptr<const TermEvaluator> evaluator, std::vector<Filter> filters,
-              std::vector<std::size_t> terms, std::vector<double> shares, std::shared_ptr<Groups>* kept)
-        : evaluator_(std::move(evaluator)),
-          filters_(std::move(filters)),
-          terms_(std::move(terms)),
-          shares_(std::move(shares)),
-          kept_(kept) {}
-
-    Result<bool> next() override {
-        ++number_;
-        if (groups_ && ++at_ < groups_->size()) return true;
-        at_ = 0;
-        while (!ranges_.empty()) {
-            TRY(read());
-            if (groups_ && groups_->size() > 0) return true;
-        }
-        return false;
-    }
-    store::Value column(int index) override { return groups_->value(at_, static_cast<std::size_t>(index)); }
-    std::int64_t row_id() override { return number_; }
-
-  private:
-    Status read() {
-        const sql::PushedScan& scan = evaluator_->scan();
-        const HashRange range = ranges_.back();
-        if (kept_ != nullptr && *kept_) {
-            groups_ = *kept_;
-            ranges_.clear();
-            return {};
-        }
-        if (!blocks_) blocks_.emplace(evaluator_, filters_, terms_, FilteredBlocks::Options{});
-        groups_ = std::make_shared<Groups>(scan, shares_, record::FingerprintKey{evaluator_->seed()}, range);
-        while (TRY(blocks_->next())) {
-            TRY(groups_->add(*blocks_));
-            if (groups_->fits(evaluator_->context().group_bytes_max)) continue;
-            kept_ = nullptr;
-            return scan.mode == PushedMode::parts ? groups_->finish() : divide(range);
-        }
-        blocks_.reset();
-        ranges_.pop_back();
-        TRY(groups_->finish());
-        if (kept_ != nullptr) *kept_ = groups_;
-        if (groups_->has_keys() || range.is_whole()) return {};
-        groups_->continue_from(earlier_.get());
-        if (!ranges_.empty()) earlier_ = std::exchange(groups_, nullptr);
-        return {};
-    }
-
-    // Finished groups need all their rows, so each quarter of them gets a pass of its own.
-    Status divide(HashRange range) {
-        const auto& outputs = evaluator_->scan().outputs;
-        const bool counts_distinct = std::ranges::count(outputs, sql::PushedScan::Output::Kind::count_distinct,
-                                                        &sql::PushedScan::Output::kind) > 0;
-        if ((groups_->has_keys() ? groups_->size() < 2 : !counts_distinct) ||
-            range.last - range.first <= hash_range_min)
-            return Error{Errc::unsupported, "one group needs more memory than a query has"};
-        groups_.reset();
-        blocks_.reset();
-        ranges_.pop_back();
-        const std::uint32_t quarter = (range.last - range.first) / 4 + 1;
-        for (std::uint32_t i = 0; i < 4; ++i)
-            ranges_.push_back({range.first + i * quarter, range.first + i * quarter + (quarter - 1)});
-        return {};
-    }
-
-    std::shared_ptr<const TermEvaluator> evaluator_;
-    std::vector<Filter> filters_;
-    std::vector<std::size_t> terms_;
-    std::vector<double> shares_;
-    std::shared_ptr<Groups>* kept_;
-    std::vector<HashRange> ranges_ = {HashRange{}};  // still to be read
-    std::optional<FilteredBlocks> blocks_;
-    std::shared_ptr<Groups> groups_, earlier_;
-    std::size_t at_ = 0;
-    std::int64_t number_ = 0;
-};
-
 class PushedTable final : public store::TableSource {
   public:
     PushedTable(std::shared_ptr<TermEvaluator> evaluator, std::vector<std::string> key_sources)
@@ -248,8 +166,7 @@ class PushedTable final : public store::TableSource {
         std::vector<Filter> filters = TRY(filters_of(constraints));
         TRY(evaluator_->read_lookups());
         if (scan_.mode != PushedMode::rows)
-            return std::unique_ptr<store::Scan>(std::make_unique<GroupRows>(
-                evaluator_, std::move(filters), terms_of(used), TRY(shares()), scan_.is_joined ? &kept_ : nullptr));
+            return open_group_rows(evaluator_, std::move(filters), TRY(shares()), scan_.is_joined ? &kept_ : nullptr);
         if (auto top = TRY(top_filter(filters))) filters.push_back(std::move(*top));
         return std::unique_ptr<store::Scan>(
             std::make_unique<PassedRows>(evaluator_, std::move(filters), terms_of(used), !scan_.top));
@@ -295,17 +212,13 @@ class PushedTable final : public store::TableSource {
 
     // In the mode `rows`, the first are by column.
     std::vector<std::size_t> terms_of(const std::vector<bool>& used) const {
+        if (scan_.mode != PushedMode::rows) return terms_to_group(scan_);
         std::vector<std::size_t> terms = input_terms_;
-        if (scan_.mode == PushedMode::rows) {
-            for (const sql::PushedScan::Output& output : scan_.outputs)
-                terms.push_back(output.term);
-            for (std::size_t column = 0; column < terms.size(); ++column)
-                if (!used[column]) terms[column] = sql::PushedScan::none;
-            if (scan_.top) terms.insert(terms.end(), scan_.top->partition.begin(), scan_.top->partition.end());
-            return terms;
-        }
         for (const sql::PushedScan::Output& output : scan_.outputs)
-            std::ranges::copy(output.terms(), std::back_inserter(terms));
+            terms.push_back(output.term);
+        for (std::size_t column = 0; column < terms.size(); ++column)
+            if (!used[column]) terms[column] = sql::PushedScan::none;
+        if (scan_.top) terms.insert(terms.end(), scan_.top->partition.begin(), scan_.top->partition.end());
         return terms;
     }
 

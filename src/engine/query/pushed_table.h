@@ -10,6 +10,7 @@
 #include "store/table_source.h"
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -21,9 +22,13 @@ struct PushedContext {
     store::Reader* reader = nullptr;
     std::vector<store::Value> parameters;
     os::TaskPool* threads = nullptr;   // may be null
-    std::size_t group_bytes_max = 0;   // above it, groups come in parts, or the stream is read several times
+    std::size_t group_bytes_max = 0;   // above it, groups spill or come in parts
     bool* met_damage = nullptr;        // set if a column file is damaged
     std::size_t lookup_bytes_max = 0;  // for the lookups of one scan
+    // These three are as in CatalogReader::ScanOptions.
+    std::size_t block_bytes_max = 0;
+    store::SpillSpace* spill = nullptr;
+    std::function<Result<std::unique_ptr<store::Reader>>()> open_thread_reader = {};
 
     // Runs a text of the sql::Pushdown with its parameters.
     Result<std::unique_ptr<store::Scan>> open_rows(const std::string& sql) const;

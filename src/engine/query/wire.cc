@@ -163,13 +163,14 @@ store::Value get_value(WireReader& reader, bool& ok) {
 }
 
 std::string hello_frame(const Hello& hello) {
-    return frame_of(FrameType::hello, [&](MessageWriter& out) { out(hello.memory_bytes, hello.fingerprint_seed); });
+    return frame_of(FrameType::hello,
+                    [&](MessageWriter& out) { out(hello.memory_bytes, hello.fingerprint_seed, hello.threads); });
 }
 
 Result<Hello> read_hello(std::string_view body) {
     MessageReader in(body);
     Hello hello;
-    in(hello.memory_bytes, hello.fingerprint_seed);
+    in(hello.memory_bytes, hello.fingerprint_seed, hello.threads);
     if (!in.is_whole()) return broken("hello");
     return hello;
 }

@@ -1,7 +1,7 @@
 // What the pool and a worker say to each other over their socket: length-prefixed frames. Private to query/.
 //
 //   frame: length u32 (of type and body) | type u8 | body         all little-endian, base/wire.h
-//   parent to worker   hello: memory bytes u64, fingerprint seed u64     once, first
+//   parent to worker   hello: memory bytes u64, fingerprint seed u64, threads u32   once, first
 //                      scan: 0 u64                                 before a query that SQLite alone is to run
 //                      query: sql, timeout ms i64, rows max i64, now ms i64, append ms i64, leader, is admin u8,
 //                             count u32 of the scope's patterns (0: all streams), patterns,
@@ -94,6 +94,7 @@ void end_frame(std::string& out, std::size_t start);
 struct Hello {
     std::uint64_t memory_bytes = 0;
     std::uint64_t fingerprint_seed = 0;
+    std::uint32_t threads = 0;  // as PoolOptions::worker_threads
 };
 
 void put_value(WireWriter& writer, const store::Value& value);

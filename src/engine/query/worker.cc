@@ -56,7 +56,8 @@ constexpr std::uint64_t cached_part_of_memory = 8;  // a query over more of the 
 constexpr std::int64_t explain_us_max = 200'000;  // for views that an EXPLAIN reads on its way
 
 constexpr int idle_ms = 100;
-constexpr std::size_t scan_threads_max = 3;  // beside the main one, which filters and groups what they read
+constexpr std::size_t default_threads_max = 16;
+constexpr std::uint64_t thread_bytes_min = 8 * limits::mib;  // of the memory limit
 
 constexpr int exit_ok = 0;
 constexpr int exit_protocol = 70;
@@ -281,7 +282,7 @@ class QueryWorker {
         auto hello = first->type == FrameType::hello ? read_hello(first->body) : Result<Hello>(Error{});
         if (!hello) return exit_protocol;
         Status ready = open(hello.value());
-        if (ready) ready = close_off(hello.value().memory_bytes);
+        if (ready) ready = close_off(hello.value());
         while (true) {
             const auto frame = channel_.receive();
             if (!frame) return exit_ok;
@@ -310,7 +311,8 @@ class QueryWorker {
     // Everything that needs more of the kernel than a query may have: SQLite writes into the shared memory beside its
     // log, which the first snapshot opens.
     Status open(const Hello& hello) {
-        // A quarter of the memory is for joins, a quarter for groups, and an eighth for the start of the spill files.
+        // Joins, groups and the blocks of a scan get a quarter of the memory each, and the spill files' start an
+        // eighth.
         spill_ = store::SpillSpace(spill_file_.get(), hello.memory_bytes / 8);
         store::ReadMemory shares{&spill_};
         if (hello.memory_bytes > 0) shares.join_bytes = hello.memory_bytes / 4;
@@ -322,7 +324,7 @@ class QueryWorker {
         reader_ = std::move(reader).value();
         TRY(reader_->begin_snapshot());
         reader_->end_snapshot();
-        mask_secret_ = hello.fingerprint_seed;
+        query_clock_.mask_secret = hello.fingerprint_seed;
         catalog_ = std::make_unique<CatalogReader>(*reader_, *disk_, shard_dir_,
                                                    record::FingerprintKey{hello.fingerprint_seed});
         const std::uint64_t memory = os::memory_of_this_machine();
@@ -333,7 +335,8 @@ class QueryWorker {
 
     // From here on this process reads below its folder, computes, and talks to its parent. The other threads come
     // between the two locks: they are to have the first, and the second allows no thread.
-    Status close_off(std::uint64_t memory_bytes) {
+    Status close_off(const Hello& hello) {
+        const std::uint64_t memory_bytes = hello.memory_bytes;
         std::FILE* statm = std::fopen("/proc/self/statm", "re");  // while it can be opened
         bool locked = !confines;
         if (confines) {
@@ -341,11 +344,7 @@ class QueryWorker {
             locked = TRY(os::restrict_files_to(shard_dir_));
         }
         watch_parent();
-        // Now, because a confined worker cannot start threads. Each scan has only a few tasks waiting.
-        scan_threads_.emplace("weir-scan", os::TaskPool::Options{std::min(os::usable_cores() - 1, scan_threads_max)});
-        CatalogReader::ScanOptions scans{&*scan_threads_};
-        if (memory_bytes > 0) scans.group_bytes_max = memory_bytes / 4;
-        catalog_->set_scan_options(scans);
+        start_scan_threads(hello);
         if (confines) {
             // On top of what is mapped already: libraries, stacks.
             if (memory_bytes > 0) TRY(os::limit_memory(address_space_bytes(statm) + memory_bytes));
@@ -357,6 +356,23 @@ class QueryWorker {
                 "weir: this kernel does not confine queries (Landlock and seccomp); the SQL layer's own rules remain\n",
                 stderr);
         return {};
+    }
+
+    // All at once, because a confined worker cannot start threads. The main thread scans as well.
+    void start_scan_threads(const Hello& hello) {
+        std::size_t threads = hello.threads > 0 ? hello.threads : std::min(os::usable_cores(), default_threads_max);
+        if (hello.memory_bytes > 0)
+            threads = std::min(threads, std::max<std::size_t>(hello.memory_bytes / thread_bytes_min, 1));
+        scan_threads_.emplace("weir-scan", os::TaskPool::Options{threads - 1});
+        CatalogReader::ScanOptions scans{&*scan_threads_};
+        if (hello.memory_bytes > 0) scans.group_bytes_max = scans.block_bytes_max = hello.memory_bytes / 4;
+        if (spill_.has_disk()) scans.spill = &spill_;
+        scans.open_thread_reader = [this] {
+            auto reader = store::Reader::open(":memory:", [this] { return clock_.monotonic_us(); });
+            if (reader) reader.value()->set_clock(query_clock_);
+            return reader;
+        };
+        catalog_->set_scan_options(scans);
     }
 
     void watch_parent() {
@@ -374,8 +390,10 @@ class QueryWorker {
     Result<Done> run(const QueryRequest& request) {
         const std::int64_t deadline_us = clock_.monotonic_us() + request.timeout_ms * 1000;
         TRY(os::allow_cpu_seconds(static_cast<std::uint64_t>(request.timeout_ms / 1000 + cpu_slack_s) *
-                                  (1 + scan_threads_max)));
-        reader_->set_clock({request.now_ms, request.append_ms, mask_secret_});
+                                  (1 + scan_threads_->count())));
+        query_clock_.now_ms = request.now_ms;
+        query_clock_.append_ms = request.append_ms;
+        reader_->set_clock(query_clock_);
         TRY(reader_->begin_snapshot());
         auto result = run_in_snapshot(request, deadline_us);
         const bool lacks_segment =
@@ -545,7 +563,7 @@ class QueryWorker {
     std::unique_ptr<store::Reader> reader_;
     std::unique_ptr<CatalogReader> catalog_;  // refers to reader_
     bool pushes_down_ = true;                 // the next query
-    std::uint64_t mask_secret_ = 0;
+    store::QueryClock query_clock_;
 };
 
 }  // namespace

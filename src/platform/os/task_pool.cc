@@ -2,6 +2,8 @@
 
 #include "os/thread.h"
 
+#include <algorithm>
+#include <atomic>
 #include <future>
 #include <memory>
 #include <utility>
@@ -44,6 +46,27 @@ bool TaskPool::post(Task task, std::size_t cost, Task on_dropped) {
     if (are_all_busy && threads_.size() < options_.threads) add_thread();
     changed_.notify_one();
     return true;
+}
+
+void TaskPool::run_each(std::size_t tasks, const std::function<void(std::size_t)>& task) {
+    struct Turns {
+        std::atomic<std::size_t> begun{0}, ended{0};
+        std::promise<void> all_ended;
+    };
+    if (tasks == 0) return;
+    const auto turns = std::make_shared<Turns>();
+    const std::future<void> when_ended = turns->all_ended.get_future();
+    // A thread that comes after this function has returned gets no number, so it never touches `task`.
+    const auto take_turns = [turns, tasks, call = &task] {
+        for (std::size_t number = turns->begun++; number < tasks; number = turns->begun++) {
+            (*call)(number);
+            if (++turns->ended == tasks) turns->all_ended.set_value();
+        }
+    };
+    for (std::size_t i = 0; i < std::min(tasks - 1, count()); ++i)
+        post(take_turns);
+    take_turns();
+    when_ended.wait();
 }
 
 void TaskPool::serve() {

@@ -32,6 +32,10 @@ class TaskPool {
     bool post(Task task, std::size_t cost = 1, Task on_dropped = {});
     void stop();  // drops the tasks that wait, and waits for those that run
 
+    // Calls `task` with each number below `tasks`, on the calling thread and on those that are free, and returns when
+    // all calls have ended. A single task runs on the calling thread.
+    void run_each(std::size_t tasks, const std::function<void(std::size_t)>& task);
+
     std::size_t count() const { return options_.threads; }
     static std::size_t thread_index();  // inside a task: from 0 to count() - 1
 

@@ -95,6 +95,7 @@ TEST_CASE("print, whole") {
           "limits.dedup_memory = \"256MiB\"\n"
           "limits.query_memory = \"512MiB\"\n"
           "limits.query_spill = \"16GiB\"\n"
+          "limits.query_threads = 0\n"
           "storage.wal_bytes = \"1GiB\"\n"
           "storage.apply_lag_bytes = \"1GiB\"\n"
           "storage.wal_keep = \"4GiB\"\n"

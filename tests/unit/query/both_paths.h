@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cstdio>
 #include <memory>
 #include <string>
@@ -48,6 +49,11 @@ class BothPaths {
                                                return now_us;
                                            }))),
           catalog_(*reader_, shard.disk(), shard.dir(), {}) {
+        options.open_thread_reader = [] {
+            auto reader = store::Reader::open(":memory:", [] { return 0; });
+            if (reader) reader.value()->set_clock({1'000'000, 1'000'000});
+            return reader;
+        };
         catalog_.set_scan_options(options);
         catalog_.set_counters(counters_);
     }
@@ -116,7 +122,7 @@ class BothPaths {
         return ran ? rows.text + (reader_->warnings().empty() ? "" : "warned") : "error: " + ran.error().detail;
     }
 
-    std::uint64_t clock_reads_ = 0;
+    std::atomic<std::uint64_t> clock_reads_ = 0;
     std::unique_ptr<store::Reader> reader_;
     CatalogReader catalog_;
     std::shared_ptr<ScanCounters> counters_ = std::make_shared<ScanCounters>();

@@ -52,6 +52,19 @@ const Selection& every_row() {
 
 }  // namespace
 
+Status Block::count_text(std::size_t bytes) {
+    text_bytes += bytes;
+    return text_bytes > text_bytes_max && stretch.rows() > 1 ? Error{Errc::overloaded, ""} : Status();
+}
+
+std::size_t Block::memory_bytes() const {
+    std::size_t bytes = groups.bytes.capacity();
+    for (const auto* vectors : {&inputs, &terms})
+        for (const std::optional<Vector>& each : *vectors)
+            bytes += each ? each->memory_bytes() : 0;
+    return bytes;
+}
+
 BlockReader::BlockReader(StreamTableParts parts, std::vector<store::SourceColumn> columns,
                          std::vector<sql::PushedScan::Member> members, std::vector<std::size_t> needed,
                          std::vector<Bound> bounds)
@@ -122,7 +135,7 @@ bool BlockReader::may_read_log(const Stretch& stretch) const {
     });
 }
 
-Status BlockReader::open(Block& block, const std::function<Status()>& go_on) const {
+Status BlockReader::open(Block& block) const {
     const Stretch& stretch = block.stretch;
     block.inputs.resize(keys_.size());
     if (stretch.file) {
@@ -147,7 +160,7 @@ Status BlockReader::open(Block& block, const std::function<Status()>& go_on) con
     }
     const bool is_dense =
         stamp_of(rewritten_[static_cast<std::size_t>(stretch.partition)], stretch.from, stretch.to) == 0;
-    return is_dense ? Status() : load_from_log(block, go_on);
+    return is_dense ? Status() : load_from_log(block);
 }
 
 bool BlockReader::may_pass(const Block& block, const Bound& bound) const {
@@ -188,20 +201,19 @@ bool BlockReader::load_from_file(Block& block, std::size_t input) const {
     return true;
 }
 
-Status BlockReader::load(Block& block, std::span<const std::size_t> inputs,
-                         const std::function<Status()>& go_on) const {
+Status BlockReader::load(Block& block, std::span<const std::size_t> inputs) const {
     for (const std::size_t input : inputs) {
         if (block.inputs[input] || input == append_time_ || is_looked_up(input) || block.rows.empty()) continue;
         if (is_position(input))
             block.inputs[input] = positions(block, input);
         else if (!load_from_file(block, input))
-            TRY(load_from_log(block, go_on));
+            TRY(load_from_log(block));
     }
     return {};
 }
 
 // All that will have to come from the log, so that it is read once.
-Status BlockReader::load_from_log(Block& block, const std::function<Status()>& go_on) const {
+Status BlockReader::load_from_log(Block& block) const {
     std::vector<bool> used(columns_.size());
     std::vector<std::pair<Vector*, MemberReader>> targets;
     for (const std::size_t input : needed_) {
@@ -232,8 +244,7 @@ Status BlockReader::load_from_log(Block& block, const std::function<Status()>& g
             vector->codes[row] = vector->append(value);
             block.text_bytes += value.text.size();
         }
-        if (block.text_bytes > block_text_bytes_max && block.stretch.rows() > 1) return Error{Errc::overloaded, ""};
-        return {};
+        return block.count_text(0);
     };
     const auto table = make_stream_table(parts_);
     const Selection& rows = block.rows;
@@ -245,7 +256,7 @@ Status BlockReader::load_from_log(Block& block, const std::function<Status()>& g
                              times_.greatest};
         const auto scan = TRY(scan_log(*table, parts_.stream->schema.time_column(), used, range));
         for (std::size_t read = 0; TRY(scan->next()); ++read) {
-            if (read % 256 == 0) TRY(go_on());
+            if (read % 256 == 0) TRY(block.go_on());
             const std::int64_t row = scan->column(static_cast<int>(offset_)).integer - from;
             while (rows[next] < row)
                 ++next;
@@ -256,15 +267,17 @@ Status BlockReader::load_from_log(Block& block, const std::function<Status()>& g
     return {};
 }
 
-BlockQueue::BlockQueue(std::shared_ptr<const BlockReader> reader, os::TaskPool* threads, std::function<Status()> go_on,
-                       bool is_streamed, bool is_reversed)
+BlockQueue::BlockQueue(std::shared_ptr<const BlockReader> reader, Options options, std::function<Status()> go_on,
+                       std::function<Status(Block&)> work)
     : reader_(std::move(reader)),
-      threads_(reader_->needed().empty() ? nullptr : threads),
+      threads_(reader_->needed().empty() ? nullptr : options.threads),
+      bytes_max_(options.bytes_max),
       go_on_(std::move(go_on)),
+      work_(std::move(work)),
       stretches_(reader_->stretches()),
-      rows_max_(is_streamed ? streamed_rows_first : parquet::group_rows_max),
+      rows_max_(options.is_streamed ? streamed_rows_first : parquet::group_rows_max),
       // The journal can only be read forwards.
-      is_reversed_(is_reversed && std::ranges::count(reader_->needed(), reader_->append_time()) == 0) {
+      is_reversed_(options.is_reversed && std::ranges::count(reader_->needed(), reader_->append_time()) == 0) {
     if (is_reversed_) std::ranges::reverse(stretches_);
 }
 
@@ -297,42 +310,81 @@ void BlockQueue::split(const Block& block) {
     rows_max_ = std::max<std::size_t>(block.stretch.rows() / 4, 1);
 }
 
-Result<bool> BlockQueue::next(Block& block, const std::vector<std::size_t>& inputs) {
-    TRY(go_on_());
-    if (!block.inputs.empty() && block.text_bytes < block_text_bytes_max / 4)
-        rows_max_ = std::min(std::max(rows_max_, block.stretch.rows() * 2), parquet::group_rows_max);
-    block = {};
-    const std::size_t others = threads_ == nullptr || threads_->count() == 0 ? 0 : threads_->count() + 1;
-    while (ahead_.size() <= others && !stretches_.empty()) {
+void BlockQueue::work_ahead(Ahead& ahead, std::size_t thread, std::function<Status()> go_on) const {
+    Block& block = ahead.block;
+    block.thread = thread;
+    block.go_on = std::move(go_on);
+    ahead.status = reader_->open(block);
+    if (ahead.status) ahead.status = work_(block);
+    ahead.done.set_value();
+}
+
+// The number of blocks ahead begins low, because their size is unknown and a LIMIT may need none of them. A block is
+// taken to need twice the memory that the largest one had.
+void BlockQueue::post_blocks() {
+    const std::size_t others = threads_ == nullptr ? 0 : threads_->count();
+    const std::size_t fitting = std::max<std::size_t>(bytes_max_ / (2 * largest_bytes_ + limits::mib), 1);
+    ahead_max_ = others == 0 ? 1 : std::min({2 * ahead_max_, 2 * (others + 1), fitting});
+    while (ahead_.size() < ahead_max_ && !stretches_.empty()) {
         const auto ahead = ahead_.emplace_back(std::make_shared<Ahead>());
         ahead->block.stretch = cut();
         if (ahead_.size() == 1) continue;
-        threads_->post([ahead, reader = reader_, inputs] {
+        ahead->block.text_bytes_max = std::min(bytes_max_ / ahead_max_, block_text_bytes_max);
+        // cancel() takes each block or waits for it, so a task that takes one still has this queue.
+        threads_->post([this, ahead] {
             if (ahead->is_taken.exchange(true)) return;
-            const auto go_on = [&ahead] { return ahead->is_cancelled ? Status(Error{Errc::cancelled, ""}) : Status(); };
-            ahead->status = reader->open(ahead->block, go_on);
-            if (ahead->status) ahead->status = reader->load(ahead->block, inputs, go_on);
-            ahead->done.set_value();
+            work_ahead(*ahead, os::TaskPool::thread_index(), [stop = &ahead->is_cancelled] {
+                return *stop ? Status(Error{Errc::cancelled, ""}) : Status();
+            });
         });
     }
+}
+
+// Works on later blocks until then.
+Status BlockQueue::wait_for_first() {
+    const auto is_done_within = [this](int ms) {
+        return ahead_.front()->when_done.wait_for(std::chrono::milliseconds(ms)) == std::future_status::ready;
+    };
+    for (std::size_t i = 1; i < ahead_.size() && !is_done_within(0); ++i)
+        if (!ahead_[i]->is_taken.exchange(true)) work_ahead(*ahead_[i], threads_->count(), go_on_);
+    while (!is_done_within(20))
+        TRY(go_on_());
+    return {};
+}
+
+Result<bool> BlockQueue::next(Block& block) {
+    TRY(go_on_());
+    if (block.text_bytes < block_text_bytes_max / 4)
+        rows_max_ = std::min(std::max(rows_max_, block.stretch.rows() * 2), parquet::group_rows_max);
+    largest_bytes_ = std::max(largest_bytes_, block.peak_bytes);
+    block = {};
+    post_blocks();
     if (ahead_.empty()) return false;
     const std::shared_ptr<Ahead> first = ahead_.front();
-    if (first->is_taken.exchange(true)) {
-        while (first->when_done.wait_for(std::chrono::milliseconds(20)) != std::future_status::ready)
-            TRY(go_on_());
-    } else {
-        first->status = reader_->open(first->block, go_on_);
-    }
+    const bool was_ahead = first->is_taken.exchange(true);
+    if (was_ahead) TRY(wait_for_first());
     ahead_.pop_front();
-    block = std::move(first->block);
-    TRY(Status(first->status));
+    // A block that outgrew its share begins again with the whole limit, so that threads do not decide where blocks end.
+    const bool begins = !was_ahead || (!first->status && first->status.error().code == Errc::overloaded);
+    block = begins ? Block{first->block.stretch} : std::move(first->block);
+    first->block = {};
+    block.thread = Block::in_turn;
+    block.go_on = go_on_;
+    block.text_bytes_max = block_text_bytes_max;
+    if (begins)
+        TRY(reader_->open(block));
+    else if (!first->status && first->status.error().code != Errc::cancelled)
+        return first->status.error();
     return true;
 }
 
 Status BlockQueue::load(Block& block, std::span<const std::size_t> inputs) {
     const std::size_t append_time = reader_->append_time();
-    if (std::ranges::count(inputs, append_time) > 0 && !block.inputs[append_time]) TRY(load_append_times(block));
-    return reader_->load(block, inputs, go_on_);
+    if (std::ranges::count(inputs, append_time) > 0 && !block.inputs[append_time]) {
+        if (block.thread != Block::in_turn) return Error{Errc::cancelled, ""};  // the journal is read in order
+        TRY(load_append_times(block));
+    }
+    return reader_->load(block, inputs);
 }
 
 Status BlockQueue::load_append_times(Block& block) {

@@ -37,6 +37,13 @@ struct Stretch {
     std::int64_t row_id(Code row) const { return std::int64_t{partition} << 48 | (from + row); }
 };
 
+// The groups of one block with their partial aggregates (partial_groups.h).
+struct PartialGroups {
+    std::string bytes;
+    std::size_t partitions = 1;
+    std::vector<std::size_t> starts = {0};  // in `bytes`: by section, and within each by partition
+};
+
 struct Block {
     Stretch stretch;
     std::optional<ColumnFile> file = std::nullopt;
@@ -46,6 +53,20 @@ struct Block {
     std::size_t text_bytes = 0;                      // from the log, and of terms
     bool met_damage = false;
     std::vector<std::vector<std::uint32_t>> partners = {};  // by lookup, as LookupTable::find() gave them
+    std::size_t filters_passed = 0;
+    std::vector<const Vector*> values = {};  // by term, of those that the pass asked for
+    PartialGroups groups = {};
+    bool is_complete = false;    // it is filtered, and has its values or its groups
+    std::size_t peak_bytes = 0;  // of its memory, once it is complete
+
+    // Who works on it. Ahead of the query, work may stop with Errc::cancelled, and the query's thread does the rest.
+    static constexpr std::size_t in_turn = SIZE_MAX;
+    std::size_t thread = in_turn;  // or a number up to the count of scan threads, which stands for the query's thread
+    std::function<Status()> go_on = {};
+    std::size_t text_bytes_max = block_text_bytes_max;
+
+    Status count_text(std::size_t bytes);  // Errors: overloaded
+    std::size_t memory_bytes() const;
 };
 
 // How a value must stand to a constant, in bits of sql::PushedScan::Condition::Order.
@@ -76,11 +97,11 @@ class BlockReader {
 
     // Opens the file, and selects the rows that are no gaps, or none if its statistics rule them out. Errors: as
     // load().
-    Status open(Block& block, const std::function<Status()>& go_on) const;
+    Status open(Block& block) const;
     bool may_pass(const Block& block, const Bound& bound) const;
     // Reads those of `inputs` that it lacks, except _append_time and lookups. Errors: overloaded; unsupported (JSON is
-    // malformed); those of the log and of `go_on`. Rows that the log lacks leave the selection.
-    Status load(Block& block, std::span<const std::size_t> inputs, const std::function<Status()>& go_on) const;
+    // malformed); those of the log and of its `go_on`. Rows that the log lacks leave the selection.
+    Status load(Block& block, std::span<const std::size_t> inputs) const;
 
   private:
     bool is_position(std::size_t input) const {
@@ -91,7 +112,7 @@ class BlockReader {
     }
     Vector positions(const Block& block, std::size_t input) const;
     bool load_from_file(Block& block, std::size_t input) const;
-    Status load_from_log(Block& block, const std::function<Status()>& go_on) const;
+    Status load_from_log(Block& block) const;
 
     StreamTableParts parts_;
     std::vector<store::SourceColumn> columns_;
@@ -104,19 +125,25 @@ class BlockReader {
     std::vector<std::vector<log::SegmentName>> rewritten_;  // by partition
 };
 
-// Hands out a reader's blocks in order, while scan threads read the next ones. Owner: the worker's main thread.
+// Hands out a reader's blocks in order, while scan threads work on the next ones. Owner: the worker's main thread.
 class BlockQueue {
   public:
-    // `threads` may be null. `is_streamed`: the first blocks of the log are small, because they may be all that is
-    // asked for. A file is decoded whole anyway.
-    BlockQueue(std::shared_ptr<const BlockReader> reader, os::TaskPool* threads, std::function<Status()> go_on,
-               bool is_streamed, bool is_reversed);
+    struct Options {
+        os::TaskPool* threads = nullptr;  // may be null
+        std::size_t bytes_max = 0;        // of the blocks that are ahead
+        // The first blocks of the log are small, because they may be all that is asked for. A file is decoded whole
+        // anyway.
+        bool is_streamed = false;
+        bool is_reversed = false;
+    };
+    // `work` runs on any thread, for each block that was opened ahead.
+    BlockQueue(std::shared_ptr<const BlockReader> reader, Options options, std::function<Status()> go_on,
+               std::function<Status(Block&)> work);
     ~BlockQueue() { cancel(); }
 
-    // Moves the next block to `block`, opened. False: there is none. `inputs` are worth reading ahead. Errors: as
-    // BlockReader::load().
-    Result<bool> next(Block& block, const std::vector<std::size_t>& inputs);
-    Status load(Block& block, std::span<const std::size_t> inputs);
+    // Moves the next block to `block`, opened. False: there is none. Errors: as BlockReader::load() and `work`.
+    Result<bool> next(Block& block);
+    Status load(Block& block, std::span<const std::size_t> inputs);  // also for `work`
     // Takes back the last block, which was too large: it comes again in pieces.
     void split(const Block& block);
 
@@ -129,15 +156,21 @@ class BlockQueue {
         std::future<void> when_done = done.get_future();
     };
     Stretch cut();
+    void post_blocks();
+    void work_ahead(Ahead& ahead, std::size_t thread, std::function<Status()> go_on) const;
+    Status wait_for_first();
     void cancel();
     Status load_append_times(Block& block);
 
     std::shared_ptr<const BlockReader> reader_;
     os::TaskPool* threads_;
-    std::function<Status()> go_on_;
+    const std::size_t bytes_max_;
+    const std::function<Status()> go_on_;
+    const std::function<Status(Block&)> work_;
     std::deque<Stretch> stretches_;
     std::deque<std::shared_ptr<Ahead>> ahead_;
     std::size_t rows_max_;
+    std::size_t ahead_max_ = 2, largest_bytes_ = 0;
     bool cuts_files_ = false;  // after a block was too large
     const bool is_reversed_;
     std::optional<AppendTimes> append_times_;

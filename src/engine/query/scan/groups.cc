@@ -1,114 +1,25 @@
 #include "query/scan/groups.h"
 
 #include "base/prefetch.h"
-#include "base/wire.h"
 #include "query/row_source.h"
-#include "query/wire.h"
+#include "query/scan/partial_groups.h"
 #include "store/native_functions.h"
 
 #include <algorithm>
 #include <cmath>
-#include <cstring>
 
 namespace weir::query {
 namespace {
 
 using OutputKind = sql::PushedScan::Output::Kind;
 
-constexpr std::uint32_t other_pass = UINT32_MAX;  // in the place of a group
-
-bool is_sum(OutputKind kind) {
-    return kind >= OutputKind::sum && kind <= OutputKind::avg;
-}
+constexpr std::uint32_t no_group = UINT32_MAX;  // of a slot that belongs to another pass, or repeats a distinct value
 
 bool fits_integer(store::int128 whole) {
     return whole >= store::int128{INT64_MIN} && whole <= store::int128{INT64_MAX};
 }
 
-// The entries of a vector as integers, which are all to be multiplied by one power of ten.
-struct ScaledDecimals {
-    std::vector<std::int64_t> units;  // by code
-    int exponent = 0;
-};
-
-// Returns nothing if 64 bits are not enough for that.
-std::optional<ScaledDecimals> scale_decimals(const Vector& values) {
-    ScaledDecimals scaled{std::vector<std::int64_t>(values.entries.size())};
-    // Ends: the second pass begins with the least exponent.
-    for (bool is_done = false; !std::exchange(is_done, true);) {
-        for (std::size_t code = 1; code < scaled.units.size(); ++code) {
-            std::int64_t& units = scaled.units[code];
-            int exponent = 0;
-            if (!record::read_short_held(values.text(code), units, exponent)) return std::nullopt;
-            if (exponent < scaled.exponent) {
-                scaled.exponent = exponent;
-                is_done = is_done && code == 1;
-            }
-            for (; exponent > scaled.exponent && units != 0; exponent -= 2)
-                if (__builtin_mul_overflow(units, 100, &units)) return std::nullopt;
-        }
-    }
-    return scaled;
-}
-
-// For each local group, the code of its first least or greatest value.
-template <class IsBetter>
-std::vector<Code> best_codes(const Vector& values, const Selection& rows, const Combination& local,
-                             const IsBetter& is_better) {
-    std::vector<Code> best(local.firsts.size());
-    for (const Code row : rows) {
-        const Code code = values.codes[row];
-        Code& known = best[local.ids[row]];
-        if (code != 0 && (known == 0 || is_better(code, known))) known = code;
-    }
-    return best;
-}
-
-// Calls `use` with a function that says whether one entry is less than another. With a `sign` of -1: greater.
-template <class Use>
-auto with_order(const Vector& values, int sign, const Use& use) {
-    const std::int64_t* const numbers = values.entries.data();
-    if (values.holds_only(store::ValueType::integer))
-        return use([=](Code a, Code b) { return sign > 0 ? numbers[a] < numbers[b] : numbers[a] > numbers[b]; });
-    if (values.holds_only(store::ValueType::text))
-        return use([&](Code a, Code b) {
-            return sign > 0 ? values.text(a) < values.text(b) : values.text(a) > values.text(b);
-        });
-    return use([&](Code a, Code b) { return a != b && sign * store::order_of(values.entry(a), values.entry(b)) < 0; });
-}
-
-// The rows that first(), last(), arg_min() or arg_max() may pick: no other row of their group has a better first key.
-Selection pickable_rows(const sql::PushedScan::Output& pick, const FilteredBlocks& blocks, Selection rows,
-                        const Combination& local) {
-    const Vector& keys = blocks.values(pick.arguments[1]);
-    const Vector& needed = pick.function.starts_with("arg") ? keys : blocks.values(pick.arguments[0]);
-    std::erase_if(rows, [&](Code row) { return needed.codes[row] == 0; });
-    with_order(keys, pick.function == "first" || pick.function == "arg_min" ? 1 : -1, [&](const auto& is_before) {
-        const std::vector<Code> best = best_codes(keys, rows, local, is_before);
-        std::erase_if(
-            rows, [&](Code row) { return keys.codes[row] != 0 && is_before(best[local.ids[row]], keys.codes[row]); });
-    });
-    return rows;
-}
-
 }  // namespace
-
-bool make_whole(store::Value& value) {
-    if (value.type != store::ValueType::real || value.real != std::floor(value.real) || value.real < -0x1p63 ||
-        value.real >= 0x1p63)
-        return false;
-    value = store::Value::of(static_cast<std::int64_t>(value.real));
-    return true;
-}
-
-void append_key_value(std::string& out, const store::Value& value) {
-    char head[9] = {static_cast<char>(value.type)};
-    const le64 bits(value.type == store::ValueType::real      ? std::bit_cast<std::uint64_t>(value.real)
-                    : value.type == store::ValueType::integer ? static_cast<std::uint64_t>(value.integer)
-                                                              : value.text.size());
-    std::memcpy(head + 1, &bits, sizeof bits);
-    out.append(head, value.is_number() ? 9 : value.type == store::ValueType::null ? 1 : 5).append(value.text);
-}
 
 std::pair<std::uint32_t, bool> KeyTable::insert(std::string_view wanted, std::uint64_t hash) {
     if (size() * 2 >= slots_.size()) {
@@ -156,10 +67,9 @@ void KeyTable::prefetch(std::uint64_t late, std::uint64_t middle, std::uint64_t 
     prefetch_line(bytes_.data() + std::min<std::size_t>(*start + 31, bytes_.size()));
 }
 
-Groups::Groups(const sql::PushedScan& scan, const std::vector<double>& shares, record::FingerprintKey key,
-               HashRange range)
+Groups::Groups(const sql::PushedScan& scan, const std::vector<double>& shares, HashRange range)
     : is_final_(scan.mode == sql::PushedScan::Mode::groups),
-      key_(key),
+      has_keys_(std::ranges::count(scan.outputs, OutputKind::key, &Output::kind) > 0),
       range_(range),
       aggregates_(scan.outputs.size()) {
     for (std::size_t i = 0; i < scan.outputs.size(); ++i) {
@@ -167,10 +77,9 @@ Groups::Groups(const sql::PushedScan& scan, const std::vector<double>& shares, r
         aggregates_[i].share = shares[i];
         if (scan.outputs[i].kind == OutputKind::function)
             aggregates_[i].states = store::GroupStates::make(scan.outputs[i].function);
-        if (scan.outputs[i].kind == OutputKind::key) key_terms_.push_back(scan.outputs[i].term);
     }
     // Without GROUP BY there is one group, even of no rows.
-    if (is_final_ && key_terms_.empty()) (void)keys_.insert("", record::fingerprint(key_, "").hi);
+    if (is_final_ && !has_keys_) (void)keys_.insert("", 0);
     make_room();
 }
 
@@ -183,249 +92,177 @@ void Groups::make_room() {
         if (is_extreme) each.extremes.resize(size());
         if (!is_extreme) each.counts.resize(size());
         if (is_sum(kind)) each.wholes.resize(size());
-        if (is_sum(kind) && each.output->is_exact) each.decimals.resize(size());
         if (is_sum(kind) || kind >= OutputKind::percentile_cont) each.has_reals.resize(size());
         if (kind >= OutputKind::percentile_cont) each.numbers.resize(size());
     }
 }
 
-// All keys of a block first, so that what each needs is on its way into the cache before it is looked up.
-template <class Encode>
-void Groups::encode_keys(std::size_t count, const Encode& encode) {
-    encoded_.clear();
-    encoded_ends_.assign(1, {0, 0});
-    for (std::size_t i = 0; i < count; ++i) {
-        const std::size_t begin = encoded_.size();
-        encode(i);
-        encoded_ends_.emplace_back(encoded_.size(),
-                                   record::fingerprint(key_, std::string_view(encoded_).substr(begin)).hi);
+// All keys are read first, so that what each needs is on its way into the cache before it is looked up.
+Groups::Numbers Groups::add_keys(std::string_view keys) {
+    if (!has_keys_) {
+        (void)keys_.insert("", 0);
+        return {0};
     }
-}
-
-std::pair<std::uint32_t, bool> Groups::insert_encoded(KeyTable& table, std::size_t i) const {
-    const auto hash_after = [&](std::size_t keys) {
-        return encoded_ends_[std::min(i + 1 + keys, encoded_ends_.size() - 1)].second;
-    };
-    table.prefetch(hash_after(24), hash_after(16), hash_after(8));
-    const std::size_t begin = encoded_ends_[i].first;
-    return table.insert({encoded_.data() + begin, encoded_ends_[i + 1].first - begin}, hash_after(0));
-}
-
-std::vector<std::uint32_t> Groups::find_groups(const FilteredBlocks& blocks, const Combination& local) {
-    std::vector<std::uint32_t> groups(local.firsts.size(), other_pass);
-    std::vector<bool> was_real(groups.size());
-    encode_keys(groups.size(), [&](std::size_t id) {
-        for (const std::size_t term : key_terms_) {
-            store::Value part = blocks.values(term).at(local.firsts[id]);
-            if (is_final_ && make_whole(part)) was_real[id] = true;
-            append_key_value(encoded_, part);
-        }
-    });
-    for (std::size_t id = 0; id < groups.size(); ++id) {
-        const std::uint64_t hash = encoded_ends_[id + 1].second;
-        if (has_keys() && !range_.has(hash)) continue;
-        const auto [group, is_new] = insert_encoded(keys_, id);
-        groups[id] = group;
-        if (!is_new || !was_real[id]) continue;
-        for (const std::size_t term : key_terms_)
-            append_key_value(first_keys_[group], blocks.values(term).at(local.firsts[id]));
+    std::vector<std::pair<PartialKey, const char*>> read;
+    while (!keys.empty()) {
+        const auto key = take_record<PartialKey>(keys);
+        read.emplace_back(key, take_bytes(keys, key.bytes + key.first_bytes).data());
     }
-    make_room();
+    Numbers groups(read.size(), no_group);
+    for (std::size_t i = 0; i < read.size(); ++i) {
+        const auto hash_after = [&](std::size_t others) {
+            return read[std::min(i + others, read.size() - 1)].first.hash;
+        };
+        keys_.prefetch(hash_after(24), hash_after(16), hash_after(8));
+        const auto& [key, bytes] = read[i];
+        if (!range_.has(key.hash)) continue;
+        const auto [group, is_new] = keys_.insert({bytes, key.bytes}, key.hash);
+        groups[i] = group;
+        if (is_new && key.first_bytes > 0) first_keys_[group].assign(bytes + key.bytes, key.first_bytes);
+    }
     return groups;
 }
 
-Status Groups::add(const FilteredBlocks& blocks) {
-    const Selection& passed = blocks.block().rows;
-    Combination local(blocks.block().stretch.rows(), passed);
-    for (const std::size_t term : key_terms_)
-        local.refine(blocks.values(term), passed, key_.seed);
-    const std::vector<std::uint32_t> groups = find_groups(blocks, local);
-    Selection chosen;
-    for (Aggregate& each : aggregates_) {
-        const Output& output = *each.output;
-        if (output.kind == OutputKind::key) continue;
-        const Vector* filter = output.filter == sql::PushedScan::none ? nullptr : &blocks.values(output.filter);
-        const bool takes_all = filter == nullptr && (!has_keys() || range_.is_whole());
-        if (!takes_all) {
-            chosen = passed;
-            std::erase_if(chosen, [&](Code row) {
-                return groups[local.ids[row]] == other_pass || (filter != nullptr && filter->codes[row] == 0);
-            });
-        }
-        const bool is_distinct = output.distinct != sql::PushedScan::none;
-        if (is_distinct)
-            chosen = new_values(each, blocks.values(output.distinct), {takes_all ? passed : chosen, local, groups});
-        const Grouped block{takes_all && !is_distinct ? passed : chosen, local, groups};
-        if (block.rows.empty()) continue;
-        if (each.states) {
-            add_to_states(each, blocks, block);
-        } else if (output.term == sql::PushedScan::none && groups.size() == 1) {
-            each.counts[groups[0]] += static_cast<std::int64_t>(block.rows.size());
-        } else if (output.kind == OutputKind::count) {
-            // Two counters for each group: neighbouring rows often share one, and would wait for each other.
-            std::vector<std::uint32_t> counts(groups.size() * 2);
-            const Code* const codes =
-                output.term == sql::PushedScan::none ? nullptr : blocks.values(output.term).codes.data();
-            for (const Code row : block.rows)
-                counts[local.ids[row] * 2U + (row & 1U)] += codes == nullptr || codes[row] != 0 ? 1 : 0;
-            for (std::size_t id = 0; id < groups.size(); ++id)
-                if (groups[id] != other_pass) each.counts[groups[id]] += counts[id * 2] + counts[id * 2 + 1];
-        } else if (is_sum(output.kind)) {
-            add_sums(each, blocks.values(output.term), block);
-        } else if (output.kind == OutputKind::count_distinct) {
-            for (const Code row : new_values(each, blocks.values(output.term), block))
-                ++each.counts[block.of(row)];
-        } else if (output.kind >= OutputKind::percentile_cont) {
-            TRY(add_numbers(each, blocks.values(output.term), block));
-        } else {
-            add_extremes(each, blocks.values(output.term), block);
+void Groups::add(std::span<const std::string_view> sections) {
+    const Numbers groups = add_keys(sections[0]);
+    make_room();
+    for (std::size_t i = 0; i < aggregates_.size(); ++i) {
+        Aggregate& each = aggregates_[i];
+        const std::string_view entries = sections[2 * i + 1], values = sections[2 * i + 2];
+        if (each.output->kind == OutputKind::count_distinct) {
+            for (const std::uint32_t group : add_distinct(each, entries, groups))
+                if (group != no_group) ++each.counts[group];
+        } else if (each.output->distinct != sql::PushedScan::none) {
+            add_values(each, values, add_distinct(each, entries, groups));
+        } else if (each.output->kind != OutputKind::key) {
+            add_values(each, values, groups);
         }
     }
-    return {};
 }
 
-// Most values are added as integers, in units of the last place that any of them has.
-void Groups::add_decimals(Aggregate& sums, const Vector& values, const Grouped& block) {
-    if (!values.holds_only(store::ValueType::text)) return;
-    const std::optional<ScaledDecimals> scaled = scale_decimals(values);
-    std::vector<store::int128> units(block.groups.size());
-    for (const Code row : block.rows) {
-        const Code code = values.codes[row];
-        if (code == 0) continue;
-        ++sums.counts[block.of(row)];
-        if (scaled)
-            units[block.local.ids[row]] += scaled->units[code];
-        else
-            sums.decimals[block.of(row)].add(values.text(code));
+// Returns the group of each entry whose value it has not had yet.
+Groups::Numbers Groups::add_distinct(Aggregate& distinct, std::string_view entries, const Numbers& groups) const {
+    constexpr std::size_t prefetched = 16;
+    const bool divides_values = !has_keys_ && distinct.output->kind == OutputKind::count_distinct;
+    const auto entry_at = [&](std::size_t i) {
+        std::string_view bytes = entries.substr(i * sizeof(DistinctSet::Entry));
+        auto entry = take_record<DistinctSet::Entry>(bytes);
+        entry.group = divides_values && !range_.has(entry.hash) ? no_group : groups[entry.group];
+        return entry;
+    };
+    Numbers fresh(entries.size() / sizeof(DistinctSet::Entry), no_group);
+    for (std::size_t i = 0; i < fresh.size(); ++i) {
+        if (i + prefetched < fresh.size()) distinct.distinct.prefetch(entry_at(i + prefetched));
+        const DistinctSet::Entry entry = entry_at(i);
+        if (entry.group != no_group && distinct.distinct.insert(entry)) fresh[i] = entry.group;
     }
-    for (std::size_t id = 0; id < units.size(); ++id)
-        if (scaled && units[id] != 0)
-            sums.decimals[block.groups[id]].add(record::ExactNumber(units[id], scaled->exponent));
+    return fresh;
+}
+
+void Groups::add_values(Aggregate& aggregate, std::string_view values, const Numbers& groups) {
+    const OutputKind kind = aggregate.output->kind;
+    if (aggregate.states) return add_to_states(aggregate, values, groups);
+    if (is_sum(kind)) return add_sums(aggregate, values, groups);
+    if (kind >= OutputKind::percentile_cont) return add_numbers(aggregate, values, groups);
+    if (kind != OutputKind::count) return add_extremes(aggregate, values, groups);
+    for (const std::uint32_t group : groups)
+        if (const auto count = take_record<std::uint32_t>(values); group != no_group) aggregate.counts[group] += count;
+}
+
+void Groups::add_sums(Aggregate& sums, std::string_view values, const Numbers& groups) {
+    for (const std::uint32_t group : groups) {
+        const auto part = take_record<PartialSum>(values);
+        const std::string_view rest = take_bytes(values, part.bytes);
+        if (group == no_group || part.count == 0) continue;
+        sums.counts[group] += part.count;
+        const store::int128 whole = store::int128{part.high} * (store::int128{1} << 64) + part.low;
+        if (!sums.output->is_exact) {
+            sums.wholes[group] += whole;
+            if (rest.empty()) continue;
+            if (group >= sums.reals.size()) sums.reals.resize(sums.wholes.size());
+            (void)sums.reals[group].add_encoded(rest);
+            sums.has_reals[group] = 1;
+        } else if (rest.empty() && sums.exponent.value_or(part.exponent) == part.exponent) {
+            sums.exponent = part.exponent;
+            sums.wholes[group] += whole;
+        } else {
+            if (group >= sums.decimals.size()) sums.decimals.resize(sums.wholes.size());
+            sums.decimals[group].add(record::ExactNumber(whole, part.exponent));
+            sums.decimals[group].add(rest);
+        }
+    }
 }
 
 std::optional<std::string> Groups::decimal_of(const Aggregate& sums, std::size_t group) {
-    const record::DecimalSum& sum = sums.decimals[group];
-    return sums.output->kind == OutputKind::avg ? sum.mean(sums.counts[group]) : sum.total();
+    const record::ExactNumber whole(sums.wholes[group], sums.exponent.value_or(0));
+    const bool is_average = sums.output->kind == OutputKind::avg;
+    if (sums.decimals.empty() && !is_average && whole.fits()) return whole.held();
+    record::DecimalSum sum = group < sums.decimals.size() ? sums.decimals[group] : record::DecimalSum();
+    sum.add(whole);
+    return is_average ? sum.mean(sums.counts[group]) : sum.total();
 }
 
-void Groups::add_sums(Aggregate& sums, const Vector& values, const Grouped& block) {
-    if (sums.output->is_exact) return add_decimals(sums, values, block);
-    if (values.holds_only(store::ValueType::integer)) {
-        struct Partial {
-            store::int128 whole = 0;
-            std::int64_t count = 0;
-        };
-        std::vector<Partial> partials(block.groups.size());
-        for (const Code row : block.rows) {
-            Partial& partial = partials[block.local.ids[row]];
-            partial.whole += values.entries[values.codes[row]];  // of NULL it is 0
-            partial.count += values.codes[row] != 0 ? 1 : 0;
-        }
-        for (std::size_t id = 0; id < partials.size(); ++id) {
-            if (partials[id].count == 0) continue;
-            sums.wholes[block.groups[id]] += partials[id].whole;
-            sums.counts[block.groups[id]] += partials[id].count;
-        }
-        return;
-    }
-    sums.reals.resize(sums.wholes.size());
-    for (const Code row : block.rows) {
-        if (values.codes[row] == 0) continue;
-        const store::Value number = values.at(row);
-        const std::uint32_t group = block.of(row);
-        ++sums.counts[group];
-        sums.wholes[group] += number.integer;
-        if (number.type != store::ValueType::real) continue;
-        sums.reals[group].add(number.real);
-        sums.has_reals[group] = 1;
-    }
-}
-
-void Groups::add_extremes(Aggregate& extremes, const Vector& values, const Grouped& block) {
+void Groups::add_extremes(Aggregate& extremes, std::string_view values, const Numbers& groups) {
     const int sign = extremes.output->kind == OutputKind::min ? 1 : -1;
-    const auto is_better = [sign](const store::Value& a, const store::Value& b) {
-        return sign * store::order_of(a, b) < 0;
-    };
-    const std::vector<Code> best = with_order(
-        values, sign, [&](const auto& is_before) { return best_codes(values, block.rows, block.local, is_before); });
-    for (std::size_t id = 0; id < best.size(); ++id) {
-        if (best[id] == 0) continue;
-        OwnedValue& known = extremes.extremes[block.groups[id]];
-        const store::Value found = values.entry(best[id]);
-        if (known.type != store::ValueType::null && !is_better(found, borrow(known))) continue;
+    for (const std::uint32_t group : groups) {
+        const store::Value found = take_key_value(values);
+        if (group == no_group || found.type == store::ValueType::null) continue;
+        OwnedValue& known = extremes.extremes[group];
+        if (known.type != store::ValueType::null && sign * store::order_of(found, borrow(known)) >= 0) continue;
         extremes.more_bytes = extremes.more_bytes + found.text.size() - known.text.size();
         known = own(found);
     }
 }
 
-// The first row with each value that its group has not had yet.
-Selection Groups::new_values(Aggregate& distinct, const Vector& values, const Grouped& block) {
-    const bool only_counts = distinct.output->kind == OutputKind::count_distinct;
-    Combination pairs = block.local;
-    pairs.refine(values, block.rows, key_.seed);
-    if (only_counts) std::erase_if(pairs.firsts, [&](Code row) { return values.codes[row] == 0; });
-    encode_keys(pairs.firsts.size(), [&](std::size_t i) {
-        store::Value found = values.at(pairs.firsts[i]);
-        (void)make_whole(found);
-        if (has_keys()) WireWriter(encoded_).u32(block.of(pairs.firsts[i]));
-        append_key_value(encoded_, found);
-    });
-    Selection rows;
-    for (std::size_t i = 0; i < pairs.firsts.size(); ++i) {
-        const bool is_of_this_pass = has_keys() || !only_counts || range_.has(encoded_ends_[i + 1].second);
-        if (is_of_this_pass && insert_encoded(distinct.distinct, i).second) rows.push_back(pairs.firsts[i]);
-    }
-    return rows;
-}
-
-void Groups::add_to_states(Aggregate& function, const FilteredBlocks& blocks, const Grouped& block) {
+void Groups::add_to_states(Aggregate& function, std::string_view values, const Numbers& groups) {
     constexpr std::size_t step_rows = 128;  // whose values stay in the cache
-    const Output& output = *function.output;
-    const std::size_t width = output.arguments.size();
-    const bool picks = output.function == "first" || output.function == "last" || output.function.starts_with("arg");
-    const Selection rows = picks && width > 1 ? pickable_rows(output, blocks, block.rows, block.local) : block.rows;
-    std::vector<std::uint32_t> groups;
-    std::vector<store::Value> arguments;
-    for (std::size_t first = 0; first < rows.size(); first += step_rows) {
-        groups.resize(std::min(step_rows, rows.size() - first));
-        arguments.resize(groups.size() * width);
-        for (std::size_t i = 0; i < groups.size(); ++i)
-            groups[i] = block.of(rows[first + i]);
-        for (std::size_t a = 0; a < width; ++a) {
-            const Vector& values = blocks.values(output.arguments[a]);
-            for (std::size_t i = 0; i < groups.size(); ++i)
-                arguments[i * width + a] = values.at(rows[first + i]);
+    const std::size_t width = function.output->arguments.size();
+    Numbers of_rows(step_rows);
+    std::vector<store::Value> arguments(step_rows * width);
+    while (!values.empty()) {
+        std::size_t rows = 0;
+        while (rows < step_rows && !values.empty()) {
+            of_rows[rows] = groups[take_record<std::uint32_t>(values)];
+            for (std::size_t a = 0; a < width; ++a)
+                arguments[rows * width + a] = take_key_value(values);
+            if (of_rows[rows] != no_group) ++rows;
         }
-        function.states->add(groups, arguments);
+        function.states->add(std::span(of_rows).first(rows), std::span(arguments).first(rows * width));
     }
 }
 
-void Groups::continue_from(const Groups* earlier) {
-    for (std::size_t i = 0; i < aggregates_.size(); ++i) {
-        if (aggregates_[i].output->kind != OutputKind::count_distinct) continue;
-        aggregates_[i].distinct = {};
-        if (earlier != nullptr) aggregates_[i].counts[0] += earlier->aggregates_[i].counts[0];
+void Groups::add_numbers(Aggregate& numbers, std::string_view values, const Numbers& groups) {
+    while (!values.empty()) {
+        const auto part = take_record<PartialNumber>(values);
+        const std::uint32_t group = groups[part.slot];
+        if (group == no_group) continue;
+        if (part.is_real != 0) numbers.has_reals[group] = 1;
+        numbers.numbers[group].push_back({part.number, part.times});
+        numbers.more_bytes += sizeof(Repeated) * 3 / 2;
     }
 }
 
-Status Groups::add_numbers(Aggregate& numbers, const Vector& values, const Grouped& block) const {
-    constexpr std::int64_t exact_max = std::int64_t{1} << 53;
-    Combination pairs = block.local;
-    pairs.refine(values, block.rows, key_.seed);
-    std::vector<std::uint32_t> times(pairs.firsts.size());
-    for (const Code row : block.rows)
-        ++times[pairs.ids[row]];
-    for (std::size_t id = 0; id < times.size(); ++id) {
-        const store::Value number = values.at(pairs.firsts[id]);
-        if (number.type == store::ValueType::null) continue;
-        if (number.integer > exact_max || number.integer < -exact_max)
-            return Error{Errc::unsupported, "a percentile of integers that are too large"};
-        const std::uint32_t group = block.of(pairs.firsts[id]);
-        if (number.type == store::ValueType::real) numbers.has_reals[group] = 1;
-        numbers.numbers[group].push_back({number.as_double(), times[id]});
-    }
-    numbers.more_bytes += times.size() * sizeof(Repeated) * 3 / 2;
+void Groups::continue_from(const Groups& earlier) {
+    for (std::size_t i = 0; i < aggregates_.size(); ++i)
+        if (aggregates_[i].output->kind == OutputKind::count_distinct)
+            aggregates_[i].counts[0] += earlier.aggregates_[i].counts[0];
+}
+
+std::size_t Groups::distinct_bytes() const {
+    std::size_t bytes = 0;
+    for (const Aggregate& each : aggregates_)
+        bytes += each.output->kind == OutputKind::count_distinct ? each.distinct.memory_bytes() : 0;
+    return bytes;
+}
+
+Status Groups::spill_distinct(store::SpillSpace& space) {
+    for (Aggregate& each : aggregates_)
+        if (each.output->kind == OutputKind::count_distinct) TRY(each.distinct.spill(space));
     return {};
+}
+
+bool Groups::has_spilled() const {
+    return std::ranges::any_of(aggregates_, [](const Aggregate& each) { return each.distinct.has_spilled(); });
 }
 
 std::size_t Groups::memory_bytes() const {
@@ -439,8 +276,7 @@ std::size_t Groups::memory_bytes() const {
     return bytes;
 }
 
-bool Groups::fits(std::size_t bytes_max) {
-    if (memory_bytes() <= bytes_max) return true;
+void Groups::compact() {
     for (Aggregate& each : aggregates_) {
         if (each.numbers.empty()) continue;
         each.more_bytes = 0;
@@ -458,15 +294,18 @@ bool Groups::fits(std::size_t bytes_max) {
             each.more_bytes += kept * sizeof(Repeated);
         }
     }
-    return memory_bytes() <= bytes_max / 4 * 3;  // with room for more, so that this is not repeated after each block
 }
 
-Status Groups::finish() {
-    for (const Aggregate& each : aggregates_) {
-        for (std::size_t group = 0; group < each.decimals.size(); ++group)
+Status Groups::finish(std::size_t bytes_max, const std::function<Status()>& go_on) {
+    constexpr int safe_exponent_min = -record::decimal_digits_max / 2;
+    for (Aggregate& each : aggregates_) {
+        if (each.distinct.has_spilled()) TRY(each.distinct.count(each.counts, bytes_max, go_on));
+        each.distinct = {};
+        const bool may_overflow = !each.decimals.empty() || each.exponent.value_or(0) < safe_exponent_min;
+        for (std::size_t group = 0; may_overflow && group < size(); ++group)
             if (each.counts[group] != 0 && !decimal_of(each, group))
                 return Error{Errc::unsupported, "numeric overflow"};
-        if (each.output->kind != OutputKind::sum) continue;
+        if (each.output->kind != OutputKind::sum || each.output->is_exact) continue;
         for (std::size_t group = 0; group < size(); ++group)
             if (each.has_reals[group] == 0 && !fits_integer(each.wholes[group]))
                 return Error{Errc::unsupported, "integer overflow"};
@@ -526,11 +365,10 @@ store::Value Groups::value(std::size_t group, std::size_t output) {
     if (kind >= OutputKind::percentile_cont) return percentile_of(wanted, group);
     if (kind != OutputKind::key) return borrow(wanted.extremes[group]);
     const auto first = first_keys_.find(static_cast<std::uint32_t>(group));
-    WireReader parts(first == first_keys_.end() ? keys_.key(group) : first->second);
+    std::string_view parts = first == first_keys_.end() ? keys_.key(group) : first->second;
     store::Value part;
-    bool is_read = true;
     for (std::size_t i = 0; i <= output; ++i)
-        if (aggregates_[i].output->kind == OutputKind::key) part = get_value(parts, is_read);
+        if (aggregates_[i].output->kind == OutputKind::key) part = take_key_value(parts);
     return part;
 }
 

@@ -1,13 +1,12 @@
-// The groups of a pushed scan and their aggregates. Rows are grouped by their codes within a block, and those groups
-// are merged by value. Private to query/.
+// The groups of one partition of a pushed scan, and their aggregates. The partial groups of the blocks
+// (partial_groups.h) are merged in the order of the stream, so no result depends on the number of threads. Private to
+// query/.
 #pragma once
 
 #include "base/result.h"
-#include "query/scan/terms.h"
-#include "query/scan/vector.h"
+#include "query/scan/distinct_set.h"
 #include "query/tables.h"
 #include "record/exact_number.h"
-#include "record/fingerprint.h"
 #include "sql/pushdown.h"
 #include "store/exact_sum.h"
 #include "store/native_functions.h"
@@ -15,7 +14,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -23,11 +25,6 @@
 #include <vector>
 
 namespace weir::query {
-
-// Changes a REAL that equals an integer into that. Returns whether it did.
-bool make_whole(store::Value& value);
-// As put_value() does, with one append for everything but the text.
-void append_key_value(std::string& out, const store::Value& value);
 
 // Numbers byte strings in the order in which they first come.
 class KeyTable {
@@ -50,28 +47,30 @@ class KeyTable {
     std::string bytes_;
 };
 
-// The share of one pass over the stream: the groups whose keys have such hashes. Without GROUP BY, such values of
-// count(DISTINCT).
+// The share of one pass: the groups whose keys have such hashes. Without GROUP BY, such values of count(DISTINCT).
 struct HashRange {
     std::uint32_t first = 0, last = UINT32_MAX;
     bool has(std::uint64_t hash) const { return hash >> 32 >= first && hash >> 32 <= last; }
     bool is_whole() const { return first == 0 && last == UINT32_MAX; }
 };
 
+// Owner: one thread at a time. Only the worker's main thread may spill, or finish after that.
 class Groups {
   public:
     // `shares`: by output, of the percentiles. `scan` outlives this object.
-    Groups(const sql::PushedScan& scan, const std::vector<double>& shares, record::FingerprintKey key, HashRange range);
+    Groups(const sql::PushedScan& scan, const std::vector<double>& shares, HashRange range);
 
-    Status add(const FilteredBlocks& blocks);  // its present block. Errors: unsupported
-    bool fits(std::size_t bytes_max);          // may compact what it holds
-    Status finish();                           // before value(). Errors: unsupported (a sum overflows)
-    // Without GROUP BY: adds the distinct counts of the passes before, and forgets its own values.
-    void continue_from(const Groups* earlier);
+    void add(std::span<const std::string_view> sections);  // of one block
+    void compact();                                        // merges the equal numbers of percentiles
+    Status spill_distinct(store::SpillSpace& space);       // the values of count(DISTINCT). Errors: those of the space
+    bool has_spilled() const;
+    // Before value(). Errors: unsupported (a sum overflows); as DistinctSet::count().
+    Status finish(std::size_t bytes_max, const std::function<Status()>& go_on);
+    void continue_from(const Groups& earlier);  // without GROUP BY: adds the distinct counts of the passes before
 
-    bool has_keys() const { return !key_terms_.empty(); }
     std::size_t size() const { return keys_.size(); }
     std::size_t memory_bytes() const;
+    std::size_t distinct_bytes() const;                         // that spill_distinct() frees
     store::Value value(std::size_t group, std::size_t output);  // valid until the next call
 
   private:
@@ -86,48 +85,36 @@ class Groups {
         std::vector<std::int64_t> counts;
         std::vector<store::int128> wholes;
         std::vector<std::uint8_t> has_reals;
-        std::vector<store::ExactSum> reals;  // up to the last group that has some
-        std::vector<record::DecimalSum> decimals;
+        std::vector<store::ExactSum> reals;        // up to the last group that has some
+        std::optional<int> exponent;               // of ten, by which `wholes` are multiplied if they are DECIMALs
+        std::vector<record::DecimalSum> decimals;  // what did not fit there, up to the last group that has some
         std::vector<OwnedValue> extremes;
         std::vector<std::vector<Repeated>> numbers;
         std::unique_ptr<store::GroupStates> states;
-        KeyTable distinct;           // a group's number, and a value
+        DistinctSet distinct;
         std::size_t more_bytes = 0;  // that `extremes` and `numbers` point to
     };
-    // A block's rows with their groups.
-    struct Grouped {
-        const Selection& rows;
-        const Combination& local;
-        const std::vector<std::uint32_t>& groups;  // by local id
-        std::uint32_t of(Code row) const { return groups[local.ids[row]]; }
-    };
+    using Numbers = std::vector<std::uint32_t>;  // of the groups of a block's slots
 
-    std::vector<std::uint32_t> find_groups(const FilteredBlocks& blocks, const Combination& local);
-    template <class Encode>
-    void encode_keys(std::size_t count, const Encode& encode);
-    std::pair<std::uint32_t, bool> insert_encoded(KeyTable& table, std::size_t i) const;
+    Numbers add_keys(std::string_view keys);
     void make_room();
-    static void add_sums(Aggregate& sums, const Vector& values, const Grouped& block);
-    static void add_decimals(Aggregate& sums, const Vector& values, const Grouped& block);
-    static void add_extremes(Aggregate& extremes, const Vector& values, const Grouped& block);
-    Selection new_values(Aggregate& distinct, const Vector& values, const Grouped& block);
-    static void add_to_states(Aggregate& function, const FilteredBlocks& blocks, const Grouped& block);
-    Status add_numbers(Aggregate& numbers, const Vector& values, const Grouped& block) const;
+    Numbers add_distinct(Aggregate& distinct, std::string_view entries, const Numbers& groups) const;
+    static void add_values(Aggregate& aggregate, std::string_view values, const Numbers& groups);
+    static void add_sums(Aggregate& sums, std::string_view values, const Numbers& groups);
+    static void add_extremes(Aggregate& extremes, std::string_view values, const Numbers& groups);
+    static void add_to_states(Aggregate& function, std::string_view values, const Numbers& groups);
+    static void add_numbers(Aggregate& numbers, std::string_view values, const Numbers& groups);
     store::Value sum_of(const Aggregate& sums, std::size_t group);
     static std::optional<std::string> decimal_of(const Aggregate& sums, std::size_t group);  // nothing: it overflows
     static store::Value percentile_of(Aggregate& numbers, std::size_t group);
 
-    const bool is_final_;
-    const record::FingerprintKey key_;
+    const bool is_final_, has_keys_;
     const HashRange range_;
-    std::vector<std::size_t> key_terms_;
     std::vector<Aggregate> aggregates_;  // by output
     KeyTable keys_;
-    // SQL puts 1.0 into the group of 1, so final keys have integers where they can. A group still shows what its first
-    // row had.
+    // What the first row of a group had, if that was 1.0 where the key has 1.
     std::unordered_map<std::uint32_t, std::string> first_keys_;
     std::string encoded_;
-    std::vector<std::pair<std::size_t, std::uint64_t>> encoded_ends_;  // with the hash
 };
 
 }  // namespace weir::query

@@ -2,10 +2,10 @@
 // refused, so two keys are equal exactly if their bytes are.
 #include "query/scan/lookup.h"
 
-#include "base/wire.h"
-#include "query/wire.h"
+#include "query/scan/partial_groups.h"
 
 #include <algorithm>
+#include <bit>
 #include <string>
 #include <string_view>
 
@@ -55,15 +55,13 @@ Status LookupTable::fill(store::Scan& rows, std::size_t bytes_max) {
         }
         if (memory_bytes() > bytes_max) return Error{Errc::unsupported, "a lookup needs more memory than it has"};
     }
-    for (Column& each : columns_)
-        each.codes.resize(each.values.size() + 1);
     return {};
 }
 
 std::size_t LookupTable::memory_bytes() const {
     std::size_t bytes = rows_.memory_bytes();
     for (const Column& each : columns_)
-        bytes += each.values.memory_bytes() + each.ids.capacity() * 4 + each.values.size() * sizeof(Code);
+        bytes += each.values.memory_bytes() + each.ids.capacity() * 4;
     return bytes;
 }
 
@@ -102,24 +100,27 @@ Result<std::vector<std::uint32_t>> LookupTable::find(const std::vector<const Vec
 }
 
 Vector LookupTable::column(std::size_t index, const std::vector<std::uint32_t>& partners, const Selection& rows,
-                           std::size_t bytes_max) {
-    Column& from = columns_[index];
+                           std::size_t bytes_max) const {
+    const Column& from = columns_[index];
     Vector out;
     out.codes.resize(partners.size());
-    std::vector<std::uint32_t> met;
+    // Ids that share a place push each other out, which only repeats an entry.
+    struct Recent {
+        std::uint32_t id = 0;
+        Code code = 0;
+    };
+    std::vector<Recent> recent(std::bit_ceil(std::min(from.values.size(), 2 * rows.size()) + 1));
     for (const Code row : rows) {
         const std::uint32_t id = from.ids[partners[row]];
-        if (id != 0 && from.codes[id] == 0) {
+        if (id == 0) continue;
+        Recent& known = recent[id & (recent.size() - 1)];
+        if (known.id != id) {
             if (out.bytes.size() > bytes_max) break;
-            WireReader bytes(from.values.key(id - 1));
-            bool is_read = true;
-            from.codes[id] = out.append(get_value(bytes, is_read));
-            met.push_back(id);
+            std::string_view bytes = from.values.key(id - 1);
+            known = {id, out.append(take_key_value(bytes))};
         }
-        out.codes[row] = from.codes[id];
+        out.codes[row] = known.code;
     }
-    for (const std::uint32_t id : met)
-        from.codes[id] = 0;
     return out;
 }
 

@@ -1,5 +1,5 @@
 // The rows of a joined table by their keys, in memory. A scan reads their columns as if its stream had them. Private to
-// query/. Owner: the worker's main thread.
+// query/. Once it is filled, all threads of a scan read it.
 #pragma once
 
 #include "base/result.h"
@@ -28,7 +28,7 @@ class LookupTable {
     Result<std::vector<std::uint32_t>> find(const std::vector<const Vector*>& keys, const Selection& rows) const;
     // Returns a column of the partners of `rows`. It stops early when its texts have more than `bytes_max`.
     Vector column(std::size_t index, const std::vector<std::uint32_t>& partners, const Selection& rows,
-                  std::size_t bytes_max);
+                  std::size_t bytes_max) const;
 
   private:
     struct Key {
@@ -37,7 +37,6 @@ class LookupTable {
     struct Column {
         KeyTable values;
         std::vector<std::uint32_t> ids = {0};  // by partner: the number of its value plus 1, or 0 for NULL
-        std::vector<Code> codes;               // by id, while column() runs; otherwise 0
     };
 
     const record::FingerprintKey seed_;

@@ -7,6 +7,7 @@
 #include <bit>
 #include <cmath>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 namespace weir::query {
@@ -156,6 +157,17 @@ std::vector<std::uint8_t> truths_of(const Vector& condition) {
     return truths;
 }
 
+// Multiplies by ten to an even power. False: it overflows.
+bool shift_units(std::int64_t& units, int places) {
+    for (; places > 0 && units != 0; places -= 2)
+        if (__builtin_mul_overflow(units, 100, &units)) return false;
+    return true;
+}
+
+bool shift_entries(Vector& units, int places) {
+    return std::ranges::all_of(units.entries, [places](std::int64_t& entry) { return shift_units(entry, places); });
+}
+
 }  // namespace
 
 Vector truth_vector(std::size_t block_rows, bool truth) {
@@ -220,6 +232,46 @@ std::optional<Vector> apply_to_decimals(Operation operation, const Vector& a, co
     });
     out.codes = std::move(codes);
     return is_left_to_sqlite ? std::nullopt : std::optional(std::move(out));
+}
+
+std::optional<ScaledDecimals> scale_decimals(const Vector& held, const Selection& rows) {
+    if (!held.holds_only(ValueType::text)) return std::nullopt;
+    ScaledDecimals out;
+    out.units.type = ValueType::integer;
+    out.units.entries.reserve(std::min(held.entries.size(), rows.size() + 1));
+    bool fits = true;
+    out.units.codes = map_pairs(held, held, rows, [&](Code code, Code) -> Code {
+        std::int64_t units = 0;
+        int exponent = 0;
+        fits = fits && record::read_short_held(held.text(code), units, exponent);
+        if (fits && exponent < out.exponent) {
+            fits = shift_entries(out.units, out.exponent - exponent);
+            out.exponent = exponent;
+        }
+        fits = fits && shift_units(units, exponent - out.exponent);
+        return out.units.append_number(units);
+    });
+    return fits ? std::optional(std::move(out)) : std::nullopt;
+}
+
+std::optional<ScaledDecimals> apply_to_scaled(Operation operation, const ScaledDecimals& a, const ScaledDecimals& b,
+                                              const Selection& rows) {
+    constexpr int exponent_min = -100;  // far from the most digits that a DECIMAL may have
+    ScaledDecimals out{{}, std::min(a.exponent, b.exponent)};
+    if (operation == Operation::exact_multiply) {
+        out = {map_arithmetic<Operation::multiply, false>(a.units, b.units, rows), a.exponent + b.exponent};
+    } else {
+        Vector shifted;
+        if (a.exponent != b.exponent) shifted = (a.exponent > b.exponent ? a : b).units;
+        if (!shift_entries(shifted, std::abs(a.exponent - b.exponent))) return std::nullopt;
+        const Vector& left = a.exponent > out.exponent ? shifted : a.units;
+        const Vector& right = b.exponent > out.exponent ? shifted : b.units;
+        out.units = operation == Operation::exact_add ? map_arithmetic<Operation::add, false>(left, right, rows)
+                                                      : map_arithmetic<Operation::subtract, false>(left, right, rows);
+    }
+    // An overflow has left a REAL.
+    const bool fits = out.units.holds_only(ValueType::integer) && out.exponent >= exponent_min;
+    return fits ? std::optional(std::move(out)) : std::nullopt;
 }
 
 std::optional<Vector> compare_vectors(unsigned orders, const Vector& a, const Vector& b, const Selection& rows) {

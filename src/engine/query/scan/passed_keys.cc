@@ -16,8 +16,8 @@ using KeyCondition = sql::PushedScan::Condition;
 
 constexpr std::uint32_t null_key = 2;  // no value has this hash
 constexpr std::size_t key_filter_bytes_max = 8 * limits::mib;
-constexpr std::int64_t tiny_table_rows = 256;          // so few are always read
-constexpr std::size_t key_filter_trial_rows = 60'000;  // then a filter that has passed most of them is dropped
+constexpr std::int64_t tiny_table_rows = 256;      // so few are always read
+constexpr std::size_t key_filter_trial_step = 32;  // every such row of a block shows whether a filter pays there
 
 std::uint32_t key_hash_of(const store::Value& value, std::uint64_t seed) {
     return value.type == store::ValueType::null ? null_key : store::join_hash(value, seed);
@@ -87,18 +87,16 @@ void keep_partners(const KeyFilter& filter, const Vector& values, std::uint64_t 
 // The filter belongs to the evaluator, or to a pass that holds it.
 Filter partner_filter(const TermEvaluator& evaluator, std::size_t term, std::shared_ptr<const KeyFilter> keys,
                       std::uint64_t seed) {
-    struct Trial {
-        std::size_t seen = 0, passed = 0;
-    };
     Filter filter{{KeyCondition::Kind::is_present, term}};
-    filter.narrows = [&evaluator, term, keys = std::move(keys), seed, trial = Trial()](
-                         Block& block, BlockQueue& queue) mutable -> Status {
-        // Rows often come in the order of their keys, so a dropped filter gets another trial later.
-        const bool is_dropped = trial.seen >= key_filter_trial_rows && trial.passed > trial.seen / 4 * 3;
-        trial.seen += block.rows.size();
-        if (!is_dropped) keep_partners(*keys, *TRY(evaluator.evaluate(term, block, queue)), seed, block.rows);
-        trial.passed += block.rows.size();
-        if (trial.seen > 8 * key_filter_trial_rows) trial = {};
+    filter.narrows = [&evaluator, term, keys = std::move(keys), seed](Block& block, BlockQueue& queue) -> Status {
+        const Vector& values = *TRY(evaluator.evaluate(term, block, queue));
+        Selection trial;
+        for (std::size_t i = 0; i < block.rows.size(); i += key_filter_trial_step)
+            trial.push_back(block.rows[i]);
+        const std::size_t tried = trial.size();
+        keep_partners(*keys, values, seed, trial);
+        if (tried < key_filter_trial_step * 8 || trial.size() <= tried / 4 * 3)
+            keep_partners(*keys, values, seed, block.rows);
         return {};
     };
     return filter;

@@ -50,11 +50,6 @@ using FilterKind = sql::PushedScan::Condition::Kind;
 // SQLite evaluates a term sooner than vectors do if each combination of its inputs stands for so many rows.
 constexpr std::size_t repeated_rows_min = 256;
 
-Status count_text(std::size_t bytes, Block& block) {
-    block.text_bytes += bytes;
-    return block.text_bytes > block_text_bytes_max && block.stretch.rows() > 1 ? Error{Errc::overloaded, ""} : Status();
-}
-
 // Whether SQLite compares a column of this type with the constant without converting either.
 bool compares_unconverted(std::string_view type, store::ValueType constant) {
     if (type == "TEXT") return constant == store::ValueType::text;
@@ -125,9 +120,57 @@ Result<std::shared_ptr<TermEvaluator>> TermEvaluator::make(StreamTableParts part
         for (std::size_t input = 0; input < out->inputs_.size(); ++input)
             if (out->lookup_of(input) == number) out->inputs_[input].sql_type = (column++)->declared_type;
     }
-    out->values_ = std::make_shared<DistinctValues>(out->inputs_);
-    TRY(out->context_.reader->add_source(out->scan_.name + " inputs", out->values_));
+    const os::TaskPool* const threads = out->context_.threads;
+    out->connections_.resize(threads == nullptr ? 1 : threads->count() + 2);
+    out->connections_.back().reader = out->context_.reader;
+    TRY(out->attach(out->connections_.back()));
     return out;
+}
+
+TermEvaluator::Connection& TermEvaluator::connection_of(const Block& block) const {
+    return block.thread == Block::in_turn ? connections_.back() : connections_[block.thread];
+}
+
+// Opens its reader if it has none, and adds the table of distinct values.
+Status TermEvaluator::attach(Connection& connection) const {
+    if (connection.reader == nullptr) {
+        connection.owned = TRY(context_.open_thread_reader());
+        connection.reader = connection.owned.get();
+    }
+    connection.values = std::make_shared<DistinctValues>(inputs_);
+    return connection.reader->add_source(scan_.name + " inputs", connection.values);
+}
+
+Status TermEvaluator::run_in_sqlite(Block& block, const std::function<Status(Connection&)>& run) const {
+    Connection& connection = connection_of(block);
+    if (block.thread == Block::in_turn) return run(connection);
+    if (connection.reader == nullptr && !connection.has_failed)
+        connection.has_failed = !context_.open_thread_reader || !attach(connection);
+    if (!connection.has_failed) {
+        Status ran = run(connection);
+        const bool is_about_block = !ran && (ran.error().code == Errc::overloaded || !block.go_on());
+        connection.has_failed = (!ran && !is_about_block) || !connection.reader->warnings().empty();
+        if (!connection.has_failed) return ran;
+    }
+    return Error{Errc::cancelled, ""};
+}
+
+Result<TermEvaluator::Operand> TermEvaluator::repeat_constant(std::size_t term, Block& block) const {
+    std::vector<std::optional<OwnedValue>>& constants = connection_of(block).constants;
+    constants.resize(scan_.terms.size());
+    if (!constants[term]) {
+        OwnedValue value;
+        TRY(run_in_sqlite(block, [&](Connection& connection) -> Status {
+            const std::string sql = concat("SELECT ", scan_.terms[term].sql);
+            const auto row = TRY(connection.reader->open_rows(sql, context_.parameters_of(sql)));
+            if (TRY(row->next())) value = own(row->column(0));
+            return {};
+        }));
+        constants[term] = std::move(value);
+    }
+    Operand same;
+    same.own.codes.assign(block.stretch.rows(), same.own.append(borrow(*constants[term])));
+    return same;
 }
 
 std::size_t TermEvaluator::term_of_input(std::size_t input) {
@@ -288,22 +331,15 @@ Status TermEvaluator::look_up(std::size_t input, Block& block, BlockQueue& block
     for (std::size_t earlier = 0; earlier < input; ++earlier)
         column += lookup_of(earlier) == lookup ? 1U : 0U;
     const Vector& values = block.inputs[input].emplace(
-        lookups_[lookup]->column(column, block.partners[lookup], block.rows, block_text_bytes_max));
-    return count_text(values.bytes.size(), block);
+        lookups_[lookup]->column(column, block.partners[lookup], block.rows, block.text_bytes_max));
+    return block.count_text(values.bytes.size());
 }
 
 // Recurses as deep as the expression is, which the parser limits. `rows` is not empty.
 Result<TermEvaluator::Operand> TermEvaluator::compute(std::size_t term, const Selection& rows, Block& block) const {
     if (const std::optional<Vector>& known = block.terms[term]) return Operand{&*known};
     const ScanTerm& wanted = scan_.terms[term];
-    if (wanted.inputs.empty()) {
-        constants_.resize(scan_.terms.size());
-        std::optional<OwnedValue>& value = constants_[term];
-        if (!value) value = TRY(constant(wanted.sql));
-        Operand same;
-        same.own.codes.assign(block.stretch.rows(), same.own.append(borrow(*value)));
-        return same;
-    }
+    if (wanted.inputs.empty()) return repeat_constant(term, block);
     std::vector<const Vector*> vectors(inputs_.size());
     const Vector* only = nullptr;
     std::size_t combinations = 1;
@@ -318,7 +354,7 @@ Result<TermEvaluator::Operand> TermEvaluator::compute(std::size_t term, const Se
         if (wanted.kind == ScanTerm::Kind::bucket) return Operand{nullptr, std::move(buckets)};
         vectors[wanted.inputs[0]] = &buckets;
     } else if (wanted.kind > ScanTerm::Kind::other) {
-        TRY(context_.reader->may_go_on());
+        TRY(block.go_on());
         // What SQLite must evaluate anyway, it converts in the same step.
         const bool is_sooner = wanted.kind <= ScanTerm::Kind::text
                                    ? scan_.terms[wanted.operands[0]].kind != ScanTerm::Kind::other
@@ -383,7 +419,7 @@ Result<std::optional<TermEvaluator::Operand>> TermEvaluator::choose(const ScanTe
             copy_rows(values.get(), chosen, out);
         }
     }
-    TRY(count_text(out.bytes.size(), block));
+    TRY(block.count_text(out.bytes.size()));
     return std::optional(Operand{nullptr, std::move(out)});
 }
 
@@ -392,23 +428,26 @@ Result<Vector> TermEvaluator::evaluate_in_sqlite(const ScanTerm& term, std::vect
     Combination distinct(block.stretch.rows(), rows);
     for (const std::size_t input : term.inputs)
         distinct.refine(*vectors[input], rows, seed());
-    values_->vectors = std::move(vectors);
-    values_->rows = std::move(distinct.firsts);
-    const auto results =
-        TRY(context_.open_rows(concat("SELECT ", term.sql, " FROM temp.", sql::quoted_name(scan_.name + " inputs"))));
     Vector out;
     std::vector<Code> code_of;
-    store::Value last;
-    while (TRY(results->next())) {
-        if (code_of.size() % 64 == 0) TRY(context_.reader->may_go_on());
-        const store::Value value = results->column(0);
-        // Conditions and CASEs give the same few values again and again.
-        const bool repeats =
-            value.type == store::ValueType::integer && last.type == value.type && last.integer == value.integer;
-        code_of.push_back(repeats ? code_of.back() : out.append(value));
-        last = value;
-        TRY(count_text(value.text.size(), block));
-    }
+    TRY(run_in_sqlite(block, [&](Connection& connection) -> Status {
+        connection.values->vectors = std::move(vectors);
+        connection.values->rows = std::move(distinct.firsts);
+        const std::string sql = concat("SELECT ", term.sql, " FROM temp.", sql::quoted_name(scan_.name + " inputs"));
+        const auto results = TRY(connection.reader->open_rows(sql, context_.parameters_of(sql)));
+        store::Value last;
+        while (TRY(results->next())) {
+            if (code_of.size() % 64 == 0) TRY(block.go_on());
+            const store::Value value = results->column(0);
+            // Conditions and CASEs give the same few values again and again.
+            const bool repeats =
+                value.type == store::ValueType::integer && last.type == value.type && last.integer == value.integer;
+            code_of.push_back(repeats ? code_of.back() : out.append(value));
+            last = value;
+            TRY(block.count_text(value.text.size()));
+        }
+        return {};
+    }));
     out.codes = std::move(distinct.ids);
     for (const Code row : rows)
         out.codes[row] = code_of[out.codes[row]];
@@ -442,12 +481,13 @@ FilteredBlocks::FilteredBlocks(std::shared_ptr<const TermEvaluator> evaluator, s
       filters_(std::move(filters)),
       terms_(std::move(terms)),
       reader_(evaluator_->reader(filters_, terms_)),
+      group_(std::move(options.group)),
       blocks_(
-          reader_, options.reads_ahead ? evaluator_->context().threads : nullptr,
-          [reader = evaluator_->context().reader] { return reader->may_go_on(); }, options.is_streamed,
-          options.is_reversed),
-      values_(evaluator_->scan().terms.size()),
-      is_dense_(filters_.empty()) {}
+          reader_,
+          {options.reads_ahead ? evaluator_->context().threads : nullptr, evaluator_->context().block_bytes_max,
+           options.is_streamed, options.is_reversed},
+          [reader = evaluator_->context().reader] { return reader->may_go_on(); },
+          [this](Block& block) { return work_ahead(block); }) {}
 
 Result<bool> FilteredBlocks::next(const Bound* also) {
     while (true) {
@@ -461,20 +501,36 @@ Result<bool> FilteredBlocks::next(const Bound* also) {
 }
 
 Result<bool> FilteredBlocks::read_block(const Bound* also) {
-    static const std::vector<std::size_t> no_inputs;
-    const std::size_t first = is_dense_ ? sql::PushedScan::none : filters_[0].condition.term;
-    const auto& ahead = is_dense_                        ? reader_->needed()
-                        : first == sql::PushedScan::none ? no_inputs
-                                                         : evaluator_->scan().terms[first].inputs;
-    if (!TRY(blocks_.next(block_, ahead))) return false;
+    if (!TRY(blocks_.next(block_))) return false;
     if (also != nullptr && !reader_->may_pass(block_, *also)) block_.rows.clear();
-    for (const Filter& filter : filters_)
-        if (!block_.rows.empty()) TRY(evaluator_->apply(filter, block_, blocks_));
-    is_dense_ = filters_.empty() || block_.rows.size() > block_.stretch.rows() / 8;
-    for (const std::size_t term : terms_)
-        if (!block_.rows.empty() && term != sql::PushedScan::none)
-            values_[term] = TRY(evaluator_->evaluate(term, block_, blocks_));
+    if (!block_.is_complete) TRY(complete(block_));
     return true;
+}
+
+// Continues where a scan thread has stopped.
+Status FilteredBlocks::complete(Block& block) {
+    for (; block.filters_passed < filters_.size() && !block.rows.empty(); ++block.filters_passed)
+        TRY(evaluator_->apply(filters_[block.filters_passed], block, blocks_));
+    block.values.resize(evaluator_->scan().terms.size());
+    for (const std::size_t term : terms_)
+        if (!block.rows.empty() && term != sql::PushedScan::none)
+            block.values[term] = TRY(evaluator_->evaluate(term, block, blocks_));
+    if (group_ && !block.rows.empty()) TRY(group_(block, blocks_));
+    block.peak_bytes = block.memory_bytes();
+    block.is_complete = true;
+    if (!group_) return {};
+    block.values.clear();
+    block.terms.clear();
+    block.inputs.clear();
+    return {};
+}
+
+Status FilteredBlocks::work_ahead(Block& block) {
+    Status done = complete(block);
+    // The main thread will evaluate the rest, but need not also decode it.
+    if (!done && done.error().code == Errc::cancelled && block.rows.size() > block.stretch.rows() / 8 && block.go_on())
+        TRY(reader_->load(block, reader_->needed()));
+    return done;
 }
 
 }  // namespace weir::query

@@ -1,4 +1,8 @@
-// Evaluates the terms and conditions of a pushed scan over blocks. Private to query/. Owner: the worker's main thread.
+// Evaluates the terms and conditions of a pushed scan over blocks. Private to query/.
+//
+// Owner: the worker's main thread. The functions that take a block also run on scan threads, each of which has an
+// SQLite connection of its own. A scan thread leaves a block to the main thread if an expression fails, warns or reads
+// a table. So errors and warnings do not depend on the number of threads.
 #pragma once
 
 #include "base/result.h"
@@ -29,8 +33,9 @@ struct Filter {
     OwnedValue constant = {};
     bool lets_nulls_pass = false;
     std::function<bool(std::string_view)> matches = {};
-    std::function<Status(Block&, BlockQueue&)> narrows = {};  // if set, it chooses the rows in the condition's place
-    bool only_skips_blocks = false;                           // its rows may pass or not
+    // If set, it chooses the rows in the condition's place, on several threads at once.
+    std::function<Status(Block&, BlockQueue&)> narrows = {};
+    bool only_skips_blocks = false;  // its rows may pass or not
 };
 
 // What the keys of other tables leave of a stream (passed_keys.h).
@@ -82,6 +87,18 @@ class TermEvaluator {
         Vector own = {};
         const Vector& get() const { return borrowed != nullptr ? *borrowed : own; }
     };
+    // Where one thread evaluates terms in SQLite.
+    struct Connection {
+        store::Reader* reader = nullptr;
+        std::unique_ptr<store::Reader> owned = {};  // by a scan thread
+        std::shared_ptr<DistinctValues> values = {};
+        std::vector<std::optional<OwnedValue>> constants = {};  // by term, once it was needed
+        bool has_failed = false;
+    };
+    Connection& connection_of(const Block& block) const;
+    Status attach(Connection& connection) const;
+    Status run_in_sqlite(Block& block, const std::function<Status(Connection&)>& run) const;
+    Result<Operand> repeat_constant(std::size_t term, Block& block) const;
     std::size_t lookup_of(std::size_t input) const;  // none: the stream has it
     Result<Filter> filter_of(const sql::PushedScan::Condition& condition) const;
     void add_needed(std::size_t term, std::vector<std::size_t>& needed) const;
@@ -101,10 +118,9 @@ class TermEvaluator {
     Reduction reduction_;
     std::shared_ptr<store::TableSource> log_table_;
     std::vector<store::SourceColumn> inputs_;
-    std::shared_ptr<DistinctValues> values_;
     std::vector<std::vector<bool>> keys_take_text_;  // by lookup; see LookupTable
     std::vector<std::shared_ptr<LookupTable>> lookups_;
-    mutable std::vector<std::optional<OwnedValue>> constants_;  // by term, once it was needed
+    mutable std::vector<Connection> connections_;  // by Block::thread, and last the one for blocks in turn
 };
 
 // One pass over a stream: the blocks that have rows which pass the filters, with the values of some terms.
@@ -113,6 +129,9 @@ class FilteredBlocks {
     struct Options {
         bool is_streamed = false, is_reversed = false;  // see BlockQueue
         bool reads_ahead = true;
+        // If set, it makes the groups of each block from its values, on several threads at once. The values are gone
+        // afterwards.
+        std::function<Status(Block&, BlockQueue&)> group = {};
     };
     FilteredBlocks(std::shared_ptr<const TermEvaluator> evaluator, std::vector<Filter> filters,
                    std::vector<std::size_t> terms, Options options);
@@ -120,19 +139,21 @@ class FilteredBlocks {
     // False: there are no more. Blocks that cannot pass `also` may be left out.
     Result<bool> next(const Bound* also = nullptr);
     const Block& block() const { return block_; }
-    const Vector& values(std::size_t term) const { return *values_[term]; }  // of one that was asked for
+    const Vector& values(std::size_t term) const { return *block_.values[term]; }  // of one that was asked for
+    PartialGroups take_groups() { return std::move(block_.groups); }
 
   private:
     Result<bool> read_block(const Bound* also);
+    Status complete(Block& block);
+    Status work_ahead(Block& block);
 
     const std::shared_ptr<const TermEvaluator> evaluator_;
     const std::vector<Filter> filters_;
     const std::vector<std::size_t> terms_;
     const std::shared_ptr<const BlockReader> reader_;
-    BlockQueue blocks_;
+    const std::function<Status(Block&, BlockQueue&)> group_;
     Block block_;
-    std::vector<const Vector*> values_;
-    bool is_dense_;  // many rows of the last block passed, so all inputs are read ahead
+    BlockQueue blocks_;  // last, because its threads use the other members
 };
 
 constexpr std::size_t first_rows_max = 100;  // of a group; for more, SQLite sorts all rows

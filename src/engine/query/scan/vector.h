@@ -60,6 +60,15 @@ std::optional<Vector> apply_unary(Operation operation, const Vector& a, const Se
 std::optional<Vector> apply_arithmetic(Operation operation, const Vector& a, const Vector& b, const Selection& rows);
 // Also nullopt if a result overflows, which SQLite then reports.
 std::optional<Vector> apply_to_decimals(Operation operation, const Vector& a, const Vector& b, const Selection& rows);
+// DECIMALs as integers, which are all to be multiplied by one power of ten. Both functions return nothing if 64 bits
+// are not enough.
+struct ScaledDecimals {
+    Vector units;
+    int exponent = 0;
+};
+std::optional<ScaledDecimals> scale_decimals(const Vector& held, const Selection& rows);
+std::optional<ScaledDecimals> apply_to_scaled(Operation operation, const ScaledDecimals& a, const ScaledDecimals& b,
+                                              const Selection& rows);
 // `orders`: the bits of sql::PushedScan::Condition::Order for which it holds.
 std::optional<Vector> compare_vectors(unsigned orders, const Vector& a, const Vector& b, const Selection& rows);
 
