@@ -161,3 +161,18 @@ def test_senders_get_a_time_a_level_and_one_stream_for_dated_indexes():
             assert server.request("POST", f"/es/{index}/_doc", '{"n":1}', as_json)[0] == 201
         assert server.sql("SELECT name FROM sys.streams WHERE name NOT IN ('points', 'otel_logs') ORDER BY 1") == [
             ["app"], ["fluentd"], ["old.2026.03.04"], ["old.2026.03.05"]]
+
+
+def test_log_pattern_keeps_the_words_and_hides_the_values():
+    cases = [
+        ("order 4711 of 'ann' took 12.5ms", "order <*> of '<*>' took <*>"),
+        ("connect ECONNREFUSED 10.0.0.1:5432.", "connect ECONNREFUSED <*>."),
+        ("session a02fb8ed-16ff-4607-a3c1-91ead272d202 of ann@example.org", "session <*> of <*>"),
+        ("GET /orders/17?page=2 left -3", "GET /orders/<*>?page=<*> left <*>"),
+        ("can't find 'the 3 keys' in \"/etc/app\"", "can't find 'the <*> keys' in \"<*>\""),
+        ("\n INFO   pool\tclosed \r\n  at run (Pool.java:41)", "INFO pool closed"),
+        ("Größe 5 überschritten", "Größe <*> überschritten"),
+        ("x" + "ü" * 5000, "x" + "ü" * 149), ("'", "'"), ("-", "-"), ("", ""), (None, None)]
+    with Server() as server:
+        for message, pattern in cases:
+            assert server.sql("SELECT log_pattern(?1)", params=[message]) == [[pattern]], message

@@ -109,6 +109,8 @@ constexpr Function all[] = {
     {"length", of(text), to_integer, since_1, "text", "the number of characters in a text, or of bytes in a BLOB"},
     {"like", at_least(2, of(text, text, text)), to_boolean, since_1, "pattern, text [, escape]",
      "the same as text LIKE pattern"},
+    {"log_pattern", of(text), to_text, never, "text",
+     "the first line of a log message, with <*> for each number, id and quoted word"},
     {"lower", of(text), to_text, since_1, "text", "the text in lower case"},
     {"lpad", at_least(2, of(text, integer, text)), to_text, since_3, "text, length [, fill]",
      "the text padded on the left to this length, by default with spaces"},
