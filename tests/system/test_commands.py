@@ -78,6 +78,8 @@ def test_demo_has_something_to_show_and_leaves_nothing():
                         "FROM top_paths t") == [[10, 10]]
         assert demo.sql("SELECT (SELECT count(*) FROM sys.groups), (SELECT count(*) FROM sys.schemas)") == [[1, 1]]
         assert demo.sql("SELECT count(DISTINCT key) FROM otel_traces WHERE trace_id IN (SELECT payload ->> 'trace_id' FROM otel_logs)") == [[3]]
+        assert demo.sql("SELECT DISTINCT level FROM app_log ORDER BY 1") == [[30], [40], [50]]
+        assert demo.sql("SELECT count(*) FROM app_log_dead_letters") == [[0]]
         script = subprocess.run([WEIR, "definitions", "--server", demo.server()], capture_output=True, timeout=60).stdout
         plan = subprocess.run([WEIR, "apply", "-", "-o", "json", "--server", demo.server()], input=script, capture_output=True, timeout=60)
         assert plan.returncode == 0 and {step["action"] for step in json.loads(plan.stdout)["steps"]} == {"unchanged"}, plan
@@ -248,3 +250,10 @@ def test_produce_raw_leaves_out_what_is_too_long_as_json_and_sends_the_rest():
 def test_the_banner_ends_its_commands():
     with Server() as server:
         assert f"weir sql 'SELECT * FROM test' --server http://127.0.0.1:{server.port}\n" in open(server.log.name).read()
+
+
+def test_the_event_of_the_banner_gets_no_warning():
+    with Server() as server:
+        event = re.search(r"curl -d '(.*)' ", open(server.log.name).read()).group(1)
+        answer = json.loads(server.request("POST", "/v1/streams/test/events", event)[2])
+        assert answer["accepted"] == 1 and not answer.get("warnings"), answer

@@ -14,6 +14,7 @@
 #include "os/clock.h"
 #include "os/service_manager.h"
 #include "os/signals.h"
+#include "record/time.h"
 #include "server/node.h"
 
 #include <algorithm>
@@ -51,17 +52,20 @@ void print_banner(const server::Settings& settings, const std::string& http, con
     const std::string keys =
         wants_key ? concat("  API keys   ", settings.door.keys.size(), "; without one nothing is served\n") : "";
     const std::string kind = settings.is_clustered() ? "node of a cluster, replicated" : "single node, durable";
+    // With an id and a time, the first event gets no warning.
+    const std::string event =
+        R"({"event_id":"1","time":")" + record::format_rfc3339(os::RealClock().wall_ms()) + R"(","hello":"world"})";
     std::fprintf(stderr,
                  "weir %s  node %s  data %s  (%s)\n\n"
                  "  Page       %s/\n"
                  "  HTTP       %s/v1/streams/{name}/events\n"
                  "  SQL        %s/v1/sql\n"
                  "  Metrics    %s/metrics\n%s\n"
-                 "  Try:  curl %s-d '{\"hello\":\"world\"}' %s/v1/streams/test/events\n"
+                 "  Try:  curl %s-d '%s' %s/v1/streams/test/events\n"
                  "        weir sql 'SELECT * FROM test'%s\n\n"
                  "  Ctrl-C to stop\n",
                  WEIR_VERSION, settings.node_id.c_str(), settings.data_dir.c_str(), kind.c_str(), url.c_str(),
-                 url.c_str(), url.c_str(), url.c_str(), (listeners + keys).c_str(), bearer, url.c_str(),
+                 url.c_str(), url.c_str(), url.c_str(), (listeners + keys).c_str(), bearer, event.c_str(), url.c_str(),
                  server.c_str());
 }
 

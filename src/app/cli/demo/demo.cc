@@ -195,9 +195,9 @@ void Demo::print_banner(const std::string& url, std::size_t leader) const {
     for (std::size_t i = 0; i < nodes_.size(); ++i)
         brokers += (i == 0 ? "" : ",") + nodes_[i].kafka_address();
     console_.say("  Page       ", first_screen(url), "\n  Dashboard  ", url, "/dashboards/", demo_dashboard_name,
-                 "\n  HTTP       ", url, "/v1/streams/requests/events\n  Kafka      ", brokers,
-                 "\n  PostgreSQL psql postgresql://demo@", nodes_[nodes_.size() - 1].postgres_address(), "/weir",
-                 "\n  Streams    requests, orders, otel_traces, otel_logs\n",
+                 "\n  Log        ", url, "/s/app_log\n  HTTP       ", url, "/v1/streams/requests/events\n  Kafka      ",
+                 brokers, "\n  PostgreSQL psql postgresql://demo@", nodes_[nodes_.size() - 1].postgres_address(),
+                 "/weir", "\n  Streams    requests, orders, app_log, otel_traces, otel_logs\n",
                  "  Table      countries\n"
                  "  Views      requests_1m, paths_10m, revenue_1m, regions_1m (joins countries), visits (sessions),\n"
                  "             top_paths (the top ten of paths_10m)\n"
@@ -278,6 +278,7 @@ Status Demo::send(const std::string& stream, const std::string& body) {
 
 Status Demo::send(const DemoLines& lines) {
     TRY(send("requests", lines.requests));
+    TRY(send("app_log", lines.app_log));
     TRY(send("otel_traces", lines.spans));
     TRY(send("otel_logs", lines.logs));
     return send("orders", lines.orders);

@@ -156,6 +156,34 @@ void append_trace(Prng& chance, const Visit& visit, std::int64_t start_ms, bool 
     lines.logs += '\n';
 }
 
+// What the shop logs about a POST or a failed request.
+std::string app_log_line(Prng& chance, const Visit& visit) {
+    const Route& route = *visit.route;
+    const std::uint64_t number = 1 + often_low(chance, products);
+    const auto line = [&](int level, std::string_view service, const std::string& message, std::string_view more = "") {
+        return concat("{\"level\":", level, ',', quoted("time", visit.time), quoted("service", service),
+                      quoted("request_id", visit.id), quoted("path", route.path), more, "\"msg\":\"", message, "\"}\n");
+    };
+    const auto error = [](std::string_view type, std::string_view message, std::string_view frames) {
+        return concat("\"err\":{", quoted("type", type), quoted("message", message), "\"stack\":\"", type, ": ",
+                      message, frames, R"x(\n    at async handle (/srv/shop/router.js:88:5)"},)x");
+    };
+    if (visit.status == 503)
+        return line(50, "payment", concat("payment of ", visit.visitor, " failed after ", 3000 + number, " ms"),
+                    error("TimeoutError", "the bank did not answer",
+                          R"(\n    at call (/srv/shop/bank.js:41:11)\n    at async charge (/srv/shop/pay.js:17:3))"));
+    if (visit.status == 500)
+        return line(50, "shop", concat("cannot render the price of product ", number),
+                    error("TypeError", "Cannot read properties of undefined (reading 'cents')",
+                          R"(\n    at price (/srv/shop/views.js:132:24))"));
+    if (visit.status == 404) return line(40, "shop", concat("no page for GET ", route.path, " from ", visit.visitor));
+    if (visit.status == 401) return line(40, "login", concat("wrong password for ", visit.visitor));
+    if (route.path == "/login") return line(30, "login", concat(visit.visitor, " logged in from ", visit.country));
+    if (route.path == "/cart")
+        return line(30, "shop", concat(visit.visitor, " added product ", number, " to the cart"));
+    return line(30, "payment", concat("charged ", visit.visitor, " in ", 50 + chance.below(100), " ms"));
+}
+
 // One of the ways in which senders get it wrong; each ends as a dead letter with another reason.
 void break_line(Prng& chance, const Visit& visit, std::int64_t now_ms, std::string& line) {
     const std::uint64_t way = chance.below(6);
@@ -216,6 +244,8 @@ void DemoTraffic::append(std::int64_t now_ms, DemoLines& lines) {
     }
     if (visit.route->path == "/checkout" && number % traced_every == 0)
         append_trace(chance, visit, now_ms - age_ms, incident, lines);
+    if (visit.route->method == "POST" || (visit.status >= 400 && visit.route->path != "/wp-login.php"))
+        lines.app_log += app_log_line(chance, visit);
 }
 
 std::string demo_countries() {
@@ -242,6 +272,11 @@ std::vector<std::string> demo_statements() {
   EVENT TIME ts DELAY 5s IDLE AFTER 30s,
   DEDUP KEY (order_id) WITHIN 1h
 ) PARTITIONS 2 BY visitor RETAIN 6h ON ERROR DEAD LETTER)",
+        R"(CREATE STREAM IF NOT EXISTS app_log (
+  time TIMESTAMP, level INTEGER, service TEXT, msg TEXT, request_id TEXT,
+  EVENT TIME time,
+  DEDUP KEY (request_id) WITHIN 1h
+) RETAIN 6h)",
         R"(CREATE MATERIALIZED VIEW IF NOT EXISTS requests_1m AS
   SELECT window_start, status, count(*) AS n, sum(bytes) AS bytes, avg(duration_ms) AS avg_ms,
          max(duration_ms) AS max_ms

@@ -20,6 +20,7 @@ constexpr std::uint64_t demo_late_permille = 5;
 
 // Lines of NDJSON for the streams.
 struct DemoLines {
+    std::string app_log;  // in the format of pino
     std::string requests;
     std::string orders;
     std::string spans;  // of some checkouts, as the OTLP routes store them
@@ -44,10 +45,11 @@ class DemoTraffic {
     std::array<std::string, kept_lines> kept_;  // good lines, by number modulo kept_lines
 };
 
-// The streams requests and orders, the table countries, views and an alert. Each statement can be repeated.
+// The streams requests, orders and app_log, the table countries, views and an alert. Each statement can be repeated.
 std::vector<std::string> demo_statements();
 // The streams and tables that those and the traffic make.
-constexpr std::array<std::string_view, 5> demo_streams{"requests", "orders", "countries", "otel_traces", "otel_logs"};
+constexpr std::array<std::string_view, 6> demo_streams{"requests",  "orders",      "app_log",
+                                                       "countries", "otel_traces", "otel_logs"};
 // The rows of the table, as NDJSON.
 std::string demo_countries();
 
