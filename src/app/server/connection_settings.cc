@@ -195,6 +195,7 @@ std::string show_connections(const Settings& settings) {
 Status read_connection_secrets(Settings& settings) {
     auto connections = std::make_shared<connection::Connections>(*settings.connections);
     for (connection::Connection& one : connections->all) {
+        if (one.is_added) continue;
         one.secret = TRY(connection_secret("secret_file of " + one.name, one.secret_file));
         one.reader_secret = TRY(connection_secret("reader_secret_file of " + one.name, one.reader_secret_file));
         one.storage_secret = TRY(connection_secret("storage_secret_file of " + one.name, one.storage_secret_file));

@@ -1,9 +1,12 @@
 #include "server/reloader.h"
 
+#include "connection/connection.h"
 #include "obs/log.h"
 #include "os/clock.h"
 #include "os/thread.h"
+#include "server/added_connections.h"
 #include "server/setting_values.h"
+#include "server/settings_parts.h"
 #include "tls/context.h"
 
 #include <algorithm>
@@ -17,7 +20,7 @@ namespace weir::server {
 namespace {
 
 constexpr std::chrono::seconds patience{30};
-constexpr std::chrono::seconds certificate_look{1};
+constexpr std::chrono::seconds files_look{1};
 
 // Follows links, which is what certbot and Kubernetes replace. The change time covers copies that keep the old
 // modification time, and new permissions.
@@ -55,6 +58,23 @@ bool CertificateWatch::look(CurrentSettings& settings, std::int64_t now_ms) {
     return true;  // the intermediates may be new even if the certificate is not
 }
 
+bool ConnectionWatch::look(CurrentSettings& settings, std::int64_t now_ms) {
+    const auto before = settings.now();
+    LoadedSettings next = *before;
+    std::vector<std::string> warnings = read_added_connections(next.settings);
+    for (const std::string& warning : warnings)
+        if (std::ranges::count(reported_, warning) == 0)
+            obs::log(obs::Level::warning, "settings", {{"warning", warning}});
+    reported_ = std::move(warnings);
+    if (next.settings.connections->all == before->settings.connections->all) return false;
+    const std::string shown = show_connections(next.settings);
+    for (EffectiveSetting& setting : next.effective)
+        if (setting.name == "connections") setting.value = shown;
+    if (!settings.take(next, now_ms)) return false;
+    obs::log(obs::Level::info, "connections_changed", {{"connections", shown}});
+    return true;
+}
+
 Reloader::Reloader(CurrentSettings& settings, auth::Activity& activity, ReadSettings read_again,
                    std::function<void()> changed)
     : settings_(settings),
@@ -78,12 +98,14 @@ Result<http::Reloaded> Reloader::reload() {
 void Reloader::run() {
     std::vector<std::shared_ptr<Answer>> asked;
     CertificateWatch certificate;
+    ConnectionWatch connections;
     while (true) {
-        asked_.wait_for(certificate_look);
+        asked_.wait_for(files_look);
         asked_.drain(asked);
         if (asked.empty() && asked_.closed()) return;
         if (asked.empty()) {
             if (certificate.look(settings_, os::RealClock().wall_ms())) changed_();
+            if (connections.look(settings_, os::RealClock().wall_ms())) changed_();
             continue;
         }
         // A later request gets a later reading, because the files may have changed in between.

@@ -1,5 +1,5 @@
 // Reads the settings of a running node again, on a thread of its own: they are files, and several may ask at once.
-// The same thread notices a renewed certificate.
+// The same thread notices a renewed certificate and an added connection.
 #pragma once
 
 #include "auth/activity.h"
@@ -12,6 +12,7 @@
 #include <string>
 #include <thread>
 #include <unistd.h>
+#include <vector>
 
 namespace weir::server {
 
@@ -25,6 +26,15 @@ class CertificateWatch {
 
   private:
     std::string seen_, loaded_, reported_;  // stamps of both files
+};
+
+// Notices what `weir connection add` and `rm` have changed. It also reads no other setting.
+class ConnectionWatch {
+  public:
+    bool look(CurrentSettings& settings, std::int64_t now_ms);  // true: `settings` has other connections
+
+  private:
+    std::vector<std::string> reported_;  // warnings
 };
 
 // Reads the settings into `settings`, and logs the result. Errors: invalid_argument: a mistake in the settings, a line

@@ -6,6 +6,7 @@
 #include "os/address.h"
 #include "os/clock.h"
 #include "os/usage.h"
+#include "server/added_connections.h"
 #include "server/first_key.h"
 #include "server/root_key.h"
 #include "server/settings_parts.h"
@@ -273,6 +274,7 @@ class Loader {
         settle_kafka();
         settle_postgres();
         settle_cluster();
+        std::ranges::copy(read_added_connections(settings), std::back_inserter(loaded_.warnings));
         check("alerts.to", check_http_connection(settings, settings.alerts.to));
         check("traces.to", check_http_connection(settings, settings.traces_to));
         check("archive.to", check_archive(settings));

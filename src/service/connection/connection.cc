@@ -257,8 +257,8 @@ Result<Connection> Connections::named(std::string_view name) const {
 
 Error no_connection(std::string_view name) {
     const std::string shown = printable(name.substr(0, 100));
-    return {Errc::not_found, concat("there is no connection named ", shown, ": add [connections.", shown,
-                                    "] to the settings of every node, then run `weir config reload`")};
+    return {Errc::not_found,
+            concat("there is no connection named ", shown, ": run `weir connection add ", shown, "` on every node")};
 }
 
 }  // namespace weir::connection

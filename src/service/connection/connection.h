@@ -1,5 +1,5 @@
-// A connection: the address and the secret of another system, under a name. Both exist only in the settings. SQL names
-// a connection, so nobody can point the server at another host through the API.
+// A connection: the address and the secret of another system, under a name. Both come only from the server's machine.
+// SQL names a connection, so nobody can point the server at another host through the API.
 #pragma once
 
 #include "base/result.h"
@@ -35,6 +35,7 @@ struct Connection {
     Kind kind = Kind::webhook;
     std::string url;
     Url parts;
+    bool is_added = false;  // by `weir connection add`, and not in the settings file
     std::string secret_file;
     std::string secret;   // the content of that file; "": none
     std::string ca_file;  // certificates to trust; "": the system's

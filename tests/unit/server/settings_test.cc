@@ -239,8 +239,7 @@ TEST_CASE("a wrong type, unit or range in the file says file:line, the key and w
     }
     says("log.level = \"loud\"", "w.toml:1: log.level = \"loud\": expected auto, debug, info, warning or error");
     says("traces.to = \"otel\"",
-         "w.toml:1: traces.to: there is no connection named otel: add [connections.otel] to the settings of every "
-         "node, then run `weir config reload`");
+         "w.toml:1: traces.to: there is no connection named otel: run `weir connection add otel` on every node");
     says("ui.colour = \"pink\"", "w.toml:1: ui.colour = \"pink\": expected none, red, orange, green, blue or violet");
     says("ui.label = \"a\\nb\"", "w.toml:1: ui.label = \"a\\nb\": expected up to 40 characters on one line");
     says("ui.label = \"" + std::string(41, 'x') + "\"",

@@ -1,6 +1,7 @@
 // `weir connection ls | test NAME`, and the hidden command that a server starts for each sink and source.
 #include "base/encodings.h"
 #include "base/limits.h"
+#include "cli/client/connection_add.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/produce/appended_events.h"
@@ -68,14 +69,17 @@ Exit run_connection_test(const Asking& ask, const std::string& name) {
 }  // namespace
 
 void declare_connection(Command& weir) {
-    Command& connection = weir.add("connection", "list and test connections to other systems");
+    Command& connection = weir.add("connection", "add, list and test connections to other systems");
     connection.help = {
-        "ls | test NAME",
+        "add NAME | ls | test NAME | rm NAME",
+        "  weir connection add chat --data /var/lib/weir    then paste the webhook's URL\n"
         "  weir connection ls\n"
         "  weir connection test shop_db\n",
-        "Connections are [connections.NAME] in the server's settings; sinks and sources name them. test needs an\n"
-        "admin key, and says what is wrong: name, network, TLS, password or rights. Exit code 6: it does not work.\n"};
-    connection.add("ls", "list the connections in the server's settings").with_output().asks(run_connection_list);
+        "Sinks, sources and alerts name connections. Run add and rm on the server's machine; they need no restart.\n"
+        "A connection with more than a URL is [connections.NAME] in the server's settings. test needs an admin key,\n"
+        "and says what is wrong: name, network, TLS, password or rights. Exit code 6: it does not work.\n"};
+    declare_connection_add(connection);
+    connection.add("ls", "list the server's connections").with_output().asks(run_connection_list);
     Command& test = connection.add("test", "have the server try a connection", Effect::write);
     auto& name = test.keep<std::string>();
     test.required("NAME", &name, "name of the connection");

@@ -1,0 +1,69 @@
+"""`weir connection add` and `rm`, on a server without a settings file and in a cluster."""
+import os
+import stat
+
+from harness import Server, wait_for
+from three_nodes import Cluster
+
+
+def add(server, data, name, url):
+    return server.cli("connection", "add", name, "--data", data, input=url.encode() + b"\n")
+
+
+def names(server):
+    return [row[0] for row in server.sql("SELECT name FROM sys.connections ORDER BY 1")]
+
+
+def test_an_added_webhook_works_at_once_and_after_a_restart():
+    with Server() as server, Server() as chat:
+        folder = server.data + "/d"
+        hook = f"http://127.0.0.1:{chat.port}/v1/streams/%s/events"
+        out = add(server, folder, "chat", hook % "first")
+        assert (out.returncode, out.stderr) == (0, f"added chat: http://127.0.0.1:{chat.port}\n".encode()), out
+        assert stat.S_IMODE(os.stat(f"{folder}/connections/chat").st_mode) == 0o600
+        server.sql("TEST ALERT TO chat")
+        assert chat.sql("SELECT payload ->> 'state' FROM first") == [["test"]]
+        assert server.cli("config", "reload").returncode == 0 and names(server) == ["chat"]
+
+        assert add(server, folder, "chat", hook % "second").stderr.startswith(b"replaced chat")
+        server.stop()
+        server.start()
+        server.sql("TEST ALERT TO chat")
+        assert chat.sql("SELECT count(*) FROM second") == [[1]]
+
+        assert server.cli("connection", "rm", "chat", "--data", folder).returncode == 0
+        assert names(server) == []
+        assert b"no connection named chat was added" in server.cli("connection", "rm", "chat", "--data", folder).stderr
+
+
+def test_what_cannot_be_added_says_why_and_shows_no_secret():
+    with Server(env={"WEIR_CONNECTIONS": '{ lake = { url = "file:///lake" } }'}) as server:
+        folder = server.data + "/d"
+        for data, name, url, why in [
+                (folder, "../up", "file:///a", "a name has 1 to 64"),
+                (folder + "/wal", "a", "file:///a", "is not a server's data directory"),
+                (folder, "lake", "file:///a", "already has a connection named lake"),
+                (folder, "a", "", "standard input has no URL"),
+                (folder, "a", "hooks.example/sesame", "must begin with a scheme"),
+                (folder, "a", "https://ann:sesame@hooks.example/", "cannot contain a password")]:
+            out = add(server, data, name, url)
+            assert out.returncode != 0 and why.encode() in out.stderr and b"sesame" not in out.stderr, out
+        assert not os.path.exists(folder + "/connections")
+
+        out = add(server, folder, "db", "postgresql://ann:open%20sesame@db.example/shop")
+        assert out.returncode == 0 and b"sesame" not in out.stderr, out
+        shown = str(server.sql("SELECT value FROM sys.config WHERE key = 'connections'"))
+        assert "db.example/shop" in shown and "sesame" not in shown, shown
+
+        # A file that others can read is not used, and takes no other connection with it.
+        os.chmod(folder + "/connections/db", 0o644)
+        wait_for(lambda: names(server) == ["lake"], "the connection to go")
+        assert "connections/db is ignored" in open(server.log.name).read()
+
+
+def test_adding_a_connection_names_the_nodes_that_lack_it():
+    with Cluster() as cluster:
+        cluster.start()
+        said = [add(node, node.dir, "lake", "file:///lake").stderr.decode() for node in cluster.nodes]
+        assert "still lack it: n2, n3." in said[0] and "still lack it: n3." in said[1], said
+        assert "All nodes have it." in said[2], said
