@@ -18,11 +18,11 @@ export const query = computed(() => new URLSearchParams(place.value.search));
 
 addEventListener("popstate", () => (place.value = here()));
 
-export function go(to: string, { replace = false } = {}) {
+export function go(to: string, { replace = false, keepsScroll = false } = {}) {
   history[replace ? "replaceState" : "pushState"](null, "", base + to);
   const before = place.value.path;
   place.value = here();
-  if (before !== place.value.path) scrollTo(0, 0);
+  if (before !== place.value.path && !keepsScroll) scrollTo(0, 0);
 }
 
 // Sets what is given, a list as one after the other; removes what is undefined, "" or an empty list; keeps the rest.

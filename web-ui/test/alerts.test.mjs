@@ -5,6 +5,11 @@ import { looks, narrow, Node, noFaults, tab, until } from "./harness.mjs";
 
 const minuteMs = 60_000;
 
+async function watch(page, source) {
+  await page.getByRole("button", { name: "New alert" }).click();
+  await page.getByLabel("Watch").selectOption(source);
+}
+
 test("an alert is made from a sentence and its history; it fires, is silenced and is dropped", async (t) => {
   const texts = [];
   const hook = http.createServer(async (request, response) => {
@@ -33,24 +38,24 @@ test("an alert is made from a sentence and its history; it fires, is silenced an
   await page.getByText(/built-in alerts with nothing to report/).click();
   await page.getByText("A disk will be full").waitFor();
   const create = async (name) => {
-    await page.getByLabel("Duration").selectOption("any time");
-    await page.getByLabel("Name").fill(name);
-    await page.getByRole("button", { name: "Save" }).click();
+    await page.getByLabel("For", { exact: true }).selectOption("any time");
+    await page.getByLabel("Name", { exact: true }).fill(name);
+    await page.getByRole("button", { name: "Create the alert" }).click();
     await until(() => texts.some((text) => text.startsWith(`[FIRING] ${name}: value=`)), `${name} fires`);
   };
-  await page.getByRole("button", { name: "New alert" }).click();
+  await watch(page, "view errors_1m");
   await page.getByLabel("Limit", { exact: true }).fill("5");
   await page.getByText("It would have fired twice in the last 24 hours").waitFor();
   await page.getByRole("button", { name: "Send a test" }).click();
-  await page.getByRole("region", { name: "New alert" }).getByText("ops has accepted the test message").waitFor();
+  await page.getByRole("dialog", { name: "New alert" }).getByText("ops has accepted the test message").waitFor();
   await create("high");
 
-  await page.getByRole("button", { name: "New alert" }).click();
+  const row = page.getByRole("row", { name: "high" });
+  await row.getByText("value=9").waitFor();
+  await watch(page, "view errors_1m");
   await page.getByLabel("Condition").selectOption("unusual");
   await page.getByLabel("Limit", { exact: true }).fill("300");
   await page.getByText("It would have fired once in the last 24 hours").waitFor();
-  const row = page.getByRole("row", { name: "high" });
-  await row.getByText("value=9").waitFor();
   await looks(page, "alerts");
   await create("unusual");
   assert.match(texts.at(-1), /last_week=1\.0$/);
@@ -70,7 +75,7 @@ test("an alert is made from a sentence and its history; it fires, is silenced an
   await page.context().close();
 });
 
-test("both forms write an alert for each group, and a group is silenced by itself", async () => {
+test("a view and a stream get an alert for each group, and a group is silenced by itself", async () => {
   const node = await Node.start();
   await node.sql("CREATE STREAM cpu (ts TIMESTAMP, host TEXT, busy INTEGER, EVENT TIME ts MAX FUTURE 1h) RETAIN 30d");
   await node.sql("CREATE MATERIALIZED VIEW cpu_1m AS SELECT window_start, host, max(busy) AS busy FROM TUMBLE(cpu, 1m) GROUP BY 1, 2");
@@ -88,7 +93,7 @@ test("both forms write an alert for each group, and a group is silenced by itsel
 
   const page = await tab(`${node.url}/alerts`);
   for (const [name, condition, limit, empty, hosts] of [["high", "above", "5", "fires", "a,c"], ["odd", "unusual", "300", "quiet", "a"]]) {
-    await page.getByRole("button", { name: "New alert" }).click();
+    await watch(page, "view cpu_1m");
     await page.getByLabel("Groups").selectOption("host");
     await page.getByLabel("Condition").selectOption(condition);
     await page.getByLabel("Limit", { exact: true }).fill(limit);
@@ -97,9 +102,9 @@ test("both forms write an alert for each group, and a group is silenced by itsel
     await page.getByLabel("Group to preview").selectOption("b");
     await page.getByText("It would not have fired for b").waitFor();
     if (name === "odd") await looks(page, "alerts-each");
-    await page.getByLabel("Duration").selectOption("any time");
-    await page.getByLabel("Name").fill(name);
-    await page.getByRole("button", { name: "Save" }).click();
+    await page.getByLabel("For", { exact: true }).selectOption("any time");
+    await page.getByLabel("Name", { exact: true }).fill(name);
+    await page.getByRole("button", { name: "Create the alert" }).click();
     await fires(name, hosts);
   }
   await page.getByLabel("Silence high c").selectOption("1h");
@@ -107,12 +112,12 @@ test("both forms write an alert for each group, and a group is silenced by itsel
   await page.getByLabel("Silence high a").waitFor();
 
   for (const [name, is, hosts] of [["many", "above", "a,b"], ["few", "below", "c"]]) {
-    await page.getByRole("button", { name: "Alert on a stream" }).click();
+    await watch(page, "stream cpu");
     const dialog = page.getByRole("dialog");
     await dialog.getByLabel("One alert for each").selectOption({ label: "host" });
     await dialog.getByRole("combobox", { name: "Is", exact: true }).selectOption({ label: is });
     await dialog.getByLabel("Limit", { exact: true }).fill("400");
-    await dialog.getByLabel("Name").fill(name);
+    await dialog.getByLabel("Name", { exact: true }).fill(name);
     await dialog.getByText(is === "above" ? /this was so in 1 of the 1/ : /It watches each group/).waitFor();
     await dialog.getByRole("button", { name: "Create the alert" }).click();
     await fires(name, hosts);

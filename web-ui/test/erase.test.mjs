@@ -13,9 +13,11 @@ await node.send("orders", [2020, 2021, 2022].flatMap((year) => [person, "c9", "c
 test("the events of a filter are counted, and then deleted", async () => {
   const page = await tab(`${node.url}/s/orders?from_ms=${Date.parse("2022-01-01")}`);
   const button = (name) => page.getByRole("button", { name, exact: true });
+  await button("More actions").click();
+  assert.ok(await button("Delete these events").isDisabled(), "there is no filter");
   await button("customer").click();
-  assert.equal(await button("Delete these events").count(), 0);
   await button(`Only ${person}`).click();
+  await button("More actions").click();
   await button("Delete these events").click();
   assert.ok(await button("Delete 1 event").isDisabled());
   await page.getByRole("row", { name: /^spent .*not reached: add CASCADE/ }).waitFor();
@@ -57,12 +59,12 @@ test("the SQL screen asks before a DELETE, and keeps no copy of it", async () =>
 test("the dialog shows the warnings about its condition", async () => {
   await node.send("visits", [{ user: "ann" }]);
   const page = await tab(`${node.url}/s/visits?where=${encodeURIComponent("usr IS NULL")}`);
-  await page.getByRole("button", { name: "Delete these events", exact: true }).click();
+  for (const name of ["More actions", "Delete these events"]) await page.getByRole("button", { name, exact: true }).click();
   await page.getByRole("dialog").getByText(/reads a member of payload.*did you mean user\?/).waitFor();
   await page.getByRole("dialog").getByText(/this DELETE would be refused.*did you mean user\?/).waitFor();
   noFaults(page);
   await page.goto(`${node.url}/s/visits?where=${encodeURIComponent("customer_id IS NULL")}`);
-  await page.getByRole("button", { name: "Delete these events", exact: true }).click();
+  for (const name of ["More actions", "Delete these events"]) await page.getByRole("button", { name, exact: true }).click();
   await page.getByLabel("Type visits to confirm").fill("visits");
   await page.getByRole("button", { name: "Delete 1 event", exact: true }).click();
   await page.getByRole("dialog").getByRole("alert").getByText("payload ->> '$.customer_id'").waitFor();

@@ -132,8 +132,8 @@ test("a Parquet file, an envelope and a budget with future months are loaded", a
 test("an alert on an error ratio", async () => {
   await node.send("web", Array.from({ length: 40 }, (_, i) => ({ path: "/it's", status: i % 10 === 0 ? 503 : 200 })));
   const { page, click, fill, choose, closed, end } = await visitor("/alerts", 8);
-  await click("Alert on a stream");
-  await choose("Stream", "web");
+  await click("New alert");
+  await choose("Watch", "stream web");
   await fill("Limit in %", "5");
   await page.getByText(/this was so in [12] of the/).waitFor();
   await looks(page, "stream-alert");
@@ -142,7 +142,7 @@ test("an alert on an error ratio", async () => {
   await page.getByRole("row", { name: "web_share" }).getByText("percent=10.0, events=40").waitFor();
 
   const again = await visitor("/s/web");
-  await again.click("New alert");
+  await again.click("Alert on this");
   await again.choose("An event matches if", "path");
   await again.fill("Value", "/it's");
   await again.choose("Fire if", "their number");
@@ -151,6 +151,23 @@ test("an alert on an error ratio", async () => {
   await again.click("Create the alert");
   await again.page.getByRole("row", { name: "web_count" }).getByText("events=40").waitFor();
   await again.end();
+  await end();
+});
+
+test("a new stream gets its columns, its time and its id", async () => {
+  const { page, click, fill, choose, shows, end } = await visitor("/streams");
+  await click("New stream");
+  await fill("Name", "parcels");
+  for (const [i, name] of ["id", "sent_at", "order", "grams"].entries()) await fill(`Name of column ${i + 1}`, name);
+  await choose("Type of column 4", "Whole number");
+  await choose("Drop duplicates by", "id");
+  await shows("EVENT TIME sent_at");
+  await looks(page, "new-stream");
+  await click("Create the stream");
+  await page.getByLabel("Events to send").waitFor();
+  const parcel = { id: "a", sent_at: "2026-01-31T18:00:00Z", order: "o1", grams: 250 };
+  assert.equal((await node.send("parcels", [parcel, parcel])).duplicates, 1);
+  assert.deepEqual(await rows("SELECT * FROM parcels"), [["a", "2026-01-31T18:00:00.000Z", "o1", 250]]);
   await end();
 });
 

@@ -123,6 +123,16 @@ test("only a tile's own parameters are bound, and only a plain range follows the
   for (const sql of ["t >= ago('2h') AND t < ago('1h')", "t > ago('1h') - 5", "a > ago('1h') OR b > ago('1d')", "SELECT 1"]) assert.equal(followingRange(sql), undefined, sql);
 });
 
+test("the axes of the histogram have round values", async () => {
+  const { roundUp, timeTicks } = await load("stream/ticks.ts");
+  assert.deepEqual([0, 1, 3, 7, 11, 13, 223, 2801, 1e6].map(roundUp), [2, 2, 4, 8, 12, 16, 300, 3000, 1e6]);
+  const f = (from, to, want) => assert.equal(timeTicks(Date.parse(`${from}Z`), Date.parse(`${to}Z`), 1).map(([, label]) => label).join(" "), want);
+  f("2026-03-05T22:07", "2026-03-06T03:10", "23:00 2026-03-06 01:00 02:00 03:00");
+  f("2026-03-05T22:07:01", "2026-03-05T22:07:31", "22:07:05 22:07:10 22:07:15 22:07:20 22:07:25 22:07:30");
+  f("2026-03-01T10:00", "2026-03-31T10:00", "2026-03-02 2026-03-09 2026-03-16 2026-03-23 2026-03-30");
+  f("2015-05-01T10:00", "2026-03-31T10:00", "2016 2018 2020 2022 2024 2026");
+});
+
 test("what is typed into the filter is a condition, or a text to search for", async () => {
   const { filterSql } = await load("stream/search.ts");
   const fields = [["status", "INTEGER"], ["path", "TEXT"], ["error", "TEXT"], ["ok", "BOOLEAN"], ["http.status", "INTEGER", `payload ->> '$."http.status"'`]].map(([name, type, sql]) => ({ name, type, sql: sql ?? name }));

@@ -1,11 +1,12 @@
-// Logs in the page: search by words, hits, the full width, the lines around a hit, and deleting by such a search.
+// Logs in the page: search by words and levels, patterns, the lines around a hit, and what one can do with the matches.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import fs from "node:fs";
+import http from "node:http";
 import path from "node:path";
 import test from "node:test";
 import { promisify } from "node:util";
-import { accessible, binary, Node, noFaults, onPhoneAndLaptop, tab, until } from "./harness.mjs";
+import { accessible, binary, Node, noFaults, onPhoneAndLaptop, saved, tab, until, visit } from "./harness.mjs";
 
 const node = await Node.start();
 const trace = [
@@ -24,7 +25,7 @@ await node.sql("CREATE STREAM app (timestamp TIMESTAMP, level TEXT, file TEXT, m
 await node.send("app", Array.from({ length: 120 }, (_, i) => line(i)));
 
 const search = async (page, words) => {
-  await page.getByLabel("where", { exact: true }).fill(words);
+  await page.getByLabel("Search", { exact: true }).fill(words);
   await page.keyboard.press("Enter");
 };
 const listed = (page, count) => until(async () => (await page.locator(".tail-row:visible").count()) === count, `${count} rows`);
@@ -34,14 +35,15 @@ test("a user finds an exception by two words in any case, reads its stack trace 
   const message = page.locator(".tail-row:visible .said").first();
   await message.waitFor();
   assert.ok((await message.boundingBox()).width > 550, "the message has the room that is left");
-  await page.getByLabel("where", { exact: true }).fill("sockettimeout ILLEGALSTATE");
+  await page.getByLabel("Search", { exact: true }).fill("sockettimeout ILLEGALSTATE");
+  await page.getByRole("button", { name: "Show as SQL" }).click();
   await page.getByText("As SQL: json_regexp_like(_value, 'sockettimeout', 'i') AND json_regexp_like(_value, 'ILLEGALSTATE', 'i')").waitFor();
   await onPhoneAndLaptop(page, "logs");
-  await page.keyboard.press("Enter");
+  await page.getByLabel("Search", { exact: true }).press("Enter");
   await listed(page, 1);
   const row = page.locator(".tail-row:visible");
   assert.equal(await row.locator("mark").first().textContent(), "IllegalState");
-  assert.equal(await row.getAttribute("data-level"), "err");
+  assert.equal(await row.getAttribute("data-level"), "error");
   await row.click();
   assert.equal(await page.locator(".event .lines").textContent(), trace);
   assert.deepEqual(await page.locator(".event mark").allTextContents(), ["IllegalState", "SocketTimeout"]);
@@ -76,7 +78,7 @@ test("words, operators, columns and wildcards find what they say, whatever the t
   const cases = [
     ["fatal", [1]], ["allocator ERROR", [0]], ["ERROR OR FATAL", [0, 1]], ["error or fatal", [0, 1]], ["status:500 AND path:/checkout", [0]],
     ["message:*time*", [1, 3]], ["message:TIMEOUT", [1]], ["level:error", [0]], ["Level:(error OR info)", [0, 2]], ["NOT level:error", [1, 2, 3]],
-    ["level:*", [0, 1, 2]], ["path:/check*", [0, 1]], ["path:/cart?a=1", [3]], ["status:>=503", [1]], ["level:fatal OR status < 300", [1, 2]],
+    ["level:*", [0, 1, 2]], ["level:>=error", [0, 1]], ["level:<error", [2]], ["path:/check*", [0, 1]], ["path:/cart?a=1", [3]], ["status:>=503", [1]], ["level:fatal OR status < 300", [1, 2]],
     ['"out of memory"', [0]], ['"memory out"', []], ["all*tor", [0]], ["ZÜRICH slow", [3]], ["message", []], ["nat", []], ["not found", [2]],
     ["it's", [2]], ["C:\\temp", [2]], ["100%_done", [1]], ["t.meout", []], ["404) (in", [2]], ["500 NOT(slow OR fatal)", [0]], ["memory OR", [0]],
     ["/cart?a=1", [3]], ["https://shop.example/?a=1 OR fatal", [1]], ["level=fatal", [1]], ["level = path", []], ["level != path", [0, 1, 2]],
@@ -87,8 +89,9 @@ test("words, operators, columns and wildcards find what they say, whatever the t
     const page = await tab(`${node.url}/s/${stream}`);
     await page.locator(".tail-head").getByRole("button", { name: "message" }).waitFor();
     await page.locator(".tail-row:visible").first().waitFor();
+    await page.getByRole("button", { name: "Show as SQL" }).click();
     for (const [words, found] of cases) {
-      await page.getByLabel("where", { exact: true }).fill(words);
+      await page.getByLabel("Search", { exact: true }).fill(words);
       const condition = await page.locator(".becomes code").textContent();
       assert.deepEqual((await node.sql(`SELECT n FROM ${stream} WHERE ${condition} ORDER BY 1`)).rows.flat(), found, `${stream}: ${words}: ${condition}`);
     }
@@ -122,6 +125,9 @@ test("a plain log that weir produce has sent has its stack trace in one event, a
   await page.getByRole("button", { name: "Lines around it" }).click();
   await page.locator(".around .said").first().waitFor();
   assert.deepEqual(await page.locator(".around .said").allTextContents(), said);
+  await page.keyboard.press("Escape");
+  await search(page, "level:warn");
+  await until(async () => String(await page.locator(".tail-row:visible :is(.level, .said)").allTextContents()) === "WARN,retrying", "the level is a word of the line");
   noFaults(page);
   await page.context().close();
 });
@@ -131,6 +137,7 @@ test("deleting by words shows the SQL and some of the events, and removes only t
   const page = await tab(`${node.url}/s/mail`);
   await page.locator('.tail-row[data-level="warn"]').waitFor();
   await search(page, "ANN");
+  await page.getByRole("button", { name: "More actions" }).click();
   await page.getByRole("button", { name: "Delete these events" }).click();
   await page.getByText("DELETE FROM mail WHERE json_regexp_like(_value, 'ANN', 'i')").waitFor();
   await page.locator(".samples li", { hasText: "WARN sent to Ann" }).waitFor();
@@ -140,6 +147,117 @@ test("deleting by words shows the SQL and some of the events, and removes only t
   await page.getByRole("button", { name: "Delete 2 events" }).click();
   await page.getByRole("heading", { name: "Deleted 2 events" }).waitFor();
   assert.deepEqual((await node.sql("SELECT message FROM mail")).rows, [["sent to Bob"]]);
+  noFaults(page);
+  await page.context().close();
+});
+
+test("the errors of a pino log: their patterns, a stack trace, a download, a tile, and an alert in a chat", async (t) => {
+  const texts = [];
+  const chat = http.createServer(async (request, response) => {
+    let body = "";
+    for await (const part of request) body += part;
+    texts.push(JSON.parse(body).text);
+    response.end();
+  });
+  await new Promise((listening) => chat.listen(0, "127.0.0.1", listening));
+  t.after(() => chat.close());
+  const stack = "Error: pool exhausted\n    at acquire (/srv/db.js:41:11)";
+  const now = Date.now();
+  const pino = (i, level, msg, err) => ({ level, time: now - 3_600_000 + i * 1000, pid: 4121, hostname: "api-1", err, msg });
+  const events = Array.from({ length: 300 }, (_, i) =>
+    i % 10 === 0 ? pino(i, 50, `query ${i} failed after ${i * 7}ms`, { stack }) : i % 100 === 1 ? pino(i, 50, `=HYPERLINK("<b>",${i})`) : pino(i, i % 10 === 2 ? 40 : 30, "request completed"));
+  await node.send("api", events);
+  const page = await tab(`${node.url}/s/api`, { size: { width: 1440, height: 900 }, zone: "Asia/Kolkata" });
+  const button = (name) => page.getByRole("button", { name, exact: true });
+  await button("error 33").waitFor();
+  assert.deepEqual(await page.locator(".tail-head button").allTextContents(), ["level", "msg", "other fields"]);
+  await search(page, "level:error");
+  await page.getByText("33 events match").waitFor();
+  await page.reload();
+  assert.equal(await page.getByLabel("Search", { exact: true }).inputValue(), "level:error");
+
+  await button("Download").click();
+  const csv = (await saved(page, () => page.getByRole("button", { name: /^CSV/ }).click())).text.split("\r\n");
+  assert.equal(csv.length, 35);
+  assert.equal(csv[0], "\uFEFF_time,level,msg,_value");
+  assert.equal(csv.filter((row) => row.includes(`Z,error,"'=HYPERLINK(""<b>""`)).length, 3);
+  await page.getByText("Saved 33 events in api.csv").waitFor();
+  await accessible(page);
+  await button("Done").click();
+
+  await button("Patterns").click();
+  await page.getByText("2 patterns in 33 events").waitFor();
+  await onPhoneAndLaptop(page, "logs-patterns");
+  await page.getByRole("row", { name: /^30 / }).getByRole("button", { name: "query <*> failed after <*>" }).click();
+  await page.getByText("30 events match").waitFor();
+  const row = page.getByRole("option", { name: /ERROR.*query 280 failed/ });
+  await row.click();
+  assert.deepEqual(await page.locator(".log-line .lines").nth(1).textContent(), stack);
+  const [above, unfolded] = [await row.boundingBox(), await page.locator(".unfolded").boundingBox()];
+  assert.deepEqual([unfolded.y, unfolded.width], [above.y + above.height, above.width]);
+  await until(async () => Math.abs((await page.getByRole("option", { name: /query 270 failed/ }).boundingBox()).y - unfolded.y - unfolded.height) < 1, "the next row follows it");
+  await row.click();
+  await page.locator(".unfolded").waitFor({ state: "detached" });
+  await button("Resume").click();
+  await node.send("api", [pino(301, 50, "another error"), pino(302, 50, "query 302 failed after 1s")]);
+  await page.getByRole("option", { name: /query 302/ }).waitFor();
+  assert.equal(await page.getByRole("option", { name: /another error/ }).count(), 0);
+
+  await button("Open in SQL").click();
+  await page.locator(".grid-table").getByText("query 302 failed after 1s", { exact: true }).waitFor();
+  await page.goBack();
+  await button("Add to dashboard").click();
+  await page.getByLabel("Name of the new dashboard").fill("Errors");
+  await button("Add").click();
+  await page.locator(".board canvas").waitFor();
+
+  await page.goto(`${node.url}/s/api?q=level:error`);
+  await button("Alert on this").click();
+  const [, ...command] = (await page.getByText(/^weir connection add chat --data \//).textContent()).split(" ");
+  await accessible(page);
+  const adding = promisify(execFile)(binary, command);
+  adding.child.stdin.end(`http://127.0.0.1:${chat.address().port}/\n`);
+  await adding;
+  await page.getByRole("region", { name: "The statement" }).filter({ hasText: "TO chat" }).waitFor();
+  await page.getByLabel("Limit", { exact: true }).fill("35");
+  await node.send("api", [pino(303, 50, "it is back")]);
+  await button("Create the alert").click();
+  await until(() => texts.includes("[FIRING] api_count: events=36, example=it is back"), "the message in the chat");
+  noFaults(page);
+  await page.context().close();
+});
+
+test("a download has every match once, also beyond a result's rows, and one that fails saves nothing", async () => {
+  await node.sql("CREATE STREAM many (ts TIMESTAMP(6), n INTEGER, EVENT TIME ts) PARTITIONS 2");
+  const lines = Array.from({ length: 10_050 }, (_, n) => `{"ts":"2026-01-31T18:00:00.00000${n % 3}Z","n":${n},"id":1712238412889623552}`);
+  await node.send("many", lines);
+  const page = await tab(`${node.url}/s/many`, { expectErrors: true });
+  await page.getByRole("button", { name: "Download" }).click();
+  const ndjson = () => page.getByRole("button", { name: /^NDJSON/ }).click();
+  assert.deepEqual((await saved(page, ndjson)).text.trimEnd().split("\n").sort(), lines.sort());
+  await page.route("**/v1/sql", (route) => (route.request().postData().includes("_offset) <") ? route.abort() : route.continue()));
+  await ndjson();
+  await page.getByText("Nothing was saved. The download stopped after 10,000 events").waitFor();
+  assert.equal((await saved(page, () => page.getByRole("button", { name: "Save the incomplete file" }).click())).name, "many-incomplete.ndjson");
+  noFaults(page);
+  await page.context().close();
+});
+
+test("levels are known by their numbers and words, for search and for colour", async () => {
+  const logs = {
+    bunyan: ["level", 30, 40, 50, 60], gelf: ["level", 6, 4, 3, 2], python: ["levelno", 20, 30, 40, 50], otlp: ["severity_number", 9, 13, 18, 21],
+    journal: ["PRIORITY", "6", "4", "3", "0"], syslog: ["severity", "notice", "warning", "err", "emerg"], mixed: ["level", "INFO", 40, "SEVERE", 60],
+  };
+  const page = await tab(`${node.url}/streams`);
+  for (const [stream, [name, ...values]] of Object.entries(logs)) {
+    await node.send(stream, values.map((value, n) => ({ [name]: value, time: begin + n, message: `line ${n}` })));
+    await visit(page, `/s/${stream}`);
+    const levels = () => page.getByRole("listbox", { name: `Events of ${stream}` }).locator(".tail-row:visible").evaluateAll((all) => all.sort((a, b) => b.ariaPosInSet - a.ariaPosInSet).map((row) => row.dataset.level).join());
+    for (const [words, want] of [["", "info,warn,error,fatal"], ["level:error", "error"], ["level:>=warn -level:error", "warn,fatal"]]) {
+      await search(page, words);
+      await until(async () => (await levels()) === want, `${stream}: ${words}`);
+    }
+  }
   noFaults(page);
   await page.context().close();
 });

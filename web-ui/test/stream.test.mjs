@@ -382,7 +382,7 @@ test("a click on any value of an event gives a filter that this event passes", a
 test("an event has an address; the keyboard opens, closes and copies", async () => {
   const page = await tab(`${url}?from=beginning`);
   await page.locator(".tail-row:visible").first().waitFor();
-  await page.locator(".tail-box").focus();
+  await page.getByRole("listbox").focus();
   await page.keyboard.press("ArrowUp");
   await page.keyboard.press("Enter");
   await page.locator(".event .tree").waitFor();
@@ -392,6 +392,7 @@ test("an event has an address; the keyboard opens, closes and copies", async () 
   assert.match(await page.evaluate(() => navigator.clipboard.readText()), /^\{"event_id"/);
   await page.keyboard.press("Escape");
   await page.locator(".event").waitFor({ state: "detached" });
+  await page.keyboard.press("Tab"); // the list is the last stop
   assertWalk(await walk(page));
   noFaults(page);
   await page.context().close();
@@ -490,8 +491,9 @@ test("an import of a year is spread by event time; the keyboard or a drag narrow
   await node.send("year", Array.from({ length: 360 }, (_, i) => (i * 7) % 360).map((day) => ({ event_id: `d${day}`, ts: new Date(begin + day * dayMs).toISOString(), half: day < 180 ? "first" : "second" })));
   const page = await tab(`${node.url}/s/year`);
   await page.getByRole("option", { name: /2025-12-26 12:00:00.000\s*d359/ }).and(page.locator("[aria-posinset='1']")).waitFor();
-  await page.getByText("up to 3 events in 3 days").waitFor();
-  await page.getByText(/^ ?Newest event .* ago/).waitFor();
+  await page.getByText(/^Per 7 days, 2025-01-01 12:00:00 to 2025-12-26/).waitFor();
+  assert.deepEqual(await page.locator(".x-axis span").allTextContents(), ["2025-01", "2025-03", "2025-05", "2025-07", "2025-09", "2025-11"]);
+  await page.getByText("Newest event on 2025-12-26").waitFor();
   const bars = page.getByRole("slider", { name: /Events by event time/ });
   const box = await bars.boundingBox();
   await page.mouse.move(box.x + 1, box.y + 30);
@@ -519,9 +521,9 @@ test("an import of a year is spread by event time; the keyboard or a drag narrow
 
 test("the histogram: beside a burst the rest is still to be seen, and what is cut says so", async () => {
   const at = (s) => ({ ts: new Date(Date.parse("2026-01-31T18:00:00Z") + s * 1000).toISOString() });
-  await node.send("burst", [...Array.from({ length: 100 }, () => at(0)), ...Array.from({ length: 79 }, (_, s) => at(s + 1))]);
+  await node.send("burst", [...Array.from({ length: 100 }, () => at(0)), ...Array.from({ length: 79 * 4 }, (_, i) => at((i >> 2) + 1))]);
   const page = await tab(`${node.url}/s/burst`);
-  await page.getByText("up to 100 events in 1 second, cut off", { exact: true }).waitFor();
+  await page.getByText(/^Per second, .*; the highest bar has 100, and is cut off$/).waitFor();
   const bars = await page.locator(".bars i").evaluateAll((all) => all.map((e) => e.getBoundingClientRect().height / e.parentElement.clientHeight));
   assert.equal(await page.locator(".bars .cut").count(), 1);
   assert.ok(Math.min(...bars) > 0.5 && Math.max(...bars.slice(1)) < bars[0] && bars[0] <= 1, String(bars));

@@ -51,7 +51,8 @@ test("its definition, in every theme and size", async () => {
 test("why a window is open, in a sentence: which partition holds it, for how long it is silent, what moves it", async () => {
   const page = await tab(view);
   const why = page.locator(".why");
-  await why.getByText(/The window .* is open: it waits for partition 0(, idle for .*)?\./).click();
+  await why.getByText(/still open, and can get more events/).click();
+  await why.getByText(/The window .* is open: it waits for partition 0(, idle for .*)?\./).waitFor();
   assert.equal(await page.locator(".headline").count(), 0, "no rows are withheld, so there is no warning");
   await why.getByText(/the stream has no IDLE AFTER\. FLUSH hits closes it now\./).waitFor();
   await page.getByText(/partition 0, idle for /).waitFor();

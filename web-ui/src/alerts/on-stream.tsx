@@ -1,11 +1,13 @@
-// A dialog that writes an alert on a stream: how many of its newest events match a condition, or which share of them.
+// The part of the alert form for a stream: how many of its newest events match a condition, or which share of them.
 import { useComputed } from "@preact/signals";
-import { get, ident, quote, rows, sql, useResource } from "../api.ts";
+import { get, ident, quote, sql, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import type { LiveEvent } from "../live.ts";
 import type { StreamInfo } from "../stream/about.tsx";
 import { type Field as Column, fieldsOf, sampleSize } from "../stream/fields.ts";
-import { Field, type Fields, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
+import { filterSql } from "../stream/search.ts";
+import { Field, type Fields, need, Select } from "../ui/form.tsx";
+import type { Origin, Rule } from "./editor.tsx";
 
 const comparisons = [[">=", "is at least"], ["=", "is"], ["IS NOT", "is not"], ["<", "is less than"], ["contains", "contains"]] as const;
 const periods = (all: string[]) => all.map((span) => [span, f.period(f.durationMs(span)!)] as const);
@@ -20,6 +22,7 @@ async function loadColumns(stream: string, signal: AbortSignal): Promise<Column[
 // "": every event matches. Undefined: the fields do not say it yet.
 function conditionOf(field: Fields, columns: Column[]): string | undefined {
   if (field("column") === "") return "";
+  if (field("column") === "search") return field("words") ? filterSql(field("words"), columns) : undefined;
   if (field("column") === "sql") return field("condition") || undefined;
   const column = columns.find((c) => c.path === field("column")), value = field("value");
   if (!column || !value) return undefined;
@@ -32,42 +35,48 @@ function conditionOf(field: Fields, columns: Column[]): string | undefined {
 
 // The parts of the query. Events count from their arrival, so that a sender's delay cannot hide them. A group without
 // events has no row, so a query that looks for too few of them takes its groups from the last day.
-function queryOf(field: Fields, condition: string, each: Column | undefined) {
+function queryOf(field: Fields, stream: string, condition: string, each: Column | undefined, message: Column | undefined) {
   const isShare = field("measure") === "percent" && condition !== "";
   const findsSilence = each !== undefined && !isShare && field("test") === "<";
   const filter = findsSilence ? `_append_time >= ago('${field("window")}')${condition && ` AND (${condition})`}` : condition;
   const matching = filter ? `count(*) FILTER (WHERE ${filter})` : "count(*)";
-  const group = each && ident(["events", "percent"].includes(each.name.toLowerCase()) ? `${each.name}_group` : each.name);
+  // Where only the matching events matter, the alert reads only those, and a log's alert quotes the newest one.
+  const readsMatches = !isShare && condition !== "" && field("test") === ">";
+  const example = message ? `,\n  arg_max(substr(${message.sql}, 1, 200), _append_time) AS example` : "";
+  const counted = (count: string) => `${isShare ? `${count} * 100.0 / count(*)` : count} ${field("test")} ${field("limit")}${isShare && Number(field("least")) > 1 ? ` AND count(*) >= ${field("least")}` : ""}`;
+  const group = each && ident(["events", "percent", "example"].includes(each.name.toLowerCase()) ? `${each.name}_group` : each.name);
   return {
     findsSilence,
     each: each && { sql: each.sql, name: group },
-    items: isShare ? `round(100.0 * ${matching} / count(*), 2) AS percent, count(*) AS events` : `${matching} AS events`,
-    having: `${isShare ? `${matching} * 100.0 / count(*)` : matching} ${field("test")} ${field("limit")}${isShare && Number(field("least")) > 1 ? ` AND count(*) >= ${field("least")}` : ""}`,
-    from: (span: string) => `FROM ${ident(field("stream"))}\nWHERE _append_time >= ago('${span}')${field("among") && ` AND (${field("among")})`}`,
+    items: isShare ? `round(100.0 * ${matching} / count(*), 2) AS percent, count(*) AS events` : readsMatches ? `count(*) AS events${example}` : `${matching} AS events`,
+    holds: counted(matching), // over all events
+    only: readsMatches ? ` AND (${condition})` : "",
+    having: counted(readsMatches ? "count(*)" : matching),
+    from: (span: string) => `FROM ${ident(stream)}\nWHERE _append_time >= ago('${span}')${field("among") && ` AND (${field("among")})`}`,
   };
 }
 
-// `stream` and `filter` are proposals, from the screen that opens it.
-export function StreamAlertDialog({ stream, filter, done, close }: { stream?: string; filter?: string; done: () => void; close: () => void }) {
-  const field = useFields();
-  const names = (statement: string) => useResource((signal) => rows<{ name: string }>(statement, { signal })).data.value?.map((row) => row.name) ?? [];
-  const streams = names("SELECT name FROM sys.streams ORDER BY name");
-  const webhooks = names("SELECT name FROM sys.connections WHERE kind = 'webhook' ORDER BY name");
-  const loaded = useResource((signal) => (field("stream") ? loadColumns(field("stream"), signal) : undefined));
+// `stream` reads a signal, and returns "" while the form is about something else.
+export function useStreamRule(field: Fields, stream: () => string, origin: Origin | undefined): Rule {
+  const loaded = useResource((signal) => (stream() ? loadColumns(stream(), signal) : undefined));
   const columns = loaded.data.value ?? [];
-  const usual = columns.find((c) => /(^|[._])status(_?code)?$/i.test(c.name) && c.kind === "number") ?? columns.find((c) => /(^|[._])(level|severity(_?text)?)$/i.test(c.name) && c.kind === "text");
+  const usual = columns.find((c) => /(^|[._])status(_?code)?$/i.test(c.name) && c.kind === "number");
+  // The search of the screen that opened the form, or else the errors of a log.
+  const from = origin?.stream === stream() && origin.filter ? origin : undefined;
+  const words = from ? from.words : columns.some((c) => c.isLevel) ? "level:>=error" : "";
+  const isSearch = Boolean(from || words);
   const column = columns.find((c) => c.path === field("column"));
   const isShare = field("measure") === "percent";
 
   const query = useComputed(() => {
     const condition = conditionOf(field, loaded.data.value ?? []);
     const each = loaded.data.value?.find((c) => c.path === field("each"));
-    return condition === undefined || loaded.loading.value || !field("stream") || !isNumber(field("limit")) || !/^\d*$/.test(field("least")) ? undefined : queryOf(field, condition, each);
+    return condition === undefined || loaded.loading.value || !stream() || !isNumber(field("limit")) || !/^\d*$/.test(field("least")) ? undefined : queryOf(field, stream(), condition, each, loaded.data.value?.find((c) => c.isMessage));
   });
   const pastSql = useComputed(() => {
     if (!query.value || query.value.findsSilence) return undefined;
-    const { having, from, each } = query.value;
-    const periodsOfGroups = `SELECT bucket(_append_time, '${field("window")}') AS period, ${having} AS holds ${from("24h")} GROUP BY 1${each ? `, ${each.sql}` : ""}`;
+    const { holds, from, each } = query.value;
+    const periodsOfGroups = `SELECT bucket(_append_time, '${field("window")}') AS period, ${holds} AS holds ${from("24h")} GROUP BY 1${each ? `, ${each.sql}` : ""}`;
     return `SELECT count(*), coalesce(sum(holds), 0) FROM (SELECT max(holds) AS holds FROM (${periodsOfGroups}) GROUP BY period)`;
   });
   const past = useResource(async (signal) => {
@@ -77,44 +86,39 @@ export function StreamAlertDialog({ stream, filter, done, close }: { stream?: st
   });
   const [windows, fired] = (!past.loading.value && past.data.value) || [];
   const write = () => {
-    need(field("stream") && !loaded.loading.value, "Choose a stream.");
+    need(!loaded.loading.value, "Reading the stream …");
     need(conditionOf(field, columns) !== undefined, "Say which events match.");
     need(query.value, "Enter the limit as a number.");
-    need(field("name"), "Enter a name.");
-    const { items, from, having, each, findsSilence } = query.value;
-    const select = each ? `SELECT ${each.sql === each.name ? each.sql : `${each.sql} AS ${each.name}`}, ${items}\n${from(findsSilence ? "24h" : field("window"))}\nGROUP BY 1` : `SELECT ${items}\n${from(field("window"))}`;
-    return [`CREATE ALERT ${ident(field("name"))} AS\n${select}\nHAVING ${having}\n${each ? `EACH (${each.name}) ` : ""}EVERY ${findsSilence ? "1m" : "10s"}${field("for") && ` FOR ${field("for")}`}${field("to") && ` TO ${ident(field("to"))}`}`];
+    const { items, from, only, having, each, findsSilence } = query.value;
+    const select = each ? `SELECT ${each.sql === each.name ? each.sql : `${each.sql} AS ${each.name}`}, ${items}\n${from(findsSilence ? "24h" : field("window"))}${only}\nGROUP BY 1` : `SELECT ${items}\n${from(field("window"))}${only}`;
+    return `${select}\nHAVING ${having}\n${each ? `EACH (${each.name}) ` : ""}EVERY ${findsSilence ? "1m" : "10s"}`;
   };
-  return (
-    <SqlDialog title="Alert on a stream" verb="Create the alert" fields={field} write={write} done={done} close={close}>
+  const inputs = (
+    <>
       <div class="fields">
-        <Select label="Stream" name="stream" value={stream} of={streams} />
-        <Field label="Only events where" name="among" placeholder="all, or path = '/cart'" />
-        <Select label="One alert for each" name="each" of={[["", "stream, as a whole"], ...columns.map((c) => [c.path, c.name] as const)]} />
-      </div>
-      <div class="fields">
-        <Select label="An event matches if" name="column" value={filter ? "sql" : usual?.path} of={[["", "it arrives"], ...columns.map((c) => [c.path, c.name] as const), ["sql", "a SQL condition holds"]]} />
+        <Select label="An event matches if" name="column" value={words ? "search" : from ? "sql" : usual?.path} of={[["", "it arrives"], ["search", "a search finds it"], ["sql", "a SQL condition holds"], ...columns.map((c) => [c.path, c.name] as const)]} />
         {column && <Select label="Comparison" name="comparison" value={column.kind === "number" ? ">=" : "="} of={comparisons} />}
-        {column && <Field label="Value" name="value" value={column === usual && column.kind === "number" ? 500 : ""} />}
-        {field("column") === "sql" && <Field label="Condition" name="condition" value={filter} placeholder="status >= 500" />}
+        {column && <Field label="Value" name="value" value={column === usual ? 500 : ""} />}
+        {field("column") === "search" && <Field label="Search for" name="words" value={words} placeholder="timeout level:error" />}
+        {field("column") === "sql" && <Field label="Condition" name="condition" value={from?.filter} placeholder="status >= 500" />}
       </div>
       <div class="fields">
-        <Select label="Fire if" name="measure" of={[...(field("column") ? [["percent", "their share"] as const] : []), ["count", "their number"]]} />
+        <Select label="Fire if" name="measure" value={isSearch ? "count" : undefined} of={[...(field("column") ? [["percent", "their share"] as const] : []), ["count", "their number"]]} />
         <Select label="Is" name="test" of={[[">", "above"], ["<", "below"]]} />
-        <Field label={isShare ? "Limit in %" : "Limit"} name="limit" />
+        <Field label={isShare ? "Limit in %" : "Limit"} name="limit" value={isSearch && !isShare ? 0 : ""} />
         <Select label="Within the last" name="window" value="5m" of={periods(["1m", "5m", "15m", "1h"])} />
       </div>
       <div class="fields">
         {isShare && <Field label="Of at least (events)" name="least" value={10} />}
-        <Select label="For" name="for" of={[["", "any time"], ...periods(["1m", "5m", "15m"])]} />
-        <Select label="Notify" name="to" value={webhooks[0]} of={[...webhooks, ["", "only this page"]]} />
-        <Field label="Name" name="name" value={`${field("stream")}_${isShare ? "share" : "count"}`} />
+        <Field label="Only events where" name="among" placeholder="all, or path = '/cart'" />
+        <Select label="One alert for each" name="each" of={[["", "stream, as a whole"], ...columns.map((c) => [c.path, c.name] as const)]} />
       </div>
       <p role="status" class="dim">
         {past.error.value ? `The last 24 hours could not be checked: ${past.error.value.detail}`
           : query.value?.findsSilence ? "It watches each group that had an event in the last 24 hours. A group that is silent for longer resolves."
           : windows === undefined ? "" : `In the last 24 hours, this was so in ${f.full(fired)} of the ${f.full(windows, "periods")} of ${f.period(f.durationMs(field("window")) ?? 0)} that had events.`}
       </p>
-    </SqlDialog>
+    </>
   );
+  return { inputs, write, name: `${stream()}_${isShare ? "share" : "count"}` };
 }

@@ -1,7 +1,7 @@
 // Dialogs that write CREATE SINK and CREATE SOURCE.
 import type { ComponentChildren } from "preact";
 import { ident, quote, rows, useResource } from "../api.ts";
-import { Link } from "../router.tsx";
+import { AddConnection } from "../ui/add-connection.tsx";
 import { Check, Field, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
 
 interface Connection {
@@ -27,7 +27,7 @@ const clauses = (...all: (string | false)[]) => all.filter(Boolean).join("\n");
 const useRelations = () => useResource((signal) => rows<{ name: string; kind: string }>("SHOW TABLES", { signal })).data.value ?? [];
 
 const WithConnection = ({ of, children }: { of: Connection[]; children: ComponentChildren }) =>
-  of.length > 0 ? <>{children}</> : <p>Addresses and secrets exist only in the server's settings. <Link to="/manual/connectors#connections">Add a connection there</Link>, and it appears here.</p>;
+  of.length > 0 ? <>{children}</> : <AddConnection name="NAME" about="a connection" />;
 
 export function SinkDialog({ connections, ...rest }: Props) {
   const field = useFields();

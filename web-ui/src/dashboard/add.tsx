@@ -24,7 +24,7 @@ export function AddToDashboard({ tile, label, zone }: { tile: () => Tile; label?
   );
 }
 
-function AddDialog({ tile, zone, close }: { tile: Tile; zone: string | undefined; close: () => void }) {
+export function AddDialog({ tile, zone, close }: { tile: Tile; zone: string | undefined; close: () => void }) {
   const list = useResource(listDashboards);
   const chosen = useSignal<string | undefined>(undefined); // "": a new one
   const all = list.data.value ?? [];

@@ -1,7 +1,6 @@
-// Alerts: what fires now, silences, and a new one as a sentence.
+// Alerts: what fires now, silences, and the form for a new one.
 import { useSignal } from "@preact/signals";
-import { Editor } from "../alerts/editor.tsx";
-import { StreamAlertDialog } from "../alerts/on-stream.tsx";
+import { AlertDialog } from "../alerts/editor.tsx";
 import { ident, Problem, quote, rows, sql, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { may } from "../me.ts";
@@ -9,7 +8,6 @@ import { Link, query, setQuery, sqlPath } from "../router.tsx";
 import { say } from "../say.ts";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
-import { Opener } from "../ui/form.tsx";
 import { Shown } from "../ui/states.tsx";
 import { Status, Time, type Tone, Wide } from "../ui/values.tsx";
 
@@ -45,14 +43,9 @@ export default function Alerts() {
         {firing !== undefined && <span class="dim">{firing === 0 ? "none" : firing} firing</span>}
         <span class="spring" />
         <CopyAs forms={() => ({ curl: curlOf("/v1/sql", { sql: "SHOW ALERTS" }), cli: cliOf("sql 'SHOW ALERTS'"), sql: "SHOW ALERTS" })} />
-        {may("admin") && (
-          <>
-            <Opener label="Alert on a stream" class="">{(closed) => <StreamAlertDialog done={all.reload} close={closed} />}</Opener>
-            <button type="button" class={`button ${isNew ? "" : "primary"}`} onClick={isNew ? close : () => setQuery({ new: "1" })}>{isNew ? "Cancel" : "New alert"}</button>
-          </>
-        )}
+        {may("admin") && <button type="button" class="button primary" onClick={() => setQuery({ new: "1" })}>New alert</button>}
       </div>
-      {isNew && <Editor saved={() => { close(); all.reload(); }} />}
+      {isNew && may("admin") && <AlertDialog done={all.reload} close={close} />}
       <Shown of={all} what="The list of alerts">
         {(alerts) => {
           const [shown, quiet] = [alerts.filter((a) => !isQuietBuiltIn(a)), alerts.filter(isQuietBuiltIn)];

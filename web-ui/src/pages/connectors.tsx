@@ -84,7 +84,7 @@ export default function Connectors() {
             <PostgresSessions all={sessions} />
             {connections.length > 0 && (
               <section class="panel">
-                <div class="panel-head"><h2>Connections</h2><span class="dim">from this node's settings</span></div>
+                <div class="panel-head"><h2>Connections</h2><span class="dim">of this node</span></div>
                 <Wide name="Connections">
                   <table class="table cards connectors">
                     <thead><tr><th>Name</th><th>Kind</th><th>Address</th><th>Test</th></tr></thead>

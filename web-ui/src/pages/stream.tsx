@@ -1,7 +1,7 @@
 // One stream: its events as they come and as they came, what it is made of, and a place to send one.
-import { useSignal } from "@preact/signals";
+import { type Signal, useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { useEffect, useMemo, useRef } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { get, ident, quote, usePart, useResource } from "../api.ts";
 import { shownZone } from "../calendar.ts";
 import * as f from "../format.ts";
@@ -12,22 +12,23 @@ import { HealthNotice } from "../health.tsx";
 import { may } from "../me.ts";
 import type { PageProps } from "../pages.ts";
 import { go, Link, query, setQuery, streamPath, viewPath } from "../router.tsx";
+import { Actions, listSql } from "../stream/actions.tsx";
 import { faultsSql, Schema, Settings, type StreamInfo } from "../stream/about.tsx";
-import { layoutOf } from "../stream/cells.ts";
+import { hasEventDays, layoutOf } from "../stream/cells.ts";
 import { EventPanel } from "../stream/event.tsx";
 import { type Field, fieldsOf, sampleSize } from "../stream/fields.ts";
-import { Histogram } from "../stream/histogram.tsx";
+import { type Counts, Histogram } from "../stream/histogram.tsx";
+import { Later } from "../stream/later.tsx";
 import { Produce } from "../stream/produce.tsx";
 import { Chip, RangeChip, RangeChoice } from "../stream/range.tsx";
-import { hasEventDays } from "../stream/cells.ts";
-import { addChip, allOf, chips, eventsName, eventTimeSql, isNarrowed, partsOf, rangeSql, setChips, shownOf, timeNow, whereOf } from "../stream/scope.ts";
+import { addChip, allOf, chips, eventsName, filterOf, isNarrowed, partsOf, rangeSql, setChips, shownOf, timeNow, words } from "../stream/scope.ts";
 import { filterSql, hitsOf } from "../stream/search.ts";
 import type { Measure } from "../stream/statements.ts";
-import { type ListEvent, pageEvents } from "../stream/stored.ts";
+import type { ListEvent } from "../stream/stored.ts";
 import { Tail } from "../stream/tail.tsx";
 import { Choice } from "../ui/choice.tsx";
 import { cliOf, CopyAs, type CopyForms, curlOf, formsOf, shell } from "../ui/copy.tsx";
-import { Opener } from "../ui/form.tsx";
+import { Icon } from "../ui/icons.tsx";
 import type { Pick } from "../ui/payload.tsx";
 import { Empty, Failed, Loading, Nowhere, Shown } from "../ui/states.tsx";
 import { Count, isAlarming } from "../ui/values.tsx";
@@ -36,12 +37,6 @@ const tabs = [["", "Events"], ["schema", "Schema"], ["settings", "Settings"], ["
 
 // from= of the address: the list reads the log from there, in the order of arrival.
 const fromNow = () => query.value.get("from")?.replace(/^latest$/, "") || undefined;
-
-type Explore = typeof import("../stream/explore.ts");
-function Later({ children }: { children: (parts: Explore) => ComponentChildren }) {
-  const parts = usePart(() => import("../stream/explore.ts")).data.value;
-  return <>{parts && children(parts)}</>;
-}
 
 // Without a stream's name it only takes a file.
 export default function StreamPage({ rest }: PageProps) {
@@ -83,12 +78,15 @@ export default function StreamPage({ rest }: PageProps) {
   );
 }
 
+const noEvents: string[] = [];
+
 // The newest events, which tell what the schema does not. They are read again only while there are few.
 function useSample(path: string, info: StreamInfo | undefined, isWanted: boolean): string[] | undefined {
   const wanted = useSignal("");
   if (info && isWanted) wanted.value = `${info.id} ${info.created_at} ${Math.min(info.counters.stored, sampleSize)}`;
   const load = (signal: AbortSignal) => get<{ events: LiveEvent[] }>(`${path}/events?last=${sampleSize}&limit=${sampleSize}`, { raw: "value", signal });
-  return useResource((signal) => (wanted.value ? load(signal).then((page) => page.events.map((e) => e.value)) : undefined)).data.value;
+  const { data, error } = useResource((signal) => (wanted.value ? load(signal).then((page) => page.events.map((e) => e.value)) : undefined));
+  return data.value ?? (error.value && noEvents);
 }
 
 function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: ComponentChildren }) {
@@ -101,12 +99,13 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
   const made = info.data.value && `${info.data.value.id} ${info.data.value.created_at}`;
   const sample = useSample(path, info.data.value, tab === "" || tab === "schema");
   const fields = useMemo(() => (info.data.value ? fieldsOf(info.data.value, sample ?? []) : []), [made, info.data.value?.version, sample]);
+  const counts = useSignal<Counts | undefined>(undefined); // of the histogram
   const isDeclaring = useSignal(false);
   const declare = info.data.value?.settings.undeclared && may("admin") && fields.some((c) => !c.isDeclared) && <button type="button" class="button small" onClick={() => (isDeclaring.value = true)}>Declare columns</button>;
   const forms = (): CopyForms => {
     if (tab === "schema") return formsOf(faultsSql(name));
     if (tab !== "" || !info.data.value) return { curl: curlOf(path), cli: cliOf(`stream info ${shell(name)}`), sql: `SELECT * FROM sys.streams WHERE name = ${quote(name)}` };
-    return eventForms(info.data.value);
+    return eventForms(info.data.value, fields);
   };
   if (info.error.value && !info.data.value) return (
       <>
@@ -120,8 +119,8 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
         <h1>{name}</h1>
         {info.data.value && <Summary info={info.data.value} />}
         <span class="spring" />
-        {tab === "" && may("admin") && <span class="wide"><Opener label="New alert">{(close) => <Later>{({ StreamAlertDialog }) => <StreamAlertDialog stream={name} filter={allOf(chips())} done={() => go("/alerts")} close={close} />}</Later>}</Opener></span>}
         {tab !== "send" && <CopyAs forms={forms} />}
+        {tab === "" && info.data.value && sample && <Actions info={info.data.value} fields={fields} counts={counts.value} />}
       </div>
       {(info.data.value?.settings.table || info.data.value?.settings.derived) && (
         <p class="dim">{info.data.value.settings.table ? "These are the changes of a table." : "This stream is derived from another."} <Link to={viewPath(name)}>{info.data.value.settings.table ? "Show its rows" : "Show its state"}</Link></p>
@@ -131,7 +130,7 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
       <nav class="tabs" aria-label={`Parts of ${name}`}>
         {tabs.filter(([id]) => id !== "send" || may("write")).map(([id, title]) => <Link key={id} to={streamPath(name, id)} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}
       </nav>
-      {tab === "" && (info.data.value ? <Events key={made} info={info.data.value} fields={fields} declare={declare} chosen={chosen.value} /> : <Loading />)}
+      {tab === "" && (info.data.value && sample ? <Events key={made} info={info.data.value} fields={fields} counts={counts} declare={declare} chosen={chosen.value} /> : <Loading />)}
       {tab === "schema" && <Shown of={info} what="The stream">{(i) => <Schema info={i} declare={declare} reload={info.reload} />}</Shown>}
       {tab === "settings" && <Settings of={info} />}
       {!tabs.some(([id]) => id === tab) && <Nowhere />}
@@ -142,9 +141,9 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
 }
 
 // A range that has an end is a query. Any other is also followed.
-function eventForms(info: StreamInfo): CopyForms {
-  const conditions = [...rangeSql(info), ...chips()];
-  const statement = `SELECT * FROM ${ident(eventsName(info))}${whereOf(conditions)} ORDER BY ${eventTimeSql(info)} DESC LIMIT ${pageEvents}`;
+function eventForms(info: StreamInfo, fields: Field[]): CopyForms {
+  const conditions = [...rangeSql(info), ...filterOf(fields)];
+  const statement = listSql(info, fields);
   if (timeNow("to_ms") !== undefined) return formsOf(statement);
   const [from, where] = [fromNow()?.replace(/^end$/, ""), allOf(conditions)];
   const asked = Object.entries({ from, where }).map(([k, v]) => (v ? ` --data-urlencode ${shell(`${k}=${v}`)}` : "")).join("");
@@ -169,12 +168,13 @@ const Summary = ({ info }: { info: StreamInfo }) => (
   </span>
 );
 
-function Events({ info, fields, declare, chosen }: { info: StreamInfo; fields: Field[]; declare: ComponentChildren; chosen: string | undefined }) {
+function Events({ info, fields, counts, declare, chosen }: { info: StreamInfo; fields: Field[]; counts: Signal<Counts | undefined>; declare: ComponentChildren; chosen: string | undefined }) {
   const { name } = info;
   const shown = shownOf(fields);
   const isJson = query.value.get("view") === "json" || shown.length === 0;
   const names = JSON.stringify(shown.map((c) => c.name));
-  const hits = hitsOf(chips());
+  const filter = filterOf(fields);
+  const hits = hitsOf(filter);
   const layout = useMemo(() => layoutOf(info, fields, isJson ? [] : shown, hits), [fields, isJson, names, hits?.source]);
   const heading = useSignal<{ path: string; left: number } | undefined>(undefined); // "": the choice of columns
   const counting = useSignal<{ by: Field; measure: Measure } | undefined>(undefined);
@@ -186,42 +186,50 @@ function Events({ info, fields, declare, chosen }: { info: StreamInfo; fields: F
   };
   const opened = useSignal<ListEvent | undefined>(undefined);
   const at = (id: string | undefined) => streamPath(name, id === undefined ? "" : `p/${id.replace("/", "/o/")}`) + (query.value.size ? `?${query.value}` : "");
-  const close = () => go(at(undefined), { replace: true });
+  const close = () => go(at(undefined), { replace: true, keepsScroll: true });
   useKeys([{ keys: "Escape", about: "close the event", run: close }]);
   const pick = (p: Pick) => addChip(condition(p, info));
-  const where = allOf([...rangeSql(info), ...chips()]);
+  const where = allOf([...rangeSql(info), ...filter]);
+  const hasPatterns = query.value.get("view") === "patterns" && layout.message !== undefined;
+  const views = [["columns", "Columns"], ["json", "JSON"], ...(layout.message ? [["patterns", "Patterns"] as const] : [])] as const;
+  const tools = <Choice name="Show events as" keys="v" of={views} now={hasPatterns ? "patterns" : isJson ? "json" : "columns"} off={shown.length === 0 ? ["columns"] : []} set={(view) => setQuery({ view: view === "columns" ? undefined : view })} />;
+  const showHeading = (of: Field | "columns", left: number) => {
+    const path = of === "columns" ? "" : of.path;
+    heading.value = heading.value?.path === path ? undefined : { path, left };
+  };
+  const known = opened.value && `${opened.value.partition}/${opened.value.offset}` === chosen ? opened.value : undefined;
   return (
     <div class="events-tab">
       <Filter info={info} fields={fields} />
       <div class="over-time">
-        <Histogram key={`${where} ${shownZone()}`} info={info} />
-        {query.value.has("compare") && <Later>{({ Compare }) => <Compare key={`${names} ${where}`} info={info} shown={shown} />}</Later>}
+        <Histogram key={`${where} ${shownZone()} ${layout.level?.sql}`} info={info} fields={fields} counts={counts} />
+        {query.value.has("compare") && <Later>{({ Compare }) => <Compare key={`${names} ${where}`} info={info} fields={fields} shown={shown} />}</Later>}
       </div>
-      <div class={`events ${chosen ? "with-event" : ""}`}>
-        <Tail
-          asked={{ stream: name, parts: partsOf(info, chips()), where, isLive: timeNow("to_ms") === undefined, from: fromNow() }}
-          isFiltered={chips().length > 0}
-          chosen={chosen}
-          layout={layout}
-          heading={heading.value && (field ?? "columns")}
-          onHeading={(of, left) => {
-            const path = of === "columns" ? "" : of.path;
-            heading.value = heading.value?.path === path ? undefined : { path, left };
-          }}
-          tools={<><span class="wide">{declare}</span><Choice name="Show events as" keys="v" of={[["columns", "Columns"], ["json", "JSON"]]} now={isJson ? "json" : "columns"} off={shown.length === 0 ? ["columns"] : []} set={(view) => setQuery({ view: view === "json" ? view : undefined })} /></>}
-          onOpen={(e) => {
-            opened.value = e;
-            go(at(`${e.partition}/${e.offset}`), { replace: chosen !== undefined });
-          }}
-        >
-          {heading.value && (
-            <Later>
-              {({ TopValues, ColumnChoice }) => field ? <TopValues key={field.path} info={info} fields={fields} field={field} left={heading.value!.left} onCount={count} onClose={closeHeading} /> : <ColumnChoice fields={fields} left={heading.value!.left} onClose={closeHeading} />}
-            </Later>
-          )}
-        </Tail>
-        {counting.value && <Later>{({ CountBy }) => <CountBy stream={name} hasDays={hasEventDays(info, fields)} {...counting.value!} onClose={() => (counting.value = undefined)} />}</Later>}
-        {chosen && <EventPanel key={chosen} stream={name} sqlName={eventsName(info)} id={chosen} known={opened.value && `${opened.value.partition}/${opened.value.offset}` === chosen ? opened.value : undefined} hits={hits} onClose={close} onPick={pick} onAround={() => setQuery({ around: "1" })} />}
+      <div class="events">
+        {hasPatterns ? <Later>{({ Patterns }) => <Patterns key={where} info={info} fields={fields} layout={layout} tools={tools} />}</Later> : (
+          <Tail
+            asked={{ stream: name, parts: partsOf(info, filter), where, isLive: timeNow("to_ms") === undefined, from: fromNow() }}
+            isFiltered={filter.length > 0}
+            chosen={chosen}
+            unfolded={chosen && <EventPanel key={chosen} isInList stream={name} sqlName={eventsName(info)} id={chosen} known={known} hits={hits} messagePath={layout.message?.path} onClose={close} onPick={pick} onAround={() => setQuery({ around: "1" })} />}
+            layout={layout}
+            heading={heading.value && (field ?? "columns")}
+            onHeading={showHeading}
+            tools={<><span class="wide">{declare}</span>{tools}</>}
+            onOpen={(e) => {
+              const id = `${e.partition}/${e.offset}`;
+              opened.value = e;
+              go(at(id === chosen ? undefined : id), { replace: chosen !== undefined, keepsScroll: true });
+            }}
+          >
+            {heading.value && (
+              <Later>
+                {({ TopValues, ColumnChoice }) => field ? <TopValues key={field.path} info={info} fields={fields} field={field} left={heading.value!.left} onCount={count} onClose={closeHeading} /> : <ColumnChoice fields={fields} left={heading.value!.left} onValues={(of) => showHeading(of, heading.value!.left)} onClose={closeHeading} />}
+              </Later>
+            )}
+          </Tail>
+        )}
+        {counting.value && <Later>{({ CountBy }) => <CountBy stream={name} fields={fields} hasDays={hasEventDays(info, fields)} {...counting.value!} onClose={() => (counting.value = undefined)} />}</Later>}
         {chosen && query.value.has("around") && <Later>{({ Around }) => <Around key={`${chosen} ${fields.length}`} info={info} fields={fields} id={chosen} hits={hits} onClose={() => setQuery({ around: undefined })} />}</Later>}
       </div>
     </div>
@@ -246,34 +254,38 @@ function condition({ path, token }: Pick, info: StreamInfo | undefined): string 
   return `${left} = ${token}${column?.type === "REAL" && /^-?\d{16,}$/.test(token) ? ".0" : ""}`;
 }
 
+// A pattern is shown without the SQL around it.
+const chipText = (condition: string) => /^log_pattern\([^()]*\) = '((?:[^']|'')*)'$/.exec(condition)?.[1]!.replaceAll("''", "'") ?? condition;
+
 function Filter({ info, fields }: { info: StreamInfo; fields: Field[] }) {
-  const text = useSignal("");
+  const text = useSignal(words());
+  const showsSql = useSignal(false);
+  useLayoutEffect(() => void (text.value = words()), [words()]);
   const input = useRef<HTMLInputElement>(null);
-  useKeys([{ keys: "/", about: "filter events", run: () => input.current?.focus() }]);
-  const from = fromNow();
+  useKeys([{ keys: "/", about: "filter events", run: () => input.current?.select() }]);
+  const [from, typed] = [fromNow(), text.value.trim()];
+  const search = (q: string) => q === words() || setQuery({ q }, { replace: false });
+  const example = fields.some((f) => f.isLevel) ? "level:error, level:>=warn" : "field:value";
   return (
     <section class="filter" aria-label="Filter">
       <div class="row">
-        <form
-          class="where"
-          onSubmit={(e) => {
-            e.preventDefault();
-            const typed = text.value.trim();
-            if (typed) addChip(filterSql(typed, fields));
-            text.value = "";
-          }}
-        >
-          <label><span>where</span><input ref={input} type="text" class="mono" spellcheck={false} autocomplete="off" placeholder='words, "a phrase", level:error, or SQL: status >= 500' value={text.value} onInput={(e) => (text.value = e.currentTarget.value)} /></label>
+        <form class="where" onSubmit={(e) => {
+          e.preventDefault();
+          search(typed);
+        }}>
+          <Icon name="search" />
+          <input ref={input} type="text" class="mono" aria-label="Search" enterKeyHint="search" autocapitalize="off" spellcheck={false} autocomplete="off" placeholder={`words, "a phrase", ${example}, or SQL`} value={text.value} onInput={(e) => (text.value = e.currentTarget.value)} />
+          {text.value && <button type="button" class="button quiet small" aria-label="Clear the search" onClick={() => search((text.value = ""))}><Icon name="cross" size={12} /></button>}
+          <button type="button" class="button quiet small" aria-label="Show as SQL" aria-pressed={showsSql.value} onClick={() => (showsSql.value = !showsSql.value)}>SQL</button>
         </form>
         <RangeChoice info={info} />
       </div>
-      {text.value.trim() !== "" && <p class="becomes dim">As SQL: <code>{filterSql(text.value.trim(), fields)}</code></p>}
+      {showsSql.value && <p class="becomes dim">As SQL: <code>{typed ? filterSql(typed, fields) : "TRUE"}</code></p>}
       {(chips().length > 0 || isNarrowed() || from) && (
         <ul class="chips">
           <RangeChip />
           {from && <li><Chip text={`in order of arrival, from ${from}`} what="start" remove={() => setQuery({ from: undefined })} /></li>}
-          {chips().map((c) => <li key={c}><Chip text={c} what="filter" remove={() => setChips(chips().filter((x) => x !== c))} /></li>)}
-          {chips().length > 0 && may("admin") && !info.settings.table && <li><Opener label="Delete these events" class="small quiet">{(close) => <Later>{({ Erase }) => <Erase info={info} close={close} />}</Later>}</Opener></li>}
+          {chips().map((c) => <li key={c}><Chip text={chipText(c)} what="filter" remove={() => setChips(chips().filter((x) => x !== c))} /></li>)}
         </ul>
       )}
     </section>

@@ -5,10 +5,12 @@ import * as f from "../format.ts";
 import { useKeys } from "../keys.ts";
 import { may } from "../me.ts";
 import { Link, query, setQuery, streamPath } from "../router.tsx";
+import { Later } from "../stream/later.tsx";
 import { busiestFirst, everyMs, isSilent, lastEvent, lastEventMs, loadStreams, looks, rateOf, ratesOf, type StreamRow } from "../streams.ts";
 import { Choice } from "../ui/choice.tsx";
 import { cliOf, CopyAs, curlOf, formsOf } from "../ui/copy.tsx";
 import { useFirstRun } from "../ui/first-run.tsx";
+import { Opener } from "../ui/form.tsx";
 import { type Column, Rows } from "../ui/rows.tsx";
 import { Spark } from "../ui/spark.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
@@ -54,6 +56,7 @@ export default function Streams() {
         <input ref={input} type="search" placeholder="Filter by name" aria-label="Filter by name" value={wanted} onInput={(e) => setQuery({ q: e.currentTarget.value })} />
         <CopyAs forms={() => (words.length > 0 ? formsOf(sql) : { curl: curlOf("/v1/streams?limit=10000"), cli: cliOf("stream ls"), sql })} />
         {may("write") && <Link to="/s/" class="button">Upload a file</Link>}
+        {may("admin") && <Opener label="New stream" class="primary">{(close) => <Later>{({ NewStream }) => <NewStream close={close} />}</Later>}</Opener>}
       </div>
       <Choice name="Show only" class="streams-only" of={filters.map(([id, label]) => [id, label])} now={only[0]} set={(id) => setQuery({ only: id })} />
       <Shown of={streams} what="The list of streams">

@@ -85,8 +85,8 @@ function Why({ s, withholds }: { s: Standing; withholds: boolean }) {
     <>
       {withholds && <Says tone="warn" head={`${openCount(s.open)} open ${s.open === 1 ? "window has" : "windows have"} no rows yet.`}>This view shows a window only when it is complete (EMIT FINAL).</Says>}
       <details class="why" open={withholds}>
-        <summary>{why.head}</summary>
-        <p>{text}</p>
+        <summary>{withholds ? why.head : `${openCount(s.open)} ${s.open === 1 ? "window is" : "windows are"} still open, and can get more events.`}</summary>
+        <p>{!withholds && `${why.head} `}{text}</p>
       </details>
     </>
   );

@@ -91,8 +91,12 @@ export function inOrder(g: Graph, roots: Edge[]): Edge[] {
   return [...roots].sort((a, b) => Number(troubled.has(b)) - Number(troubled.has(a)) || byLoad(g.streams.get(a.target), g.streams.get(b.target)));
 }
 
+// The steps of the longest path that begins with `e`.
+const stepsFrom = (g: Graph, e: Edge, above: Edge[] = []): number =>
+  above.includes(e) || e.kind === "source" ? 0 : 1 + Math.max(0, ...(isLeaf(e) ? [] : (g.edges.get(e.target) ?? [])).map((next) => stepsFrom(g, next, [...above, e])));
+
 export const Tree = ({ g, roots }: { g: Graph; roots: Edge[] }) => (
-  <div class={roots.some((root) => g.edges.get(root.target)?.some((e) => e.kind === "source")) ? "flow with-sources" : "flow"} tabIndex={0} role="region" aria-label="Pipeline">
+  <div class={roots.some((root) => g.edges.get(root.target)?.some((e) => e.kind === "source")) ? "flow with-sources" : "flow"} tabIndex={0} role="region" aria-label="Pipeline" style={{ "--steps": String(Math.max(3, ...roots.map((root) => stepsFrom(g, root)))) }}>
     <div class="flow-box producers">
       <b>Producers</b>
       <small>HTTP, Kafka, TCP</small>

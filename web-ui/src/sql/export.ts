@@ -20,6 +20,9 @@ function csvValue(token: string): string {
   return token.startsWith("{") || token.startsWith("[") ? csvText(token) : token;
 }
 
+// `values`: each as JSON.
+export const csvLine = (values: string[]) => `${values.length === 1 && values[0] === "null" ? '""' : values.map(csvValue).join(",")}\r\n`;
+
 export function* parts({ columns, rows }: Pick<Result, "columns" | "rows">, format: Format): Generator<string> {
   const names = apart(columns).map((c) => c.name);
   const keys = names.map((name) => JSON.stringify(name));
@@ -27,7 +30,7 @@ export function* parts({ columns, rows }: Pick<Result, "columns" | "rows">, form
   if (format === "json") yield "[";
   for (let i = 0; i < rows.length; i++) {
     const values = cells(rows[i]!);
-    if (format === "csv") yield `${values.length === 1 && values[0] === "null" ? '""' : values.map(csvValue).join(",")}\r\n`;
+    if (format === "csv") yield csvLine(values);
     else {
       const object = `{${values.map((v, c) => `${keys[c]}:${v}`).join(",")}}`;
       yield format === "ndjson" ? `${object}\n` : `${i > 0 ? "," : ""}\n${object}`;

@@ -7,8 +7,8 @@ import { Dialog } from "../ui/dialog.tsx";
 import { Marked } from "../ui/marked.tsx";
 import { Shown } from "../ui/states.tsx";
 import type { StreamInfo } from "./about.tsx";
-import { levelOf } from "./cells.ts";
-import { charsMost, conditionOf, type Field, literal, shortText, tokenAt, tokenOf, wholeText } from "./fields.ts";
+import { levelIn } from "./cells.ts";
+import { charsMost, conditionOf, type Field, literal, tokenAt, tokenOf, wholeText } from "./fields.ts";
 import { eventsName, eventTimeSql, timeColumns } from "./scope.ts";
 
 const step = 20;
@@ -80,11 +80,11 @@ export function Around({ info, fields, id, hits, onClose }: { info: StreamInfo; 
               {lines.map((line) => {
                 const said = message && tokenAt(line.value, message.path);
                 const [text, ms] = [said ? wholeText(said) : line.value, Date.parse(line.time)];
-                const levelText = level && shortText(tokenAt(line.value, level.path) ?? "");
+                const { level: severity, word } = levelIn(line.value, level, text);
                 return (
-                  <li key={line.id} ref={line === hit ? chosen : undefined} aria-current={line === hit} data-level={levelOf(levelText, text)}>
+                  <li key={line.id} ref={line === hit ? chosen : undefined} aria-current={line === hit} data-level={severity}>
                     <span class="dim">{day(ms)} {clock(ms)}</span>
-                    <span class="said">{said && levelText && <b>{levelText} </b>}<Marked text={text} hits={hits} /></span>
+                    <span class="said">{said && level && !level.isInMessage && word && <b>{word} </b>}<Marked text={text} hits={hits} /></span>
                   </li>
                 );
               })}

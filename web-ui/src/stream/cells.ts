@@ -4,6 +4,7 @@ import { clock, day, millis } from "../format.ts";
 import { excerpt, setMarked } from "../ui/marked.tsx";
 import type { StreamInfo } from "./about.tsx";
 import { type Field, labelOf, membersOf, pathsOf, shortText, tokenAt, tokenOf, wholeText } from "./fields.ts";
+import { levelOf, levelWordIn } from "./levels.ts";
 import type { ListEvent } from "./stored.ts";
 
 export interface Layout {
@@ -11,7 +12,9 @@ export interface Layout {
   hidden: Set<string>; // paths that the last column leaves out
   timePath: string | undefined; // where an event has its time; none: its arrival counts
   hasDays: boolean; // that time is only a day
-  levelPath: string | undefined; // where a log has its level
+  level: Field | undefined; // of a log
+  message: Field | undefined;
+  isTimeInMessage: boolean;
   hits: RegExp | undefined; // what the filter searches for
 }
 
@@ -26,8 +29,10 @@ export const layoutOf = (info: StreamInfo, all: Field[], shown: Field[], hits: R
   shown: [...shown.filter((f) => !f.isMessage), ...shown.filter((f) => f.isMessage)],
   hits,
   hasDays: hasEventDays(info, all),
-  levelPath: all.find((f) => f.isLevel)?.path,
-  hidden: new Set([...shown, ...all.filter((f) => f.isIdentity)].flatMap(pathsOf)),
+  level: all.find((f) => f.isLevel),
+  message: all.find((f) => f.isMessage),
+  isTimeInMessage: info.columns.some((c) => c.name === info.settings["event_time"] && !c.path.startsWith("$") && c.path.includes(" MATCH ")),
+  hidden: new Set([...shown, ...all.filter((f) => f.isIdentity || (f.isConstant && shown.some((other) => other.isMessage)))].flatMap(pathsOf)),
   timePath: info.columns.find((c) => c.name === info.settings["event_time"])?.path,
 });
 
@@ -39,25 +44,34 @@ function timeOf(e: ListEvent, path: string | undefined, hasDays: boolean): strin
   const arrival = millis(e.append_time) ?? 0;
   if (token === undefined || token === "null") return path === undefined ? show(arrival) : `arrived ${clock(arrival)}`;
   const n = Number(token); // its size says its unit
-  const ms = millis(n >= 1e8 ? n / (n < 1e11 ? 1e-3 : n < 1e14 ? 1 : n < 1e17 ? 1e3 : 1e6) : /^"(\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d))"$/.exec(token)?.[1]);
+  const ofAccessLog = /^"(\d\d)\/(\w{3})\/(\d{4}):([\d:]{8} [+-]\d{4})"$/.exec(token)?.slice(1).join(" ");
+  const ms = millis(ofAccessLog) ?? millis(n >= 1e8 ? n / (n < 1e11 ? 1e-3 : n < 1e14 ? 1 : n < 1e17 ? 1e3 : 1e6) : /^"(\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d))"$/.exec(token)?.[1]);
   return ms === undefined ? shortText(token) : show(ms);
 }
 
-// Returns the colour of a log's line. Without a level of its own, a level in capitals near the start of the message counts.
-export function levelOf(level: string | undefined, message: string): "err" | "warn" | "" {
-  const word = level || (/\b(FATAL|PANIC|CRIT(ICAL)?|SEVERE|ERROR|WARN(ING)?|NOTICE|INFO|DEBUG|TRACE)\b/.exec(message.slice(0, 100))?.[0] ?? "");
-  return /^(err|fatal|panic|crit|severe|emerg|alert)/i.test(word) ? "err" : /^warn/i.test(word) ? "warn" : "";
+// Returns an event's level, and the word to show for it.
+export function levelIn(event: string, field: Field | undefined, message: string) {
+  const value = !field || field.isInMessage ? levelWordIn(message) : shortText(tokenOf(event, field)).replace(/^null$/, "");
+  const level = levelOf(value, field?.scale);
+  return { level, word: level && /^\d/.test(value) ? level.toUpperCase() : value };
+}
+
+// Leaves out the time and the level at the start of a text line, or of its pattern, because they have columns of their own.
+export function withoutPrefix(text: string, { isTimeInMessage, level, shown }: Layout): string {
+  const rest = isTimeInMessage ? text.replace(/^\[?(\d{4}[-/]\d\d[-/]\d\d[T ][\d:.,]+(Z|[+-][\d:]+)?|(<\*>[/ ,]){0,4}<\*>)\]?\s+/, "") : text;
+  const word = level?.isInMessage && shown.includes(level) && levelWordIn(rest);
+  return word ? rest.replace(new RegExp(`^(.{0,100}?\\s)??(\\[${word} *\\]|${word}):?\\s+(- )?`), "$1") : rest;
 }
 
 // The grid's tracks, and the least width that they need.
 export function tracksOf({ shown }: Layout) {
   const width = (f: Field, chars: number) => Math.ceil(Math.max(chars * 7.4 + (f.isMeasure ? 48 : 4), Math.min(f.name.length + 3, 24) * 7.4 + 4));
   // Long texts are shortened before a column leaves the screen.
-  const least = (f: Field) => (f.isMessage ? 320 : width(f, f.kind === "text" ? Math.min(f.chars, f.isIdentity ? 9 : 12) : f.chars));
+  const least = (f: Field) => (f.isMessage ? 320 : f.isLevel ? width(f, 7) : width(f, f.kind === "text" ? Math.min(f.chars, f.isIdentity ? 9 : 12) : f.chars));
   // A message takes all the room that is left, and without one the long texts share it.
   const isLog = shown.some((f) => f.isMessage);
-  const most = (f: Field) => ((isLog ? f.isMessage : f.isLong) ? "12fr" : `${width(f, isLog ? Math.min(f.chars, f.isIdentity ? 9 : 18) : f.chars)}px`);
-  const tracks = shown.length === 0 ? "172px 104px minmax(0, 1fr)" : `172px ${shown.map((f) => `minmax(${least(f)}px, ${most(f)})`).join(" ")} minmax(92px, 1fr)`;
+  const most = (f: Field) => (f.isLevel ? `${least(f)}px` : (isLog ? f.isMessage : f.isLong) ? "12fr" : `${width(f, isLog ? Math.min(f.chars, f.isIdentity ? 9 : 18) : f.chars)}px`);
+  const tracks = shown.length === 0 ? "172px 104px minmax(0, 1fr)" : `172px ${shown.map((f) => `minmax(${least(f)}px, ${most(f)})`).join(" ")} ${isLog ? "96px" : "minmax(92px, 1fr)"}`;
   return { "--tracks": tracks, "--least": `${shown.reduce((sum, f) => sum + least(f) + 12, 316)}px` };
 }
 
@@ -69,10 +83,11 @@ export function makeCells({ shown }: Layout): HTMLElement[] {
     return span;
   };
   if (shown.length === 0) return ["t", "o", "v"].map((name) => cell(name));
-  return [cell("t"), ...shown.map((f) => (f.isIdentity ? cell("s id") : f.kind === "number" ? cell(f.isMeasure ? "n measure" : "n", f.name) : cell(f.isMessage ? "s said" : f.isLevel ? "s level" : "s"))), cell("r")];
+  return [cell("t"), ...shown.map((f) => (f.isLevel ? cell("s level") : f.isIdentity ? cell("s id") : f.kind === "number" ? cell(f.isMeasure ? "n measure" : "n", f.name) : cell(f.isMessage ? "s said" : "s"))), cell("r")];
 }
 
-export function fillCells(cells: HTMLElement[], { shown, hidden, timePath, hasDays, levelPath, hits }: Layout, e: ListEvent) {
+export function fillCells(cells: HTMLElement[], layout: Layout, e: ListEvent) {
+  const { shown, hidden, timePath, hasDays, message, hits } = layout;
   cells[0]!.textContent = timeOf(e, timePath, hasDays);
   if (shown.length === 0) {
     cells[1]!.textContent = `${e.partition}:${e.offset}`;
@@ -80,16 +95,20 @@ export function fillCells(cells: HTMLElement[], { shown, hidden, timePath, hasDa
     return;
   }
   const members = membersOf(e.value);
-  let message = "";
+  const tokenIn = (field: Field) => (field.furtherPaths ? undefined : members.get(field.path)) ?? tokenOf(e.value, field);
+  const { level, word } = levelIn(e.value, layout.level, message ? shortText(tokenIn(message)) : "");
+  const rest = [...members].filter(([path]) => !hidden.has(path) && !shown.some((f) => path.startsWith(`${f.path}.`))).slice(0, 20);
+  let restCell = cells.at(-1)!;
   shown.forEach((field, i) => {
-    const token = (field.furtherPaths ? undefined : members.get(field.path)) ?? tokenOf(e.value, field);
-    const text = token === "null" ? (field.fallback ?? "") : field.isMessage || field.isLong ? excerpt(wholeText(token), hits, lineChars).replace(/\s*\n\s*/g, " ↵ ").replace(/\s/g, " ") : shortText(token);
+    const token = tokenIn(field);
+    const line = () => excerpt(field.isMessage ? withoutPrefix(wholeText(token), layout) : wholeText(token), hits, lineChars).replace(/\s*\n\s*/g, " ↵ ").replace(/\s/g, " ");
+    const text = field.isLevel && word ? word : token === "null" ? (field.fallback ?? "") : field.isMessage || field.isLong ? line() : shortText(token);
     const cell = cells[i + 1]!;
     setMarked(cell, text, hits);
-    if (field.isMessage) message = text;
+    // In a log, the other fields follow the message and get the room that it leaves.
+    if (field.isMessage) restCell = cell.appendChild(Object.assign(document.createElement("span"), { className: "r" }));
     if (field.isMeasure) cell.style.setProperty("--share", String(Math.min(Math.abs(Number(text)) / (field.high || Infinity), 1) || 0));
   });
-  const rest = [...members].filter(([path]) => !hidden.has(path) && !shown.some((f) => path.startsWith(`${f.path}.`))).slice(0, 20);
-  setMarked(cells.at(-1)!, rest.map(([path, token]) => `${labelOf(path)}=${shortText(token, 80)}`).join("  "), hits);
-  cells[0]!.parentElement!.dataset["level"] = levelOf(levelPath && shortText(members.get(levelPath) ?? ""), message);
+  setMarked(restCell, rest.map(([path, token]) => `${labelOf(path)}=${shortText(token, 80)}`).join("  "), hits);
+  cells[0]!.parentElement!.dataset["level"] = level ?? "";
 }

@@ -7,22 +7,23 @@ import { Shown } from "../ui/states.tsx";
 import type { StreamInfo } from "./about.tsx";
 import { type Change, changesOf, eventsLeast } from "./changes.ts";
 import { conditionOf, type Field, shortText } from "./fields.ts";
-import { addChip, ageNow, ageSql, allOf, chips, eventsName, eventTimeSql, isNarrowed, rangeSql, whereOf } from "./scope.ts";
+import { addChip, ageNow, ageSql, allOf, filterOf, eventsName, eventTimeSql, isNarrowed, rangeSql, whereOf } from "./scope.ts";
 
 const columnsMost = 10;
 const sampled = 4_500; // events of each side, so that both fit into one result
 const tooLong = '"\\u0001"'; // stands for a value that is not worth sending
 
 // Its parent gives it a new key whenever the address or the columns change.
-export function Compare({ info, shown }: { info: StreamInfo; shown: Field[] }) {
-  const columns = shown.filter((c) => !c.isIdentity && c.kind !== "time" && c.type !== "JSON" && c.type !== "BLOB").slice(0, columnsMost);
+export function Compare({ info, fields, shown }: { info: StreamInfo; fields: Field[]; shown: Field[] }) {
+  // A log shows few of its fields, and the others often explain a change.
+  const columns = [...new Set(shown.some((c) => c.isMessage) ? [...shown, ...fields.filter((c) => !c.isConstant)] : shown)].filter((c) => !c.isIdentity && c.kind !== "time" && c.type !== "JSON" && c.type !== "BLOB").slice(0, columnsMost);
   const isSelected = isNarrowed();
   const found = useResource(async (signal) => {
     const time = eventTimeSql(info);
     const here = isSelected ? allOf(rangeSql(info)) : `${time} >= ago('10m')`;
     // Five minutes hold no "before" for the last ten.
     const range = ageNow(info) === "5m" && !isSelected ? [`${time} >= ago('1h')`] : ageSql(info);
-    const scope = [...chips(), ...(isSelected && range[0] ? [`${range[0]} OR ${here}`] : range)];
+    const scope = [...filterOf(fields), ...(isSelected && range[0] ? [`${range[0]} OR ${here}`] : range)];
     const [inside, all] = (await sql(`SELECT total(${here}), count(*) FROM ${ident(eventsName(info))}${whereOf(scope)}`, { signal })).rows[0]!.map(Number) as [number, number];
     const outside = all - inside;
     if (Math.min(inside, outside) < eventsLeast || columns.length === 0) return { inside, outside, changes: undefined };

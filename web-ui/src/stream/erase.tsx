@@ -2,14 +2,14 @@
 import { useSignal } from "@preact/signals";
 import { ident, type Problem, rows, sql, useResource } from "../api.ts";
 import * as f from "../format.ts";
-import { Link } from "../router.tsx";
+import { Link, setQuery } from "../router.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { Check, Field, FormDialog, useFields } from "../ui/form.tsx";
 import { excerpt, Marked } from "../ui/marked.tsx";
 import { Status } from "../ui/values.tsx";
 import type { StreamInfo } from "./about.tsx";
-import { charsMost } from "./fields.ts";
-import { chips, rangeSql, setChips, whereOf } from "./scope.ts";
+import { charsMost, type Field as Column } from "./fields.ts";
+import { filterOf, rangeSql, whereOf } from "./scope.ts";
 import { hitsOf } from "./search.ts";
 
 // A row of DELETE's answer. The first one is the stream.
@@ -30,13 +30,13 @@ async function explain(asked: string, signal: AbortSignal) {
   return { asked, reach, warnings: (answer as { warnings?: string[] }).warnings ?? [] };
 }
 
-export function Erase({ info, close }: { info: StreamInfo; close: () => void }) {
+export function Erase({ info, fields, close }: { info: StreamInfo; fields: Column[]; close: () => void }) {
   const field = useFields();
   const answer = useSignal<Reach[] | undefined>(undefined);
-  const from = () => `FROM ${ident(info.name)}${whereOf([...chips(), ...(field("always") ? [] : rangeSql(info))])}`;
+  const from = () => `FROM ${ident(info.name)}${whereOf([...filterOf(fields), ...(field("always") ? [] : rangeSql(info))])}`;
   const statement = () => `DELETE ${from()}${field("cascade") ? " CASCADE" : ""}`;
   const samples = useResource((signal) => sql(`SELECT substr(_value, 1, ${charsMost}) ${from()} LIMIT ${samplesMost}`, { signal, timeoutMs }));
-  const hits = hitsOf(chips());
+  const hits = hitsOf(filterOf(fields));
   const explained = useResource((signal) => {
     const asked = statement();
     return answer.value ? undefined : explain(asked, signal);
@@ -50,7 +50,7 @@ export function Erase({ info, close }: { info: StreamInfo; close: () => void }) 
   if (answer.value) {
     const leave = () => {
       close();
-      setChips([], { replace: true }); // the address has the person's value
+      setQuery({ q: undefined, where: undefined }); // the address has the person's value
     };
     return (
       <Dialog title={`Deleted ${f.full(answer.value[0]?.deleted ?? 0, "events")}`} onClose={leave} class="roomy">

@@ -7,7 +7,8 @@ import { Icon } from "../ui/icons.tsx";
 import { type Data, Payload, type Pick, preview } from "../ui/payload.tsx";
 import { Shown } from "../ui/states.tsx";
 import { Time } from "../ui/values.tsx";
-import { tokenAt } from "./fields.ts";
+import { charsMost, membersMost, membersOf, tokenAt } from "./fields.ts";
+import { LogLine } from "./log-line.tsx";
 import type { ListEvent } from "./stored.ts";
 
 interface Opened {
@@ -40,6 +41,8 @@ interface Props {
   id: string; // partition/offset
   known?: ListEvent;
   hits?: RegExp; // to highlight
+  messagePath?: string; // of a log
+  isInList?: boolean; // it unfolds below its row, which is its heading
   onClose: () => void;
   onPick?: (pick: Pick) => void;
   onAround?: () => void;
@@ -47,7 +50,7 @@ interface Props {
 
 // `known`: of the list, which has it already if it came live. Of a large one only the beginning is asked for all the same: to count the bytes
 // of 9 MB of text takes longer than that.
-export function EventPanel({ stream, sqlName = stream, id, known, hits, onClose, onPick, onAround }: Props) {
+export function EventPanel({ stream, sqlName = stream, id, known, hits, messagePath, isInList, onClose, onPick, onAround }: Props) {
   const [partition, offset] = id.split("/") as [string, string];
   const path = `/v1/streams/${encodeURIComponent(stream)}/event?partition=${partition}&offset=${offset}`;
   const statement = `SELECT *, _append_time FROM ${ident(sqlName)} WHERE _partition = ${partition} AND _offset = ${offset}`;
@@ -57,11 +60,15 @@ export function EventPanel({ stream, sqlName = stream, id, known, hits, onClose,
     return { ...(await load(path, preview, s)), cursor: known?.cursor };
   });
   const panel = useRef<HTMLElement>(null);
-  useEffect(() => panel.current?.scrollIntoView({ block: "nearest" }), []);
+  useEffect(() => void (isInList || panel.current?.scrollIntoView({ block: "nearest" })), []);
+  const pretty = (json: string) => {
+    const members = messagePath && json.length <= charsMost ? membersOf(json) : undefined;
+    return members?.has(messagePath!) && members.size < membersMost && <LogLine members={members} messagePath={messagePath!} hits={hits} onPick={onPick} />;
+  };
   return (
-    <aside class="panel event" ref={panel} aria-label={`Event ${partition}:${offset}`}>
+    <aside class={isInList ? "event unfolded" : "panel event"} ref={panel} aria-label={`Event ${partition}:${offset}`}>
       <div class="panel-head">
-        <h2 class="num">{partition}:{offset}</h2>
+        <h2 class={isInList ? "offscreen" : undefined}>Event</h2>
         <span class="spring" />
         {onAround && <button type="button" class="button small" onClick={onAround}>Lines around it</button>}
         <CopyAs forms={() => ({ curl: curlOf(path), cli: cliOf(`stream event ${shell(stream)} ${partition}:${offset}`), sql: statement })} />
@@ -70,12 +77,14 @@ export function EventPanel({ stream, sqlName = stream, id, known, hits, onClose,
       <Shown of={found} what="The event">
         {(e) => (
           <>
+            <Payload data={e.data} size={e.size} whole={() => load(path, undefined).then((w) => w.data)} name={`${stream}-${partition}-${offset}.json`} hits={hits} onPick={onPick} pretty={pretty} />
             <dl class="event-facts">
               <div><dt>Arrived</dt><dd>{e.append_time ? <Time at={e.append_time} /> : <span class="dim">no longer known</span>}{!e.cursor && e.append_time && <> <ReadFrom stream={stream} from={e.append_time} /></>}</dd></div>
+              <div><dt>Partition</dt><dd>{partition}</dd></div>
+              <div><dt>Offset</dt><dd>{offset}</dd></div>
               {e.cursor && <div><dt>Cursor</dt><dd class="mono">{e.cursor} <ReadFrom stream={stream} from={e.cursor} /></dd></div>}
               <TraceLink data={e.data} />
             </dl>
-            <Payload data={e.data} size={e.size} whole={() => load(path, undefined).then((w) => w.data)} name={`${stream}-${partition}-${offset}.json`} hits={hits} onPick={onPick} />
           </>
         )}
       </Shown>

@@ -1,8 +1,12 @@
 // The parts of the Stream view that are loaded when somebody first opens one.
-export { StreamAlertDialog } from "../alerts/on-stream.tsx";
+export { AlertDialog } from "../alerts/editor.tsx";
+export { AddDialog } from "../dashboard/add.tsx";
 export { Around } from "./around.tsx";
 export { Compare } from "./compare.tsx";
+export { NewStream } from "./create.tsx";
+export { Download } from "./download.tsx";
 export { Erase } from "./erase.tsx";
+export { Patterns } from "./patterns.tsx";
 export { CountBy, Declare } from "./proposal.tsx";
 export { Upload } from "./upload.tsx";
 export { ColumnChoice, TopValues } from "./values.tsx";

@@ -2,6 +2,7 @@
 import { items, kindAt, plain, skipSpace, unquote } from "../json.ts";
 import { ident } from "../sql/ident.ts";
 import type { StreamInfo } from "./about.tsx";
+import { levelWordIn, levelWordSql, type Scale, scaleOf } from "./levels.ts";
 
 export interface Field {
   name: string;
@@ -17,6 +18,9 @@ export interface Field {
   isLong: boolean; // many of its values need more than `chars`
   isMessage: boolean; // a log's line of text
   isLevel: boolean; // a log's level
+  scale?: Scale; // of a level that can be a number
+  isInMessage?: boolean; // a level that is a word of the message
+  isConstant: boolean; // it has the same value in all of many events
   chars: number; // that most of its values fit in
   high: number; // where its bar is full
   fallback?: string; // the column's DEFAULT
@@ -28,7 +32,7 @@ const namesOnlyDay = (token: string) => (/^\d+$/.test(token) ? token.length <= 8
 
 export const sampleSize = 200;
 const usualMost = 10;
-const membersMost = 200;
+export const membersMost = 200;
 const givenColumns = ["event_id", "event_type", "event_time", "event_source", "key"]; // of an undeclared stream
 const depthMost = 4;
 export const charsMost = 64 << 10; // of an event that are read
@@ -84,7 +88,9 @@ export function wholeText(token: string): string {
 
 export const labelOf = (path: string) => stepsOf(path).join(".");
 const isTime = (token: string) => /^"\d{4}-\d\d-\d\d([T ]\d\d:\d\d[\d:.]*(Z|[+-]\d\d:?\d\d)?)?"$/.test(token);
-const isCode = (name: string) => /(^|[_.\s-])(id|code|status|port|year|zip|version|no|number)$/i.test(name) || /[a-z](Id|Code)$/.test(name);
+const isCode = (name: string) => /(^|[_.\s-])([ptug]?id|ppid|code|status|port|year|zip|v|version|no|number|level|priority|severity|thread|partition|offset)$/i.test(name) || /[a-z](Id|ID|Code|Port|Status)$/.test(name);
+
+const isLevelName = (name: string) => /^((log)?[._]?level|lvl|level(name|no)|severity(_?(text|number))?)$/i.test(name);
 
 export function typeOf(tokens: string[]): string {
   if (tokens.some((t) => /^[[{]/.test(t))) return "JSON";
@@ -128,11 +134,12 @@ export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
       name, path, sql, type, kind, isDeclared,
       isLong: kind === "text" && !identity.has(path) && chars > charsShown,
       isMessage: kind === "text" && /^(message|msg|body|log|line)$/i.test(name),
-      isLevel: /^((log)?[._]?level|lvl|levelname|severity(_?text)?)$/i.test(name),
+      isLevel: isLevelName(name) || path === "$.PRIORITY",
+      isConstant: sample.length >= 20 && tokens.length === sample.length && new Set(tokens).size === 1,
       hasDays: isDate || (kind === "time" && tokens.length > 0 && tokens.every(namesOnlyDay)),
       isUsual: false,
       isIdentity: identity.has(path),
-      isMeasure: kind === "number" && !isCode(name) && !identity.has(path),
+      isMeasure: kind === "number" && !isCode(name) && !isLevelName(name) && !identity.has(path),
       chars: tokens.length === 0 ? 12 : Math.min(chars, charsShown),
       high: kind === "number" ? nearTop(numbers, 0.98) : 0,
     };
@@ -150,12 +157,35 @@ export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
   const timePath = canonical(info.columns.find((c) => c.name === time)?.path ?? "");
   for (const f of undeclared ? members : declared) f.isUsual = f.isIdentity && f.path !== timePath; // the time has its own column
   for (const f of (ofSchema.length > 0 ? ofSchema : members.filter((m) => !m.isIdentity && m.type !== "JSON")).slice(0, usualMost)) f.isUsual = true;
-  // A log has one message. Without a usual name, it is the first long text beside a level.
-  const all = [...declared, ...members];
-  const message = all.find((f) => f.isMessage && seen.has(f.path)) ?? all.find((f) => f.isMessage) ?? (all.some((f) => f.isLevel) ? all.find((f) => f.isLong && f.type === "TEXT") : undefined);
-  for (const f of all) f.isMessage = f === message;
-  if (message) message.isUsual = true;
-  return [...declared, ...members.sort((a, b) => order.indexOf(a.path) - order.indexOf(b.path))];
+  const all = [...declared, ...members.sort((a, b) => order.indexOf(a.path) - order.indexOf(b.path))];
+  return asLog(info, all, (field) => seen.get(field.path)?.map(wholeText) ?? [], sample.length);
+}
+
+// A log has one message and at most one level, and opens with only these. `valuesOf` returns a field's texts in the sample.
+function asLog(info: StreamInfo, all: Field[], valuesOf: (field: Field) => string[], sampled: number): Field[] {
+  const isCommon = (f: Field) => valuesOf(f).length * 2 >= sampled;
+  const best = (some: Field[]) => some.find((f) => isCommon(f) && f.kind === "text") ?? some.find(isCommon) ?? some[0];
+  const named = best(all.filter((f) => f.isLevel));
+  // Without a usual name, the message is the first long text beside a level.
+  const message = best(all.filter((f) => f.isMessage)) ?? (named && all.find((f) => f.isLong && f.type === "TEXT"));
+  const level = named?.kind === "number" && !message ? undefined : (named ?? (message && levelInside(info, message, valuesOf(message))));
+  if (level && !all.includes(level)) all.splice(all.indexOf(message!), 0, level);
+  const numbers = level ? valuesOf(level).filter((text) => /^\d+$/.test(text)).map(Number) : [];
+  if (level && message && (level.kind === "number" || numbers.length > 0)) level.scale = scaleOf(level.name, numbers);
+  const isLog = message && isCommon(message);
+  for (const f of all) {
+    [f.isMessage, f.isLevel] = [f === message, f === level];
+    f.isUsual = f === message || (isLog ? f === level : f.isUsual);
+  }
+  return all;
+}
+
+// The level of a text log, which a column may take out of the message with MATCH.
+function levelInside(info: StreamInfo, message: Field, texts: string[]): Field | undefined {
+  const column = info.columns.find((c) => isLevelName(c.name));
+  if (!column && !texts.some(levelWordIn)) return undefined;
+  const sql = column ? ident(column.name) : levelWordSql(message.sql);
+  return { ...message, name: column?.name ?? "level", path: `${message.path} level`, furtherPaths: undefined, sql, isDeclared: column !== undefined, isInMessage: true, isLong: false, isUsual: false, chars: 7 };
 }
 
 // Measures, those that look like a duration first.

@@ -1,20 +1,22 @@
-// The events that match the filter, by event time: a bar for each bucket of the time range. Dragging over the bars narrows
-// the range, and so do the arrows and Enter.
-import { untracked, useSignal } from "@preact/signals";
-import { useRef } from "preact/hooks";
+// The events that match the filter, by event time: a bar for each bucket of the time range, stacked by level. Dragging over the
+// bars narrows the range, and so do the arrows and Enter.
+import { type Signal, untracked, useSignal } from "@preact/signals";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { sql, useResource } from "../api.ts";
 import { dayMs, instantOf, shownZone, wallLabel, wallOf } from "../calendar.ts";
-import { ago, clock, day, durationMs, full, noun, period, withUnit, zoneName } from "../format.ts";
+import { ago, axisLabels, clock, day, durationMs, full, noun, period, zoneName } from "../format.ts";
 import { useKeys } from "../keys.ts";
-import { literal } from "./fields.ts";
 import { query, setQuery } from "../router.tsx";
 import { Loading } from "../ui/states.tsx";
 import { Status } from "../ui/values.tsx";
 import { serverNow } from "../views.ts";
 import type { StreamInfo } from "./about.tsx";
-import { ageNow, areDays, chips, eventTimeSql, isNarrowed, narrow, partsOf, setAge, timeNow, unionOf } from "./scope.ts";
+import { type Field, literal } from "./fields.ts";
+import { levelOf, levels } from "./levels.ts";
+import { ageNow, areDays, eventTimeSql, filterOf, isNarrowed, narrow, partsOf, setAge, timeNow, unionOf, words } from "./scope.ts";
+import { mondayMs, roundUp, timeTicks } from "./ticks.ts";
 
-interface Counts {
+export interface Counts {
   from: number; // the range, with both of its ends
   to: number;
   zone: string; // in which the buckets are cut
@@ -22,24 +24,27 @@ interface Counts {
   start: number; // of the first bucket, on that zone's clock
   bucketMs: number;
   buckets: number[];
+  stacks: [level: string, buckets: number[]][]; // the most severe first; "": without a level
+  events: number;
   newest: number | undefined; // event time in the range, whatever the filter
   tookMs: number;
 }
 
+const sum = (all: number[]) => all.reduce((a, b) => a + b, 0);
 const bucketsMost = 120;
 const silentMs = 60_000;
 const sizesMs = [1, 5, 20, 100, 500, ...[1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600, 43_200].map((s) => s * 1000)];
 
 function bucketMsFor(spanMs: number) {
-  const days = Math.ceil(spanMs / bucketsMost / dayMs);
-  // Weeks would begin on a Monday, and everything else in 1970.
-  return sizesMs.find((ms) => spanMs / ms <= bucketsMost) ?? (days % 7 === 0 ? days + 1 : days) * dayMs;
+  const days = [1, 2, 7, 14, 30, 90].find((n) => spanMs / (n * dayMs) <= bucketsMost) ?? Math.ceil(spanMs / bucketsMost / dayMs / 365) * 365;
+  return sizesMs.find((ms) => spanMs / ms <= bucketsMost) ?? days * dayMs;
 }
 
 // The ends of the range do not depend on the filter, so that one sees when its events began.
-async function count(info: StreamInfo, signal: AbortSignal): Promise<Counts> {
+async function count(info: StreamInfo, fields: Field[], signal: AbortSignal): Promise<Counts> {
   const began = performance.now();
-  const [all, matching] = [partsOf(info, []), partsOf(info, chips())];
+  const [all, matching] = [partsOf(info, []), partsOf(info, filterOf(fields))];
+  const level = fields.find((f) => f.isLevel);
   const ageMs = isNarrowed() ? undefined : durationMs(ageNow(info));
   const [since, until] = [ageMs ? serverNow() - ageMs : timeNow("from_ms"), timeNow("to_ms")];
   const ends = await sql(unionOf(all, ({ time, from }) => `SELECT epoch_ms(min(${time})), epoch_ms(max(${time})) ${from}`), { signal });
@@ -52,47 +57,66 @@ async function count(info: StreamInfo, signal: AbortSignal): Promise<Counts> {
   const bucketMs = Math.max(bucketMsFor(last - first), hasDays ? dayMs : 0);
   // Short buckets are the same in most zones, and are counted faster without one.
   const zone = hasDays || (bucketMs <= 3_600_000 && (wallOf(last, shownZone()) - last) % bucketMs === 0) ? "UTC" : shownZone();
-  const { rows } = await sql(unionOf(matching, ({ time, from }) => `SELECT bucket(${time}, '${bucketMs}ms'${zone === "UTC" ? "" : `, ${literal(zone)}`}), count(*) ${from} GROUP BY 1`), { signal });
-  const start = Math.floor(wallOf(first, zone) / bucketMs) * bucketMs;
+  const counting = (by: Field | undefined) => unionOf(matching, ({ time, from }) => `SELECT bucket(${time}, '${bucketMs}ms'${zone === "UTC" ? "" : `, ${literal(zone)}`}), count(*)${by ? `, ${by.sql}` : ""} ${from} GROUP BY 1${by ? ", 3" : ""}`);
+  let answer = await sql(counting(level), { signal });
+  if (answer.truncated) answer = await sql(counting(undefined), { signal }); // too many values to be levels
+  const origin = bucketMs % (7 * dayMs) === 0 ? mondayMs : 0;
+  const start = Math.floor((wallOf(first, zone) - origin) / bucketMs) * bucketMs + origin;
   const buckets = new Array<number>(Math.max(Math.floor((wallOf(last, zone) - start) / bucketMs), 0) + 1).fill(0);
+  const stacks = [...levels, ""].map((name): [string, number[]] => [name, [...buckets]]);
   // What has arrived between the two queries can lie outside. It counts in the nearest bar until the next look.
-  for (const [at, n] of rows) buckets[Math.min(Math.max(Math.floor((wallOf(Date.parse(String(at)), zone) - start) / bucketMs), 0), buckets.length - 1)]! += Number(n);
-  return { from: first, to: last, zone, hasDays, start, bucketMs, buckets, newest, tookMs: performance.now() - began };
+  for (const [at, n, value] of answer.rows) {
+    const i = Math.min(Math.max(Math.floor((wallOf(Date.parse(String(at)), zone) - start) / bucketMs), 0), buckets.length - 1);
+    const name = levelOf(String(value ?? ""), level?.scale) ?? "";
+    buckets[i]! += Number(n);
+    stacks.find(([other]) => other === name)![1][i]! += Number(n);
+  }
+  return { from: first, to: last, zone, hasDays, start, bucketMs, buckets, stacks: stacks.filter(([, all]) => sum(all) > 0), events: sum(buckets), newest, tookMs: performance.now() - began };
 }
 
-// Its parent gives it a new key whenever the range or the filter changes.
-export function Histogram({ info }: { info: StreamInfo }) {
+// Its parent gives it a new key whenever the range or the filter changes. It keeps `counts` current.
+export function Histogram({ info, fields, counts }: { info: StreamInfo; fields: Field[]; counts: Signal<Counts | undefined> }) {
   // Counting may take a twentieth of the time.
-  const found = useResource((signal) => untracked(() => count(info, signal)), (c) => Math.max(5_000, 20 * (c?.tookMs ?? 0)));
+  const found = useResource((signal) => untracked(() => count(info, fields, signal)), (c) => Math.max(5_000, 20 * (c?.tookMs ?? 0)));
   const [c, problem] = [found.data.value, found.error.value];
-  const events = c?.buckets.reduce((sum, n) => sum + n, 0);
+  useLayoutEffect(() => void (counts.value = c), [c]);
+  const events = c?.events;
+  const isFiltered = filterOf(fields).length > 0;
   const isComparing = query.value.has("compare");
   return (
     <section class="panel histogram" aria-label="Events over time">
       <div class="panel-head">
         <h2>Events over time</h2>
-        {c && <span class="dim num" data-fact="matching"><b>{full(events)}</b> {noun(events, "events")}{chips().length > 0 && (events === 1 ? " matches" : " match")}</span>}
-        {c?.newest !== undefined && !isNarrowed() && serverNow() - c.newest >= silentMs && <Status tone="off">Newest event {ago(c.newest, serverNow())}</Status>}
+        {c && <span class="dim num" data-fact="matching"><b>{full(events)}</b> {noun(events, "events")}{isFiltered && (events === 1 ? " matches" : " match")}</span>}
+        {c?.newest !== undefined && !isNarrowed() && serverNow() - c.newest >= silentMs && <Status tone="off">Newest event {serverNow() - c.newest < dayMs ? ago(c.newest, serverNow()) : `on ${c.hasDays ? wallLabel(c.newest, "day") : day(c.newest)}`}</Status>}
         <span class="spring" />
         {events === 0 && (isNarrowed() || ageNow(info) !== "all") && <button type="button" class="button small" onClick={() => setAge("all")}>Search all time</button>}
         <button type="button" class="button small" aria-pressed={isComparing} title={`Compare ${isNarrowed() ? "this time range with the time around it" : "the last 10 minutes with the time before"}`} onClick={() => setQuery({ compare: isComparing ? undefined : "1" }, { replace: false })}>What changed?</button>
       </div>
       {problem && <p class="pad warn-text wrap-text" role="alert">Counting failed: {problem.detail}{problem.code.includes("time") && ". Choose a shorter time range."}</p>}
-      {c ? <Bars c={c} /> : !problem && <Loading rows={2} />}
+      {c ? <Bars c={c} isFiltered={isFiltered} /> : !problem && <Loading rows={2} />}
     </section>
   );
 }
 
-function Bars({ c }: { c: Counts }) {
+// Searches for a level in place of the one that the search ends with. Returns to all levels if it is the same.
+function searchLevel(level: string) {
+  const rest = words().replace(/(^|\s+)level:\S+$/i, "");
+  const term = `level:${level}`;
+  setQuery({ q: words().slice(rest.length).trim() === term ? rest : `${/\sor\s/i.test(rest) && !/^\(.*\)$/.test(rest) ? `(${rest})` : rest} ${term}`.trim() }, { replace: false });
+}
+
+function Bars({ c, isFiltered }: { c: Counts; isFiltered: boolean }) {
   const at = useSignal<number | undefined>(undefined);
   const drag = useSignal<[number, number] | undefined>(undefined);
   const box = useRef<HTMLDivElement>(null);
   const n = c.buckets.length;
   // Beside a burst, such as a past that was loaded, all else would be a flat line: what is far above most bars is cut.
+  // With a filter, the burst is usually what one looks for.
   const some = c.buckets.filter((n) => n > 0).sort((x, y) => x - y);
   const high = some.at(-1) ?? 0;
   const far = 10 * (some[Math.floor(some.length * 0.75)] ?? 0);
-  const top = high > far ? 1.25 * some.findLast((n) => n <= far)! : high;
+  const top = roundUp(high > far && !isFiltered ? 1.25 * some.findLast((n) => n <= far)! : high);
   const startOf = (i: number) => Math.max(instantOf(c.start + i * c.bucketMs, c.zone), c.from);
   const indexOf = (e: PointerEvent) => {
     const r = box.current!.getBoundingClientRect();
@@ -116,8 +140,14 @@ function Bars({ c }: { c: Counts }) {
   const say = (i: number) => `${withZone(startOf(i))}: ${full(c.buckets[i], "events")}`;
   const isIn = (i: number) => drag.value !== undefined && i >= Math.min(...drag.value) && i <= Math.max(...drag.value);
   const firstBar = c.buckets.findIndex((events) => events > 0);
+  const zone = c.hasDays ? "UTC" : shownZone();
+  const ticks = timeTicks(wallOf(instantOf(c.start, c.zone), zone), wallOf(c.to, zone), c.bucketMs);
+  const firstDay = ticks.findIndex(([wall]) => wall % dayMs === 0); // a narrow window keeps every second label, and this one
+  const placeOf = (wall: number) => (wallOf(instantOf(wall, zone), c.zone) - c.start) / (n * c.bucketMs);
+  const hasLevels = c.stacks.some(([level]) => level !== "");
   return (
-    <>
+    <div class="axes">
+      <div class="y-axis num dim" aria-hidden="true">{high > 0 && axisLabels([top, top / 2, 0], "").map((label) => <span key={label}>{label}</span>)}</div>
       <div
         class="bars"
         ref={box}
@@ -155,18 +185,26 @@ function Bars({ c }: { c: Counts }) {
         }}
       >
         {c.buckets.map((events, i) => (
-          <i key={i} class={`${isIn(i) ? "in" : ""} ${now === i ? "at" : ""} ${events > top ? "cut" : ""}`} style={{ height: `${events === 0 ? 0 : Math.min(100, Math.max(3, (events / top) * 100))}%` }} />
+          <i key={i} class={`${isIn(i) ? "in" : ""} ${now === i ? "at" : ""} ${events > top ? "cut" : ""}`} style={{ height: `${events === 0 ? 0 : Math.min(100, Math.max(2, (events / top) * 100))}%` }}>
+            {c.stacks.map(([level, all]) => all[i]! > 0 && <b key={level} data-level={level || (hasLevels ? "none" : "all")} style={{ flexGrow: all[i] }} />)}
+          </i>
         ))}
       </div>
+      <div class="x-axis num dim" aria-hidden="true">{ticks.map(([wall, label], i) => <span key={wall} class={ticks.length > 4 && (i - firstDay) % 2 !== 0 ? "minor" : ""} style={{ "--at": `${100 * placeOf(wall)}%` }}>{label}</span>)}</div>
       <div class="bars-foot num dim">
-        <span>{moment(c.from)}</span>
+        {hasLevels && c.stacks.map(([level, all]) => (
+          <button type="button" key={level} class="button quiet small" data-level={level || "none"} disabled={!level} title={level && `Search for level:${level}`} onClick={() => searchLevel(level)}>
+            <i />{level || "other"} <b>{full(now === undefined ? sum(all) : all[now])}</b>
+          </button>
+        ))}
         <span>
-          {now !== undefined ? say(now) : high === 0 ? "no events in this time" : (
-            `${chips().length > 0 && firstBar > 0 ? `none before ${moment(startOf(firstBar))}; ` : ""}up to ${withUnit(high, "events")} in ${c.bucketMs < 1000 ? `${c.bucketMs} ms` : period(c.bucketMs)}${high > top ? ", cut off" : ""}`
-          )}
+          {now !== undefined ? say(now) : high === 0 ? "No events in this time" : [
+            `Per ${c.bucketMs < 1000 ? `${c.bucketMs} ms` : period(c.bucketMs).replace(/^1 /, "")}, ${moment(c.from)} to ${withZone(c.to).replace(c.hasDays ? /^$/ : `${day(c.from)} `, "")}`,
+            isFiltered && firstBar > 0 && `none before ${moment(startOf(firstBar))}`,
+            high > top && `the highest bar has ${full(high)}, and is cut off`,
+          ].filter(Boolean).join("; ")}
         </span>
-        <span>{withZone(c.to)}</span>
       </div>
-    </>
+    </div>
   );
 }

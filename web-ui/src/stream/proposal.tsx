@@ -8,14 +8,14 @@ import type { StreamInfo } from "./about.tsx";
 import { ColumnFields, columnsSql } from "./columns-form.tsx";
 import type { Field } from "./fields.ts";
 import { proposalFor, sentenceOf } from "./file.ts";
-import { chips, whereOf } from "./scope.ts";
+import { filterOf, whereOf } from "./scope.ts";
 import { type Measure, viewName, viewSql } from "./statements.ts";
 
-export function CountBy({ stream, hasDays, by, measure, onClose }: { stream: string; hasDays: boolean; by: Field; measure: Measure; onClose: () => void }) {
+export function CountBy({ stream, fields, hasDays, by, measure, onClose }: { stream: string; fields: Field[]; hasDays: boolean; by: Field; measure: Measure; onClose: () => void }) {
   const field = useFields();
   const write = () => {
     need(field("name"), "Enter a name.");
-    return [viewSql(field("name"), stream, field("window"), whereOf(chips()), by, measure, hasDays ? "UTC" : shownZone())];
+    return [viewSql(field("name"), stream, field("window"), whereOf(filterOf(fields)), by, measure, hasDays ? "UTC" : shownZone())];
   };
   return (
     <SqlDialog title={`Count by ${by.name}`} verb="Create view" fields={field} write={write} done={() => go(viewPath(field("name")))} close={onClose}>

@@ -1,17 +1,21 @@
 // Which events of a stream the address asks for: filters, a range of event time, and the columns to show.
 import { sql } from "../api.ts";
 import { dayMs } from "../calendar.ts";
-import { millis } from "../format.ts";
+import { durationMs, millis } from "../format.ts";
 import { query, setQuery } from "../router.tsx";
 import { ident } from "../sql/ident.ts";
 import type { StreamInfo } from "./about.tsx";
 import { type Field, literal } from "./fields.ts";
+import { filterSql } from "./search.ts";
 
 // The name under which SQL reads the events. A table's own name reads its rows, which have no offsets or arrival times.
 export const eventsName = (info: StreamInfo) => (info.settings.table ? `${info.name} (changes)` : info.name);
 
+// The filter is what the search box holds, and the conditions that clicks have added.
+export const words = () => query.value.get("q")?.trim() ?? "";
+export const filterOf = (fields: Field[]) => [...(words() ? [filterSql(words(), fields)] : []), ...chips()];
 export const chips = () => query.value.getAll("where");
-export const setChips = (where: string[], { replace = false } = {}) => setQuery({ where }, { replace });
+export const setChips = (where: string[]) => setQuery({ where }, { replace: false });
 export const addChip = (condition: string) => chips().includes(condition) || setChips([...chips(), condition]);
 export const allOf = (conditions: string[]) => conditions.map((c) => (conditions.length > 1 ? `(${c})` : c)).join(" AND ");
 export const whereOf = (conditions: string[]) => (conditions.length > 0 ? ` WHERE ${allOf(conditions)}` : "");
@@ -61,10 +65,11 @@ export function eventTimeSql(info: StreamInfo): string {
 
 export const timeLiteral = (ms: number) => literal(new Date(ms).toISOString());
 export const ageSql = (info: StreamInfo, time = eventTimeSql(info)) => (ageNow(info) === "all" ? [] : [`${time} >= ago('${ageNow(info)}')`]);
-// The time range as conditions. None: all time.
-export function rangeSql(info: StreamInfo, time = eventTimeSql(info)): string[] {
+// The time range as conditions. None: all time. With `now`, an age does not move with the clock.
+export function rangeSql(info: StreamInfo, time = eventTimeSql(info), now?: number): string[] {
+  const ageMs = durationMs(ageNow(info));
   const bound = (op: string, ms: number | undefined) => (ms === undefined ? [] : [`${time} ${op} ${timeLiteral(ms)}`]);
-  return isNarrowed() ? [...bound(">=", timeNow("from_ms")), ...bound("<=", timeNow("to_ms"))] : ageSql(info, time);
+  return isNarrowed() ? [...bound(">=", timeNow("from_ms")), ...bound("<=", timeNow("to_ms"))] : now && ageMs ? bound(">=", now - ageMs) : ageSql(info, time);
 }
 
 // The events of the time range that meet some conditions: a part for each time column. `from` is "FROM ... WHERE ...".
@@ -72,8 +77,8 @@ export interface Part {
   time: string;
   from: string;
 }
-export const partsOf = (info: StreamInfo, conditions: string[]): Part[] =>
-  timeColumns(info).map(({ time, only }) => ({ time, from: `FROM ${ident(eventsName(info))} WHERE ${[...only, ...rangeSql(info, time), ...conditions].map((c) => `(${c})`).join(" AND ") || "true"}` }));
+export const partsOf = (info: StreamInfo, conditions: string[], now?: number): Part[] =>
+  timeColumns(info).map(({ time, only }) => ({ time, from: `FROM ${ident(eventsName(info))} WHERE ${[...only, ...rangeSql(info, time, now), ...conditions].map((c) => `(${c})`).join(" AND ") || "true"}` }));
 export const unionOf = (parts: Part[], select: (part: Part) => string) => parts.map(select).join(" UNION ALL ");
 
 export function shownOf(fields: Field[]): Field[] {

@@ -7,11 +7,12 @@
 // SQL passes as it is. Of words, only escaped literals reach the SQL.
 import { ident } from "../sql/ident.ts";
 import { type Field, literal } from "./fields.ts";
+import { levelTermSql } from "./levels.ts";
 
 const sqlSigns = /[=<>]|(?<![\w.])(?!(AND|OR|NOT)\()\w+\(|\b(IS (NOT )?(NULL\b|TRUE\b|FALSE\b|DISTINCT\b|['\d])|(I?LIKE|GLOB|REGEXP) ?'|IN ?\(|BETWEEN ('|-?\d|ago\())/i;
 const phrase = /"(?:[^"\\]|\\.)+"/g;
 const escaped = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
-const columnOf = (field: Field) => (/^\w+$/.test(field.name) ? ident(field.name) : field.sql);
+const columnOf = (field: Field) => (/^\w+$/.test(field.name) && !field.isLevel ? ident(field.name) : field.sql);
 
 // `text` is one of AND, OR, NOT, ( and ), or else a value. `field` and `op` stand before it.
 interface Token {
@@ -63,6 +64,8 @@ function termSql(token: Token, field: Field | undefined, op: string): string {
   if (!field) return `json_regexp_like(_value, ${literal(inside(token))}, 'i')`;
   const { text, isQuoted } = token;
   const left = columnOf(field);
+  const ofLevel = field.isLevel && !isQuoted && levelTermSql(left, field, op, text);
+  if (ofLevel) return ofLevel;
   const matches = (pattern: string) => `regexp_like(${left}, ${literal(pattern)}, 'i')`;
   const value = field.type !== "TEXT" && /^(-?\d+(\.\d+)?|true|false)$/i.test(text) ? text : literal(text);
   if (op !== ":") return `${left} ${op} ${value}`;
@@ -120,6 +123,8 @@ function typedSql(typed: string, fields: Field[]): string {
   const [, name, op, value = ""] = /^(.+?)\s*(<>|[!<>]?=|<|>)\s*(.+)$/.exec(typed) ?? [];
   const [field, quoted] = [named(name), /^"([^"]+)"$/.exec(value)?.[1]];
   const isWord = /^(?!(null|true|false)$)\p{L}[\p{L}\d_]*$/iu.test(value) && !fields.some((f) => f.name.toLowerCase() === value.toLowerCase());
+  const ofLevel = field?.isLevel && isWord && levelTermSql(columnOf(field), field, op!, value);
+  if (ofLevel) return ofLevel;
   if (field?.type === "TEXT" && isWord) return `${columnOf(field)} ${op} ${literal(value)}`;
   return field ? `${columnOf(field)} ${op} ${quoted && !named(quoted) ? literal(quoted) : value}` : typed;
 }
@@ -128,7 +133,9 @@ function typedSql(typed: string, fields: Field[]): string {
 const withStraightQuotes = (typed: string) =>
   typed.replace(/"(?:[^"\\]|\\.)*"|(?<!\w)'[^']*'|[“”„]([^“”„"]+)[“”]/g, (all, inner?: string) => (inner === undefined ? all : `"${inner}"`));
 
-export function filterSql(written: string, fields: Field[]): string {
+export function filterSql(written: string, known: Field[]): string {
+  // `level:` means a log's level, whatever its column is called.
+  const fields = [...known.filter((f) => f.isLevel).map((f) => ({ ...f, name: "level" })), ...known];
   const typed = withStraightQuotes(written);
   const words = typed.split(/[\s()]+/).filter((word) => !/^(|NOT|AND|OR)$/i.test(word));
   if (words.length > 0 && words.every((word) => fields.some((f) => f.type === "BOOLEAN" && f.sql === word))) return typed;

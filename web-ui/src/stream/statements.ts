@@ -17,7 +17,7 @@ export const measureSql = ({ of, how }: Measure) => (of ? `${how}(${numberSql(of
 
 const columnName = (name: string) => name.normalize("NFD").replace(/\p{M}/gu, "").replace(/\W+/g, "_").replace(/^_+|_+$/g, "").replace(/^(?=\d|$)/, "c");
 const measureItem = (m: Measure) => `${measureSql(m)} AS ${m.of ? `${m.how === "avg" ? "mean" : "sum"}_${columnName(m.of.name)}` : "events"}`;
-const fieldItem = (f: Field) => (f.isDeclared ? f.sql : `${f.sql} AS ${ident(columnName(f.name))}`);
+export const fieldItem = (f: Field) => (f.isDeclared ? f.sql : `${f.sql} AS ${ident(columnName(f.name))}`);
 
 // The time of an event for a chart: its event time, else the first time that it has, else its arrival.
 export function timeSql(info: StreamInfo, fields: Field[]): string {

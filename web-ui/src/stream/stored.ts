@@ -2,19 +2,29 @@
 import { sql } from "../api.ts";
 import type { Json } from "../json.ts";
 import type { LiveEvent } from "../live.ts";
-import { charsMost } from "./fields.ts";
-import { type Part, timeLiteral, unionOf } from "./scope.ts";
+import { charsMost, literal } from "./fields.ts";
+import { type Part, unionOf } from "./scope.ts";
 
 export const pageEvents = 200;
 
 // One that SQL has read has its event time, no cursor, and of a large value only the beginning.
-export type ListEvent = Omit<LiveEvent, "cursor"> & { cursor?: string; time?: number };
+export type ListEvent = Omit<LiveEvent, "cursor"> & { cursor?: string; time?: number; exactTime?: string };
+
+export interface Place {
+  time: string; // as SQL returned it, with all its digits
+  partition: number;
+  offset: number;
+}
+
+// Selects the time, the partition, the offset and `items` of the events that come after `last`.
+export function pageSql(parts: Part[], items: string, last: Place | undefined, limit: number): string {
+  const older = (time: string) => (last ? ` AND ${time} <= ${literal(last.time)} AND (${time} < ${literal(last.time)} OR (_partition, _offset) < (${last.partition}, ${last.offset}))` : "");
+  const newest = ({ time, from }: Part) => `SELECT * FROM (SELECT ${time} AS _time, _partition, _offset, ${items} ${from}${older(time)} ORDER BY ${time} DESC, _partition DESC, _offset DESC LIMIT ${limit})`;
+  return `${unionOf(parts, newest)} ORDER BY 1 DESC, 2 DESC, 3 DESC LIMIT ${limit}`;
+}
 
 // `last`: of the page before.
 export async function loadStored(parts: Part[], last: ListEvent | undefined, signal: AbortSignal): Promise<ListEvent[]> {
-  const older = (time: string) => (last ? ` AND ${time} <= ${timeLiteral(last.time!)} AND (${time} < ${timeLiteral(last.time!)} OR (_partition, _offset) < (${last.partition}, ${last.offset}))` : "");
-  const newest = ({ time, from }: Part) =>
-    `SELECT * FROM (SELECT ${time} AS _time, _partition, _offset, _append_time, substr(_value, 1, ${charsMost}) ${from}${older(time)} ORDER BY ${time} DESC, _partition DESC, _offset DESC LIMIT ${pageEvents})`;
-  const { rows } = await sql(`${unionOf(parts, newest)} ORDER BY 1 DESC, 2 DESC, 3 DESC LIMIT ${pageEvents}`, { signal });
-  return rows.map(([time, partition, offset, arrived, value]: Json[]) => ({ time: Date.parse(String(time)), partition: Number(partition), offset: Number(offset), append_time: String(arrived), value: String(value) }));
+  const { rows } = await sql(pageSql(parts, `_append_time, substr(_value, 1, ${charsMost})`, last && { ...last, time: last.exactTime! }, pageEvents), { signal });
+  return rows.map(([time, partition, offset, arrived, value]: Json[]) => ({ time: Date.parse(String(time)), exactTime: String(time), partition: Number(partition), offset: Number(offset), append_time: String(arrived), value: String(value) }));
 }

@@ -1,6 +1,6 @@
 // The list of events, newest first: stored ones from SQL, and on top of them those that the socket brings. All go into a
 // ring. At most four times a second, what is in sight is put into rows that are reused: about 40, whatever the rate.
-// A pause freezes the view, never the buffer.
+// A pause freezes the view, never the buffer. The chosen event unfolds below its row, or on top if the list does not have it.
 import { batch, type Signal, useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
@@ -37,6 +37,7 @@ export interface TailProps {
   asked: Asked;
   isFiltered: boolean;
   chosen: string | undefined; // "partition/offset"
+  unfolded: ComponentChildren; // what is shown of that event
   layout: Layout;
   heading: Field | "columns" | undefined; // the one whose popover is open
   tools: ComponentChildren; // at the right of the head
@@ -72,20 +73,22 @@ interface Row {
   isStale?: boolean; // to be drawn again; until then a click still means the event at `index`
 }
 
-export function Tail({ asked, isFiltered, chosen, layout, heading, tools, children, onHeading, onOpen }: TailProps) {
+export function Tail({ asked, isFiltered, chosen, unfolded, layout, heading, tools, children, onHeading, onOpen }: TailProps) {
   const facts = useSignal<Facts>(nothing);
   const paused = useSignal(false);
   const why = useSignal("");
   const tries = useSignal(0);
   const box = useRef<HTMLDivElement>(null);
   const space = useRef<HTMLDivElement>(null);
+  const fold = useRef<HTMLDivElement>(null);
   const engine = useRef<Engine | undefined>(undefined);
   const open = useRef(onOpen);
   open.current = onOpen;
 
   useEffect(() => {
-    const e = new Engine(box.current!, space.current!, asked, layout, facts, paused, why, (event) => open.current(event));
+    const e = new Engine(box.current!, space.current!, fold.current!, asked, layout, facts, paused, why, (event) => open.current(event));
     engine.current = e;
+    e.choose(chosen);
     return () => {
       e.close();
       engine.current = undefined;
@@ -117,7 +120,7 @@ export function Tail({ asked, isFiltered, chosen, layout, heading, tools, childr
       <div class="panel-head">
         {f.failed ? <button type="button" class="button small" onClick={() => tries.value++}>Try again</button> : (
           <button type="button" class={`button small ${isPinned ? "primary" : ""}`} onClick={toggle} disabled={f.ended !== ""}>
-            <Icon name={isPinned ? "play" : "pause"} /> {isPinned ? "Resume" : "Pause"}
+            <Icon name={isPinned ? "play" : "pause"} /> <span>{isPinned ? "Resume" : "Pause"}</span>
           </button>
         )}
         <span class={`status ${state === "live" || state === "reading" ? "ok" : f.failed ? "err" : state === "ended" ? "off" : "warn"}`} data-state={state} title={state === "paused" ? `Paused: ${why.value}` : undefined}>
@@ -136,28 +139,29 @@ export function Tail({ asked, isFiltered, chosen, layout, heading, tools, childr
       <div class="tail-table scroll-x" style={tracksOf(layout)}>
         <div class={`tail-head ${layout.shown.length === 0 ? "json" : ""}`}>
           <span>{layout.timePath ? "Event time" : "Arrived"} {!layout.hasDays && zoneName()}</span>
-          {layout.shown.length === 0 ? <><span>Partition:offset</span><span>Event</span></> : [...layout.shown.map((c) => headingFor(c, c.name, c.kind === "number" && !c.isIdentity ? "n" : "")), headingFor("columns", "other fields")]}
+          {layout.shown.length === 0 ? <><span>Partition:offset</span><span>Event</span></> : [...layout.shown.map((c) => headingFor(c, c.name, c.kind === "number" && !c.isIdentity && !c.isLevel ? "n" : "")), headingFor("columns", "other fields")]}
         </div>
-        <div
-          class="tail-box"
-          ref={box}
-          role="listbox"
-          tabIndex={0}
-          aria-label={`Events of ${asked.stream}`}
-          aria-live="off"
-          aria-busy={f.received === 0}
-          onKeyDown={(e) => {
-            const by = { ArrowDown: -1, ArrowUp: 1, PageDown: -20, PageUp: 20 }[e.key];
-            if (by !== undefined) {
-              e.preventDefault();
-              engine.current?.move(by);
-            } else if (e.key === "Home") engine.current?.pause(false, "");
-            else if (e.key === "Enter") engine.current?.openCurrent();
-            else return;
-            e.stopPropagation();
-          }}
-        >
-          <div class="tail-space" ref={space} role="presentation" />
+        <div class="tail-box" ref={box}>
+          <div
+            class="tail-space"
+            ref={space}
+            role="listbox"
+            tabIndex={0}
+            aria-label={`Events of ${asked.stream}`}
+            aria-live="off"
+            aria-busy={f.received === 0}
+            onKeyDown={(e) => {
+              const by = { ArrowDown: -1, ArrowUp: 1, PageDown: -20, PageUp: 20 }[e.key];
+              if (by !== undefined) {
+                e.preventDefault();
+                engine.current?.move(by);
+              } else if (e.key === "Home") engine.current?.pause(false, "");
+              else if (e.key === "Enter") engine.current?.openCurrent();
+              else return;
+              e.stopPropagation();
+            }}
+          />
+          <div class="tail-fold" ref={fold}>{unfolded}</div>
         </div>
       </div>
       <p class="honesty num" title="Received: sent to this tab. In the list: still held by this tab. No longer in the list: the list keeps the newest, the stream has the others. Missed: deleted by RETAIN before they were read.">
@@ -171,7 +175,7 @@ export function Tail({ asked, isFiltered, chosen, layout, heading, tools, childr
           <button type="button" class="button small" aria-busy={f.older === "loading"} onClick={() => engine.current?.showOlder()}>Show older events</button>
         )}
       </p>
-      {f.received === 0 && (
+      {f.received === 0 && !chosen && (
         <p class="tail-empty dim">
           {f.ended ? whyNothing(f) : !f.atEnd ? "Reading." : isFiltered ? "No event matches the filter in this time range. Waiting for one that does." : "Waiting for the next event."}
         </p>
@@ -198,6 +202,9 @@ class Engine {
   private current = -1; // index in the ring
   private pressed = -1; // likewise, of the row on which the button went down
   private chosen: string | undefined;
+  private unfolded = -1; // its index in the ring
+  private foldPx = 0;
+  private isRevealing = false; // the list scrolls to the unfolded event while that loads
   private f: Facts = { ...nothing };
   private last = new Map<number, number>(); // a partition's last offset
   private lastBeforeAway = new Map<number, number>(); // other gaps in offsets come from DELETE and compaction
@@ -215,6 +222,7 @@ class Engine {
   constructor(
     private box: HTMLElement,
     private space: HTMLElement,
+    private fold: HTMLElement,
     private ask: Asked,
     private columns: Layout,
     private facts: Signal<Facts>,
@@ -227,6 +235,7 @@ class Engine {
     space.textContent = "";
     this.size = new ResizeObserver(() => this.layout());
     this.size.observe(box);
+    this.size.observe(fold);
     box.addEventListener("scroll", this.onScroll, { passive: true });
     box.addEventListener("wheel", this.onWheel, { passive: true });
     space.addEventListener("pointerdown", this.onPress);
@@ -248,6 +257,7 @@ class Engine {
     const end = this.ask.isLive ? await get<{ next: string }>(`/v1/streams/${encodeURIComponent(this.ask.stream)}/events?from=end&limit=1`, { raw: "value", signal }).catch(() => undefined) : undefined;
     await this.loadOlder();
     if (signal.aborted || this.f.failed) return;
+    this.choose(this.chosen);
     this.counted = [{ at: performance.now() - tickMs, n: this.f.received }];
     this.isPast = false;
     this.f.atEnd = true;
@@ -287,8 +297,22 @@ class Engine {
     this.pause(true, "you asked for older events");
     const last = this.ring.first;
     await this.loadOlder();
-    this.space.style.height = `${(this.total - this.ring.first) * this.rowPx}px`;
-    this.scrollTo((this.total - last - 1) * this.rowPx);
+    this.setHeight();
+    this.scrollTo(this.yOf(last));
+  }
+
+  // The rows above the unfolded event.
+  private rowsAbove() {
+    return this.unfolded >= this.ring.first && this.unfolded < this.total ? this.total - this.unfolded : 0;
+  }
+
+  private yOf(index: number) {
+    const row = this.total - 1 - index;
+    return row * this.rowPx + (row < this.rowsAbove() ? 0 : this.foldPx);
+  }
+
+  private setHeight() {
+    this.space.style.height = `${Math.max(this.total - this.ring.first, 0) * this.rowPx + this.foldPx}px`;
   }
 
   private fail(why: string) {
@@ -381,6 +405,7 @@ class Engine {
     });
     if (why !== pointer) say(on ? `Paused: ${why}` : "Live", false);
     if (!on) getSelection()?.removeAllRanges();
+    if (!on) this.isRevealing = false;
     this.repaint();
   }
 
@@ -396,7 +421,7 @@ class Engine {
 
   private showCurrent() {
     const { rowPx } = this;
-    const y = (this.total - 1 - this.current) * rowPx;
+    const y = this.yOf(this.current);
     if (y < this.box.scrollTop) this.scrollTo(y);
     else if (y + rowPx > this.box.scrollTop + this.box.clientHeight) this.scrollTo(y + rowPx - this.box.clientHeight);
     this.repaint();
@@ -409,7 +434,14 @@ class Engine {
 
   choose(chosen: string | undefined) {
     this.chosen = chosen;
-    this.repaint();
+    this.unfolded = -1;
+    for (let i = this.ring.first; chosen && i < this.ring.n; i++) if (idOf(this.ring.get(i)!) === chosen) this.unfolded = i;
+    if (this.unfolded >= 0) {
+      if (!this.paused.peek()) this.total = this.ring.n;
+      this.pause(true, "you chose an event");
+    }
+    this.isRevealing = chosen !== undefined;
+    this.layout();
   }
 
   arrange(columns: Layout) {
@@ -465,6 +497,7 @@ class Engine {
     const top = this.box.scrollTop;
     const isResize = this.box.clientHeight !== this.height; // the browser moved it, nobody scrolled
     if (Math.abs(top - this.top) > 2 && !isResize) {
+      this.isRevealing = false;
       const atNewest = top < this.rowPx / 2;
       if (top > this.top && !atNewest) this.pause(true, "you scrolled down");
       else if (atNewest && this.why.peek() === "you scrolled down") this.pause(false, "");
@@ -488,6 +521,13 @@ class Engine {
   private layout() {
     this.height = this.box.clientHeight;
     this.rowPx = parseInt(getComputedStyle(this.box).getPropertyValue("--row")) || this.rowPx; // none once it has left the page
+    this.foldPx = this.fold.offsetHeight;
+    if (this.isRevealing) {
+      this.setHeight();
+      const y = this.rowsAbove() * this.rowPx;
+      this.scrollTo(Math.min(Math.max(this.box.scrollTop, y + this.foldPx - this.height), y - this.rowPx));
+      if (this.box.getBoundingClientRect().top + y + this.foldPx - this.box.scrollTop > innerHeight) this.box.scrollIntoView({ block: "nearest" });
+    }
     const wanted = Math.ceil(this.box.clientHeight / this.rowPx) + 3;
     while (this.rows.length < wanted) {
       const row = document.createElement("div");
@@ -518,10 +558,12 @@ class Engine {
     const live = !this.paused.peek();
     if (live) this.total = ring.n;
     const first = Math.min(ring.first, this.total);
-    const height = (this.total - first) * rowPx;
-    this.space.style.height = `${height}px`;
-    if (live) this.scrollTo(0);
-    const top = Math.max(0, Math.floor(this.box.scrollTop / rowPx) - 1);
+    this.setHeight();
+    if (live && (this.foldPx === 0 || this.rowsAbove() > 0)) this.scrollTo(0);
+    const foldY = this.rowsAbove() * rowPx;
+    this.fold.style.top = `${foldY}px`;
+    const { scrollTop } = this.box;
+    const top = Math.max(0, Math.floor((scrollTop - Math.min(Math.max(scrollTop - foldY, 0), this.foldPx)) / rowPx) - 1);
     let active = "";
     for (let i = 0; i < rows.length; i++) {
       const index = this.total - 1 - top - i;
@@ -543,10 +585,10 @@ class Engine {
       row.box.setAttribute("aria-posinset", String(this.total - index));
       row.box.setAttribute("aria-setsize", String(this.total - first));
       if (index === this.current) active = row.box.id;
-      row.box.style.transform = `translateY(${(top + i) * rowPx}px)`;
+      row.box.style.transform = `translateY(${this.yOf(index)}px)`;
     }
-    if (active) this.box.setAttribute("aria-activedescendant", active);
-    else this.box.removeAttribute("aria-activedescendant");
+    if (active) this.space.setAttribute("aria-activedescendant", active);
+    else this.space.removeAttribute("aria-activedescendant");
   };
 
   private tick() {

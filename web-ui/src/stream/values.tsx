@@ -12,7 +12,8 @@ import { Icon } from "../ui/icons.tsx";
 import { Shown } from "../ui/states.tsx";
 import type { StreamInfo } from "./about.tsx";
 import { conditionOf, type Field, measuresOf, shortText } from "./fields.ts";
-import { addChip, areDays, chips, eventsName, rangeSql, shownOf, toggleColumn, whereOf } from "./scope.ts";
+import { levelOf } from "./levels.ts";
+import { addChip, areDays, filterOf, eventsName, rangeSql, shownOf, toggleColumn, whereOf } from "./scope.ts";
 import { chartSql, events, type Measure, measureLabel, measureSql, numberSql, timeSql } from "./statements.ts";
 
 const valuesMost = 8;
@@ -46,16 +47,19 @@ function Popover({ title, note, left, onClose, children }: { title: string; note
   );
 }
 
-export function ColumnChoice({ fields, left, onClose }: { fields: Field[]; left: number; onClose: () => void }) {
+export function ColumnChoice({ fields, left, onValues, onClose }: { fields: Field[]; left: number; onValues: (field: Field) => void; onClose: () => void }) {
   const shown = shownOf(fields);
   return (
     <Popover title="Columns" note="of the schema and the newest events" left={left} onClose={onClose}>
       <div class="column-choice">
         {fields.map((field) => (
-          <label class="check" key={field.path}>
-            <input type="checkbox" checked={shown.includes(field)} onChange={() => toggleColumn(fields, field)} />
-            <span class="mono">{field.name}</span> <small class="dim">{field.type}</small>
-          </label>
+          <div class="row tight" key={field.path}>
+            <label class="check spring">
+              <input type="checkbox" checked={shown.includes(field)} onChange={() => toggleColumn(fields, field)} />
+              <span class="mono">{field.name}</span> <small class="dim">{field.type}</small>
+            </label>
+            <button type="button" class="button quiet small" title="Top values" aria-label={`Top values of ${field.name}`} onClick={() => onValues(field)}><Icon name="overview" /></button>
+          </div>
         ))}
       </div>
     </Popover>
@@ -78,7 +82,7 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
   const measure = choices[chosen.value];
   const found = useResource(async (signal) => {
     const third = choices[chosen.value];
-    const where = whereOf([...chips(), ...rangeSql(info)]);
+    const where = whereOf([...filterOf(fields), ...rangeSql(info)]);
     const top = await tokens(`SELECT ${field.sql}, count(*), ${third ? measureSql(third) : "NULL"}, sum(count(*)) OVER (), count(*) OVER () FROM ${from}${where} GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT ${valuesMost}`, { signal });
     const n = numberSql(field);
     const range = field.isMeasure ? (await sql(`SELECT min(${n}), avg(${n}), max(${n}) FROM ${from}${where}`, { signal })).rows[0] : undefined;
@@ -86,7 +90,7 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
   });
   const chart = async (by: Field | undefined, what: Measure) => {
     const time = timeSql(info, fields);
-    const spansOf = async (scope: string[]) => (await sql(`SELECT max(epoch_ms(${time})) - min(epoch_ms(${time})), max(epoch_ms(_append_time)) - min(epoch_ms(_append_time)), min(epoch_ms(${time})) FROM ${from}${whereOf([...chips(), ...scope])}`)).rows[0]!;
+    const spansOf = async (scope: string[]) => (await sql(`SELECT max(epoch_ms(${time})) - min(epoch_ms(${time})), max(epoch_ms(_append_time)) - min(epoch_ms(_append_time)), min(epoch_ms(${time})) FROM ${from}${whereOf([...filterOf(fields), ...scope])}`)).rows[0]!;
     try {
       let scope = rangeSql(info);
       const [spanInRange, arrivingMs, first] = await spansOf(scope);
@@ -97,7 +101,7 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
       const rows = found.data.value?.rows ?? [];
       // Lines for the values that are listed: a chart has room for no more.
       const listed = by && Number(span) >= 10_000 && Number(rows[0]?.[4]) > valuesMost ? [rows.map(([token]) => conditionOf(by, token)).join(" OR ")] : [];
-      go(`${sqlPath(chartSql(eventsName(info), whereOf([...scope, ...chips(), ...listed]), time, Number(span), by, what, zone))}${zone && zone !== "UTC" ? `&zone=${encodeURIComponent(zone)}` : ""}&view=chart${what.of && what.how === "sum" && !(by && Number(span) < 10_000) ? "&chart=columns" : ""}`);
+      go(`${sqlPath(chartSql(eventsName(info), whereOf([...scope, ...filterOf(fields), ...listed]), time, Number(span), by, what, zone))}${zone && zone !== "UTC" ? `&zone=${encodeURIComponent(zone)}` : ""}&view=chart${what.of && what.how === "sum" && !(by && Number(span) < 10_000) ? "&chart=columns" : ""}`);
     } catch (e) {
       say(`The chart failed: ${(e as Problem).detail}`);
     }
@@ -109,7 +113,7 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
   const split = field.isMeasure || field.kind === "time" ? undefined : field;
   const summed = field.isMeasure ? field : measure?.of;
   const total = Number(found.data.value?.rows[0]?.[3] ?? 0);
-  const note = found.data.value && `in ${f.full(total, "events")}${chips().length > 0 ? " that match" : ""}`;
+  const note = found.data.value && `in ${f.full(total, "events")}${filterOf(fields).length > 0 ? " that match" : ""}`;
   return (
     <Popover title={field.name} note={note} left={left} onClose={onClose}>
       <Shown of={found} what="Counting values" rows={4}>
@@ -130,7 +134,8 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
                 </thead>
                 <tbody>
                   {rows.map(([token, n, value]) => {
-                    const text = token === "null" ? "no value" : token === '""' ? "empty" : shortText(token);
+                    const level = field.scale && /^"?\d/.test(token) && levelOf(shortText(token), field.scale);
+                    const text = token === "null" ? "no value" : token === '""' ? "empty" : level ? `${level} (${shortText(token)})` : shortText(token);
                     return (
                       <tr key={token}>
                         <td class={token === "null" || token === '""' ? "value dim" : "value mono"} title={text} style={{ "--share": String(Number(n) / Number(rows[0]![1])) }}>{text}</td>

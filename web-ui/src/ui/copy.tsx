@@ -1,10 +1,10 @@
 // Copy as: the same thing for curl, for the command line, for SQL, and as a link.
 import { useSignal } from "@preact/signals";
-import { useEffect, useRef } from "preact/hooks";
 import { me } from "../me.ts";
 import { apiKey, origin } from "../api.ts";
 import { useKeys } from "../keys.ts";
 import { say } from "../say.ts";
+import { Dropdown } from "./dropdown.tsx";
 import { Icon } from "./icons.tsx";
 
 export async function copy(text: string, what = "Copied") {
@@ -62,50 +62,20 @@ export const formsOf = (sql: string): CopyForms => ({ curl: curlOf("/v1/sql", { 
 // A menu (disclosure) with what there is of curl, CLI, SQL and the link. The one that came last has the keys: an event's
 // before its stream's.
 export function CopyAs({ forms }: { forms: () => CopyForms }) {
-  const open = useSignal(false);
-  const root = useRef<HTMLDivElement>(null);
-  useEffect(() => {
-    if (!open.value) return;
-    const away = (e: Event) => {
-      if (!root.current?.contains(e.target as Node)) open.value = false;
-    };
-    addEventListener("pointerdown", away);
-    addEventListener("focusin", away);
-    return () => {
-      removeEventListener("pointerdown", away);
-      removeEventListener("focusin", away);
-    };
-  }, [open.value]);
   const copyLink = () => void copy(location.href, "Copied link");
   useKeys([
     { keys: "y", about: "copy as curl", run: () => void copy(forms().curl, "Copied curl") },
     { keys: "Shift+y", about: "copy the link", run: copyLink },
   ]);
-  const found = open.value ? forms() : undefined;
-  const entries = [["curl", found?.curl], ["weir", found?.cli], ["SQL", found?.sql]].filter(([, text]) => text);
+  const item = (name: string, text: string | undefined) => text && (
+    <button type="button" class="menu-item" key={name} onClick={() => void copy(text, `Copied ${name}`)}><b>{name}</b> <code>{text}</code></button>
+  );
   return (
-    <div class="menu" ref={root} onKeyDown={(e) => {
-      if (e.key !== "Escape" || !open.value) return;
-      open.value = false;
-      root.current?.querySelector("button")?.focus();
-      e.stopPropagation();
-      e.preventDefault();
-    }}>
-      <button type="button" class="button small" aria-expanded={open.value} onClick={() => (open.value = !open.value)}>
-        <Icon name="copy" /> <span>Copy as</span>
-      </button>
-      {open.value && (
-        <div class="menu-box">
-          {entries.map(([name, text]) => (
-            <button type="button" class="menu-item" key={name} onClick={() => { void copy(text!, `Copied ${name}`); open.value = false; }}>
-              <b>{name}</b> <code>{text}</code>
-            </button>
-          ))}
-          <button type="button" class="menu-item" onClick={() => { copyLink(); open.value = false; }}>
-            <b>link</b> <code>{location.href}</code>
-          </button>
-        </div>
-      )}
-    </div>
+    <Dropdown label="Copy as" icon="copy">
+      {() => {
+        const { curl, cli, sql } = forms();
+        return [item("curl", curl), item("weir", cli), item("SQL", sql), item("link", location.href)];
+      }}
+    </Dropdown>
   );
 }

@@ -1,12 +1,14 @@
 // A server without a stream: how to send the first event, live. The box turns green when it has come, and stays until it
 // was seen.
 import { useSignal } from "@preact/signals";
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useMemo, useRef } from "preact/hooks";
 import { may, me } from "../me.ts";
 import { apiKey, origin } from "../api.ts";
 import { Link, streamPath } from "../router.tsx";
 import { say } from "../say.ts";
+import { Later } from "../stream/later.tsx";
 import { cliOf, Copy, shell } from "./copy.tsx";
+import { Opener } from "./form.tsx";
 import { Icon } from "./icons.tsx";
 
 // What a view shows instead of itself, if there was no stream when it looked.
@@ -27,7 +29,8 @@ function FirstRun({ first, onDone }: { first: { name: string } | undefined; onDo
     if (first) say(`The first event has arrived, in the stream ${first.name}`, false);
   }, [first !== undefined]);
   const key = apiKey.value || me.value ? ' -H "Authorization: Bearer $(cat key)"' : "";
-  const curl = `curl${key} -d ${shell('{"hello":"world"}')} ${origin}/v1/streams/test/events`;
+  const event = useMemo(() => JSON.stringify({ event_id: "1", time: new Date().toISOString(), hello: "world" }), []); // with an id and a time, it gets no warning
+  const curl = `curl${key} -d ${shell(event)} ${origin}/v1/streams/test/events`;
   return (
     <div class="first-run">
       <h1>{first ? "The first event has arrived" : "No events yet"}</h1>
@@ -48,9 +51,9 @@ function FirstRun({ first, onDone }: { first: { name: string } | undefined; onDo
       <h2>Or</h2>
       <ul class="first-more">
         {may("write") && <li><Link to="/s/" class="button">Upload a file</Link> <span class="dim">sends CSV, Excel, JSON or Parquet from this browser</span></li>}
+        {may("admin") && <li><Opener label="New stream" class="">{(close) => <Later>{({ NewStream }) => <NewStream close={close} />}</Later>}</Opener> <span class="dim">declares its columns before the first event</span></li>}
         <li><code>weir demo</code> <span class="dim">starts a second server with live traffic from a sample web shop</span></li>
         <li><code>{cliOf("produce test events.ndjson")}</code> <span class="dim">sends a file with one JSON object per line</span></li>
-        <li><code>{cliOf("sql \"CREATE STREAM orders (order_id TEXT, total REAL, DEDUP KEY (order_id) WITHIN 7d)\"")}</code> <span class="dim">declares a schema before the first event</span></li>
       </ul>
     </div>
   );

@@ -1,6 +1,7 @@
 // The bytes of an event, three ways, none of which changes one: a tree that opens lazily, the text as sent, hex. Of a
 // large one the beginning is shown, and only that has come from the server, until more is asked for.
 import { useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
 import { useMemo, useRef } from "preact/hooks";
 import { bytes, count, full } from "../format.ts";
 import { type Item, items, kindAt, parse, skipSpace, unquote } from "../json.ts";
@@ -36,11 +37,12 @@ interface Props {
   isJson?: boolean; // false: it is known to be none
   hits?: RegExp; // to highlight
   onPick?: (pick: Pick) => void;
+  pretty?: (json: string) => ComponentChildren; // in place of the tree, unless it returns nothing
 }
 
 const looksLikeJson = (text: string) => /^\s*[[{]/.test(text);
 
-export function Payload({ data, size, whole, name, isJson = true, hits, onPick }: Props) {
+export function Payload({ data, size, whole, name, isJson = true, hits, onPick, pretty }: Props) {
   const form = query.value.get("bytes") ?? "tree"; // from event to event, and for who gets the link
   const all = useSignal(false);
   const had = useSignal<Data | undefined>(undefined);
@@ -89,7 +91,7 @@ export function Payload({ data, size, whole, name, isJson = true, hits, onPick }
           <button type="button" class="button small" onClick={() => then(() => (all.value = shown !== "tree"))}>Show all</button>
         </p>
       )}
-      {shown === "tree" ? (
+      {shown === "tree" ? (!isPart && unfolded.value % 2 === 0 && pretty?.(text!)) || (
         <div class="tree mono" role="region" aria-label="The event, member by member" tabIndex={0}>
           <Node key={unfolded.value} text={text!} at={skipSpace(text!, 0)} end={text!.length} path="$" depth={0} isPart={isPart} room={room.current} hits={hits} onPick={onPick} />
         </div>
@@ -141,7 +143,7 @@ function Node({ text, at, end, path, depth, name, isPart, room, hits, onPick }: 
   const stops = isPart && end === text.length;
   if (!isBox) {
     const token = text.slice(at, end).trimEnd();
-    if (hasLines && !stops) return <div class="leaf" style={indent}>{label}<pre class="lines j-string"><Marked text={unquote(token)} hits={hits} /></pre></div>;
+    if (hasLines && !stops) return <div class="leaf" style={indent}>{label}<pre class="lines"><Marked text={unquote(token)} hits={hits} /></pre></div>;
     const short = token.length > stringMax ? `${token.slice(0, stringMax)}…` : token;
     return (
       <div class="leaf" style={indent}>

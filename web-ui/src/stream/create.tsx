@@ -1,0 +1,44 @@
+// The form for a new stream: its columns, its time, its id and its retention.
+import { useSignal } from "@preact/signals";
+import { ident } from "../api.ts";
+import { go, streamPath } from "../router.tsx";
+import { Field, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
+import { retentions } from "./alter.tsx";
+import { types } from "./columns.ts";
+
+const plainTypes = types.filter(([type]) => !type.includes(" "));
+
+export function NewStream({ close }: { close: () => void }) {
+  const field = useFields();
+  const count = useSignal(3);
+  if (field(`name ${count.value - 1}`)) count.value++; // there is always an empty row
+  const rows = Array.from({ length: count.value }, (_, i) => ({ name: field(`name ${i}`), type: field(`type ${i}`) }));
+  const columns = rows.filter((c) => c.name);
+  const times = columns.filter((c) => c.type === "TIMESTAMP").map((c) => c.name);
+  const write = () => {
+    need(field("stream"), "Enter a name.");
+    need(columns.length > 0, "Name at least one column.");
+    const clauses = [field("time") && `EVENT TIME ${ident(field("time"))}`, field("id") && `DEDUP KEY (${ident(field("id"))}) WITHIN 1d`].filter(Boolean);
+    return [`CREATE STREAM ${ident(field("stream"))} (\n  ${[...columns.map((c) => `${ident(c.name)} ${c.type}`), ...clauses].join(",\n  ")}\n) RETAIN ${field("retain")}`];
+  };
+  return (
+    <SqlDialog title="New stream" verb="Create the stream" fields={field} write={write} done={() => go(streamPath(field("stream"), "send"))} close={close}>
+      <p class="dim">Each column reads the JSON member of the same name. Events keep their other members too.</p>
+      <Field label="Name" name="stream" placeholder="orders" />
+      <div class="form-rows of-stream" role="group" aria-label="Columns">
+        <div aria-hidden="true"><span>Column</span><span>Type</span></div>
+        {rows.map((c, i) => (
+          <div key={i}>
+            <Field isBare label={`Name of column ${i + 1}`} name={`name ${i}`} />
+            <Select isBare label={`Type of column ${i + 1}`} name={`type ${i}`} value={/^(time|timestamp|ts)$|_at$/.test(c.name) ? "TIMESTAMP" : "TEXT"} of={plainTypes} />
+          </div>
+        ))}
+      </div>
+      <div class="fields">
+        <Select label="Event time" name="time" value={times[0]} of={[["", "the time of arrival"], ...times]} />
+        <Select label="Drop duplicates by" name="id" of={[["", "nothing"], ...columns.map((c) => c.name)]} />
+        <Select label="Keep events" name="retain" value="7d" of={retentions} />
+      </div>
+    </SqlDialog>
+  );
+}
