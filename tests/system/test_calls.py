@@ -159,13 +159,13 @@ def test_a_sink_that_calls_waits_after_a_hundred_failures_or_when_told_to():
     is_broken = [True]
     with scoring(lambda r: (400, {}, {}) if is_broken[0] else doubled(r)) as (server, _):
         server.post("payments", payments(range(130), cards=1))
-        wait_for(lambda: "100 events before" in (sink(server, "error")[0] or ""), "the sink to wait")
+        becomes(lambda: "100 events before" in sink(server, "error")[0], True, "the sink waits")
         is_broken[0] = False
         has(server, ANSWERED, range(100, 130))
         has(server, LETTERS, range(100))
     with scoring(lambda r: (400, {}, {}) if r.json["n"] == 1 else doubled(r), "ON ERROR STOP") as (server, service):
         server.post("payments", payments(range(4), cards=1))
-        wait_for(lambda: "ON ERROR STOP" in (sink(server, "error")[0] or ""), "the sink to wait")
+        becomes(lambda: "ON ERROR STOP" in sink(server, "error")[0], True, "the sink waits")
         assert {request.json["n"] for request in service.requests} == {0, 1}
         server.sql("RESUME SINK score SKIP")
         has(server, ANSWERED, [0, 2, 3])
