@@ -389,6 +389,15 @@ export const dataPaths: Paths = {
       fails: [404, 409, 429, 504],
     }),
   },
+  "/embed/{dashboard}": {
+    get: saved({
+      id: "embedDashboard",
+      summary: "Get the page that shows a dashboard in a frame",
+      role: "none",
+      parameters: [dashboard, query("token!", "A token that opens this dashboard. Only its origins may show the frame.")],
+      responses: { 200: response("The page.", { "text/html": text() }), 401: response("The token is not valid.", problem) },
+    }),
+  },
   "/v1/groups": {
     get: groups({ id: "listGroups", summary: "List consumer groups with their lag", role: "reader", responses: ok(object({ groups: list(ref("Group")) })) }),
   },

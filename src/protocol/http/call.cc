@@ -190,6 +190,9 @@ void Reply::cut() {
 
 void handle_call(const RouteContext& context, const Call& call, Reply& reply) {
     CHECK(call.route->handler != nullptr);
+    // A call that has waited in vain is on a thread outside of the tokens' share, so it must not block there.
+    if (call.grant != nullptr && context.parts.clock.monotonic_us() >= call.query_deadline_us)
+        return reply.send(refused({Errc::overloaded, "too many requests are queued; try again later"}));
     const Result<Parameters> parameters = parse_query(call.query);
     const std::string staleness = call.route->reads_data ? catch_up_with_leader(context) : "";
     Result<Answer> handled = call.unreadable ? *call.unreadable

@@ -73,6 +73,7 @@ TEST_CASE("print, whole") {
           "auth.mode = \"auto\"\n"
           "# auth.keys = \"ops:admin\" (name:role; digests are not shown)\n"
           "auth.root_key_file = \"\"\n"
+          "auth.token_secret_file = \"\"\n"
           "auth.oidc.issuer = \"\"\n"
           "auth.oidc.client_id = \"\"\n"
           "auth.oidc.client_secret_file = \"\"\n"

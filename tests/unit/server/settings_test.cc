@@ -136,6 +136,7 @@ TEST_CASE("every setting can be said in the file and by its variable, and shows 
               "http.elasticsearch_version", "9.1.0"},
              {"auth.mode = \"none\"", "WEIR_AUTH_MODE", "none", "auth.mode", "none"},
              {"auth.root_key_file = \"\"", "WEIR_AUTH_ROOT_KEY_FILE", "", "auth.root_key_file", ""},
+             {"auth.token_secret_file = \"\"", "WEIR_AUTH_TOKEN_SECRET_FILE", "", "auth.token_secret_file", ""},
              {"limits.memory = \"1.5 GiB\"", "WEIR_LIMITS_MEMORY", "1536MiB", "limits.memory", "1536MiB"},
              {"limits.dedup_memory = \"5MB\"", "WEIR_LIMITS_DEDUP_MEMORY", "5000KB", "limits.dedup_memory", "5MB"},
              {"storage.wal_bytes = \"2GiB\"", "WEIR_STORAGE_WAL_BYTES", "2GiB", "storage.wal_bytes", "2GiB"},

@@ -5,7 +5,7 @@ export type Values = Map<string, string | null>;
 const skipped = /--[^\n]*|\/\*[^]*?\*\/|'(?:''|[^'])*'|"(?:""|[^"])*"|`[^`]*`|::/.source;
 const replaced = (sql: string, what: RegExp, by: (found: string) => string) =>
   sql.replace(new RegExp(`${skipped}|${what.source}`, "gi"), (all, found: string | undefined) => (found === undefined ? all : by(found)));
-const eachName = (sql: string, by: (name: string) => string) => replaced(sql, /:(\w+)/, by);
+export const eachName = (sql: string, by: (name: string) => string) => replaced(sql, /:(\w+)/, by);
 
 export function namesIn(sql: string): string[] {
   const names: string[] = [];

@@ -30,7 +30,7 @@ export default function Embed({ rest: [name] }: PageProps) {
   const error = board.error.value;
   const hasEnded = error?.status === 401;
   const d = hasEnded ? undefined : board.data.value;
-  if (!d) return <main class="embed">{error ? <Empty title={hasEnded ? "This view has expired" : "This view is not available"} icon="clock"><p>Reload the page to see it again.</p></Empty> : <Loading />}</main>;
+  if (!d) return <main class="embed main">{error ? <Empty title={hasEnded ? "This view has expired" : "This view is not available"} icon="clock"><p>Reload the page to see it again.</p></Empty> : <Loading />}</main>;
   const chosen = chosenOf(d, query.value);
   const zone = zoneOf(d);
   const columns = columnsOf(d);
@@ -41,7 +41,8 @@ export default function Embed({ rest: [name] }: PageProps) {
     return text(`${api}?${url}`, { signal });
   };
   return (
-    <main class="embed main" aria-label={d.title}>
+    <main class="embed main">
+      <h1 class="offscreen">{d.title}</h1>
       <Choices of={d} chosen={chosen} list={(variable, signal) => run({ choices: variable.name }, variable.sql!, signal)} />
       <div class="board" style={{ "--columns": columns }}>
         {d.tiles.map((tile, i) => (

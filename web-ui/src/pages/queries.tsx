@@ -2,6 +2,7 @@
 import { useSignal } from "@preact/signals";
 import { get, text, useResource } from "../api.ts";
 import { AddToDashboard } from "../dashboard/add.tsx";
+import { namesIn } from "../dashboard/parameters.ts";
 import { withUnit } from "../format.ts";
 import { may } from "../me.ts";
 import { Link, query, setQuery } from "../router.tsx";
@@ -25,6 +26,12 @@ export default function Queries() {
       <Shown of={list} what="The list of saved queries">{(all) => <List all={all} reload={list.reload} />}</Shown>
     </>
   );
+}
+
+// With a place for each parameter that has no default.
+function addressOf({ name, sql, parameters = [] }: SavedQuery) {
+  const required = [...new Set(namesIn(sql))].filter((one) => parameters.find((p) => p.name === one)?.default === undefined);
+  return `/v1/queries/${encodeURIComponent(name)}/rows${required.map((one, i) => `${i === 0 ? "?" : "&"}${one}=…`).join("")}`;
 }
 
 function List({ all, reload }: { all: SavedQuery[]; reload: () => void }) {
@@ -63,7 +70,7 @@ function List({ all, reload }: { all: SavedQuery[]; reload: () => void }) {
               {may("save") && <button type="button" class="button quiet small" onClick={() => (drop.value = q)} aria-label={`Delete ${q.name}`}>Delete</button>}
             </div>
             <pre class="queries-sql">{q.sql}</pre>
-            <p class="dim queries-when">changed <Time at={q.updated_at} /></p>
+            <p class="dim queries-when">changed <Time at={q.updated_at} /> · <code>GET {addressOf(q)}</code>{q.max_age && ` · results can be ${q.max_age} old`}</p>
           </li>
         ))}
       </ul>

@@ -1,7 +1,7 @@
 // Keeping a query on the server, under a name.
 import { useSignal } from "@preact/signals";
-import { get, Problem, text } from "../api.ts";
-import { namesIn } from "../dashboard/parameters.ts";
+import { get, Problem, quote, text } from "../api.ts";
+import { eachName, namesIn } from "../dashboard/parameters.ts";
 import { query } from "../router.tsx";
 import { say } from "../say.ts";
 import { Dialog } from "../ui/dialog.tsx";
@@ -18,7 +18,14 @@ export interface SavedQuery {
   updated_at: string;
 }
 
-export const savedPath = (q: Pick<SavedQuery, "sql" | "display">) => displayPath(q.sql, q.display);
+// The SQL screen has no parameters, so it gets their defaults as literals. The user fills in the others.
+export function savedPath({ sql, display, parameters = [] }: Pick<SavedQuery, "sql" | "display" | "parameters">) {
+  const literalOf = (value: unknown) => (typeof value === "string" ? quote(value) : ` ${String(value).toUpperCase()}`);
+  return displayPath(eachName(sql, (name) => {
+    const value = parameters.find((one) => one.name === name)?.default;
+    return value === undefined ? `:${name}` : literalOf(value);
+  }), display);
+}
 
 // Of `from` what is known: the SQL of a new one, all of one that is there.
 export function SaveDialog({ from, close, saved }: { from: Partial<SavedQuery> & { sql: string }; close: () => void; saved?: () => void }) {

@@ -52,6 +52,7 @@ void append_catalog_object(std::string& out, const CatalogKind& kind, std::strin
     append_member(out, "name", name);
     for (std::size_t i = 0; i < kind.members.size(); i++) {
         const CatalogKind::Member& member = kind.members[i];
+        if (member.since >= Format::v6 && object.body[i].empty()) continue;  // older versions do not have it
         if (!member.is_json) append_member(out, member.name, object.body[i]);
         if (member.is_json && !object.body[i].empty()) append_members(out, {{member.name, RawJson{object.body[i]}}});
     }

@@ -1,0 +1,33 @@
+-- Web analytics for many customers. Each customer is one site, named by the host in its URLs.
+CREATE STREAM visits (
+  id TEXT NOT NULL,
+  url TEXT NOT NULL,
+  agent TEXT FROM '$._request.user_agent',
+  DEDUP KEY (id) WITHIN 1h)
+RETAIN 30d MAX 1GB;
+
+CREATE MATERIALIZED VIEW page_views AS
+SELECT window_start, url_host(url) AS site, url_path(url) AS page, user_agent_device(agent) AS device, count(*) AS views
+FROM TUMBLE(visits, 1m)
+WHERE user_agent_device(agent) <> 'bot'
+GROUP BY 1, 2, 3, 4;
+
+-- A token fixes :site. Every query must filter by it, including the choices of a variable.
+CREATE QUERY top_pages (:site TEXT, :count INTEGER DEFAULT 10) MAX AGE 1s
+  DESCRIPTION 'The most visited pages of a site' AS
+SELECT page, sum(views) AS views FROM page_views WHERE site = :site GROUP BY page ORDER BY 2 DESC, 1 LIMIT :count;
+
+CREATE DASHBOARD site_visits AS '{
+  "title": "Visits",
+  "columns": 2,
+  "variables": [
+    {"name": "site"},
+    {"name": "device", "sql": "SELECT DISTINCT device FROM page_views WHERE site = :site ORDER BY 1"}
+  ],
+  "tiles": [
+    {"title": "Views per minute", "display": {"chart": "columns", "refresh": "2s"},
+     "sql": "SELECT window_start, sum(views) AS views FROM page_views WHERE site = :site AND window_start BETWEEN :from AND :to AND (:device IS NULL OR device = :device) GROUP BY 1 ORDER BY 1"},
+    {"title": "Views by page", "display": {"chart": "bars", "refresh": "2s"},
+     "sql": "SELECT page, sum(views) AS views FROM page_views WHERE site = :site AND window_start BETWEEN :from AND :to AND (:device IS NULL OR device = :device) GROUP BY 1 ORDER BY 2 DESC"}
+  ]
+}';
