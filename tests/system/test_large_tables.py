@@ -4,6 +4,8 @@ import hashlib
 import http.client
 import os
 import random
+import shutil
+import subprocess
 import threading
 
 from archives import Vault
@@ -109,6 +111,10 @@ def flip_all(path, text):
         at = data.find(text, at + 4096)
 
 
+def cut_tail(path):
+    os.truncate(path, os.path.getsize(path) * 9 // 10)
+
+
 def test_large_tables_survive_kills_and_keep_no_deleted_value():
     with Server(env=SMALL) as server:
         people = People(server)
@@ -173,6 +179,31 @@ def test_large_tables_with_damage_give_no_wrong_row():
             server.post("people", '{"id":770,"n":1}')
         assert server.process.wait(PATIENCE) == 74
         assert "view.db" in refusal(data)
+
+
+def test_large_tables_are_right_or_refused_after_damage_to_what_a_start_rolls_back():
+    with Server(env=SMALL) as server:
+        people = People(server)
+        wait_for_checkpoint(server)
+        people.change(server, 3)
+        server.sql("SELECT * FROM total")
+        server.kill()
+        data, whole, outcomes = server.data + "/d", server.data + "/whole", []
+        os.rename(data, whole)
+        for name, damage in ("view.db-wal", flip), ("view.db-wal", cut_tail), ("view.db", cut_tail), ("view.db", None):
+            subprocess.run(["cp", "-a", "--sparse=always", whole, data], check=True)
+            if damage:
+                damage(f"{data}/shards/0/{name}")
+            try:
+                server.start()
+                people.check(asking(server))
+                outcomes.append("right")
+            except AssertionError as error:
+                assert "view.db" in str(error), (name, error)
+                outcomes.append("refused")
+            server.kill()
+            shutil.rmtree(data)
+        assert outcomes[-1] == "right", outcomes
 
 
 def test_large_tables_are_copied_to_a_wiped_and_a_damaged_node_and_erased_on_all():

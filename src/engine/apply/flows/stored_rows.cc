@@ -129,8 +129,8 @@ Status StoredRows::write(std::string_view key, std::string_view item) {
 Status StoredRows::read_item(const record::Stream& table, const store::Statement& row, std::string& item) {
     const std::string_view key = row.column(0).text;
     if (key.size() < sizeof(beu64)) return malformed_row();
-    if (is_migrating() && !(item = TRY(old_item(key))).empty()) return {};
-    return item_of_row(table, row, item);
+    item = is_migrating() ? TRY(old_item(key)) : std::string_view();
+    return item.empty() ? item_of_row(table, row, item) : Status();
 }
 
 Status StoredRows::scan(const record::Stream& table, const std::string& name, const OnItem& on_item) {
