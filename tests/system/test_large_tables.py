@@ -146,7 +146,8 @@ def test_large_tables_come_back_from_a_backup_and_from_the_archive():
         with rewriting(server, people):
             assert server.cli("backup", "create", vault.folder + "/backup").returncode == 0
         assert server.cli("backup", "verify", vault.folder + "/backup").returncode == 0
-        assert server.cli("backup", "restore", vault.folder + "/backup", "--data", vault.folder + "/b/d").returncode == 0
+        restored = server.cli("backup", "restore", vault.folder + "/backup", "--data", vault.folder + "/b/d")
+        assert restored.returncode == 0, restored
         with Server(vault.folder + "/b", env=SMALL) as copy:
             people.check(asking(copy))
             check_doctor(copy)
