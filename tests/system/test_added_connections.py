@@ -2,7 +2,7 @@
 import os
 import stat
 
-from harness import Server, wait_for
+from harness import Server
 from three_nodes import Cluster
 
 
@@ -45,7 +45,7 @@ def test_what_cannot_be_added_says_why_and_shows_no_secret():
                 (folder, "lake", "file:///a", "already has a connection named lake"),
                 (folder, "a", "", "standard input has no URL"),
                 (folder, "a", "hooks.example/sesame", "must begin with a scheme"),
-                (folder, "a", "https://ann:sesame@hooks.example/", "cannot contain a password")]:
+                (folder, "a", "https://ann:sesame@hooks.example/", "a webhook has no user")]:
             out = add(server, data, name, url)
             assert out.returncode != 0 and why.encode() in out.stderr and b"sesame" not in out.stderr, out
         assert not os.path.exists(folder + "/connections")
@@ -57,7 +57,7 @@ def test_what_cannot_be_added_says_why_and_shows_no_secret():
 
         # A file that others can read is not used, and takes no other connection with it.
         os.chmod(folder + "/connections/db", 0o644)
-        wait_for(lambda: names(server) == ["lake"], "the connection to go")
+        assert server.cli("config", "reload").returncode == 0 and names(server) == ["lake"]
         assert "connections/db is ignored" in open(server.log.name).read()
 
 

@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import test from "node:test";
 import { promisify } from "node:util";
-import { binary, looks, Node, noFaults, tab, until } from "./harness.mjs";
+import { binary, looks, Node, noFaults, shot, tab, until } from "./harness.mjs";
 
 test("the pipeline has the edges of sys.lineage, and the view that withholds rows stands out", async () => {
   const node = await Node.start();
@@ -119,4 +119,18 @@ test("the overview, the pipeline and weir status show a reader everything, and a
   assert.match(seen.all, /source · cannot read from lake[^]*^source payroll_files is retrying: cannot open the folder/m);
   assert.match(seen.shop, /^ingest 0 ev\/s.*\nalert shop_any is firing: n=1$/m);
   assert.doesNotMatch(seen.shop, /payroll|both_teams|lake|not allowed/);
+});
+
+test("the overview has room for four steps at 1440 px", async () => {
+  const deep = await Node.start();
+  await deep.sql("CREATE STREAM requests (path TEXT, ts TIMESTAMP, EVENT TIME ts)");
+  await deep.sql("CREATE MATERIALIZED VIEW paths_10m AS SELECT window_start, path, count(*) AS n FROM TUMBLE(requests, 10m) GROUP BY 1, 2");
+  await deep.sql("CREATE MATERIALIZED VIEW top_paths AS SELECT path, sum(n) AS n FROM paths_10m GROUP BY path");
+  await deep.sql("CREATE ALERT one_path_is_hot AS SELECT path FROM top_paths WHERE n > 1000");
+  await deep.send("requests", [{ path: "/", ts: Date.now() }]);
+  const page = await tab(`${deep.url}/`, { size: { width: 1440, height: 900 } });
+  await page.getByTitle("one_path_is_hot").waitFor();
+  await shot(page, "four-steps");
+  assert.equal(await page.locator(".flow").evaluate((flow) => flow.scrollWidth - flow.clientWidth), 0);
+  await page.context().close();
 });

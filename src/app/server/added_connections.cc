@@ -24,10 +24,6 @@
 namespace weir::server {
 namespace {
 
-std::string added_folder(const std::string& data_dir) {
-    return data_dir + "/connections";
-}
-
 // Names that begin with a dot are files that are still being written.
 bool is_added_name(const std::string& name) {
     return is_name(name) && !name.starts_with('.');
@@ -55,10 +51,6 @@ Result<connection::Connection> parse_added(const std::string& name, std::string 
         }
     }
     connection::Connection made = TRY(connection::make_connection(name, std::move(url)));
-    if (!password.empty() && made.kind == connection::Kind::webhook)
-        return Error{Errc::invalid_argument,
-                     "the URL of a webhook cannot contain a password; define the connection in the settings, with "
-                     "`headers` and `token_file`"};
     if (std::ranges::any_of(password, [](unsigned char c) { return c < ' '; }))
         return Error{Errc::invalid_argument, "the password contains a control character"};
     made.secret = std::move(password);
@@ -100,6 +92,10 @@ Status write_added(const std::string& data_dir, const std::string& path, const s
 }
 
 }  // namespace
+
+std::string added_folder(const std::string& data_dir) {
+    return data_dir + "/connections";
+}
 
 Result<std::string> added_connection_file(const std::string& data_dir, const std::string& name) {
     if (!is_added_name(name))

@@ -13,6 +13,8 @@
 
 namespace weir::server {
 
+std::string added_folder(const std::string& data_dir);
+
 // Errors: invalid_argument, which does not repeat the URL; not_found: `data_dir` is not a data directory.
 Result<std::string> added_connection_file(const std::string& data_dir, const std::string& name);
 

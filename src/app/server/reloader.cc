@@ -60,6 +60,10 @@ bool CertificateWatch::look(CurrentSettings& settings, std::int64_t now_ms) {
 
 bool ConnectionWatch::look(CurrentSettings& settings, std::int64_t now_ms) {
     const auto before = settings.now();
+    // Each change is read twice, because a second change within one tick of the clock leaves the same stamp.
+    const std::string stamp = file_stamp(added_folder(before->settings.data_dir));
+    if (stamp == seen_ && stamp == seen_before_) return false;
+    seen_before_ = std::exchange(seen_, stamp);
     LoadedSettings next = *before;
     std::vector<std::string> warnings = read_added_connections(next.settings);
     for (const std::string& warning : warnings)

@@ -34,6 +34,7 @@ class ConnectionWatch {
     bool look(CurrentSettings& settings, std::int64_t now_ms);  // true: `settings` has other connections
 
   private:
+    std::string seen_, seen_before_;     // stamps of the folder
     std::vector<std::string> reported_;  // warnings
 };
 

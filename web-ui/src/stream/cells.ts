@@ -10,6 +10,7 @@ import type { ListEvent } from "./stored.ts";
 export interface Layout {
   shown: Field[]; // empty: the event as JSON
   hidden: Set<string>; // paths that the last column leaves out
+  constants: Map<string, string | undefined>; // by path: values that it leaves out of a log, such as the only host
   timePath: string | undefined; // where an event has its time; none: its arrival counts
   hasDays: boolean; // that time is only a day
   level: Field | undefined; // of a log
@@ -32,7 +33,8 @@ export const layoutOf = (info: StreamInfo, all: Field[], shown: Field[], hits: R
   level: all.find((f) => f.isLevel),
   message: all.find((f) => f.isMessage),
   isTimeInMessage: info.columns.some((c) => c.name === info.settings["event_time"] && !c.path.startsWith("$") && c.path.includes(" MATCH ")),
-  hidden: new Set([...shown, ...all.filter((f) => f.isIdentity || (f.isConstant && shown.some((other) => other.isMessage)))].flatMap(pathsOf)),
+  hidden: new Set([...shown, ...all.filter((f) => f.isIdentity)].flatMap(pathsOf)),
+  constants: new Map(shown.some((f) => f.isMessage) ? all.map((f) => [f.path, f.constant]) : []),
   timePath: info.columns.find((c) => c.name === info.settings["event_time"])?.path,
 });
 
@@ -87,7 +89,7 @@ export function makeCells({ shown }: Layout): HTMLElement[] {
 }
 
 export function fillCells(cells: HTMLElement[], layout: Layout, e: ListEvent) {
-  const { shown, hidden, timePath, hasDays, message, hits } = layout;
+  const { shown, hidden, constants, timePath, hasDays, message, hits } = layout;
   cells[0]!.textContent = timeOf(e, timePath, hasDays);
   if (shown.length === 0) {
     cells[1]!.textContent = `${e.partition}:${e.offset}`;
@@ -97,7 +99,7 @@ export function fillCells(cells: HTMLElement[], layout: Layout, e: ListEvent) {
   const members = membersOf(e.value);
   const tokenIn = (field: Field) => (field.furtherPaths ? undefined : members.get(field.path)) ?? tokenOf(e.value, field);
   const { level, word } = levelIn(e.value, layout.level, message ? shortText(tokenIn(message)) : "");
-  const rest = [...members].filter(([path]) => !hidden.has(path) && !shown.some((f) => path.startsWith(`${f.path}.`))).slice(0, 20);
+  const rest = [...members].filter(([path, token]) => !hidden.has(path) && constants.get(path) !== token && !shown.some((f) => path.startsWith(`${f.path}.`))).slice(0, 20);
   let restCell = cells.at(-1)!;
   shown.forEach((field, i) => {
     const token = tokenIn(field);

@@ -16,7 +16,7 @@ const tooLong = '"\\u0001"'; // stands for a value that is not worth sending
 // Its parent gives it a new key whenever the address or the columns change.
 export function Compare({ info, fields, shown }: { info: StreamInfo; fields: Field[]; shown: Field[] }) {
   // A log shows few of its fields, and the others often explain a change.
-  const columns = [...new Set(shown.some((c) => c.isMessage) ? [...shown, ...fields.filter((c) => !c.isConstant)] : shown)].filter((c) => !c.isIdentity && c.kind !== "time" && c.type !== "JSON" && c.type !== "BLOB").slice(0, columnsMost);
+  const columns = [...new Set(shown.some((c) => c.isMessage) ? [...shown, ...fields.filter((c) => !c.constant)] : shown)].filter((c) => !c.isIdentity && c.kind !== "time" && c.type !== "JSON" && c.type !== "BLOB").slice(0, columnsMost);
   const isSelected = isNarrowed();
   const found = useResource(async (signal) => {
     const time = eventTimeSql(info);

@@ -20,7 +20,7 @@ export interface Field {
   isLevel: boolean; // a log's level
   scale?: Scale; // of a level that can be a number
   isInMessage?: boolean; // a level that is a word of the message
-  isConstant: boolean; // it has the same value in all of many events
+  constant?: string; // the only value that it has in many events, as JSON
   chars: number; // that most of its values fit in
   high: number; // where its bar is full
   fallback?: string; // the column's DEFAULT
@@ -135,7 +135,7 @@ export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
       isLong: kind === "text" && !identity.has(path) && chars > charsShown,
       isMessage: kind === "text" && /^(message|msg|body|log|line)$/i.test(name),
       isLevel: isLevelName(name) || path === "$.PRIORITY",
-      isConstant: sample.length >= 20 && tokens.length === sample.length && new Set(tokens).size === 1,
+      constant: tokens.length >= Math.max(20, sample.length * 0.9) && new Set(tokens).size === 1 ? tokens[0] : undefined,
       hasDays: isDate || (kind === "time" && tokens.length > 0 && tokens.every(namesOnlyDay)),
       isUsual: false,
       isIdentity: identity.has(path),

@@ -101,7 +101,10 @@ Result<Exit> run_connection_add(const Call& call, const std::string& name) {
     const Result<connection::Connection> added = server::store_added_connection(call.data_dir(), name, url);
     if (!added) return call.console.fail(exit_of(added.error().code), added.error().detail);
     call.console.say(replaces ? "replaced " : "added ", name, ": ", added.value().address());
-    return confirm_connection(call.console, server, name, added.value().address());
+    if (!replaces) return confirm_connection(call.console, server, name, added.value().address());
+    // A server shows only a part of a URL, so it cannot confirm that it has the new one.
+    call.console.say("A running server uses it within a second. In a cluster, replace it on every node.");
+    return Exit::ok;
 }
 
 Result<Exit> run_connection_remove(const Call& call, const std::string& name) {
