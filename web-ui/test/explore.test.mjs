@@ -105,6 +105,7 @@ test("when the errors of one path began", async () => {
   await page.getByText("90 events match").waitFor();
   await page.getByText("none before 2026-01-31 13:10:00").waitFor();
   await page.getByRole("option", { name: broken }).first().waitFor();
+  await page.evaluate(() => scrollTo(0, 0));
   await looks(page, "errors-began");
   await page.goBack();
   await page.getByText("300 events match").waitFor();
@@ -143,6 +144,7 @@ test("the slowest trace and its logs", async () => {
   assert.deepEqual(await page.locator(".span-line").evaluateAll((all) => all.map((e) => e.ariaLabel)), ["level 1, starts after 0 s", "level 2, starts after 500 µs", "level 2, starts after 100 ms"]);
   await click(/charge/);
   for (const lines of [logs.locator(".lines"), page.locator(".tree .lines")]) assert.equal(await lines.innerText(), stack.value.stringValue);
+  await page.evaluate(() => scrollTo(0, 0));
   await looks(page, "trace");
   await click("Open in the stream", "link");
   await click(/the bank is silent/, "option");

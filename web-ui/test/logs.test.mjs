@@ -47,6 +47,7 @@ test("a user finds an exception by two words in any case, reads its stack trace 
   await row.click();
   assert.equal(await page.locator(".event .lines").textContent(), trace);
   assert.deepEqual(await page.locator(".event mark").allTextContents(), ["IllegalState", "SocketTimeout"]);
+  await page.evaluate(() => scrollTo(0, 0));
   await onPhoneAndLaptop(page, "logs-hit");
 
   await page.getByRole("button", { name: "Lines around it" }).click();

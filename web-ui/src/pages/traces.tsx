@@ -10,6 +10,7 @@ import { isNarrowed, rangeSql, timeColumns, whereOf } from "../stream/scope.ts";
 import { duration, hasFailed, isRequest, service, type Span, spanItems, spansStream, tracesPath } from "../traces/spans.ts";
 import { took, Trace } from "../traces/trace.tsx";
 import { CopyAs, formsOf } from "../ui/copy.tsx";
+import { Icon } from "../ui/icons.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { Count, Status, Time } from "../ui/values.tsx";
 
@@ -70,7 +71,8 @@ function Search() {
                     e.preventDefault();
                     go(tracesPath(id.value.trim().toLowerCase()));
                   }}>
-                    <label><span>trace</span><input type="text" class="mono" spellcheck={false} autocomplete="off" placeholder="an id, to open it" value={id.value} onInput={(e) => (id.value = e.currentTarget.value)} /></label>
+                    <Icon name="search" />
+                    <input type="text" class="mono" aria-label="Trace id" spellcheck={false} autocomplete="off" placeholder="a trace id, to open it" value={id.value} onInput={(e) => (id.value = e.currentTarget.value)} />
                   </form>
                   <RangeChoice info={info} />
                 </div>

@@ -196,6 +196,7 @@ class Engine {
   private total = this.ring.n; // shown up to here; behind ring.n while paused
   private top = 0; // scroll position that this set itself
   private height = 0;
+  private width = 0;
   private rowPx = 24;
   private paintedAt = 0;
   private timer: ReturnType<typeof setTimeout> | undefined;
@@ -519,6 +520,8 @@ class Engine {
   }
 
   private layout() {
+    const isResize = this.box.clientWidth !== this.width;
+    this.width = this.box.clientWidth;
     this.height = this.box.clientHeight;
     this.rowPx = parseInt(getComputedStyle(this.box).getPropertyValue("--row")) || this.rowPx; // none once it has left the page
     this.foldPx = this.fold.offsetHeight;
@@ -526,7 +529,7 @@ class Engine {
       this.setHeight();
       const y = this.rowsAbove() * this.rowPx;
       this.scrollTo(Math.min(Math.max(this.box.scrollTop, y + this.foldPx - this.height), y - this.rowPx));
-      if (this.box.getBoundingClientRect().top + y + this.foldPx - this.box.scrollTop > innerHeight) this.box.scrollIntoView({ block: "nearest" });
+      if (!isResize && this.box.getBoundingClientRect().top + y + this.foldPx - this.box.scrollTop > innerHeight) this.box.scrollIntoView({ block: "nearest" });
     }
     const wanted = Math.ceil(this.box.clientHeight / this.rowPx) + 3;
     while (this.rows.length < wanted) {
