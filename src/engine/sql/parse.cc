@@ -84,7 +84,8 @@ Result<Statement> parse_create(Cursor& cursor) {
     if (cursor.sees_any({"INDEX", "TRIGGER", "TOPIC", "USER", "SCHEMA", "TEMP", "VIRTUAL", "UNIQUE"}))
         return cursor.unsupported(
             "CREATE " + upper_ascii(where.text) +
-            " is not supported: only streams, tables, views, sinks, sources and alerts can be created");
+            " is not supported: only streams, tables, views, sinks, sources, alerts, saved queries and dashboards can "
+            "be created");
     return cursor.unexpected({"STREAM", "TABLE", "MATERIALIZED", "SINK", "SOURCE", "ALERT"});
 }
 

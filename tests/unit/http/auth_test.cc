@@ -145,6 +145,8 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
                                               {RouteId::query, "r"},
                                               {RouteId::save_query, "w"},
                                               {RouteId::drop_query, "w"},
+                                              {RouteId::query_rows, "r"},
+                                              {RouteId::make_token, "r"},
                                               {RouteId::registry, "r"},
                                               {RouteId::iceberg, "r"},
                                               {RouteId::cluster, "r"},
@@ -210,6 +212,11 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
             CHECK(ask(bearer("own-me"), route.method).status == (route.id == RouteId::hook ? 404 : 401));
             continue;
         }
+        if (route.id == RouteId::embed || route.id == RouteId::embedded_dashboard) {  // only a token opens these
+            CHECK(ask("", route.method).status == 401);
+            CHECK(ask(bearer("own-me"), route.method).status == (route.id == RouteId::embed ? 401 : 403));
+            continue;
+        }
         const auto found = from.find(route.id);
         INFO(route.method << " " << target);
         REQUIRE(found != from.end());
@@ -248,11 +255,12 @@ TEST_CASE("a sender and a limited admin get only the routes that are listed for 
     const std::set<RouteId> of_a_stream{RouteId::ingest, RouteId::resend,    RouteId::stream, RouteId::events,
                                         RouteId::event,  RouteId::histogram, RouteId::tail,   RouteId::proposal};
     const std::set<RouteId> filtered{
-        RouteId::sql,     RouteId::streams,     RouteId::views,      RouteId::view_tail,  RouteId::socket,
-        RouteId::queries, RouteId::query,       RouteId::cluster,    RouteId::dashboards, RouteId::dashboard,
-        RouteId::get_sql, RouteId::otlp,        RouteId::elastic,    RouteId::influx,     RouteId::groups,
-        RouteId::group,   RouteId::reset_group, RouteId::drop_group, RouteId::login,      RouteId::first_key_offer,
-        RouteId::unpack};
+        RouteId::sql,         RouteId::streams,    RouteId::views,      RouteId::view_tail,
+        RouteId::socket,      RouteId::queries,    RouteId::query,      RouteId::cluster,
+        RouteId::dashboards,  RouteId::dashboard,  RouteId::get_sql,    RouteId::otlp,
+        RouteId::elastic,     RouteId::influx,     RouteId::groups,     RouteId::group,
+        RouteId::reset_group, RouteId::drop_group, RouteId::login,      RouteId::first_key_offer,
+        RouteId::unpack,      RouteId::query_rows, RouteId::make_token, RouteId::embedded_dashboard};
     for (const Route& route : routes) {
         if (route.needs == Permission::open || route.needs == Permission::any_key) continue;
         const auto status = [&](const std::string& secret, const char* name) {

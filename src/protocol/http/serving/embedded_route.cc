@@ -121,8 +121,10 @@ Result<Answer> handle_embedded_dashboard(const RouteContext& context, const Call
         if (!name.starts_with("v.")) return bad_input("unknown parameter " + name.substr(0, 100));
         // An empty value is the choice "All", which is NULL. bind_values() refuses it for a fixed variable.
         const auto known = std::ranges::find(declared, name.substr(2), &apply::DeclaredParameter::name);
-        const bool is_all = value.empty() && known != declared.end() && grant.fixed_value(known->name) == nullptr;
-        is_all ? known->default_text.reset() : values.push_back({name.substr(2), value});
+        if (value.empty() && known != declared.end() && grant.fixed_value(known->name) == nullptr)
+            known->default_text.reset();
+        else
+            values.emplace_back(name.substr(2), value);
     }
     BoundQuery query{
         std::make_shared<const Endpoint>(TRY(Endpoint::of(TRY(asked_sql(grant, *dashboard, parameters)), declared)))};
