@@ -121,7 +121,7 @@ def test_hooks_headers_are_columns_and_an_invalid_event_is_a_dead_letter():
         assert rows(server, "SELECT id FROM messages") == [["m1"]]
         # The dead letter has its headers, so it can be sent again.
         rows(server, "ALTER STREAM events ALTER COLUMN n TYPE TEXT")
-        assert server.request("POST", "/v1/streams/events/dead-letters/resend", '{"reason":"wrong_type"}', OPS)[0] == 200
+        assert server.request("POST", "/v1/streams/events/dead-letters/resend", "{}", OPS)[0] == 200
         assert rows(server, "SELECT kind, n FROM events WHERE id = 'b'") == [["push", "x"]]
 
 
@@ -181,15 +181,15 @@ def test_hooks_unfinished_bodies_of_strangers_do_not_stop_other_senders():
 def test_hooks_a_public_key_only_sends_to_its_streams_from_its_origins():
     with Server(env=KEYS) as server:
         for statement in (VISITS, "CREATE STREAM other (id TEXT)", "CREATE TABLE prices (id TEXT PRIMARY KEY)",
-                          "CREATE STREAM copies AS SELECT id FROM visits"):
+                          "CREATE STREAM copies AS SELECT id FROM visits", "CREATE STREAM latest (id TEXT) PARTITIONS 1 BY id COMPACT"):
             rows(server, statement)
-        key = public_key(server, streams="visits,prices,copies,unmade,visits_dead_letters", origins="https://shop.example,https://*.b.example")
+        key = public_key(server, streams="visits,prices,copies,latest,unmade,visits_dead_letters", origins="https://shop.example,https://*.b.example")
         stored = (200, {"accepted": 1, "rejected": 0, "errors": []})
         assert beacon(server, key, '{"id":"a"}') == beacon(server, key, '{"id":"a"}') == stored
         assert beacon(server, key, '{"id":"b","n":"x"}') == (400, {"accepted": 0, "rejected": 1, "errors": [{"index": 0, "code": "wrong_type"}]})
         assert beacon(server, key, '{"id":"c"}', {"Origin": "https://www.b.example", "Host": "weir.example"}) == stored
-        closed = [beacon(server, key, '{"id":"a"}', stream=name) for name in ("other", "prices", "copies", "unmade", "visits_dead_letters")]
-        assert closed[0][0] == 404 and closed == [closed[0]] * 5, closed
+        closed = [beacon(server, key, '{"id":"a"}', stream=name) for name in ("other", "prices", "copies", "latest", "unmade", "visits_dead_letters")]
+        assert closed[0][0] == 404 and closed == [closed[0]] * 6, closed
         for origin in ("", "null", "http://shop.example", "https://shop.example.org", "https://b.example", "https://xb.example"):
             assert beacon(server, key, '{"id":"d"}', {"Origin": origin} if origin else {})[0] == 403, origin
         assert beacon(server, "ops", '{"id":"d"}')[0] == beacon(server, "", '{"id":"d"}', SHOP | OPS)[0] == 401
@@ -201,8 +201,8 @@ def test_hooks_a_public_key_only_sends_to_its_streams_from_its_origins():
         status, headers, _ = server.request("OPTIONS", f"/v1/public/visits?key={key}", None, SHOP)
         assert (status, headers["access-control-allow-origin"]) == (204, SHOP["Origin"])
         assert rows(server, "SELECT id FROM visits ORDER BY id") == [["a"], ["c"]] and rows(server, "SELECT * FROM prices") == []
-        assert rows(server, "SELECT role, origins, per_address, events_per_second FROM sys.keys WHERE name = 'site'") == \
-            [["public", "https://shop.example,https://*.b.example", 20, 10000]]
+        assert rows(server, "SELECT role, origins, per_address, events_per_second, bytes_per_second FROM sys.keys WHERE name = 'site'") == \
+            [["public", "https://shop.example,https://*.b.example", 20, 10000, 10 << 20]]
         assert 'weir_public_requests_total{key="site",outcome="wrong_origin"} 6\n' in server.request("GET", "/metrics", None, OPS)[2].decode()
         for wrong in ("role=public&origins=*", "role=public&streams=v*&origins=*", "role=public&streams=visits", "role=sender&origins=*",
                       "role=public&streams=visits&origins=https://a.example/", "role=public&streams=visits&origins=*&per_address=0"):
@@ -310,6 +310,7 @@ AGENTS = [
     ("Mozilla/5.0 (compatible; Unheard/1.0)", "Other bot", "Other", "bot"),
     ("python-requests/2.32", "Other bot", "Other", "bot"),
     ("curl/8.5.0", "curl", "Other", "bot"),
+    ("okhttp/4.9.0", "Other", "Other", "other"),
     ("Mozilla/5.0", "Other", "Other", "other"),
     (" ", None, None, None),
     (None, None, None, None),

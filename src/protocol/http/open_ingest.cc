@@ -114,8 +114,8 @@ Problem no_public_key_problem() {
 // The same for a stream that the key does not name, a missing stream and a table.
 Problem closed_stream_problem() {
     return problem_of({Errc::not_found,
-                       "this key cannot send to this stream: the key must name it, and it must exist and be neither a "
-                       "table nor a derived stream"});
+                       "this key cannot send to this stream: the key must name it, and it must exist. Tables, "
+                       "compacted streams and derived streams are closed to public keys"});
 }
 
 // Duplicates count as accepted, because a sender must not learn which ids others have sent. An error's message can

@@ -96,6 +96,7 @@ constexpr AgentRule named_bots[] = {
     {"PerplexityBot", "perplexitybot|perplexity-user"},
     {"AhrefsBot", "ahrefs"},
     {"SemrushBot", "semrush"},
+    {"TelegramBot", "telegrambot"},
     {"Twitterbot", "twitterbot"},
     {"FacebookBot", "facebookexternalhit|facebookbot|facebookcatalog|meta-external"},
     {"LinkedInBot", "linkedinbot"},
@@ -109,12 +110,12 @@ constexpr AgentRule named_bots[] = {
 constexpr std::string_view bot_marks =
     "crawl|spider|slurp|scrap|scan|fetch|archiv|preview|monitor|uptime|pingdom|check|validator|headless|phantomjs|"
     "selenium|playwright|puppeteer|http:|https:|www.|.com|.org|@|python|java/|go-http-client|httpclient|libwww|axios/|"
-    "postman|feed|rss|google-|-google|synthetic|agent|gtmetrix|ptst/";
+    "postman|feed|rss|google-|-google|synthetic|agent|gtmetrix|ptst/|favicon|zgrab|hotjar|appinsights";
 
 // Most browsers also claim to be Chrome and Safari, so those two come last.
 constexpr AgentRule agent_browsers[] = {
     {"Instagram", "instagram"},
-    {"Facebook", "fban/|fbav/|fb_iab"},
+    {"Facebook", "fban/|fbav/|fb_iab|metaiab"},
     {"TikTok", "musical_ly|bytedancewebview"},
     {"WeChat", "micromessenger/"},
     {"Google App", " gsa/"},
@@ -156,7 +157,7 @@ constexpr AgentRule agent_devices[] = {
     {"mobile", "iphone|ipod|windows phone|opera mini"},
     {"desktop", "windows nt|macintosh| cros "},
     {"tablet", "ipad|tablet|kindle| silk/"},
-    {"mobile", "mobi"},
+    {"mobile", "mobi|dalvik/"},
     {"tablet", "android"},
     {"desktop", "x11|linux|windows"},
 };
@@ -182,7 +183,7 @@ std::string_view bot_of(std::string_view agent) {
     if (const std::string_view name = first_agent_rule(agent, named_bots, ""); !name.empty()) return name;
     const bool says_bot = has_agent_mark(agent, "bot") && !has_agent_mark(agent, "cubot");  // a maker of phones
     const bool is_on_device = agent.starts_with("mozilla/") || agent.starts_with("opera/") ||
-                              has_agent_mark(agent, "android|iphone|ipad|; ios |cfnetwork|roku");
+                              has_agent_mark(agent, "android|iphone|ipad|; ios |cfnetwork|okhttp/|dart/|roku");
     const bool names_no_browser = has_agent_mark(agent, "compatible") && !has_agent_mark(agent, "msie |konqueror");
     return says_bot || !is_on_device || names_no_browser || has_agent_mark(agent, bot_marks) ? "Other bot" : "";
 }

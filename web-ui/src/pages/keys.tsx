@@ -150,7 +150,7 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
           {field("expires", "Expires", "never, or such as 90d")}
           {!isPublic.value && field("groups", "Consumer groups", "named like its streams")}
           {field("events_per_second", "Events per second", isPublic.value ? "10000" : "no limit")}
-          {field("bytes_per_second", "Bytes per second", "no limit")}
+          {field("bytes_per_second", "Bytes per second", isPublic.value ? "10485760" : "no limit")}
           {failed.value && <p class="status err" role="alert">{failed.value}</p>}
           <div class="row"><button type="submit" class="button primary">Add the key</button></div>
         </form>

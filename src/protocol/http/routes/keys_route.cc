@@ -51,6 +51,7 @@ Result<auth::PublicKey> public_key_of(auth::ApiKey key, const Parameters& parame
     if (parameter(parameters, "groups")) return bad_input("a public key cannot have groups");
     key.groups = {};
     if (key.limit.events_per_second == 0) key.limit.events_per_second = auth::PublicKey::events_per_second_default;
+    if (key.limit.bytes_per_second == 0) key.limit.bytes_per_second = 10 * limits::mib;
     auth::PublicKey made{std::move(key), login::comma_list(parameter(parameters, "origins").value_or(""))};
     if (made.origins.empty())
         return bad_input("a public key needs origins, such as https://shop.example, or * for any");

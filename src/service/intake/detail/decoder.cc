@@ -239,8 +239,9 @@ Step Decoder::find_stream(Work& work) {
 Step Decoder::with_stream(Work& work, Result<record::StreamPtr> stream) {
     if (!stream) return end_with(work, std::move(stream).error());
     work.stream = std::move(stream).value();
-    if (work.plan.is_public && (work.stream->is_table() || work.stream->is_derived))
-        return end_with(work, {Errc::not_found, "a public key cannot send to a table or a derived stream"});
+    // In a table or a compacted stream, a stranger's event would replace somebody else's.
+    if (work.plan.is_public && (work.stream->is_table() || work.stream->schema.needs_keys() || work.stream->is_derived))
+        return end_with(work, {Errc::not_found, "a public key cannot send to this kind of stream"});
     if (work.stream->is_derived) return end_with(work, apply::takes_no_events(*work.stream));
     if (work.stream->schema.lenient) work.warnings = first_warnings(work.stream->name, work.first);
     return decode(work);
