@@ -181,7 +181,7 @@ def test_hooks_unfinished_bodies_of_strangers_do_not_stop_other_senders():
 def test_hooks_a_public_key_only_sends_to_its_streams_from_its_origins():
     with Server(env=KEYS) as server:
         for statement in (VISITS, "CREATE STREAM other (id TEXT)", "CREATE TABLE prices (id TEXT PRIMARY KEY)",
-                          "CREATE STREAM copies AS SELECT id FROM visits", "CREATE STREAM latest (id TEXT) PARTITIONS 1 BY id COMPACT"):
+                          "CREATE STREAM copies AS SELECT id FROM visits", "CREATE STREAM latest (id TEXT) PARTITIONS 1 BY id WITH ('cleanup.policy' = 'compact')"):
             rows(server, statement)
         key = public_key(server, streams="visits,prices,copies,latest,unmade,visits_dead_letters", origins="https://shop.example,https://*.b.example")
         stored = (200, {"accepted": 1, "rejected": 0, "errors": []})
