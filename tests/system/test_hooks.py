@@ -2,6 +2,7 @@
 
 tests/interop/webhooks has the providers' own libraries, and web-ui/test/beacon.test.mjs has a browser.
 """
+
 import base64
 import contextlib
 import gzip
@@ -25,8 +26,10 @@ KEYS = {"WEIR_AUTH_KEYS": "ops:admin:" + hashlib.sha256(b"ops").hexdigest()}
 OPS = {"Authorization": "Bearer ops"}
 SHOP = {"Origin": "https://shop.example"}
 FIREFOX = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0"
-VISITS = ("CREATE STREAM visits (id TEXT, n INTEGER, agent TEXT FROM '$._request.user_agent', "
-          "ip TEXT FROM '$._request.address', DEDUP KEY (id) WITHIN 1h)")
+VISITS = (
+    "CREATE STREAM visits (id TEXT, n INTEGER, agent TEXT FROM '$._request.user_agent', "
+    "ip TEXT FROM '$._request.address', DEDUP KEY (id) WITHIN 1h)"
+)
 
 
 def rows(server, statement):
@@ -36,7 +39,12 @@ def rows(server, statement):
 
 
 def hook_table(scheme, stream="events", **more):
-    settings = {"scheme": scheme, "stream": stream, "secret": STANDARD_SECRET if scheme == "standard" else SECRET, **more}
+    settings = {
+        "scheme": scheme,
+        "stream": stream,
+        "secret": STANDARD_SECRET if scheme == "standard" else SECRET,
+        **more,
+    }
     return "{ " + ", ".join(f"{key} = {json.dumps(value)}" for key, value in settings.items()) + " }"
 
 
@@ -47,13 +55,19 @@ def hooks_env(**hooks):
 def signed(scheme, body, secret=SECRET, age=0):
     def digest(front="", name="sha256"):
         return hmac.digest(secret.encode(), front.encode() + body, name)
+
     now = int(time.time()) - age  # the server compares it with its own clock
-    return {"standard": {"webhook-id": "m1", "webhook-timestamp": str(now),
-                         "webhook-signature": "v1,AAAA v1," + base64.b64encode(digest(f"m1.{now}.")).decode()},
-            "stripe": {"Stripe-Signature": f"t={now},v1={digest(f'{now}.').hex()},v0=00"},
-            "github": {"X-Hub-Signature-256": "sha256=" + digest().hex()},
-            "shopify": {"X-Shopify-Hmac-Sha256": base64.b64encode(digest()).decode()},
-            "hmac": {"X-Proof": "sha1=" + digest(name="sha1").hex()}}[scheme]
+    return {
+        "standard": {
+            "webhook-id": "m1",
+            "webhook-timestamp": str(now),
+            "webhook-signature": "v1,AAAA v1," + base64.b64encode(digest(f"m1.{now}.")).decode(),
+        },
+        "stripe": {"Stripe-Signature": f"t={now},v1={digest(f'{now}.').hex()},v0=00"},
+        "github": {"X-Hub-Signature-256": "sha256=" + digest().hex()},
+        "shopify": {"X-Shopify-Hmac-Sha256": base64.b64encode(digest()).decode()},
+        "hmac": {"X-Proof": "sha1=" + digest(name="sha1").hex()},
+    }[scheme]
 
 
 def deliver(server, hook, body, headers):
@@ -79,7 +93,9 @@ def test_hooks_each_scheme_stores_a_delivery_once_and_refuses_changed_old_and_un
         rows(server, "CREATE STREAM events (id TEXT, DEDUP KEY (id) WITHIN 1h)")
         for scheme in hooks:
             body, other = f'{{\n  "id": "{scheme}"\n}}'.encode(), b'{"id":"forged"}'
-            assert [deliver(server, scheme, body, signed(scheme, body) | {"Host": "hooks.example"}) for _ in "12"] == [200] * 2
+            assert [deliver(server, scheme, body, signed(scheme, body) | {"Host": "hooks.example"}) for _ in "12"] == [
+                200
+            ] * 2
             assert deliver(server, scheme, other, signed(scheme, body)) == 401
             assert deliver(server, scheme, body + b" ", signed(scheme, body)) == 401
             assert deliver(server, scheme, other, signed(scheme, other, NEXT_SECRET)) == 401
@@ -88,28 +104,55 @@ def test_hooks_each_scheme_stores_a_delivery_once_and_refuses_changed_old_and_un
             for age in (400, -400) if scheme in ("standard", "stripe") else ():
                 assert deliver(server, scheme, other, signed(scheme, other, age=age)) == 401
         assert deliver(server, "other", b"{}", {}) == 404
-        assert rows(server, "SELECT id, _value FROM events ORDER BY id") == [[s, f'{{\n  "id": "{s}"\n}}'] for s in sorted(hooks)]
-        assert rows(server, "SELECT name, accepted, no_signature, wrong_signature, old_timestamp, failed FROM sys.hooks ORDER BY 1") == \
-            [[s, 2, 1, 4, 2 if s in ("standard", "stripe") else 0, 0] for s in sorted(hooks)]
+        assert rows(server, "SELECT id, _value FROM events ORDER BY id") == [
+            [s, f'{{\n  "id": "{s}"\n}}'] for s in sorted(hooks)
+        ]
+        assert rows(
+            server,
+            "SELECT name, accepted, no_signature, wrong_signature, old_timestamp, failed FROM sys.hooks ORDER BY 1",
+        ) == [[s, 2, 1, 4, 2 if s in ("standard", "stripe") else 0, 0] for s in sorted(hooks)]
         shown = json.dumps(rows(server, "SELECT * FROM sys.config")) + open(server.log.name).read()
         assert SECRET not in shown and STANDARD_SECRET not in shown
 
 
 def test_hooks_headers_are_columns_and_an_invalid_event_is_a_dead_letter():
-    hooks = {"gh": hook_table("github"), "std": hook_table("standard", "messages"), "strict": hook_table("github", "strict"),
-             "lost": hook_table("github", "missing")}
+    hooks = {
+        "gh": hook_table("github"),
+        "std": hook_table("standard", "messages"),
+        "strict": hook_table("github", "strict"),
+        "lost": hook_table("github", "missing"),
+    }
     with Server(env=hooks_env(**hooks)) as server:
-        rows(server, "CREATE STREAM events (id TEXT FROM '$._request.x_github_delivery', kind TEXT FROM '$._request.x_github_event', "
-                     "proof TEXT FROM '$._request.x_hub_signature_256', n INTEGER, DEDUP KEY (id) WITHIN 1h)")
+        rows(
+            server,
+            "CREATE STREAM events (id TEXT FROM '$._request.x_github_delivery', "
+             "kind TEXT FROM '$._request.x_github_event', "
+            "proof TEXT FROM '$._request.x_hub_signature_256', n INTEGER, DEDUP KEY (id) WITHIN 1h)",
+        )
         rows(server, "CREATE STREAM messages (id TEXT FROM '$._request.webhook_id', DEDUP KEY (id) WITHIN 1h)")
         rows(server, "CREATE STREAM strict (n INTEGER) ON ERROR REJECT")
 
         def send(body, delivery, hook="gh", **more):
-            return deliver(server, hook, body, signed("github", body) | {"X-GitHub-Delivery": delivery, "X-GitHub-Event": "push"} | more)
-        assert [send(b'{"n":1}', "a"), send(b'{"n":1}', "a"), send(b'{"n":"x"}', "b"), send(b"payload=%7B%7D", "c")] == [200] * 4
+            return deliver(
+                server,
+                hook,
+                body,
+                signed("github", body) | {"X-GitHub-Delivery": delivery, "X-GitHub-Event": "push"} | more,
+            )
+
+        assert [
+            send(b'{"n":1}', "a"),
+            send(b'{"n":1}', "a"),
+            send(b'{"n":"x"}', "b"),
+            send(b"payload=%7B%7D", "c"),
+        ] == [200] * 4
         assert send(gzip.compress(b'{"n":2}'), "d", **{"Content-Encoding": "gzip"}) == 200
         assert send(b'{"n":3,"pad":"%s"}' % (b"x" * 200_000), "e") == 200
-        assert rows(server, "SELECT * FROM events ORDER BY id") == [["a", "push", None, 1], ["d", "push", None, 2], ["e", "push", None, 3]]
+        assert rows(server, "SELECT * FROM events ORDER BY id") == [
+            ["a", "push", None, 1],
+            ["d", "push", None, 2],
+            ["e", "push", None, 3],
+        ]
         assert rows(server, "SELECT reason FROM events_dead_letters ORDER BY 1") == [["malformed_json"], ["wrong_type"]]
         assert (send(b'{"n":"x"}', "a", "strict"), send(b"{}", "a", "lost")) == (400, 404)
         assert ["missing"] not in rows(server, "SELECT name FROM sys.streams")
@@ -134,24 +177,33 @@ def test_hooks_two_secrets_are_valid_while_one_is_replaced_and_mistakes_name_no_
                 f.write(secret + "\n")
             with open(config, "w") as f:
                 f.write(f'[hooks.gh]\nstream = "events"\nsecret_file = "{secret_file}"\n{text}\n')
+
         write('scheme = "github"')
         with Server(extra=["--config", config]) as server:
             server.sql("CREATE STREAM events (id TEXT)")
 
             def after_reload():
                 assert server.request("POST", "/v1/config/reload")[0] == 200
-                return [deliver(server, "gh", b"{}", signed("github", b"{}", secret)) for secret in (SECRET, NEXT_SECRET)]
+                return [
+                    deliver(server, "gh", b"{}", signed("github", b"{}", secret)) for secret in (SECRET, NEXT_SECRET)
+                ]
+
             assert after_reload() == [200, 401]
-            assert server.sql("SELECT secret_used_at IS NULL, second_secret_used_at IS NULL FROM sys.hooks") == [[False, True]]
+            assert server.sql("SELECT secret_used_at IS NULL, second_secret_used_at IS NULL FROM sys.hooks") == [
+                [False, True]
+            ]
             write(f'scheme = "github"\nsecond_secret = "{NEXT_SECRET}"')
             assert after_reload() == [200, 200]
             assert server.sql("SELECT secrets, second_secret_used_at IS NULL FROM sys.hooks") == [[2, False]]
             write('scheme = "github"', NEXT_SECRET)
             assert after_reload() == [401, 200]
-        for text, secret, says in (("", SECRET, "scheme must be"), ('scheme = "hmac"', SECRET, "needs header"),
-                                   ('scheme = "stripe"\nhash = "sha1"', SECRET, "only the scheme hmac"),
-                                   ('scheme = "github"', "guessable", "16 to 1,024 bytes"),
-                                   ('scheme = "standard"', "whsec_" + SECRET, "not base64")):
+        for text, secret, says in (
+            ("", SECRET, "scheme must be"),
+            ('scheme = "hmac"', SECRET, "needs header"),
+            ('scheme = "stripe"\nhash = "sha1"', SECRET, "only the scheme hmac"),
+            ('scheme = "github"', "guessable", "16 to 1,024 bytes"),
+            ('scheme = "standard"', "whsec_" + SECRET, "not base64"),
+        ):
             write(text, secret)
             done = subprocess.run([harness.WEIR, "config", "check", "--config", config], capture_output=True, text=True)
             assert done.returncode != 0 and says in done.stderr and secret not in done.stderr, done.stderr
@@ -165,8 +217,13 @@ def test_hooks_unfinished_bodies_of_strangers_do_not_stop_other_senders():
         def begin(address):
             link = stack.enter_context(socket.create_connection(("127.0.0.1", server.port)))
             with contextlib.suppress(ConnectionError):
-                link.sendall(f"POST /v1/hooks/gh HTTP/1.1\r\nHost: a\r\nX-Forwarded-For: {address}\r\nX-Hub-Signature-256: sha256=00\r\n"
-                             f"Content-Length: {4 << 20}\r\n\r\n".encode() + b" " * ((4 << 20) - 1))
+                link.sendall(
+                    f"POST /v1/hooks/gh HTTP/1.1\r\nHost: a\r\nX-Forwarded-For: {address}\r\n"
+                     "X-Hub-Signature-256: sha256=00\r\n"
+                    f"Content-Length: {4 << 20}\r\n\r\n".encode()
+                    + b" " * ((4 << 20) - 1)
+                )
+
         for _ in range(5):
             begin("192.0.2.1")
         wait_for(lambda: rows(server, "SELECT failed >= 4 FROM sys.hooks") == [[True]], "one address's limit")
@@ -175,37 +232,80 @@ def test_hooks_unfinished_bodies_of_strangers_do_not_stop_other_senders():
         for i in range(25):
             begin(f"192.0.2.{10 + i}")
         wait_for(lambda: rows(server, "SELECT failed >= 26 FROM sys.hooks") == [[True]], "the limit of all")
-        assert server.post("events", large, headers=OPS)[0] == deliver(server, "gh", b"{}", signed("github", b"{}")) == 200
+        assert (
+            server.post("events", large, headers=OPS)[0] == deliver(server, "gh", b"{}", signed("github", b"{}")) == 200
+        )
 
 
 def test_hooks_a_public_key_only_sends_to_its_streams_from_its_origins():
     with Server(env=KEYS) as server:
-        for statement in (VISITS, "CREATE STREAM other (id TEXT)", "CREATE TABLE prices (id TEXT PRIMARY KEY)",
-                          "CREATE STREAM copies AS SELECT id FROM visits", "CREATE STREAM latest (id TEXT) PARTITIONS 1 BY id WITH ('cleanup.policy' = 'compact')"):
+        for statement in (
+            VISITS,
+            "CREATE STREAM other (id TEXT)",
+            "CREATE TABLE prices (id TEXT PRIMARY KEY)",
+            "CREATE STREAM copies AS SELECT id FROM visits",
+            "CREATE STREAM latest (id TEXT) PARTITIONS 1 BY id WITH ('cleanup.policy' = 'compact')",
+        ):
             rows(server, statement)
-        key = public_key(server, streams="visits,prices,copies,latest,unmade,visits_dead_letters", origins="https://shop.example,https://*.b.example")
+        key = public_key(
+            server,
+            streams="visits,prices,copies,latest,unmade,visits_dead_letters",
+            origins="https://shop.example,https://*.b.example",
+        )
         stored = (200, {"accepted": 1, "rejected": 0, "errors": []})
         assert beacon(server, key, '{"id":"a"}') == beacon(server, key, '{"id":"a"}') == stored
-        assert beacon(server, key, '{"id":"b","n":"x"}') == (400, {"accepted": 0, "rejected": 1, "errors": [{"index": 0, "code": "wrong_type"}]})
+        assert beacon(server, key, '{"id":"b","n":"x"}') == (
+            400,
+            {"accepted": 0, "rejected": 1, "errors": [{"index": 0, "code": "wrong_type"}]},
+        )
         assert beacon(server, key, '{"id":"c"}', {"Origin": "https://www.b.example", "Host": "weir.example"}) == stored
-        closed = [beacon(server, key, '{"id":"a"}', stream=name) for name in ("other", "prices", "copies", "latest", "unmade", "visits_dead_letters")]
+        closed = [
+            beacon(server, key, '{"id":"a"}', stream=name)
+            for name in ("other", "prices", "copies", "latest", "unmade", "visits_dead_letters")
+        ]
         assert closed[0][0] == 404 and closed == [closed[0]] * 6, closed
-        for origin in ("", "null", "http://shop.example", "https://shop.example.org", "https://b.example", "https://xb.example"):
+        for origin in (
+            "",
+            "null",
+            "http://shop.example",
+            "https://shop.example.org",
+            "https://b.example",
+            "https://xb.example",
+        ):
             assert beacon(server, key, '{"id":"d"}', {"Origin": origin} if origin else {})[0] == 403, origin
         assert beacon(server, "ops", '{"id":"d"}')[0] == beacon(server, "", '{"id":"d"}', SHOP | OPS)[0] == 401
         assert beacon(server, key + "&dry_run=true", '{"id":"d"}')[0] == 400
         assert beacon(server, key, json.dumps([{"id": "d"}] * 501))[0] == beacon(server, key, " " * 70_000)[0] == 413
         assert beacon(server, key, gzip.compress(b'{"id":"d"}'), SHOP | {"Content-Encoding": "gzip"})[0] == 415
-        for method, path in (("POST", "/v1/streams/visits/events"), ("POST", "/v1/sql"), ("GET", "/v1/streams/visits/identity"), ("POST", "/login")):
+        for method, path in (
+            ("POST", "/v1/streams/visits/events"),
+            ("POST", "/v1/sql"),
+            ("GET", "/v1/streams/visits/identity"),
+            ("POST", "/login"),
+        ):
             assert server.request(method, f"{path}?key={key}", None, {"Authorization": "Bearer " + key})[0] == 401, path
         status, headers, _ = server.request("OPTIONS", f"/v1/public/visits?key={key}", None, SHOP)
         assert (status, headers["access-control-allow-origin"]) == (204, SHOP["Origin"])
-        assert rows(server, "SELECT id FROM visits ORDER BY id") == [["a"], ["c"]] and rows(server, "SELECT * FROM prices") == []
-        assert rows(server, "SELECT role, origins, per_address, events_per_second, bytes_per_second FROM sys.keys WHERE name = 'site'") == \
-            [["public", "https://shop.example,https://*.b.example", 20, 10000, 10 << 20]]
-        assert 'weir_public_requests_total{key="site",outcome="wrong_origin"} 6\n' in server.request("GET", "/metrics", None, OPS)[2].decode()
-        for wrong in ("role=public&origins=*", "role=public&streams=v*&origins=*", "role=public&streams=visits", "role=sender&origins=*",
-                      "role=public&streams=visits&origins=https://a.example/", "role=public&streams=visits&origins=*&per_address=0"):
+        assert (
+            rows(server, "SELECT id FROM visits ORDER BY id") == [["a"], ["c"]]
+            and rows(server, "SELECT * FROM prices") == []
+        )
+        assert rows(
+            server,
+            "SELECT role, origins, per_address, events_per_second, bytes_per_second FROM sys.keys WHERE name = 'site'",
+        ) == [["public", "https://shop.example,https://*.b.example", 20, 10000, 10 << 20]]
+        assert (
+            'weir_public_requests_total{key="site",outcome="wrong_origin"} 6\n'
+            in server.request("GET", "/metrics", None, OPS)[2].decode()
+        )
+        for wrong in (
+            "role=public&origins=*",
+            "role=public&streams=v*&origins=*",
+            "role=public&streams=visits",
+            "role=sender&origins=*",
+            "role=public&streams=visits&origins=https://a.example/",
+            "role=public&streams=visits&origins=*&per_address=0",
+        ):
             assert server.request("POST", "/v1/keys/wrong?" + wrong, None, OPS)[0] == 400, wrong
         server.kill()
         server.start()
@@ -221,22 +321,40 @@ def test_hooks_a_public_key_only_sends_to_its_streams_from_its_origins():
 
 def test_hooks_the_request_member_cannot_be_forged_and_is_masked():
     with Server(env=KEYS) as server:
-        for statement in (VISITS, "CREATE STREAM plain (id TEXT)",
-                          VISITS.replace("visits", "masked") + " MASK ('$._request.address' AS HASH)"):
+        for statement in (
+            VISITS,
+            "CREATE STREAM plain (id TEXT)",
+            VISITS.replace("visits", "masked") + " MASK ('$._request.address' AS HASH)",
+        ):
             rows(server, statement)
-        key, headers = public_key(server, streams="visits,plain,masked"), SHOP | {"User-Agent": FIREFOX, "X-Forwarded-For": "192.0.2.1"}
+        key, headers = (
+            public_key(server, streams="visits,plain,masked"),
+            SHOP | {"User-Agent": FIREFOX, "X-Forwarded-For": "192.0.2.1"},
+        )
         forged, bom = '{"address":"192.0.2.9"}', "\ufeff"
-        bodies = ['{"_request":%s,"id":"1"}', '{"id":"2","_REQUEST":%s}', '{"id":"3","\\u005frequest":%s,"n":1}', bom + '{"id":"4","_request":%s}',
-                  '[ {"id":"5","_request":%s} , 7, {"id":"6"} ]', '{"id":"7"}\r\n\n{"id":"8","_request":%s}\n',
-                  bom * 2 + '{"id":"9","_request":%s}', '{"id":"10"}\n' + bom + '{"id":"11","_request":%s}', '[{"id":"12","_request":%s},{"id"']
+        bodies = [
+            '{"_request":%s,"id":"1"}',
+            '{"id":"2","_REQUEST":%s}',
+            '{"id":"3","\\u005frequest":%s,"n":1}',
+            bom + '{"id":"4","_request":%s}',
+            '[ {"id":"5","_request":%s} , 7, {"id":"6"} ]',
+            '{"id":"7"}\r\n\n{"id":"8","_request":%s}\n',
+            bom * 2 + '{"id":"9","_request":%s}',
+            '{"id":"10"}\n' + bom + '{"id":"11","_request":%s}',
+            '[{"id":"12","_request":%s},{"id"',
+        ]
         for stream in ("visits", "masked"):
             for body in bodies:
                 beacon(server, key, (body % forged).encode(), headers, stream)
-            assert rows(server, f"SELECT count(*) FROM {stream} WHERE id::integer IN (1, 2, 3, 4, 5, 6, 7, 8, 10)") == [[9]]
+            assert rows(server, f"SELECT count(*) FROM {stream} WHERE id::integer IN (1, 2, 3, 4, 5, 6, 7, 8, 10)") == [
+                [9]
+            ]
         assert rows(server, "SELECT DISTINCT agent, ip FROM visits") == [[FIREFOX, "127.0.0.1"]]
         assert rows(server, "SELECT DISTINCT ip = mask_hash('127.0.0.1') FROM masked") == [[True]]
         assert beacon(server, key, '{"id":"x","n":"x"}', headers, "masked")[0] == 400
-        assert "127.0.0.1" not in json.dumps(rows(server, "SELECT _value FROM masked") + rows(server, "SELECT * FROM masked_dead_letters"))
+        assert "127.0.0.1" not in json.dumps(
+            rows(server, "SELECT _value FROM masked") + rows(server, "SELECT * FROM masked_dead_letters")
+        )
         beacon(server, key, '{"id":"a","_request":%s}' % forged, headers, "plain")
         assert rows(server, "SELECT _value FROM plain") == [['{"id":"a"}']]
         # With their user agents, these are too large for the loop's thread.
@@ -253,11 +371,24 @@ def test_hooks_each_address_behind_a_trusted_proxy_has_its_own_rate_limit():
         def send(hops, name, count=1):
             events = [{"id": f"{name}{i or ''}"} for i in range(count)]
             return beacon(server, key, json.dumps(events), SHOP | {"X-Forwarded-For": hops})[0]
-        assert (send("192.0.2.1", "a", 100), send("192.0.2.1", "x"), send("192.0.2.7, 192.0.2.1, 10.0.0.2", "x")) == (200, 429, 429)
-        assert (send("2001:db8::1", "b", 100), send("2001:db8::2", "x"), send("2001:db8:0:1::1", "c")) == (200, 429, 200)
+
+        assert (send("192.0.2.1", "a", 100), send("192.0.2.1", "x"), send("192.0.2.7, 192.0.2.1, 10.0.0.2", "x")) == (
+            200,
+            429,
+            429,
+        )
+        assert (send("2001:db8::1", "b", 100), send("2001:db8::2", "x"), send("2001:db8:0:1::1", "c")) == (
+            200,
+            429,
+            200,
+        )
         assert (send("nonsense, 192.0.2.2:4711, 10.0.0.2", "d"), send("192.0.2.3, nonsense", "x")) == (200, 400)
-        assert rows(server, "SELECT id, ip FROM visits WHERE length(id) = 1 ORDER BY id") == \
-            [["a", "192.0.2.1"], ["b", "2001:db8::1"], ["c", "2001:db8:0:1::1"], ["d", "192.0.2.2"]]
+        assert rows(server, "SELECT id, ip FROM visits WHERE length(id) = 1 ORDER BY id") == [
+            ["a", "192.0.2.1"],
+            ["b", "2001:db8::1"],
+            ["c", "2001:db8:0:1::1"],
+            ["d", "192.0.2.2"],
+        ]
 
 
 def test_hooks_and_public_keys_reach_a_stream_of_another_shard():
@@ -269,13 +400,23 @@ def test_hooks_and_public_keys_reach_a_stream_of_another_shard():
         first.headers = second.headers = {}
         for node, name in ((first, "1"), (second, "2")):
             body = b'{"id":"h%s"}' % name.encode()
-            assert (deliver(node, "gh", body, signed("github", body) | {"User-Agent": "hook"}), deliver(node, "gh", body, {})) == (200, 401)
+            assert (
+                deliver(node, "gh", body, signed("github", body) | {"User-Agent": "hook"}),
+                deliver(node, "gh", body, {}),
+            ) == (200, 401)
             assert deliver(node, "gh", b"{}", signed("github", b"{}")) == 200
             assert beacon(node, key, '{"id":"a"}', stream="unmade")[0] == 404
-            status, headers, answer = node.request("POST", f"/v1/public/visits?key={key}", f'{{"id":"p{name}"}}', SHOP | {"User-Agent": "page"})
-            assert (status, headers["access-control-allow-origin"], json.loads(answer)["accepted"]) == (200, SHOP["Origin"], 1)
-        assert rows(first, "SELECT id, agent, ip FROM visits ORDER BY id") == \
-            [[name, "hook" if name < "p" else "page", "127.0.0.1"] for name in ("h1", "h2", "p1", "p2")]
+            status, headers, answer = node.request(
+                "POST", f"/v1/public/visits?key={key}", f'{{"id":"p{name}"}}', SHOP | {"User-Agent": "page"}
+            )
+            assert (status, headers["access-control-allow-origin"], json.loads(answer)["accepted"]) == (
+                200,
+                SHOP["Origin"],
+                1,
+            )
+        assert rows(first, "SELECT id, agent, ip FROM visits ORDER BY id") == [
+            [name, "hook" if name < "p" else "page", "127.0.0.1"] for name in ("h1", "h2", "p1", "p2")
+        ]
         assert rows(first, "SELECT accepted, no_signature FROM sys.hooks") == [[2, 1]]
         assert [beacon(first, key, json.dumps([{"id": "z"}] * 100))[0] for _ in "12"] == [200, 429]
 
@@ -295,17 +436,62 @@ URLS = [
 WEBKIT = "AppleWebKit/537.36 (KHTML, like Gecko)"
 AGENTS = [
     (FIREFOX, "Firefox", "Linux", "desktop"),
-    (f"Mozilla/5.0 (Windows NT 10.0; Win64; x64) {WEBKIT} Chrome/140.0.0.0 Safari/537.36", "Chrome", "Windows", "desktop"),
-    (f"Mozilla/5.0 (Windows NT 10.0; Win64; x64) {WEBKIT} Chrome/140.0.0.0 Safari/537.36 Edg/140.0", "Edge", "Windows", "desktop"),
-    (f"Mozilla/5.0 (X11; CrOS x86_64 14541.0.0) {WEBKIT} Chrome/140.0.0.0 Safari/537.36 OPR/120.0", "Opera", "ChromeOS", "desktop"),
-    (f"Mozilla/5.0 (Macintosh; Intel Mac OS X 10_15_7) {WEBKIT} Version/18.5 Safari/605.1.15", "Safari", "macOS", "desktop"),
-    (f"Mozilla/5.0 (iPhone; CPU iPhone OS 18_5 like Mac OS X) {WEBKIT} Version/18.5 Mobile/15E148 Safari/604.1", "Safari", "iOS", "mobile"),
-    (f"Mozilla/5.0 (iPad; CPU OS 17_7 like Mac OS X) {WEBKIT} CriOS/140.0 Mobile/15E148 Safari/604.1", "Chrome", "iOS", "tablet"),
-    (f"Mozilla/5.0 (Linux; Android 10; K) {WEBKIT} SamsungBrowser/28.0 Chrome/130.0 Safari/537.36", "Samsung Internet", "Android", "tablet"),
-    (f"Mozilla/5.0 (Linux; Android 12; CUBOT P60; wv) {WEBKIT} Chrome/140.0 Mobile Safari/537.36", "Android WebView", "Android", "mobile"),
+    (
+        f"Mozilla/5.0 (Windows NT 10.0; Win64; x64) {WEBKIT} Chrome/140.0.0.0 Safari/537.36",
+        "Chrome",
+        "Windows",
+        "desktop",
+    ),
+    (
+        f"Mozilla/5.0 (Windows NT 10.0; Win64; x64) {WEBKIT} Chrome/140.0.0.0 Safari/537.36 Edg/140.0",
+        "Edge",
+        "Windows",
+        "desktop",
+    ),
+    (
+        f"Mozilla/5.0 (X11; CrOS x86_64 14541.0.0) {WEBKIT} Chrome/140.0.0.0 Safari/537.36 OPR/120.0",
+        "Opera",
+        "ChromeOS",
+        "desktop",
+    ),
+    (
+        f"Mozilla/5.0 (Macintosh; Intel Mac OS X 10_15_7) {WEBKIT} Version/18.5 Safari/605.1.15",
+        "Safari",
+        "macOS",
+        "desktop",
+    ),
+    (
+        f"Mozilla/5.0 (iPhone; CPU iPhone OS 18_5 like Mac OS X) {WEBKIT} Version/18.5 Mobile/15E148 Safari/604.1",
+        "Safari",
+        "iOS",
+        "mobile",
+    ),
+    (
+        f"Mozilla/5.0 (iPad; CPU OS 17_7 like Mac OS X) {WEBKIT} CriOS/140.0 Mobile/15E148 Safari/604.1",
+        "Chrome",
+        "iOS",
+        "tablet",
+    ),
+    (
+        f"Mozilla/5.0 (Linux; Android 10; K) {WEBKIT} SamsungBrowser/28.0 Chrome/130.0 Safari/537.36",
+        "Samsung Internet",
+        "Android",
+        "tablet",
+    ),
+    (
+        f"Mozilla/5.0 (Linux; Android 12; CUBOT P60; wv) {WEBKIT} Chrome/140.0 Mobile Safari/537.36",
+        "Android WebView",
+        "Android",
+        "mobile",
+    ),
     (f"Mozilla/5.0 (Web0S; Linux/SmartTV) {WEBKIT} Chrome/94.0 Safari/537.36", "Chrome", "webOS", "tv"),
     ("Mozilla/4.0 (compatible; MSIE 8.0; Windows NT 6.1; Trident/4.0)", "Internet Explorer", "Windows", "desktop"),
-    (f"Mozilla/5.0 (Linux; Android 6.0.1) {WEBKIT} Chrome/140.0 Mobile Safari/537.36 (compatible; Googlebot/2.1)", "Googlebot", "Android", "bot"),
+    (
+        f"Mozilla/5.0 (Linux; Android 6.0.1) {WEBKIT} Chrome/140.0 Mobile Safari/537.36 (compatible; Googlebot/2.1)",
+        "Googlebot",
+        "Android",
+        "bot",
+    ),
     (f"Mozilla/5.0 (X11; Linux x86_64) {WEBKIT} HeadlessChrome/140.0 Safari/537.36", "Headless Chrome", "Linux", "bot"),
     ("Mozilla/5.0 (compatible; Unheard/1.0)", "Other bot", "Other", "bot"),
     ("python-requests/2.32", "Other bot", "Other", "bot"),
@@ -319,8 +505,10 @@ AGENTS = [
 
 def test_hooks_functions_for_urls_and_user_agents_are_frozen_in_queries_and_flows():
     with Server() as server:
-        for name, cases, calls in (("urls", URLS, "url_host(t) AS a, url_path(t) AS b, url_parameter(t, 'q') AS c"),
-                                   ("agents", AGENTS, "user_agent_browser(t) AS a, user_agent_os(t) AS b, user_agent_device(t) AS c")):
+        for name, cases, calls in (
+            ("urls", URLS, "url_host(t) AS a, url_path(t) AS b, url_parameter(t, 'q') AS c"),
+            ("agents", AGENTS, "user_agent_browser(t) AS a, user_agent_os(t) AS b, user_agent_device(t) AS c"),
+        ):
             server.sql(f"CREATE STREAM {name} (n INTEGER, t TEXT)")
             server.sql(f"CREATE STREAM {name}_parts AS SELECT n, t, {calls} FROM {name}")
             server.post(name, "\n".join(json.dumps({"n": n, "t": case[0]}) for n, case in enumerate(cases)))
@@ -335,5 +523,7 @@ def test_hooks_public_keys_and_the_functions_in_flows_wait_for_format_6():
         rows(server, VISITS)
         status, _, body = server.request("POST", "/v1/keys/site?role=public&streams=visits&origins=*", None, OPS)
         assert status == 503 and b"format 6" in body, body
-        assert server.request("POST", "/v1/sql", "CREATE STREAM hosts AS SELECT url_host(id) AS h FROM visits", OPS)[0] in (400, 503)
+        assert server.request("POST", "/v1/sql", "CREATE STREAM hosts AS SELECT url_host(id) AS h FROM visits", OPS)[
+            0
+        ] in (400, 503)
         assert rows(server, "SELECT url_host('//a')") == [["a"]]

@@ -1,1 +1,2 @@
+#!/usr/bin/env bash
 exec node test.js "$1"
