@@ -156,7 +156,7 @@ interop_tests() {
   { python3 -m venv build/interop && "$python" -m pip install --quiet -r tests/interop/requirements.txt; } ||
     { fail "pip cannot install tests/interop/requirements.txt"; return; }
   script "interop: Kafka's clients" tests/interop/run.sh build/release/weir
-  for name in upgrade same_everywhere tpch postgres_clients orms groups connectors archive dbt_sources debezium containers; do
+  for name in upgrade same_everywhere tpch postgres_clients orms groups connectors warehouses archive dbt_sources debezium containers; do
     PATH=$PATH:$PWD/build/interop/bin script "interop: $name" "$python" "tests/interop/$name.py" build/release/weir
   done
 }

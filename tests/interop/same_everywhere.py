@@ -11,10 +11,12 @@ Words limit a table to the entries that they name, as `decimal sink` does, and t
 combinations. The run fails on any difference that no error or warning has announced. A whole run also fails if more
 than a quarter of its combinations are refused.
 
-It needs Debian's postgresql, and from PyPI psycopg[binary], confluent-kafka, duckdb and pytz.
+It needs Debian's postgresql, and from PyPI psycopg[binary], confluent-kafka, duckdb and pytz. The sinks to
+ClickHouse and to an Iceberg catalog need what warehouse_servers.py names.
 """
 import collections
 import concurrent.futures
+import contextlib
 import json
 import os
 import random
@@ -36,6 +38,7 @@ from same_everywhere_trial import Refused, Trial, loads, until  # noqa: E402
 from targets import settings  # noqa: E402
 from test_export import Postgres  # noqa: E402
 from test_postgres_port import port_in  # noqa: E402
+from warehouse_servers import ClickHouse, IcebergCatalog  # noqa: E402
 
 SERVERS_AT_ONCE = 4
 SINK_NUMBERS_AGE = 2  # seconds; sys.sinks may be a second behind
@@ -57,12 +60,16 @@ class Oracle(Postgres):
 
 
 class Node(harness.Server):
-    """A server with all its ports, and with connections to PostgreSQL and to its folder."""
+    """A server with all its ports, and with connections to PostgreSQL, to its folder, and to the warehouses given."""
 
-    def __init__(self, url, folder):
+    def __init__(self, url, folder, house, catalog):
+        self.house, self.catalog = house, catalog
+        warehouses = {"house": house.url} if house else {}
+        if catalog:
+            warehouses["catalog"] = {"url": f"iceberg+http://127.0.0.1:{catalog.port}", "storage": catalog.warehouse}
         self.folder, self.oracle = folder, psycopg.connect(url, autocommit=True, prepare_threshold=None)
         super().__init__(folder, ["--kafka", "127.0.0.1:0", "--postgres", "127.0.0.1:0"],
-                         settings(None, pg=url, lake=f"file://{folder}"))
+                         settings(folder, pg=url, lake=f"file://{folder}", **warehouses))
 
     def start(self):
         super().start()
@@ -143,11 +150,16 @@ class Batch:
 
 def run_all(cases):
     def run(numbered):
-        with tempfile.TemporaryDirectory(prefix="weir-test-") as folder, Node(oracle.url, folder) as node:
+        with tempfile.TemporaryDirectory(prefix="weir-test-") as folder, Node(oracle.url, folder, house, catalog) as node:
             return Batch(numbered, node).run()
 
+    def if_needed(way_out, server):
+        return server() if any(case.way_out == way_out for case in cases) else contextlib.nullcontext()
+
     batches = [{n: case for n, case in enumerate(cases) if case.change == change} for change in CHANGES]
-    with Oracle() as oracle, concurrent.futures.ThreadPoolExecutor(SERVERS_AT_ONCE) as pool:
+    with Oracle() as oracle, if_needed("clickhouse-sink", ClickHouse) as house, \
+            if_needed("catalog-sink", IcebergCatalog) as catalog, \
+            concurrent.futures.ThreadPoolExecutor(SERVERS_AT_ONCE) as pool:
         return [trial for trials in pool.map(run, filter(None, batches)) for trial in trials]
 
 

@@ -160,9 +160,12 @@ WAYS_OUT = {
     "postgres-sink": lambda trial: trial.oracle(f"SELECT * FROM sink{trial.n}"),
     "parquet-sink": lambda trial: trial.parquet(glob.glob(f"{trial.node.folder}/sink{trial.n}/*/*.parquet")),
     "iceberg-sink": lambda trial: trial.parquet(trial.iceberg_files()),
+    "clickhouse-sink": lambda trial: trial.decoded(trial.node.house.records(f"sink{trial.n}")),
+    "catalog-sink": lambda trial: trial.decoded(trial.node.catalog.records(f"shop.sink{trial.n}")),
 }
 SINKS = {"postgres-sink": "pg('sink{}')", "parquet-sink": "lake('sink{}') FORMAT PARQUET EVERY 1s",
-         "iceberg-sink": "lake('sink{}') FORMAT ICEBERG EVERY 100ms"}
+         "iceberg-sink": "lake('sink{}') FORMAT ICEBERG EVERY 100ms", "clickhouse-sink": "house('sink{}') EVERY 100ms",
+         "catalog-sink": "catalog('shop.sink{}') FORMAT ICEBERG EVERY 100ms"}
 
 TABLES = [list(table) for table in (TYPES, WAYS_IN, ROLES, CARRIERS, CHANGES, WAYS_OUT)]
 

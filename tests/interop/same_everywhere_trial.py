@@ -371,8 +371,14 @@ class Trial:
         reader = duckdb.connect(config={"threads": 1})
         result = reader.execute("SELECT * FROM read_parquet(?, union_by_name = true)", [files])
         names = [column[0] for column in result.description]
-        return [{name: loads(x) if name in ("v", "w") and self.case.type == "JSON" else x
-                 for name, x in zip(names, row) if x is not None} for row in result.fetchall()]
+        return self.decoded(dict(zip(names, row)) for row in result.fetchall())
+
+    def decoded(self, records):
+        """A target may have JSON as text, and text as bytes."""
+        def value(name, x):
+            x = x.decode() if isinstance(x, bytes) and self.case.type != "BLOB" else x
+            return loads(x) if name in ("v", "w") and self.case.type == "JSON" else x
+        return [{name: value(name, x) for name, x in record.items() if x is not None} for record in records]
 
     # -- The verdict --
 

@@ -30,16 +30,19 @@ VIEW = "CREATE MATERIALIZED VIEW v AS SELECT g, count(*) AS events FROM s GROUP 
 
 
 def settings(folder, **connections):
-    """Variables for a server with these connections. Each is a URL, or a URL and a secret."""
+    """Variables for a server with these connections. Each is a URL, a URL and a secret, or a dict of its settings.
+
+    In a dict, a key that ends in secret_file has the secret itself."""
     tables = []
-    for name, url in connections.items():
-        secret = ""
-        if isinstance(url, tuple):
-            path = os.path.join(folder, name + ".secret")
+    for name, said in connections.items():
+        keys = dict(said if isinstance(said, dict) else zip(("url", "secret_file"), said) if isinstance(said, tuple)
+                    else {"url": said})
+        for key in (key for key in keys if key.endswith("secret_file")):
+            path = os.path.join(folder, f"{name}.{key.removesuffix('_file')}")
             with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as file:
-                file.write(url[1])
-            url, secret = url[0], f', secret_file = "{path}"'
-        tables.append(f'{name} = {{ url = "{url}"{secret} }}')
+                file.write(keys[key])
+            keys[key] = path
+        tables.append(f"{name} = {{ " + ", ".join(f'{key} = "{value}"' for key, value in keys.items()) + " }")
     return {"WEIR_CONNECTIONS": "{ " + ", ".join(tables) + " }"}
 
 

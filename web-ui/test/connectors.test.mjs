@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import http from "node:http";
@@ -134,6 +135,33 @@ test("a PostgreSQL session is listed while it lasts, and the Iceberg catalog nam
   await looks(page, "connectors-readers");
   session.destroy();
   await sessions.waitFor({ state: "detached" });
+  noFaults(page);
+  await page.context().close();
+});
+
+test("the form writes sinks to ClickHouse and into an Iceberg catalog", async (t) => {
+  const closed = http.createServer((_, response) => response.writeHead(403).end()).listen(0, "127.0.0.1");
+  await new Promise((resolve) => closed.once("listening", resolve));
+  t.after(() => closed.close());
+  const address = `127.0.0.1:${closed.address().port}`;
+  const node = await Node.start({ env: { WEIR_CONNECTIONS: `{ house = { url = "clickhouse://${address}" }, lake = { url = "iceberg+http://${address}" } }` } });
+  t.after(() => node.end());
+  await node.sql("CREATE STREAM orders (id TEXT)");
+  const page = await tab(`${node.url}/connectors`);
+  const field = (label) => page.getByRole("dialog").getByLabel(label, { exact: true });
+  for (const [connection, fill, statement] of [
+    ["house (clickhouse)", () => field("An insert every").selectOption({ label: "5s" }), "INTO house('orders') EVERY 5s"],
+    ["lake (iceberg)", () => field("Namespace").fill("shop"), "INTO lake('shop.orders') FORMAT ICEBERG EVERY 1m"],
+  ]) {
+    await page.getByRole("button", { name: "New sink" }).click();
+    await field("Write").selectOption({ label: "orders (stream)" });
+    await field("Connection").selectOption({ label: connection });
+    await fill();
+    await page.getByRole("region", { name: "The statement" }).filter({ hasText: statement }).waitFor();
+    await page.getByRole("button", { name: "Create", exact: true }).click();
+    await page.getByRole("row", { name: new RegExp(`orders_to_${connection.split(" ")[0]} .*answered 403`) }).waitFor();
+  }
+  assert.equal(await page.getByRole("heading", { name: "Iceberg catalog" }).count(), 0);
   noFaults(page);
   await page.context().close();
 });

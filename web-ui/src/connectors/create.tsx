@@ -15,7 +15,7 @@ interface Props {
 }
 
 // What the text in connection('...') names, by the kind of connection.
-const sinkTargets: Record<string, string> = { postgresql: "Table", mongodb: "Collection", redis: "Key", s3: "Folder", folder: "Folder", kafka: "Topic" };
+const sinkTargets: Record<string, string> = { postgresql: "Table", clickhouse: "Table", iceberg: "Table", mongodb: "Collection", redis: "Key", s3: "Folder", folder: "Folder", kafka: "Topic" };
 const sourceTargets: Record<string, [label: string, example: string]> = { postgresql: ["Table", "public.customers, or public.*"], s3: ["Files", "exports/*.csv"], folder: ["Files", "exports/*.csv"], kafka: ["Topic", "orders"] };
 // Only the last one takes rows that change.
 const sinkFormats = [["PARQUET", "Parquet"], ["NDJSON", "NDJSON"], ["ICEBERG", "Iceberg"]] as const;
@@ -40,12 +40,16 @@ export function SinkDialog({ connections, ...rest }: Props) {
     need(connections.length > 0, "A sink needs a connection.");
     need(field("relation"), "A sink needs a stream, view or table.");
     need(!target || field("target"), `Enter the ${target?.toLowerCase()}.`);
+    need(kind !== "iceberg" || field("namespace"), "Enter the namespace.");
+    const place = kind === "iceberg" ? `${field("namespace")}.${field("target")}` : field("target");
     need(field("name"), "Enter a name.");
     return [clauses(
       `CREATE SINK ${ident(field("name"))} FROM ${ident(field("relation"))}`,
-      `INTO ${ident(field("connection"))}${target ? `(${quote(field("target"))})` : ""}`,
+      `INTO ${ident(field("connection"))}${target ? `(${quote(place)})` : ""}`,
       field("answers") && `RETURNING INTO ${ident(field("answers"))} CONCURRENCY ${field("concurrency") || 8}`,
       field("format") && `FORMAT ${field("format")} EVERY ${field("every")}`,
+      kind === "iceberg" && `FORMAT ICEBERG EVERY ${field("every")}`,
+      field("inserts") && `EVERY ${field("inserts")}`,
       field("start") && `FROM ${field("start")}`,
       field("key") && `KEY (${field("key").split(",").map((name) => ident(name.trim())).join(", ")})`,
       field("tombstones") && "DELETE ON TOMBSTONE",
@@ -57,11 +61,13 @@ export function SinkDialog({ connections, ...rest }: Props) {
         <div class="fields">
           <Select label="Write" name="relation" of={relations.map((r) => [r.name, `${r.name} (${r.kind})`])} />
           <Select label="Connection" name="connection" of={optionsOf(connections)} />
+          {kind === "iceberg" && <Field label="Namespace" name="namespace" placeholder="shop" />}
           {target && <Field label={target} name="target" value={nameOf(field("relation"))} />}
         </div>
         <div class="fields">
           {target === "Folder" && <Select label="Format" name="format" of={isTable ? sinkFormats.slice(-1) : sinkFormats} />}
-          {target === "Folder" && <Select label="A new file every" name="every" value="1m" of={["10s", "1m", "10m", "1h"]} />}
+          {kind === "clickhouse" && <Select label="An insert every" name="inserts" of={[["", "1s"], "5s", "30s"]} />}
+          {(target === "Folder" || kind === "iceberg") && <Select label="A new file every" name="every" value="1m" of={["10s", "1m", "10m", "1h"]} />}
           {isStream && <Select label="Begin with" name="start" of={starts} />}
           {isStream && /^(postgresql|mongodb)$/.test(kind) && <Field label="Replace rows by key" name="key" placeholder="none, or shop, id" />}
         </div>

@@ -73,14 +73,14 @@ export default function Connectors() {
           <>
             {connectors.length > 0 ? <List connectors={connectors} tables={tables} reload={all.reload} /> : (
               <Empty title="No sinks or sources yet" icon="send">
-                <p>A sink writes a stream or view to PostgreSQL, MongoDB, Redis, Kafka, S3, a folder or a webhook. A source reads files or a Kafka topic, or mirrors PostgreSQL's tables.</p>
+                <p>A sink writes a stream or view to PostgreSQL, ClickHouse, MongoDB, Redis, Kafka, S3, an Iceberg catalog, a folder or a webhook. A source reads files or a Kafka topic, or mirrors PostgreSQL's tables.</p>
                 <Link to="/manual/connectors" class="button primary">Read how to add one</Link>
               </Empty>
             )}
             {connectors.filter((c) => c.kind === "SOURCE").map((c) => <SourceTables key={c.name} source={c} tables={tables.filter((t) => t.source === c.name)} />)}
             {refused.length > 0 && <Refused refused={refused} />}
             <Hooks all={hooks} />
-            <IcebergCatalog sinks={connectors} />
+            <IcebergCatalog sinks={connectors.filter((s) => !connections.some((c) => c.name === s.connection && c.kind === "iceberg"))} />
             <PostgresSessions all={sessions} />
             {connections.length > 0 && (
               <section class="panel">

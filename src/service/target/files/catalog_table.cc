@@ -132,7 +132,7 @@ std::optional<std::string> CatalogTable::path_of(const std::string& uri) const {
 }
 
 Status CatalogTable::create(const TableMetadata& table) {
-    const Json request = table.create_request(name_);
+    Json request = table.create_request(name_);
     RestCatalogClient::Answer answer = TRY(client_.send(tables_path(), request));
     // A namespace needs its parents. A failure to create one shows in the second attempt.
     const bool lacks_namespace = answer.status == 404;
@@ -141,6 +141,12 @@ Status CatalogTable::create(const TableMetadata& table) {
         TRY(client_.send("namespaces", {{"namespace", levels}, {"properties", Json::object()}}));
     }
     if (lacks_namespace) answer = TRY(client_.send(tables_path(), request));
+    // Some catalogs choose no place themselves.
+    if (answer.status == 400 && !sink_.connection.storage.empty()) {
+        const auto storage = file_store(sink_.connection.storage_connection());
+        request["location"] = storage->uri(concat(join_with(namespace_, "/"), '/', name_));
+        answer = TRY(client_.send(tables_path(), request));
+    }
     if (answer.is_success() || answer.status == 409) return {};
     return make_error(Errc::io, "the table ", sink_.target, " cannot be created: ", answer.failure.detail);
 }

@@ -1,0 +1,55 @@
+#include "base/encodings.h"
+#include "target/clickhouse/types.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <string>
+#include <string_view>
+
+namespace weir::target {
+namespace {
+
+template <class T>
+std::string in_clickhouse(std::string_view type, T value, Type from = Type::text) {
+    std::string out;
+    return append_clickhouse_value(out, from, store::Value::of(value), ClickHouseType::named(type)) ? to_hex(out)
+                                                                                                    : "refused";
+}
+
+}  // namespace
+
+TEST_CASE("a ClickHouse number is exact, or refused at the edge of its type") {
+    CHECK(in_clickhouse("Int8", std::int64_t{-128}) == "80");
+    CHECK(in_clickhouse("Int8", std::int64_t{128}) == "refused");
+    CHECK(in_clickhouse("LowCardinality(Nullable(UInt8))", 255.0) == "ff");
+    CHECK(in_clickhouse("UInt8", std::int64_t{-1}) == "refused");
+    CHECK(in_clickhouse("Int32", 0.5) == "refused");
+    CHECK(in_clickhouse("UInt64", "18446744073709551615") == "ffffffffffffffff");
+    CHECK(in_clickhouse("UInt64", "18446744073709551616") == "refused");
+    CHECK(in_clickhouse("Int64", "9223372036854775808") == "refused");
+    CHECK(in_clickhouse("Int64", "-9223372036854775809") == "refused");
+    CHECK(in_clickhouse("Int128", "-18446744073709551616") == "0000000000000000ffffffffffffffff");
+    CHECK(in_clickhouse("Decimal(4, 2)", "-0.005") == "ffffffff");
+    CHECK(in_clickhouse("Decimal(4, 2)", "99.994") == "0f270000");
+    CHECK(in_clickhouse("Decimal(4, 2)", "99.995") == "refused");
+    CHECK(in_clickhouse("Float64", std::int64_t{9'007'199'254'740'993}) == "refused");
+    CHECK(in_clickhouse("Float32", 1e39) == "refused");
+    CHECK(in_clickhouse("Bool", std::int64_t{2}) == "refused");
+}
+
+TEST_CASE("a ClickHouse time is cut to its precision, and refused outside of its years") {
+    CHECK(in_clickhouse("Date32", "1969-12-31") == "ffffffff");
+    CHECK(in_clickhouse("Date", "1969-12-31") == "refused");
+    CHECK(in_clickhouse("Date32", "2300-01-01") == "refused");
+    CHECK(in_clickhouse("DateTime('Asia/Tokyo')", std::int64_t{1'999}) == "01000000");
+    CHECK(in_clickhouse("DateTime64(3, 'UTC')", "1969-12-31T23:59:59.999999Z") == "ffffffffffffffff");
+    CHECK(in_clickhouse("DateTime64(9)", "2263-01-01T00:00:00Z") == "refused");
+}
+
+TEST_CASE("ClickHouse gets a UUID in halves, and an array with single quotes") {
+    CHECK(in_clickhouse("UUID", "00010203-0405-0607-0809-0a0b0c0d0e0f") == "07060504030201000f0e0d0c0b0a0908");
+    CHECK(in_clickhouse("UUID", "none") == "refused");
+    CHECK(in_clickhouse("Array(String)", R"(["a'\"\u0041"])", Type::json) == "09" + to_hex(R"(['a\'"A'])"));
+}
+
+}  // namespace weir::target
