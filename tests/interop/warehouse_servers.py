@@ -102,10 +102,10 @@ class ClickHouse(Http, Target):
     def records(self, table):
         """The rows as Python's values, read through Arrow."""
         types = dict(self.sql(f"SELECT name, type FROM system.columns WHERE database = 'shop' AND table = '{table}'"))
-        columns = [f"toString(`{name}`) AS `{name}`" if "UUID" in kind else f"`{name}`"
+        columns = [f"toString({name}) AS {name}" if "UUID" in kind else json.dumps(name)
                    for name, kind in types.items() if not name.startswith("_")]
         with self.lock:
-            arrow = self.run(f"SELECT {', '.join(columns)} FROM {table}{' FINAL' * ('_version' in types)} "
+            arrow = self.run(f"SELECT {', '.join(columns)} FROM {table}{' FINAL' * ('_deleted' in types)} "
                              "SETTINGS output_format_arrow_string_as_string = 0 FORMAT ArrowStream")
         return module("pyarrow.ipc").open_stream(arrow).read_all().to_pylist()
 

@@ -104,12 +104,12 @@ def test_clickhouse_gets_a_batch_once_if_the_sink_dies_before_the_answer():
 
 def test_clickhouse_gets_exact_types_in_a_table_that_the_sink_creates():
     columns = ("i INTEGER, r REAL, t TEXT, ok BOOLEAN, d DATE, at TIME, ms TIMESTAMP, us TIMESTAMP(6), "
-               "price DECIMAL(12, 2), wide DECIMAL(38, 18), free DECIMAL, u UUID, j JSON, b BLOB, _key TEXT, "
+               "price DECIMAL(12, 2), wide DECIMAL(38, 18), free DECIMAL, u UUID, j JSON, b BLOB, _version TEXT, "
                '"a`\\b" TEXT')
     event = ('{"id":1,"i":-9223372036854775808,"r":0.30000000000000004,"t":"é\\u0000\\n","ok":true,"d":"1969-12-31",'
              '"at":"08:15:00.5","ms":"1969-12-31T23:59:59.999Z","us":"2026-03-05T00:00:00.000001Z","price":-0.05,'
              '"wide":-12345678901234567890.123456789012345678,"free":0.123456789012345678901234567891,'
-             '"u":"a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11","j":{"a":[1]},"b":"AP8=","_key":"own"}\n{"id":2}\n')
+             '"u":"a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11","j":{"a":[1]},"b":"AP8=","_version":"own"}\n{"id":2}\n')
     utc = datetime.timezone.utc
     want = {"id": 1, "i": -2**63, "r": 0.1 + 0.2, "t": "é\0\n".encode(), "ok": True, "d": datetime.date(1969, 12, 31),
             "at": b"08:15:00.5", "ms": datetime.datetime(1969, 12, 31, 23, 59, 59, 999000, utc),
@@ -128,7 +128,7 @@ def test_clickhouse_gets_exact_types_in_a_table_that_the_sink_creates():
             assert house.sql(f"SELECT toTypeName(u), toTypeName(price) FROM {name} LIMIT 1") == [
                 ["Nullable(UUID)", "Nullable(Decimal(12, 2))"]]
             assert verify(server, name) == {}
-        assert house.sql("SELECT _key, _own_key FROM t FINAL WHERE id = 1") == [['{"id":1}', "own"]]
+        assert house.sql("SELECT _key, _own_version FROM t FINAL WHERE id = 1") == [['{"id":1}', "own"]]
         assert server.sql("SELECT DISTINCT warning FROM sys.sinks") == [[None]]
 
 
@@ -136,20 +136,21 @@ def test_clickhouse_fills_an_existing_table_and_refuses_what_does_not_fit():
     with ClickHouse() as house, serving(house) as server:
         house.sql("CREATE TABLE e (N UInt8, big UInt64, kind Enum8('a' = 1, 'b' = 2), tags Array(String), ip IPv4, "
                   "city LowCardinality(String) DEFAULT 'none', at DateTime('Asia/Tokyo'), price Decimal(4, 1), "
-                  "twice UInt16 MATERIALIZED N * 2) ENGINE = MergeTree ORDER BY N")
+                  "mood Nullable(Enum8('ok' = 1)), twice UInt16 MATERIALIZED N * 2) ENGINE = MergeTree ORDER BY N")
         run(server, "CREATE STREAM s (n INTEGER, big DECIMAL, kind TEXT, tags JSON, ip TEXT, city TEXT, at TIMESTAMP, "
-            "price REAL, more TEXT)")
+            "price REAL, mood TEXT, more TEXT)")
         good = {"n": 1, "big": 2**64 - 1, "kind": "b", "tags": ['it\'s "é"\n'], "ip": "10.0.0.1", "city": "Oslo",
-                "at": 1_700_000_000_999, "price": 1.25}
+                "at": 1_700_000_000_999, "price": 1.25, "mood": "ok"}
         bad = [{"n": 256}, {"n": -1}, {"big": 2**64}, {"big": 0.5}, {"kind": "c"}, {"ip": "x"}, {"tags": {"a": 1}},
                {"at": "1960-01-01T00:00:00Z"}, {"price": 1000}]
         server.post("s", "".join(json.dumps(event) + "\n" for event in [good, *bad, {"n": 2}]))
         run(server, "CREATE SINK a FROM s INTO out('shop.e') EVERY 10ms")
         becomes(lambda: server.sql("SELECT written, dead_letters, error FROM sys.sinks"), [[2, len(bad), None]], "rows")
-        assert house.sql("SELECT N, big, kind, tags, ip, city, toUInt32(at), price, twice FROM e ORDER BY N") == [
-            [1, 2**64 - 1, "b", good["tags"], "10.0.0.1", "Oslo", 1_700_000_000, Decimal("1.3"), 2],
-            [2, 0, "a", [], "0.0.0.0", "none", 0, 0, 4]]
-        for part in "no column for more", "MODIFY SETTING non_replicated_deduplication_window":
+        assert house.sql("SELECT N, big, kind, tags, ip, city, toUInt32(at), price, mood, twice FROM e "
+                         "ORDER BY N") == [
+            [1, 2**64 - 1, "b", good["tags"], "10.0.0.1", "Oslo", 1_700_000_000, Decimal("1.3"), "ok", 2],
+            [2, 0, "a", [], "0.0.0.0", "none", 0, 0, None, 4]]
+        for part in "no column for more", "may store NULL", "MODIFY SETTING non_replicated_deduplication_window":
             sink_says(server, "warning", part)
         house.sql("ALTER TABLE e MODIFY COLUMN kind Enum8('a' = 1, 'b' = 2, 'c' = 3)")
         run(server, "ALTER SINK a RESEND DEAD LETTERS")
@@ -159,7 +160,7 @@ def test_clickhouse_fills_an_existing_table_and_refuses_what_does_not_fit():
 
 def test_clickhouse_is_verified_and_a_pass_repairs_it():
     with ClickHouse() as house, serving(house) as server:
-        run(server, STREAM, "CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)",
+        run(server, STREAM + " PARTITIONS 1", "CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)",
             "INSERT INTO t VALUES (1, 'a'), (2, 'b'), (3, 'c')", "CREATE SINK a FROM s INTO out('events') EVERY 10ms",
             "CREATE SINK b FROM t INTO out('t') EVERY 10ms")
         server.post("s", events(range(10)))
@@ -186,8 +187,8 @@ def test_clickhouse_is_verified_and_a_pass_repairs_it():
 
 def test_clickhouse_keeps_a_view_in_an_existing_table_and_the_windows_that_keep_removes():
     with ClickHouse() as house, serving(house) as server:
-        run(server, STREAM, "CREATE MATERIALIZED VIEW v AS SELECT window_start, g, count(*) AS events "
-            "FROM TUMBLE(s, 1h) GROUP BY window_start, g KEEP 2h")
+        run(server, STREAM + " PARTITIONS 1", "CREATE MATERIALIZED VIEW v AS SELECT window_start, g, count(*) AS events "
+            "FROM TUMBLE(s, 1h) GROUP BY window_start, g LATENESS 0 KEEP 2h")
         for engine, error in ("MergeTree ORDER BY g", "needs the columns _version"), \
                 ("ReplacingMergeTree(_version, _deleted) ORDER BY g", "ordered by all columns of the key"), \
                 ("ReplacingMergeTree(_version, _deleted) ORDER BY (g, window_start, events)", "by events"), \
@@ -432,15 +433,15 @@ class SeaweedCatalog(S3):
 def test_catalog_of_seaweedfs_takes_a_stream_and_a_view():
     with SeaweedCatalog() as s3:
         keys = {"aws_access_key_id": s3.key, "aws_secret_access_key": s3.secret, "region_name": "us-east-1"}
-        module("boto3").client("s3tables", endpoint_url=s3.endpoint, **keys).create_table_bucket(name="tables")
+        module("boto3").client("s3tables", endpoint_url=s3.endpoint, **keys).create_table_bucket(name="warehouse")
         address = f"127.0.0.1:{s3.catalog_port}"
-        out = {"url": f"iceberg+http://{address}?warehouse=s3://tables/&sign=s3&region=us-east-1",
+        out = {"url": f"iceberg+http://{address}?sign=s3&region=us-east-1",
                "storage": s3.url[0], "storage_secret_file": s3.secret}
         with Server(env=settings(s3.folder, out=out)) as server:
             run(server, STREAM, VIEW, "CREATE SINK a FROM s INTO out('shop.events') FORMAT ICEBERG EVERY 100ms",
                 "CREATE SINK b FROM v INTO out('shop.counts') FORMAT ICEBERG EVERY 100ms")
             client = module("pyiceberg.catalog.rest").RestCatalog("test", **{
-                "uri": "http://" + address, "warehouse": "s3://tables/", "rest.sigv4-enabled": "true",
+                "uri": "http://" + address, "rest.sigv4-enabled": "true",
                 "rest.signing-name": "s3", "rest.signing-region": "us-east-1", "s3.endpoint": s3.endpoint,
                 "client.access-key-id": s3.key, "client.secret-access-key": s3.secret, "client.region": "us-east-1"})
 

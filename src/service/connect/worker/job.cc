@@ -7,6 +7,7 @@
 #include "os/bell.h"
 #include "os/heap.h"
 #include "os/real_disk.h"
+#include "sql/rewrite.h"
 
 #include <algorithm>
 #include <chrono>
@@ -180,6 +181,16 @@ Result<record::StreamPtr> Job::find_stream(const std::string& name) {
     record::StreamPtr found = catalog_->stream_named(name);
     TRY(Status(catalog_->status()));
     return found;
+}
+
+Result<std::vector<std::string>> Job::uuid_columns() {
+    TRY(catalog_->begin());
+    const sql::TableShape* const shape = catalog_->find(definition.said.relation);
+    TRY(Status(catalog_->status()));
+    std::vector<std::string> names;
+    for (std::size_t c = 0; shape != nullptr && c < shape->columns.size(); c++)
+        if (shape->columns[c].second == sql::some_uuid) names.push_back(shape->columns[c].first);
+    return names;
 }
 
 Result<record::StreamPtr> Job::stream() {

@@ -72,6 +72,8 @@ class Job {
     Result<record::StreamPtr> stream();
     Result<record::StreamPtr> find_stream();  // whichever has the name now, or the one that the view reads; null: none
     Result<record::StreamPtr> find_stream(const std::string& name);
+    // The columns of its view or table that hold UUIDs, which results show as TEXT.
+    Result<std::vector<std::string>> uuid_columns();
 
     const connection::Connection connection;
     const Definition definition;

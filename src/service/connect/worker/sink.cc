@@ -779,7 +779,6 @@ target::Column column_of(const Job& job, const std::string& name, std::string_vi
         column.scale = digits->in_files().scale;
         column.has_any_scale = digits->scale == record::DecimalType::no_scale;
     }
-    if (sql_type == "UUID") column.subtype = record::Subtype::uuid;
     if (sql_type == record::microseconds_type) {
         column.type = timestamp;
         column.subtype = record::Subtype::microseconds;

@@ -66,9 +66,12 @@ class ShardViewReader final : public ViewReader {
     Status open() {
         rows_ = TRY(query::ViewRows::open(*job_.disk, job_.shard_dir));
         shape_ = TRY(rows_->shape(job_.definition.said.relation));
+        const std::vector<std::string> uuids = TRY(job_.in_snapshot([this] { return job_.uuid_columns(); }));
         relation_.kind = is_keyed_ ? target::Relation::Kind::keyed : target::Relation::Kind::windows;
-        for (const query::QueryColumn& column : shape_.columns)
+        for (const query::QueryColumn& column : shape_.columns) {
             relation_.columns.push_back(column_of(job_, column.name, column.type));
+            if (std::ranges::count(uuids, column.name) > 0) relation_.columns.back().subtype = record::Subtype::uuid;
+        }
         TRY(find_key());
         all_columns_.resize(relation_.columns.size());
         std::iota(all_columns_.begin(), all_columns_.end(), 0);

@@ -57,9 +57,8 @@ class TableOpener {
         TRY(read_columns());
         if (present_.empty()) TRY(create());
         const std::vector<std::string> facts = TRY(client_.texts(
-            "SELECT toString(uuid), engine, engine_full, comment, (SELECT ifNull(any(value), '0') FROM "
-            "system.merge_tree_settings WHERE name = 'non_replicated_deduplication_window') || '' FROM (SELECT *, name "
-            "AS table FROM system.tables)" +
+            "SELECT toString(uuid), engine, engine_full, comment, ifNull((SELECT value FROM "
+            "system.merge_tree_settings WHERE name = 'non_replicated_deduplication_window'), '0') FROM system.tables" +
             place_));
         if (facts.size() != 5)
             return make_error(Errc::io, "the table ", table_.name, " was dropped; it is created again");
@@ -245,7 +244,7 @@ class TableOpener {
                           : concat("a batch can arrive twice after a failure, because the engine is ", engine));
     }
 
-    // ClickHouse converts the text under a NULL too, so that must be a value of the column's type.
+    // The text that stands for NULL in a converted column must be a value of its type.
     Status ask_for_ranges_and_blanks() {
         std::string query =
             "SELECT ifNull(toString(toDate32OrNull('9999-12-31')), ''), "

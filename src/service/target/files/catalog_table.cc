@@ -26,6 +26,10 @@ std::string plain_uri(const std::string& uri) {
     return uri.starts_with("file:/") && !uri.starts_with("file://") ? "file://" + uri.substr(5) : uri;
 }
 
+std::string namespace_path(const std::vector<std::string>& levels) {
+    return "namespaces/" + percent_encoded(join_with(levels, "\x1f"));
+}
+
 }  // namespace
 
 CatalogTable::CatalogTable(const Sink& sink)
@@ -37,7 +41,7 @@ CatalogTable::CatalogTable(const Sink& sink)
 }
 
 std::string CatalogTable::tables_path() const {
-    return concat("namespaces/", percent_encoded(join_with(namespace_, "\x1f")), "/tables");
+    return namespace_path(namespace_) + "/tables";
 }
 
 Result<std::optional<std::string>> CatalogTable::load() {
@@ -132,15 +136,18 @@ std::optional<std::string> CatalogTable::path_of(const std::string& uri) const {
 }
 
 Status CatalogTable::create(const TableMetadata& table) {
+    // A namespace needs its parents.
+    for (auto end = namespace_.begin(); end != namespace_.end();) {
+        const std::vector<std::string> levels(namespace_.begin(), ++end);
+        if (TRY(client_.send(namespace_path(levels))).status != 404) continue;
+        const RestCatalogClient::Answer made =
+            TRY(client_.send("namespaces", {{"namespace", levels}, {"properties", Json::object()}}));
+        if (!made.is_success() && made.status != 409)
+            return make_error(Errc::io, "the namespace ", join_with(levels, "."),
+                              " cannot be created: ", made.failure.detail);
+    }
     Json request = table.create_request(name_);
     RestCatalogClient::Answer answer = TRY(client_.send(tables_path(), request));
-    // A namespace needs its parents. A failure to create one shows in the second attempt.
-    const bool lacks_namespace = answer.status == 404;
-    for (auto end = namespace_.begin(); lacks_namespace && end != namespace_.end();) {
-        const std::vector<std::string> levels(namespace_.begin(), ++end);
-        TRY(client_.send("namespaces", {{"namespace", levels}, {"properties", Json::object()}}));
-    }
-    if (lacks_namespace) answer = TRY(client_.send(tables_path(), request));
     // Some catalogs choose no place themselves.
     if (answer.status == 400 && !sink_.connection.storage.empty()) {
         const auto storage = file_store(sink_.connection.storage_connection());

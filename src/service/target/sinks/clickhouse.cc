@@ -219,7 +219,9 @@ class ClickHouseTarget final : public Target {
 
     // Its name and type, a byte for each row that says whether it is NULL, and the values.
     Status append_column(std::string& out, const ClickHouseField& field, std::span<const Row> rows) const {
-        const bool may_be_null = field.source == Source::column;
+        // ClickHouse would convert an empty String in place of a NULL, which most types refuse.
+        const bool may_be_null =
+            field.source == Source::column && (field.type.is_nullable || !field.type.is_converted());
         append_clickhouse_string(out, field.name);
         append_clickhouse_string(out,
                                  may_be_null ? concat("Nullable(", field.type.sent_name, ')') : field.type.sent_name);
@@ -227,7 +229,7 @@ class ClickHouseTarget final : public Target {
         if (may_be_null) out.append(rows.size(), '\0');
         for (std::size_t r = 0; r < rows.size(); r++) {
             const store::Value value = value_of(field, rows[r]);
-            if (value.type == store::ValueType::null) out[nulls_at + r] = 1;
+            if (value.type == store::ValueType::null && may_be_null) out[nulls_at + r] = 1;
             // Two keys would become one row.
             if (value.type == store::ValueType::null && is_keyed() && field.is_in_key && !field.type.is_nullable)
                 return make_error(Errc::invalid_argument, "the key column ", field.name, " cannot hold NULL");
