@@ -126,7 +126,7 @@ def test_hooks_headers_are_columns_and_an_invalid_event_is_a_dead_letter():
         rows(
             server,
             "CREATE STREAM events (id TEXT FROM '$._request.x_github_delivery', "
-             "kind TEXT FROM '$._request.x_github_event', "
+            "kind TEXT FROM '$._request.x_github_event', "
             "proof TEXT FROM '$._request.x_hub_signature_256', n INTEGER, DEDUP KEY (id) WITHIN 1h)",
         )
         rows(server, "CREATE STREAM messages (id TEXT FROM '$._request.webhook_id', DEDUP KEY (id) WITHIN 1h)")
@@ -219,7 +219,7 @@ def test_hooks_unfinished_bodies_of_strangers_do_not_stop_other_senders():
             with contextlib.suppress(ConnectionError):
                 link.sendall(
                     f"POST /v1/hooks/gh HTTP/1.1\r\nHost: a\r\nX-Forwarded-For: {address}\r\n"
-                     "X-Hub-Signature-256: sha256=00\r\n"
+                    "X-Hub-Signature-256: sha256=00\r\n"
                     f"Content-Length: {4 << 20}\r\n\r\n".encode()
                     + b" " * ((4 << 20) - 1)
                 )
