@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
-"""Asks Weirhouse and DuckDB the same questions about the same events: equal answers, CPU time, and bytes per event.
+"""Asks Weirhouse and DuckDB the same questions about the same events: equal answers, times, and bytes per event.
 
 The events replay the visits of examples/events.ndjson.gz over one day. All go into a declared stream, and the first
 fifth also into an undeclared one. Every tenth event has an order in a second stream. DuckDB has every member as a typed
-column, and one thread. There are two sets of questions, each with its targets: a dashboard's and an analyst's.
+column. Its CPU time is that of one thread, and its wall time that of all cores. There are two sets of questions, each
+with its targets: a dashboard's and an analyst's.
 """
 import argparse
+import dataclasses
 import datetime
 import importlib
 import json
@@ -231,6 +233,10 @@ def comparable(rows: Rows) -> Rows:
     return sorted(([plain(value) for value in row] for row in rows), key=repr)
 
 
+def has_same_rows(got: Rows, want: Rows) -> bool:
+    return bool(want) and comparable(got) == comparable(want)
+
+
 def send(server: Any, stream: str, path: str, count: int) -> None:
     with open(path, "rb") as lines:
         for sent in range(0, count, 2000):
@@ -255,20 +261,50 @@ def bytes_per_event(folder: str, events: int, raw_bytes: int) -> float:
     return (sum(sizes.values()) - plain - compressed + log) / events
 
 
-def compare(server: Any, duck: Any, runs: int, name: str, texts: tuple[str, str]) -> float:
-    """Our CPU time over DuckDB's; infinite if we fail, or if the answers differ."""
+@dataclasses.dataclass
+class Ratios:
+    """Our times over DuckDB's. They are infinite if we fail, or if the answers differ."""
+    cpu: float = math.inf
+    wall: float = math.inf
+
+
+def print_heading() -> None:
+    print(f"{'':26}{'CPU ms':>9}{'DuckDB':>9}{'ratio':>7}{'wall ms':>11}{'DuckDB':>9}{'ratio':>7}")
+
+
+def compare(server: Any, duck: Any, runs: int, name: str, texts: tuple[str, str],
+            is_same: Callable[[Rows, Rows], bool]) -> Ratios:
     ours, theirs = texts
-    want, their_cpu, _ = best_of(runs, lambda: duck.execute(theirs or ours).fetchall(), time.process_time)
+
+    def ask_duckdb(threads: int) -> tuple[Rows, float, float]:
+        duck.execute(f"SET threads = {threads}")
+        return best_of(runs, lambda: duck.execute(theirs or ours).fetchall(), time.process_time)
+
+    want, their_cpu, _ = ask_duckdb(1)
+    their_wall = ask_duckdb(len(os.sched_getaffinity(0)))[2]
     try:
-        got, cpu, elapsed = best_of(runs, lambda: server.sql(ours, timeout_ms=60_000), lambda: cpu_of(server.pid()))
+        got, cpu, wall = best_of(runs, lambda: server.sql(ours, timeout_ms=60_000, max_rows=1_000_000),
+                                 lambda: cpu_of(server.pid()))
     except (AssertionError, TimeoutError) as error:
         print(f"{name:26}failed: {str(error)[:200]}", flush=True)
-        return math.inf
-    is_right = bool(want) and comparable(got) == comparable(want)
-    ratio = (cpu + FLOOR_S) / (their_cpu + FLOOR_S)
-    print(f"{name:26}{cpu * 1000:9.0f}{elapsed * 1000:12.0f}{their_cpu * 1000:9.0f}{ratio:7.1f}",
-          "" if is_right else "another answer", flush=True)
-    return ratio if is_right else math.inf
+        return Ratios()
+    is_right = is_same(got, want)
+    ratios = Ratios((cpu + FLOOR_S) / (their_cpu + FLOOR_S), (wall + FLOOR_S) / (their_wall + FLOOR_S))
+    print(f"{name:26}{cpu * 1000:9.0f}{their_cpu * 1000:9.0f}{ratios.cpu:7.1f}{wall * 1000:11.0f}"
+          f"{their_wall * 1000:9.0f}{ratios.wall:7.1f}", "" if is_right else "another answer", flush=True)
+    return ratios if is_right else Ratios()
+
+
+def summarise(title: str, ratios: list[Ratios], targets: tuple[float, float] | None) -> bool:
+    """Returns whether all answers were right, and the CPU times are within the targets."""
+    def mean_of(numbers: list[float]) -> float:
+        return math.exp(sum(map(math.log, numbers)) / len(numbers))
+
+    cpu, wall = [each.cpu for each in ratios], [each.wall for each in ratios]
+    mean_note, worst_note = (f" (target {target})" for target in targets) if targets else ("", "")
+    print(f"{title}: {mean_of(cpu):.2f} times DuckDB's CPU time{mean_note}, {max(cpu):.1f} at worst{worst_note}; "
+          f"{mean_of(wall):.2f} times its wall time on {len(os.sched_getaffinity(0))} cores, {max(wall):.1f} at worst")
+    return math.isfinite(max(cpu)) and (not targets or (mean_of(cpu) <= targets[0] and max(cpu) <= targets[1]))
 
 
 def load(server: Any, duck: Any, folder: str, count: int) -> None:
@@ -298,16 +334,12 @@ def ask(server: Any, duck: Any, only: list[str], runs: int) -> bool:
     sets = {"dashboard": dashboard_questions(user),
             "analyst": aggregate_questions() | expression_questions() | join_questions() | window_questions()}
     are_met = []
-    print(f"{'':26}{'CPU ms':>9}{'elapsed ms':>12}{'DuckDB':>9}{'ratio':>7}")
+    print_heading()
     for title, questions in sets.items():
-        ratios = [compare(server, duck, runs, name, texts) for name, texts in questions.items()
+        ratios = [compare(server, duck, runs, name, texts, has_same_rows) for name, texts in questions.items()
                   if not only or title in only or any(part in name for part in only)]
-        if not ratios:
-            continue
-        mean, (mean_max, worst_max) = math.exp(sum(map(math.log, ratios)) / len(ratios)), TARGETS[title]
-        print(f"{title}, {len(ratios)} questions: {mean:.2f} times DuckDB's CPU time (target {mean_max}), "
-              f"{max(ratios):.1f} at worst (target {worst_max})")
-        are_met.append(mean <= mean_max and max(ratios) <= worst_max)
+        if ratios:
+            are_met.append(summarise(f"{title}, {len(ratios)} questions", ratios, TARGETS[title]))
     return bool(are_met) and all(are_met)
 
 
@@ -326,7 +358,7 @@ def main() -> int:
         is_loaded = os.path.exists(os.path.join(folder, "duck.db"))
         with harness.Server(folder) as server:
             duck = importlib.import_module("duckdb").connect(os.path.join(folder, "duck.db"))
-            duck.execute("SET threads = 1; SET enable_progress_bar = false")
+            duck.execute("SET enable_progress_bar = false")
             if not is_loaded:
                 load(server, duck, folder, arguments.events)
             are_met = ask(server, duck, arguments.only, arguments.runs)

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Asks Weirhouse and DuckDB the 22 queries of TPC-H: equal answers, and CPU time.
+"""Asks Weirhouse and DuckDB the 22 queries of TPC-H: equal answers, CPU time and wall time.
 
 The data and the texts come from the Python packages duckdb and duckdb-extension-tpch. Each table becomes a stream with
-the same types. DuckDB has one thread. This is no audited run, so its figures are not comparable to published results.
+the same types. DuckDB's CPU time is that of one thread, and its wall time that of all cores. This is no audited run,
+so its figures are not comparable to published results.
 """
 import argparse
 import datetime
@@ -13,13 +14,13 @@ import os
 import pathlib
 import sys
 import tempfile
-import time
 from typing import Any
 
 import queries
 
 TABLES = ("region", "nation", "supplier", "customer", "part", "partsupp", "orders", "lineitem")
-TARGETS = {0.05: 3.0, 0.2: 4.5}  # by scale: the geometric mean of the ratios to DuckDB's CPU time
+# By scale, in times DuckDB's CPU time: the geometric mean, and the worst query.
+TARGETS = {0.05: (3.0, math.inf), 0.2: (4.5, math.inf), 1.0: (2.5, 10.0)}
 
 
 def open_duckdb(path: str) -> Any:
@@ -47,20 +48,8 @@ def is_same(ours: Any, theirs: Any) -> bool:
     return bool(ours == (theirs.isoformat() if isinstance(theirs, datetime.date) else theirs))
 
 
-def compare(server: Any, duck: Any, runs: int, number: int, text: str) -> float:
-    """Returns our CPU time over DuckDB's. It is infinite if we fail, or if the answers differ."""
-    want, their_cpu, _ = queries.best_of(runs, lambda: duck.execute(text).fetchall(), time.process_time)
-    try:
-        got, cpu, _ = queries.best_of(runs, lambda: server.sql(text, timeout_ms=60_000),
-                                      lambda: queries.cpu_of(server.pid()))
-    except (AssertionError, TimeoutError) as error:
-        print(f"q{number:<3}failed: {str(error)[:200]}", flush=True)
-        return math.inf
-    is_right = len(got) == len(want) and all(all(map(is_same, ours, theirs)) for ours, theirs in zip(got, want))
-    ratio = (cpu + queries.FLOOR_S) / (their_cpu + queries.FLOOR_S)
-    print(f"q{number:<3}{cpu * 1000:9.0f}{their_cpu * 1000:9.0f}{ratio:7.1f}", "" if is_right else "another answer",
-          flush=True)
-    return ratio if is_right else math.inf
+def has_same_rows(got: queries.Rows, want: queries.Rows) -> bool:
+    return len(got) == len(want) and all(all(map(is_same, ours, theirs)) for ours, theirs in zip(got, want))
 
 
 def main() -> int:
@@ -80,13 +69,11 @@ def main() -> int:
             duck = open_duckdb(os.path.join(folder, "duck.db"))
             if not is_loaded:
                 load(server, duck, folder, arguments.scale)
-            print(f"{'':4}{'CPU ms':>9}{'DuckDB':>9}{'ratio':>7}")
-            ratios = [compare(server, duck, arguments.runs, number, text)
+            queries.print_heading()
+            ratios = [queries.compare(server, duck, arguments.runs, f"q{number}", (text, ""), has_same_rows)
                       for number, text in duck.execute("FROM tpch_queries()").fetchall()
                       if not arguments.only or number in arguments.only]
-    mean, target = math.exp(sum(map(math.log, ratios)) / len(ratios)), TARGETS.get(arguments.scale)
-    print(f"{mean:.2f} times DuckDB's CPU time{f' (target {target})' if target else ''}, {max(ratios):.1f} at worst")
-    return int(math.isinf(mean) or mean > (target or math.inf))
+    return int(not queries.summarise("TPC-H", ratios, TARGETS.get(arguments.scale)))
 
 
 if __name__ == "__main__":
