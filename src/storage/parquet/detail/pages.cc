@@ -190,14 +190,23 @@ void get_plain(WireReader& in, const Page& page, Physical type, std::size_t coun
         for (std::size_t i = 0; i < count && in.ok(); ++i)
             entries[i] = static_cast<std::int64_t>(unpacked(bits.data(), i, 1));
     } else if (type == Physical::bytes) {
-        const std::size_t end = page.body().size();
-        for (std::int64_t& entry : entries) {
-            const std::size_t size = in.bytes().size();
-            entry = Chunk::place(end - in.left() - size, size);
+        // Without `in`, because each size must wait for the one before. The padding allows a read at the very end.
+        const char* const bytes = page.padded.data();
+        const std::size_t end = page.body().size(), begin = end - in.left();
+        std::size_t at = begin;
+        for (std::size_t i = 0; i < count && at <= end; ++i) {
+            std::uint32_t size = 0;
+            std::memcpy(&size, bytes + at, sizeof size);
+            entries[i] = Chunk::place(at + sizeof size, size);
+            at += sizeof size + std::size_t{size};
         }
+        (void)in.take(at - begin);  // fails if that is beyond the end
+    } else if (type != Physical::int32) {
+        const std::string_view numbers = in.take(entries.size_bytes());
+        std::ranges::copy(numbers, reinterpret_cast<char*>(entries.data()));
     } else {
         for (std::int64_t& entry : entries)
-            entry = type == Physical::int32 ? in.i32() : in.i64();
+            entry = in.i32();
     }
 }
 
@@ -239,6 +248,15 @@ Status get_codes(WireReader& in, std::size_t count, Chunk& chunk) {
     if (std::ranges::max(greatest) >= chunk.entries.size()) return broken_page("a code beyond its dictionary");
     chunk.codes.resize(count);
     return {};
+}
+
+const std::vector<Code>& rising_codes() {
+    static const std::vector<Code> all = [] {
+        std::vector<Code> codes(group_rows_max);
+        std::iota(codes.begin(), codes.end(), Code{1});
+        return codes;
+    }();
+    return all;
 }
 
 // Which rows have a value: `bits` is null if all or none do.
@@ -318,8 +336,7 @@ Result<Chunk> read_pages(std::string_view bytes, Physical type, bool is_required
             TRY(get_deltas(in, levels.values, chunk));
         else
             get_plain(in, page, type, levels.values, chunk);
-        chunk.codes.resize(levels.values);
-        std::iota(chunk.codes.begin(), chunk.codes.end(), Code{1});
+        chunk.codes.assign(rising_codes().begin(), rising_codes().begin() + static_cast<std::ptrdiff_t>(levels.values));
     }
     if (!in.ok()) return broken_page("too few values");
     chunk.codes.resize(rows);
