@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures how grouping scales with the number of distinct values, and with a second thread.
 
-It reads the events that `queries.py --keep FOLDER` has left. The targets are for ten million events, and two idle cores.
+It reads the events that `queries.py --keep FOLDER` has left. The targets are for ten million events on idle cores.
 """
 import argparse
 import os

@@ -26,9 +26,10 @@ def test_spill_holds_the_numbers_of_an_exact_percentile():
         assert status == 413 and b"limits.query_spill allows 16MiB" in answer, answer
 
 
-def test_spill_sorts_the_groups_that_a_scan_has_no_memory_for():
+def test_spill_holds_the_groups_that_a_scan_has_no_memory_for():
     with Server(env={"WEIR_LIMITS_QUERY_MEMORY": "64MiB"}) as server:
         server.sql("CREATE STREAM s (id TEXT) PARTITIONS 1")
         assert server.post("s", "\n".join(f'{{"id":"{i % 8_000}"}}' for i in range(9_000)))[0] == 200
         wide = "SELECT count(*), max(n) FROM (SELECT count(*) AS n FROM s GROUP BY rpad(id, 4000, 'x'))"
         assert server.sql(wide, timeout_ms=60_000) == [[8_000, 2]]
+        assert server.metric("weir_query_spilled_bytes_total") > 0

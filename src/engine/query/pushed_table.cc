@@ -166,7 +166,8 @@ class PushedTable final : public store::TableSource {
         std::vector<Filter> filters = TRY(filters_of(constraints));
         TRY(evaluator_->read_lookups());
         if (scan_.mode != PushedMode::rows)
-            return open_group_rows(evaluator_, std::move(filters), TRY(shares()), scan_.is_joined ? &kept_ : nullptr);
+            return open_group_rows(evaluator_, std::move(filters), TRY(shares()), TRY(top_rows()),
+                                   scan_.is_joined ? &kept_ : nullptr);
         if (auto top = TRY(top_filter(filters))) filters.push_back(std::move(*top));
         return std::unique_ptr<store::Scan>(
             std::make_unique<PassedRows>(evaluator_, std::move(filters), terms_of(used), !scan_.top));
@@ -198,7 +199,7 @@ class PushedTable final : public store::TableSource {
             // Its scans describe themselves when they are opened.
             if (const auto rows = evaluator_->context().open_rows(lookup.sql)) (void)rows.value()->next();
         }
-        if (scan_.top)
+        if (scan_.top && scan_.mode == PushedMode::rows)
             words += concat("; finds the first rows of ", scan_.top->partition.empty() ? "the order" : "each group",
                             " before it reads the rest of them");
         return words + (scan_.mode == PushedMode::rows ? "" : "; groups them as it reads");
@@ -272,17 +273,23 @@ class PushedTable final : public store::TableSource {
         return all;
     }
 
-    Result<std::optional<Filter>> top_filter(const std::vector<Filter>& filters) const {
-        if (!scan_.top) return std::optional<Filter>();
-        const sql::PushedScan::Top& top = *scan_.top;
+    // How many of the first rows are wanted. 0: all.
+    Result<std::size_t> top_rows() const {
+        if (!scan_.top) return std::size_t{0};
         std::int64_t wanted = 0;
-        for (const std::string* sql : {&top.limit, &top.offset}) {
+        for (const std::string* sql : {&scan_.top->limit, &scan_.top->offset}) {
             const OwnedValue rows = TRY(evaluator_->constant(*sql));
             if (rows.type != store::ValueType::integer || rows.integer < 0 || rows.integer > top_rows_max)
-                return std::optional<Filter>();
+                return std::size_t{0};
             wanted += rows.integer;
         }
-        const auto count = static_cast<std::size_t>(std::max<std::int64_t>(wanted, 1));
+        return static_cast<std::size_t>(std::max<std::int64_t>(wanted, 1));
+    }
+
+    Result<std::optional<Filter>> top_filter(const std::vector<Filter>& filters) const {
+        const std::size_t count = TRY(top_rows());
+        if (count == 0 || !scan_.top) return std::optional<Filter>();
+        const sql::PushedScan::Top& top = *scan_.top;
         if (top.partition.empty()) return TopSearch(top, count).find(evaluator_, filters);
         if (count > first_rows_max) return std::optional<Filter>();
         return std::optional(TRY(first_rows_filter(evaluator_, filters, top, count)));

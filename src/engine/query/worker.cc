@@ -344,6 +344,7 @@ class QueryWorker {
             locked = TRY(os::restrict_files_to(shard_dir_));
         }
         watch_parent();
+        os::keep_freed_memory(memory_bytes);
         start_scan_threads(hello);
         if (confines) {
             // On top of what is mapped already: libraries, stacks.

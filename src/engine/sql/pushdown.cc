@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/number_text.h"
+#include "sql/detail/any_order.h"
 #include "sql/detail/edits.h"
 #include "sql/detail/lookups.h"
 #include "sql/detail/pushed_statement.h"
@@ -236,25 +237,39 @@ class ScanPlanner {
         return false;
     }
 
+    PushedScan::Top top_of(std::size_t sorted, const syntax::Sort& sort, std::string limit) {
+        return {sorted, sort.is_descending, sort.has_nulls_first.value_or(!sort.is_descending), std::move(limit),
+                select_.offset == nullptr ? "0" : terms_.text(select_.offset)};
+    }
+    bool has_constant_limit() const {
+        return select_.limit != nullptr && terms_.is_constant(select_.limit) &&
+               (select_.offset == nullptr || terms_.is_constant(select_.offset));
+    }
+
+    void plan_top_groups() {
+        const ScanNode sorted = select_.order_by.empty() ? nullptr : meant_by(select_.order_by[0]);
+        if (sorted == nullptr || !terms_[sorted].is_aggregate || select_.having != nullptr || !has_constant_limit())
+            return;
+        const std::optional<Output> computed = terms_.aggregate(sorted, false);
+        if (!computed || computed->kind == Output::Kind::function) return;
+        const std::string name = output(*computed);
+        const auto place = std::ranges::find(scan_.outputs, name, &Output::name) - scan_.outputs.begin();
+        scan_.top = top_of(static_cast<std::size_t>(place), select_.query.order_by[0], terms_.text(select_.limit));
+    }
+
     // ORDER BY with LIMIT, or the first rows of each group.
     void plan_top() {
         if (aggregates() || terms_.has_unknown_calls() || select_.select.is_distinct || scan_.is_joined ||
             !remaining_.empty() || may_aggregate_in_subquery())
             return;
-        const auto top_of = [this](ScanNode sorted, const syntax::Sort& sort, std::string limit) {
-            return PushedScan::Top{terms_.term(sorted), sort.is_descending,
-                                   sort.has_nulls_first.value_or(!sort.is_descending), std::move(limit),
-                                   select_.offset == nullptr ? "0" : terms_.text(select_.offset)};
-        };
         const ScanNode first_sort = select_.order_by.empty() ? nullptr : meant_by(select_.order_by[0]);
-        if (!has_window() && is_key(first_sort) && select_.limit != nullptr && terms_.is_constant(select_.limit) &&
-            (select_.offset == nullptr || terms_.is_constant(select_.offset)))
-            scan_.top = top_of(first_sort, select_.query.order_by[0], terms_.text(select_.limit));
+        if (!has_window() && is_key(first_sort) && has_constant_limit())
+            scan_.top = top_of(terms_.term(first_sort), select_.query.order_by[0], terms_.text(select_.limit));
         const std::optional<FirstRows> first = first_rows_of(statement_.tree, select_, shape_);
         if (!first || !is_key(first->sort.value) ||
             !std::ranges::all_of(first->partition, [this](ScanNode node) { return is_key(node); }))
             return;
-        PushedScan::Top& top = scan_.top.emplace(top_of(first->sort.value, first->sort, first->limit));
+        PushedScan::Top& top = scan_.top.emplace(top_of(terms_.term(first->sort.value), first->sort, first->limit));
         for (const ScanNode node : first->partition)
             top.partition.push_back(terms_.term(node));
     }
@@ -332,11 +347,22 @@ class ScanPlanner {
         return true;
     }
 
+    // Whether the items hold no two values that are equal but look different, such as 1 and 1.0, or 0.0 and -0.0.
+    bool has_canonical_items() const {
+        return std::ranges::all_of(select_.items, [this](ScanNode item) {
+            if (item->is_call("count") || item->is_call("weir_exact_sum")) return true;
+            const bool keeps_type = terms_[item].is_aggregate && types::has_word("sum min max", item->text);
+            const std::size_t column = terms_[keeps_type ? scan_node(item->args[0]) : item].column;
+            return column != none && types::has_word("INTEGER TEXT TIMESTAMP BOOLEAN", shape_.columns[column].second);
+        });
+    }
+
     bool plan_groups(bool is_nested) {
         if (!can_group() || !aggregates() || scan_.is_joined || select_.is_compound || select_.select.is_distinct ||
             !remaining_.empty() || has_window() || !select_.select.windows.empty() || !add_grouped())
             return false;
         if (!std::ranges::all_of(left_to_sqlite(), [this](ScanNode node) { return rewrite(node); })) return false;
+        if (!grouped_.empty()) plan_top_groups();
         if (select_.select.from_end < select_.select.group_end)
             edit({select_.select.from_end, select_.select.group_end}, "");
         if (select_.having != nullptr) edit({select_.select.group_end, select_.select.group_end + 1}, "WHERE");
@@ -345,10 +371,13 @@ class ScanPlanner {
         // A subquery must not be merged into a join, which would scan again for each row. An OFFSET prevents that, but
         // makes SQLite sort in a B-tree, which is slow once it spills. GROUP BY does both, with a merge sort.
         const bool stays_apart = is_nested && select_.limit == nullptr;
-        const bool regroups = stays_apart && select_.order_by.empty() && !grouped_.empty();
+        const bool is_sorted =
+            !stays_apart || !select_.order_by.empty() ||
+            !is_read_in_any_order(statement_.names, *statement_.names.source_of(table_).scope, has_canonical_items());
+        const bool regroups = is_sorted && stays_apart && select_.order_by.empty() && !grouped_.empty();
         const char* const clause = regroups ? " GROUP BY " : " ORDER BY ";
         std::string end;
-        for (std::size_t i = 0; i < grouped_.size(); ++i) {
+        for (std::size_t i = 0; is_sorted && i < grouped_.size(); ++i) {
             end += concat(i == 0 && select_.order_by.empty() ? clause : ", ",
                           quoted_name(table_.alias.value_or(shape_.name)), ".", quoted_name(grouped_[i].name));
             if (select_.order_by.size() == grouped_.size() && select_.query.order_by[i].is_descending) end += " DESC";

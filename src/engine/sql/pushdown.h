@@ -6,7 +6,8 @@
 //           BY and LIMIT it leaves out rows that cannot be among the first, and so it does for the first
 //           rows of each group (detail/first_rows.cc).
 //   groups  SELECT path, count(*) FROM s GROUP BY 1 HAVING sum(n) > 5
-//           The table has the finished groups. GROUP BY goes, and HAVING becomes WHERE.
+//           The table has the finished groups. GROUP BY goes, and HAVING becomes WHERE. With ORDER BY an aggregate
+//           and LIMIT it leaves out groups that cannot be among the first.
 //   parts   SELECT c.name, sum(s.n) FROM s JOIN c ON c.id = s.id GROUP BY 1
 //           The table has partial sums of rows that agree in everything else that the query reads. SQLite joins,
 //           filters and adds up those. A group may come in any number of parts. The other streams of a join
@@ -138,8 +139,8 @@ struct PushedScan {
         }
         bool operator==(const Output&) const = default;
     };
-    struct Top {  // ORDER BY term ... LIMIT limit OFFSET offset
-        std::size_t term = 0;
+    struct Top {               // ORDER BY term ... LIMIT limit OFFSET offset
+        std::size_t term = 0;  // in the mode `groups`, an output
         bool is_descending = false, has_nulls_first = true;
         std::string limit, offset;                // SQL
         std::vector<std::size_t> partition = {};  // terms. The limit is for each group of rows that agree in them

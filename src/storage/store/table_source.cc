@@ -313,7 +313,7 @@ Result<bool> find_kept(SourceTable& table, SourceCursor& cursor, const std::vect
     if (!kept.rows && std::ranges::find(plan.joined_by, table.source->sorted_by()) != plan.joined_by.end()) {
         cursor.pays = &kept.rows_read;
         if (kept.rows_read <= table.source->estimated_rows()) return false;
-    } else if (!kept.rows && table.source->keeping() == Keeping::when_asked_again) {
+    } else if (!kept.rows && (plan.arguments.empty() || table.source->keeping() == Keeping::when_asked_again)) {
         // Finding one row by the key costs as much as putting some hundred into the hash table.
         const auto rows = static_cast<std::uint64_t>(std::max<std::int64_t>(0, table.source->estimated_rows()));
         if (kept.asked++ < (plan.is_by_key ? std::max<std::uint64_t>(64, rows / 512) : 1)) return false;
@@ -357,7 +357,9 @@ CursorPlan read_plan(SourceTable& table, const char* text, int count) {
         else
             plan.joined_by.push_back(column);
     }
-    if (!plan.joined_by.empty() || !plan.tests.empty()) plan.kept = &table.registry->kept[{table.source.get(), text}];
+    const bool may_repeat_scan = count == 0 && table.source->keeping() == Keeping::at_once;
+    if (!plan.joined_by.empty() || !plan.tests.empty() || may_repeat_scan)
+        plan.kept = &table.registry->kept[{table.source.get(), text}];
     return plan;
 }
 

@@ -39,8 +39,8 @@ constexpr int found_by_values = 2;
 // When a join puts the rows of a source into a hash table.
 enum class Keeping : std::uint8_t {
     when_asked_again,
-    at_once,
-    always,  // also without a join. The statement then opens only one scan, which has all columns
+    at_once,  // and if it scans them all for each row of another table, from the second time on
+    always,   // also without a join. The statement then opens only one scan, which has all columns
 };
 
 class Scan {

@@ -24,6 +24,19 @@ TEST_CASE("task pool: one thread runs tasks in order") {
     CHECK(ran == std::vector{1, 2, 3});
 }
 
+TEST_CASE("task pool: run_each() calls each number once, also while all threads are busy") {
+    TaskPool pool("test", {.threads = 2});
+    std::latch met(3), released(1);
+    pool.run_each(3, [&met](std::size_t) { met.arrive_and_wait(); });
+    for (int i = 0; i < 2; ++i)
+        pool.post([&released] { released.wait(); });
+    std::vector<int> calls(5);
+    pool.run_each(calls.size(), [&calls](std::size_t number) { ++calls[number]; });
+    CHECK(calls == std::vector(5, 1));
+    released.count_down();
+    pool.stop();
+}
+
 TEST_CASE("task pool: tasks run side by side, each thread with its own index") {
     for (const bool on_demand : {false, true}) {
         std::array<std::atomic<int>, 3> tasks_by_index{};

@@ -4,6 +4,7 @@
 #include "base/prng.h"
 #include "both_paths.h"
 #include "query/pool.h"
+#include "store/spill.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -407,6 +408,12 @@ record::StreamPtr counted_stream(SmallShard& shard, int count, std::size_t text_
     return stream;
 }
 
+struct FullDisk final : store::SpillDisk {
+    Result<std::uint64_t> grow() override { return Error{Errc::too_large, "no room"}; }
+    Status write(std::uint64_t, std::string_view) override { return Error{Errc::io, "not granted"}; }
+    Status read(std::uint64_t, std::span<char>) override { return Error{Errc::io, "not granted"}; }
+};
+
 // The answer of a worker process, which runs the original statement if the rewritten one fails.
 std::string worker_answer(SmallShard& shard, const std::string& text) {
     PoolOptions options;
@@ -449,8 +456,9 @@ TEST_CASE("pushed scans: generated queries over column files, older files, reten
     world.send(shard, *stream, 2);
     shard.retain(*stream, 1, 7);
     shard.commit();
-    os::TaskPool threads("weir-scan", {.threads = 2});
+    os::TaskPool threads("weir-scan", {.threads = 7});
     BothPaths alone(shard), threaded(shard, {.threads = &threads, .rows_min = 0});
+    threaded.runs_plain = false;
     int pushed = 0;
     for (int i = 0; i < queries; ++i) {
         if (i == queries / 2) {
@@ -464,7 +472,8 @@ TEST_CASE("pushed scans: generated queries over column files, older files, reten
         // A group of 1 and 1.0 may show either, and SQLite takes that of the row with the min() or max().
         const auto has = [&text](std::string_view part) { return text.find(part) != std::string::npos; };
         if ((has("min(") || has("max(")) && (has("'m'") || has("x'")) && !has("JOIN")) continue;
-        BothPaths::Answers answers = (i % 2 == 0 ? alone : threaded).run(text);
+        BothPaths::Answers answers = alone.run(text);
+        CHECK(threaded.run(text).pushed == answers.pushed);
         if (answers.pushed.empty()) continue;
         ++pushed;
         // The worker reports the original's error, so only the reason has to agree.
@@ -492,7 +501,9 @@ TEST_CASE("pushed scans: generated joins, and the first rows of each group") {
     SteppedCompactor(shard).catch_up();
     world.send(shard, *stream, 2);
     // The second has room for only a few groups.
-    BothPaths roomy(shard), cramped(shard, {.rows_min = 0, .group_bytes_max = 1'000});
+    os::TaskPool threads("weir-scan", {.threads = 7});
+    BothPaths roomy(shard, {.threads = &threads, .rows_min = 0}),
+        cramped(shard, {.rows_min = 0, .group_bytes_max = 1'000});
     int pushed = 0;
     for (int i = 0; i < queries; ++i) {
         const std::string text = i % 2 == 0 ? world.join_query() : world.first_rows_query();
@@ -520,7 +531,9 @@ TEST_CASE("pushed scans: generated outer joins and subqueries, with keys that ar
     SteppedCompactor(shard).catch_up();
     world.send(shard, *stream, 1);
     // The second has room for few keys, and for the third `o` is too small for a scan.
-    BothPaths roomy(shard), cramped(shard, {.rows_min = 0, .group_bytes_max = 3'000}), mixed(shard, {.rows_min = 20});
+    os::TaskPool threads("weir-scan", {.threads = 7});
+    BothPaths roomy(shard, {.threads = &threads, .rows_min = 0}),
+        cramped(shard, {.rows_min = 0, .group_bytes_max = 3'000}), mixed(shard, {.rows_min = 20});
     int with_passes = 0, with_subqueries = 0;
     for (int i = 0; i < queries; ++i) {
         const std::string text = world.keyed_query();
@@ -721,10 +734,25 @@ TEST_CASE("pushed scans: a branch that is not taken neither fails nor warns") {
     CHECK(both.run("SELECT sum(abs(a - 9223372036854775807 - 1) > 0) FROM s").pushed.ends_with("integer overflow"));
 }
 
-TEST_CASE("pushed scans: groups that do not fit into memory come in passes or in parts") {
+TEST_CASE("pushed scans: groups that do not fit into memory spill, or come in passes or in parts") {
     SmallShard shard;
     counted_stream(shard, 1500);
-    BothPaths both(shard, {.rows_min = 0, .group_bytes_max = 24'000});
+    os::TaskPool threads("weir-scan", {.threads = 7});
+    FullDisk disk;
+    store::SpillSpace roomy(nullptr, 0), full(&disk, 2 * store::SpillSpace::extent_bytes);
+    CatalogReader::ScanOptions options{.rows_min = 0, .group_bytes_max = 24'000};
+    SECTION("without a spill file") {}
+    SECTION("with a spill file") {
+        options.spill = &roomy;
+    }
+    SECTION("with a spill file that fills up") {
+        options.spill = &full;
+    }
+    SECTION("on eight threads") {
+        options.spill = &roomy;
+        options.threads = &threads;
+    }
+    BothPaths both(shard, options);
     answers_alike(both, "SELECT a, count(*), sum(b) FROM s GROUP BY a");
     answers_alike(both, "SELECT b, median(a), count(DISTINCT a) FROM s GROUP BY b");
     answers_alike(both, "SELECT count(DISTINCT a), count(*), count(DISTINCT b), max(a) FROM s");
@@ -735,6 +763,91 @@ TEST_CASE("pushed scans: groups that do not fit into memory come in passes or in
     answers_alike(both, "SELECT group_concat(n) FROM (SELECT sum(b) AS n FROM s GROUP BY -a)");
     answers_alike(
         both, "WITH g AS (SELECT b, min(a) AS m FROM s GROUP BY b) SELECT sum(m), count(*) FROM s JOIN g USING (b)");
+}
+
+TEST_CASE("pushed scans: distinct values that spill need one pass, and many groups at most two") {
+    SmallShard shard;
+    counted_stream(shard, 1500);
+    store::SpillSpace space(nullptr, 0);
+    BothPaths both(shard, {.rows_min = 0, .group_bytes_max = 24'000, .spill = &space});
+    const auto records_read = [&both](const std::string& text) {
+        INFO(text);
+        const BothPaths::Answers answers = both.run(text);
+        CHECK(answers.pushed == answers.plain);
+        return answers.log_records;
+    };
+    const std::uint64_t once = records_read("SELECT sum(a) FROM s");
+    CHECK(records_read("SELECT count(DISTINCT a), count(DISTINCT a + _partition / 2.0) FROM s") == once);
+    CHECK(records_read("SELECT a < 9, count(DISTINCT 'x' || a), sum(b) FROM s GROUP BY 1") == once);
+    CHECK(records_read("SELECT a, count(DISTINCT b), avg(b / 3.0) FROM s GROUP BY a") <= 2 * once);
+}
+
+TEST_CASE("pushed scans: groups are only left unsorted if their reader cannot tell") {
+    SmallShard shard;
+    counted_stream(shard, 400);
+    BothPaths both(shard);
+    both.deadline_us = INT64_MAX;
+    const std::string from = " FROM (SELECT a, count(*) AS n, sum(b) AS m FROM s GROUP BY a)";
+    CHECK(both.run("SELECT count(*), max(m)" + from).work < both.run("SELECT count(*), a" + from).work);
+    for (const std::string items :
+         {"count(*), max(m), avg(a / 7.0)", "count(*), a", "a", "a, max(n)", "stddev(a / 7.0)", "group_concat(a)",
+          "sum(a) OVER (ROWS 1 PRECEDING)", "min(iif(a = 0, 1.0, 1))", "count(*), (SELECT a)",
+          "sum(DISTINCT iif(a = 0, 1.0, 1))"})
+        answers_alike(both, concat("SELECT ", items, from));
+    answers_alike(both, "SELECT m, count(*)" + from + " GROUP BY 1");
+    answers_alike(both, "SELECT m, a" + from + " GROUP BY m");
+    answers_alike(both, "SELECT m" + from + " GROUP BY m ORDER BY a % 3, m");
+    answers_alike(both, "SELECT min(x) FROM (SELECT max(iif(a = 0, 1.0, 1)) AS x FROM s GROUP BY a)");
+    answers_alike(both, "WITH g AS (SELECT a FROM s GROUP BY a) SELECT count(*) FROM g UNION ALL SELECT a FROM g");
+}
+
+TEST_CASE("pushed scans: SQLite sees only the groups that can be among the first") {
+    SmallShard shard;
+    counted_stream(shard, 1500);
+    BothPaths both(shard);
+    both.deadline_us = INT64_MAX;
+    const std::string sums = "SELECT a, sum(a) FROM s GROUP BY 1 ORDER BY 2 DESC LIMIT ";
+    const std::uint64_t of_scan = both.run("SELECT sum(a) FROM s").work;
+    CHECK(both.run(sums + "1").work - of_scan < (both.run(sums + "1000").work - of_scan) / 4);
+    for (const std::string order : {"x", "x DESC", "x NULLS LAST", "x DESC NULLS FIRST", "count(*), a DESC", "-x",
+                                    "median(b) DESC, x", "max('x' || b) DESC"})
+        answers_alike(
+            both, concat("SELECT a, avg(nullif(b, 7)) AS x FROM s GROUP BY 1 ORDER BY ", order, " LIMIT 2 OFFSET 1"));
+    answers_alike(both, "SELECT a, sum(a) FROM s GROUP BY 1 HAVING a < 9 ORDER BY 2 DESC LIMIT 1");
+}
+
+TEST_CASE("pushed scans: a reduced stream is read at most twice in an inner loop") {
+    SmallShard shard;
+    counted_stream(shard, 2000);
+    BothPaths both(shard);
+    const auto records_read = [&both](int outer_rows) {
+        const BothPaths::Answers answers =
+            both.run(concat("SELECT count(*), group_concat(x.a + value) FROM generate_series(1, ", outer_rows,
+                            ") CROSS JOIN s x CROSS JOIN s y WHERE y.a = x.b AND y.a = 7 AND y._partition = 0"));
+        CHECK(answers.pushed == answers.plain);
+        return answers.log_records;
+    };
+    CHECK(records_read(6) == records_read(2));
+}
+
+TEST_CASE("pushed scans: sums of DECIMAL arithmetic are exact, also beyond 64 bits") {
+    SmallShard shard;
+    const auto stream =
+        shard.add_stream(5, "CREATE STREAM s (k INTEGER, x DECIMAL EXACT, y DECIMAL EXACT) PARTITIONS 2");
+    const Choices numbers = {
+        "1.25", "-300", "0", "null", "0.0001", "999999999999999999", "1e-40", "12345678901234567890.5"};
+    for (const std::size_t kinds : {4U, 5U, 6U, 8U}) {
+        std::vector<TestEvent> events;
+        for (std::size_t i = 0; i < 40; ++i)
+            events.push_back({1, concat(R"({"k":)", i % 3, R"(,"x":)", numbers[i % kinds], R"(,"y":)",
+                                        numbers[i / 5 % kinds], "}")});
+        shard.entry(*stream, 1, {{kinds % 2 == 0 ? 0 : 1, events}});
+        shard.commit();
+        BothPaths both(shard);
+        answers_alike(both,
+                      "SELECT k, sum(x), avg(x * (1 - y)), sum(x * y * (1 + x)), sum(x + y * y), sum(DISTINCT x - y), "
+                      "sum(y - x * x) FILTER (WHERE k > 0) FROM s GROUP BY k");
+    }
 }
 
 TEST_CASE("pushed scans: a block of large values is read in pieces", "[large]") {

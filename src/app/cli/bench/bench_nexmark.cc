@@ -248,7 +248,7 @@ std::string document(const BenchOptions& options, const NexmarkLoad& made, const
                                           {"connections", options.connections},
                                           {"seed", options.load.seed},
                                           {"samples_a_scan", nexmark_scan_samples}});
-    out["bound_by"] = "views: see each view's bound_by; scans: cpu, one core per scan";
+    out["bound_by"] = "views: see each view's bound_by; scans: cpu";
     return to_text(out);
 }
 
@@ -270,7 +270,7 @@ std::string table(const BenchOptions& options, const NexmarkLoad& made, const Ne
         scans.rows.push_back({text_cell(scan.query->name), count_cell(per_second(made, p50_ms / 1000)),
                               figure_cell(p50_ms), figure_cell(percentile(scan.ms, 1))});
     }
-    out += format_table(scans, 0) + "\nscans are bound by cpu: one core each\n";
+    out += format_table(scans, 0) + "\nscans are bound by cpu\n";
     out += "bare fdatasync p50 " + people_duration_ms(figures.fdatasync_ms) + " on the same disk\n\n";
     for (const auto* queries : {&nexmark_views(), &nexmark_scans()}) {
         for (const NexmarkQuery& query : *queries) {

@@ -235,7 +235,7 @@ std::string document(const BenchOptions& options, const Load& load, const SqlFig
     out["differences"] = figures.differences;
     out["conditions"] =
         bench_conditions({{"events", load.distinct}, {"seed", options.load.seed}, {"samples_a_scan", scan_samples}});
-    out["bound_by"] = "cpu: one core per scan";
+    out["bound_by"] = "cpu";
     return to_text(out);
 }
 
@@ -252,7 +252,7 @@ std::string table(const Load& load, const SqlFigures& figures) {
                   people_count(pages.view_rows), " rows, while ", people_count(std::llround(pages.ingest_per_s)),
                   " ev/s came in\n\n");
     out += latency_table({{"p50 ms", 0.5}, {"p99 ms", 0.99}, {"max ms", 1}}, {{"a page", &pages.ms}});
-    return out + "\nbound by cpu: one core per scan\n";
+    return out + "\nbound by cpu\n";
 }
 
 }  // namespace

@@ -62,6 +62,8 @@ std::size_t Block::memory_bytes() const {
     for (const auto* vectors : {&inputs, &terms})
         for (const std::optional<Vector>& each : *vectors)
             bytes += each ? each->memory_bytes() : 0;
+    for (const auto& [term, evaluated] : from_sqlite)
+        bytes += evaluated.first.memory_bytes();
     return bytes;
 }
 

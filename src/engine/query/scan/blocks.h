@@ -18,10 +18,12 @@
 #include <deque>
 #include <functional>
 #include <future>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::query {
@@ -53,6 +55,7 @@ struct Block {
     std::size_t text_bytes = 0;                      // from the log, and of terms
     bool met_damage = false;
     std::vector<std::vector<std::uint32_t>> partners = {};  // by lookup, as LookupTable::find() gave them
+    std::map<std::size_t, std::pair<Vector, Selection>> from_sqlite = {};  // by term, with the rows that it is valid in
     std::size_t filters_passed = 0;
     std::vector<const Vector*> values = {};  // by term, of those that the pass asked for
     PartialGroups groups = {};

@@ -8,6 +8,11 @@
 #include <utility>
 
 namespace weir::query {
+namespace {
+
+constexpr std::size_t run_entries_min = 90'000;
+
+}  // namespace
 
 DistinctSet::Entry DistinctSet::entry_of(const store::Value& value, std::uint32_t group, std::uint64_t seed) {
     const auto bits = value.type == store::ValueType::real ? std::bit_cast<std::int64_t>(value.real) : value.integer;
@@ -41,30 +46,40 @@ void DistinctSet::grow() {
 }
 
 Status DistinctSet::spill(store::SpillSpace& space) {
-    if (size_ == 0) return {};
-    if (!file_) file_ = std::make_unique<store::SpillFile>(space);
-    return write_run();
+    if (!file_ && size_ > 0) file_ = std::make_unique<store::SpillFile>(space);
+    if (size_ > 0) TRY(write_run());
+    slots_ = std::vector<Entry>(2);
+    slot_bits_ = 1;
+    return {};
 }
 
+// Runs grow with the file, so that `starts_` stays small.
+Status DistinctSet::spill_if_due() {
+    if (!file_ || size_ < std::max<std::uint64_t>(run_entries_min, file_->size() / sizeof(Entry) / 128)) return {};
+    TRY(write_run());
+    std::ranges::fill(slots_, Entry{});
+    return {};
+}
+
+// The caller empties the slots.
 Status DistinctSet::write_run() {
     while (slot_bits_ < bucket_bits)
         grow();
     const std::size_t mask = slots_.size() - 1, width = slots_.size() / buckets;
     std::vector<Entry> entries;
     for (std::size_t bucket = 0; bucket < buckets; ++bucket) {
-        entries.clear();
+        starts_.push_back(file_->size() + entries.size() * sizeof(Entry));
         // Collisions push entries beyond their bucket's slots, but never beyond a free one.
         for (std::size_t i = 0; i < slots_.size(); ++i) {
             const Entry& entry = slots_[(bucket * width + i) & mask];
             if (entry.check == 0 && i >= width) break;
             if (entry.check != 0 && mixed(entry) >> (64 - bucket_bits) == bucket) entries.push_back(entry);
         }
-        starts_.push_back(file_->size());
+        if (bucket + 1 < buckets && entries.size() * sizeof(Entry) < store::SpillSpace::extent_bytes) continue;
         TRY(file_->write(file_->size(),
                          {reinterpret_cast<const char*>(entries.data()), entries.size() * sizeof(Entry)}));
+        entries.clear();
     }
-    slots_ = std::vector<Entry>(2);
-    slot_bits_ = 1;
     size_ = 0;
     return {};
 }

@@ -33,6 +33,8 @@ class DistinctSet {
 
     // Moves all entries to `space`, which outlives this object. Errors: those of a SpillFile.
     Status spill(store::SpillSpace& space);
+    // Once a set has spilled, short runs keep its slots in the processor's cache. Errors: as spill().
+    Status spill_if_due();
     bool has_spilled() const { return file_ != nullptr; }
     // After a spill(): sets the number of values of each group, and empties the set. Errors: unsupported (a bucket
     // needs more than `bytes_max`); those of a SpillFile and of `go_on`.

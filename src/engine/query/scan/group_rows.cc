@@ -70,25 +70,26 @@ class SpilledPartition {
 class GroupRows final : public store::Scan {
   public:
     GroupRows(std::shared_ptr<const TermEvaluator> evaluator, std::vector<Filter> filters, std::vector<double> shares,
-              GroupsPtr* kept)
+              std::size_t top_rows, GroupsPtr* kept)
         : evaluator_(std::move(evaluator)),
           scan_(evaluator_->scan()),
           context_(evaluator_->context()),
           filters_(std::move(filters)),
           shares_(std::move(shares)),
+          top_rows_(top_rows),
           kept_(kept),
           spill_(context_.spill) {}
 
     Result<bool> next() override {
         ++number_;
-        if (!ready_.empty() && ++at_ < ready_.back()->size()) return true;
+        if (!ready_.empty() && ++at_ < ready_.back()->rows()) return true;
         at_ = 0;
         if (!ready_.empty()) ready_.pop_back();
         while (ready_.empty() && !ranges_.empty()) {
             TRY(scan_.mode == sql::PushedScan::Mode::parts ? read_parts()
                 : spilled_.empty()                         ? read_stream()
                                                            : read_spilled());
-            std::erase_if(ready_, [](const GroupsPtr& groups) { return !groups || groups->size() == 0; });
+            std::erase_if(ready_, [](const GroupsPtr& groups) { return !groups || groups->rows() == 0; });
         }
         return !ready_.empty();
     }
@@ -122,7 +123,9 @@ class GroupRows final : public store::Scan {
     }
 
     Status finish(Groups& groups) const {
-        return groups.finish(context_.group_bytes_max, [this] { return context_.reader->may_go_on(); });
+        TRY(groups.finish(context_.group_bytes_max, [this] { return context_.reader->may_go_on(); }));
+        if (top_rows_ > 0 && scan_.top) groups.keep_first(*scan_.top, top_rows_);
+        return {};
     }
 
     // One partition, because SQLite must get the parts in the order of their first rows.
@@ -155,19 +158,22 @@ class GroupRows final : public store::Scan {
                 sum += groups ? std::invoke(bytes, *groups) : 0;
             return sum;
         };
-        if (sum_of(&Groups::memory_bytes) <= bytes_max) return true;
+        const auto spill = [all, space](bool only_due) -> Result<bool> {
+            for (const GroupsPtr& groups : all) {
+                Status spilled = groups ? groups->spill_distinct(*space, only_due) : Status();
+                if (!spilled && spilled.error().code == Errc::too_large) return false;
+                TRY(std::move(spilled));
+            }
+            return true;
+        };
+        if (sum_of(&Groups::memory_bytes) <= bytes_max) return space == nullptr ? Result<bool>(true) : spill(true);
         for (const GroupsPtr& groups : all)
             if (groups) groups->compact();
         const std::size_t roomy = bytes_max / 4 * 3;  // so that this is not repeated after each block
         const std::size_t bytes = sum_of(&Groups::memory_bytes);
-        if (bytes <= roomy || space == nullptr || bytes - sum_of(&Groups::distinct_bytes) > roomy)
-            return bytes <= roomy;
-        for (const GroupsPtr& groups : all) {
-            Status spilled = groups ? groups->spill_distinct(*space) : Status();
-            if (!spilled && spilled.error().code == Errc::too_large) return false;
-            TRY(std::move(spilled));
-        }
-        return true;
+        if (bytes <= roomy) return true;
+        if (space == nullptr || bytes - sum_of(&Groups::distinct_bytes) > roomy) return false;
+        return spill(false);
     }
 
     Status merge(const std::vector<PartialGroups>& blocks, HashRange range, std::vector<GroupsPtr>& all) const {
@@ -319,6 +325,7 @@ class GroupRows final : public store::Scan {
     const PushedContext& context_;
     const std::vector<Filter> filters_;
     const std::vector<double> shares_;
+    const std::size_t top_rows_;
     GroupsPtr* kept_;
     store::SpillSpace* spill_;                       // null if there is none, or once it was too small
     std::vector<HashRange> ranges_ = {HashRange{}};  // still to be read
@@ -335,8 +342,8 @@ class GroupRows final : public store::Scan {
 
 std::unique_ptr<store::Scan> open_group_rows(std::shared_ptr<const TermEvaluator> evaluator,
                                              std::vector<Filter> filters, std::vector<double> shares,
-                                             std::shared_ptr<Groups>* kept) {
-    return std::make_unique<GroupRows>(std::move(evaluator), std::move(filters), std::move(shares), kept);
+                                             std::size_t top_rows, std::shared_ptr<Groups>* kept) {
+    return std::make_unique<GroupRows>(std::move(evaluator), std::move(filters), std::move(shares), top_rows, kept);
 }
 
 }  // namespace weir::query

@@ -20,10 +20,11 @@ namespace weir::query {
 
 class Groups;
 
-// `shares`: by output, of the percentiles. `kept` may be null. It gets the parts of a join if all fit at once, and
-// serves them from then on.
+// `shares`: by output, of the percentiles. `top_rows`: how many of the first groups in the order of the scan's `top`
+// are wanted, or 0 for all. `kept` may be null. It gets the parts of a join if all fit at once, and serves them from
+// then on.
 std::unique_ptr<store::Scan> open_group_rows(std::shared_ptr<const TermEvaluator> evaluator,
                                              std::vector<Filter> filters, std::vector<double> shares,
-                                             std::shared_ptr<Groups>* kept);
+                                             std::size_t top_rows, std::shared_ptr<Groups>* kept);
 
 }  // namespace weir::query

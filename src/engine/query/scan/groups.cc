@@ -255,9 +255,10 @@ std::size_t Groups::distinct_bytes() const {
     return bytes;
 }
 
-Status Groups::spill_distinct(store::SpillSpace& space) {
+Status Groups::spill_distinct(store::SpillSpace& space, bool only_due) {
     for (Aggregate& each : aggregates_)
-        if (each.output->kind == OutputKind::count_distinct) TRY(each.distinct.spill(space));
+        if (each.output->kind == OutputKind::count_distinct)
+            TRY(only_due ? each.distinct.spill_if_due() : each.distinct.spill(space));
     return {};
 }
 
@@ -356,7 +357,37 @@ store::Value Groups::percentile_of(Aggregate& numbers, std::size_t group) {
     return store::percentile_of(rank, numbers.share, count, numbers.has_reals[group] == 0, at);
 }
 
-store::Value Groups::value(std::size_t group, std::size_t output) {
+void Groups::keep_first(const sql::PushedScan::Top& top, std::size_t count) {
+    if (size() <= 2 * count) return;
+    const auto is_before = [&top](const store::Value& a, const store::Value& b) {
+        const bool is_null = a.type == store::ValueType::null;
+        if (is_null != (b.type == store::ValueType::null)) return is_null == top.has_nulls_first;
+        return (top.is_descending ? store::order_of(b, a) : store::order_of(a, b)) < 0;
+    };
+    const auto is_owned_before = [&](const OwnedValue& a, const OwnedValue& b) {
+        return is_before(borrow(a), borrow(b));
+    };
+    std::vector<OwnedValue> best;  // a heap with the last of them in front
+    Numbers candidates;
+    for (std::uint32_t group = 0; group < size(); ++group) {
+        const store::Value found = value(group, top.term);
+        if (best.size() == count && is_before(borrow(best.front()), found)) continue;
+        candidates.push_back(group);
+        if (best.size() == count) {
+            if (!is_before(found, borrow(best.front()))) continue;
+            std::ranges::pop_heap(best, is_owned_before);
+            best.pop_back();
+        }
+        best.push_back(own(found));
+        std::ranges::push_heap(best, is_owned_before);
+    }
+    std::erase_if(candidates,
+                  [&](std::uint32_t group) { return is_before(borrow(best.front()), value(group, top.term)); });
+    firsts_ = std::move(candidates);
+}
+
+store::Value Groups::value(std::size_t row, std::size_t output) {
+    const std::size_t group = firsts_.empty() ? row : firsts_[row];
     Aggregate& wanted = aggregates_[output];
     const OutputKind kind = wanted.output->kind;
     if (kind == OutputKind::count || kind == OutputKind::count_distinct) return store::Value::of(wanted.counts[group]);

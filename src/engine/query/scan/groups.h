@@ -62,16 +62,20 @@ class Groups {
 
     void add(std::span<const std::string_view> sections);  // of one block
     void compact();                                        // merges the equal numbers of percentiles
-    Status spill_distinct(store::SpillSpace& space);       // the values of count(DISTINCT). Errors: those of the space
+    // The values of count(DISTINCT): all, or as DistinctSet::spill_if_due(). Errors: those of the space.
+    Status spill_distinct(store::SpillSpace& space, bool only_due);
     bool has_spilled() const;
     // Before value(). Errors: unsupported (a sum overflows); as DistinctSet::count().
     Status finish(std::size_t bytes_max, const std::function<Status()>& go_on);
+    // After finish(): leaves out the groups that come after the first `count`, except for ties.
+    void keep_first(const sql::PushedScan::Top& top, std::size_t count);
     void continue_from(const Groups& earlier);  // without GROUP BY: adds the distinct counts of the passes before
 
     std::size_t size() const { return keys_.size(); }
+    std::size_t rows() const { return firsts_.empty() ? size() : firsts_.size(); }  // the groups that are not left out
     std::size_t memory_bytes() const;
-    std::size_t distinct_bytes() const;                         // that spill_distinct() frees
-    store::Value value(std::size_t group, std::size_t output);  // valid until the next call
+    std::size_t distinct_bytes() const;                       // that spill_distinct() frees
+    store::Value value(std::size_t row, std::size_t output);  // valid until the next call
 
   private:
     using Output = sql::PushedScan::Output;
@@ -94,7 +98,7 @@ class Groups {
         DistinctSet distinct;
         std::size_t more_bytes = 0;  // that `extremes` and `numbers` point to
     };
-    using Numbers = std::vector<std::uint32_t>;  // of the groups of a block's slots
+    using Numbers = std::vector<std::uint32_t>;  // of groups
 
     Numbers add_keys(std::string_view keys);
     void make_room();
@@ -112,6 +116,7 @@ class Groups {
     const HashRange range_;
     std::vector<Aggregate> aggregates_;  // by output
     KeyTable keys_;
+    Numbers firsts_;  // the group of each row. Empty: all groups are rows
     // What the first row of a group had, if that was 1.0 where the key has 1.
     std::unordered_map<std::uint32_t, std::string> first_keys_;
     std::string encoded_;

@@ -340,6 +340,10 @@ Result<TermEvaluator::Operand> TermEvaluator::compute(std::size_t term, const Se
     if (const std::optional<Vector>& known = block.terms[term]) return Operand{&*known};
     const ScanTerm& wanted = scan_.terms[term];
     if (wanted.inputs.empty()) return repeat_constant(term, block);
+    // Such as the x of `x IN (1, 2, 3)`. It is only replaced for other rows, and so never while a caller borrows it.
+    if (const auto known = block.from_sqlite.find(term);
+        known != block.from_sqlite.end() && std::ranges::includes(known->second.second, rows))
+        return Operand{&known->second.first};
     std::vector<const Vector*> vectors(inputs_.size());
     const Vector* only = nullptr;
     std::size_t combinations = 1;
@@ -362,7 +366,8 @@ Result<TermEvaluator::Operand> TermEvaluator::compute(std::size_t term, const Se
         if (is_sooner)
             if (std::optional<Operand> values = TRY(operate(wanted, rows, block))) return std::move(*values);
     }
-    return Operand{nullptr, TRY(evaluate_in_sqlite(wanted, std::move(vectors), rows, block))};
+    Vector values = TRY(evaluate_in_sqlite(wanted, std::move(vectors), rows, block));
+    return Operand{&(block.from_sqlite[term] = {std::move(values), rows}).first};
 }
 
 Result<std::optional<TermEvaluator::Operand>> TermEvaluator::operate(const ScanTerm& term, const Selection& rows,
@@ -521,6 +526,7 @@ Status FilteredBlocks::complete(Block& block) {
     if (!group_) return {};
     block.values.clear();
     block.terms.clear();
+    block.from_sqlite.clear();
     block.inputs.clear();
     return {};
 }
