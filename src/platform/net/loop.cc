@@ -29,6 +29,7 @@ constexpr std::int64_t closing_us_max = 2'000'000;
 constexpr std::int64_t upload_silence_us_max = 10'000'000, upload_us_max = 300'000'000;  // see awaits_uploads
 constexpr unsigned keepalive_s = 60;  // clients may be silent for days, so only this finds those that have vanished
 constexpr int datagrams_a_turn = 32;
+constexpr std::size_t joined_bytes_max = 64 * limits::kib;  // a larger piece of write_owned() gets a write of its own
 
 struct Port {
     std::size_t index = 0;
@@ -48,6 +49,7 @@ struct Output {
     std::string bytes = {};
     std::size_t taken = 0;  // by the socket, before they were queued
     bool is_of_send = false;
+    bool is_large = false;  // nothing is appended to it
 };
 
 // What the loop shares with its connections.
@@ -55,6 +57,7 @@ struct Shared {
     Protocol& protocol;
     Clock& clock;
     os::Snapshot<tls::Context> certificate;
+    os::BufferPool* buffers = nullptr;
     std::vector<char> buffer = std::vector<char>(read_bytes_max);
     std::vector<char> plaintext = std::vector<char>(read_bytes_max);
     bool is_draining = false;
@@ -113,8 +116,12 @@ class UvConnection final : public Connection {
         flush();
     }
     void write_owned(std::string&& bytes) override {
-        if (!is_open() || tls_ || can_append() || bytes.empty()) return write(bytes);
-        queue_.push_back({std::move(bytes)});
+        const bool is_large = bytes.size() > joined_bytes_max;
+        if (!is_open() || tls_ || (can_append() && !is_large) || bytes.empty()) {
+            write(bytes);
+            return recycle(std::move(bytes));
+        }
+        queue_.push_back({.bytes = std::move(bytes), .is_large = is_large});
         flush();
     }
     Sent send(std::string&& bytes) override;
@@ -166,7 +173,12 @@ class UvConnection final : public Connection {
     }
     void refuse(Refusal reason, const std::string& why);
     void begin_closing();
-    bool can_append() const { return queue_.size() > (is_writing_ ? 1U : 0U) && !queue_.back().is_of_send; }
+    bool can_append() const {
+        return queue_.size() > (is_writing_ ? 1U : 0U) && !queue_.back().is_of_send && !queue_.back().is_large;
+    }
+    void recycle(std::string&& bytes) const {
+        if (shared_.buffers != nullptr) shared_.buffers->give_back(std::move(bytes));
+    }
     void queue(std::string_view bytes) {
         if (!bytes.empty()) (can_append() ? queue_.back() : queue_.emplace_back()).bytes += bytes;
     }
@@ -199,7 +211,7 @@ class UvLoop final : public Loop {
     UvLoop(Options options, Protocol& protocol, Clock& clock)
         : connections_max_(options.connections_max),
           tick_ms_(options.tick_ms),
-          shared_{protocol, clock, os::Snapshot<tls::Context>(std::move(options.certificate))} {
+          shared_{protocol, clock, os::Snapshot<tls::Context>(std::move(options.certificate)), options.buffers} {
         tasks_.set_wake([this] { bell_.ring(); });
     }
     ~UvLoop() override {
@@ -455,6 +467,7 @@ void UvConnection::flush() {
 
 void UvConnection::on_written(int status) {
     const bool is_of_send = queue_.front().is_of_send;
+    recycle(std::move(queue_.front().bytes));
     queue_.pop_front();
     is_writing_ = false;
     // A client that has closed its socket cannot be answered, but what it sent is still read.

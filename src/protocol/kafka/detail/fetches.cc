@@ -9,6 +9,7 @@ namespace {
 
 constexpr std::int32_t fetch_wait_ms_max = 30'000;
 constexpr std::size_t fetch_budget_bytes_min = 64 * limits::kib;
+constexpr std::int64_t buffers_kept_us = 1'000'000;
 constexpr std::size_t reads_max = 2 * fetch_threads;  // each has reserved memory, and no thread waits for the loop
 
 }  // namespace
@@ -91,6 +92,10 @@ void Fetches::on_changes(const std::vector<ObjectId>& streams) {
 }
 
 void Fetches::on_tick() {
+    if (const std::int64_t now_us = broker_.parts.clock.monotonic_us(); now_us >= next_trim_us_) {
+        next_trim_us_ = now_us + buffers_kept_us;
+        buffers.trim();
+    }
     const Leadership now = broker_.leadership();
     const bool has_moved = std::exchange(leadership_, {now.term, now.is_here}) != std::pair(now.term, now.is_here);
     for (auto& [due, open] : open_)

@@ -1,4 +1,5 @@
-// Fetch sends batches as they are stored. It is never incremental: the session id is always 0.
+// Fetch sends batches as they are stored, but inflates those that the server compressed. It is never incremental: the
+// session id is always 0.
 #include "auth/activity.h"
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
@@ -55,12 +56,13 @@ struct BatchLimit {
 // Leaves out batches that have nothing for the consumer: KafkaJS and sarama would ask for the same offset for ever. If
 // there are only such batches, an empty one takes the consumer to the end.
 // Returns the bytes that count against the limits, which those of the empty batch do not.
-Result<std::size_t> read_batches(os::Disk& disk, const query::StoredPartition& stored, const BatchLimit& limit,
-                                 Fetch::Partition& into) {
+Result<std::size_t> append_batches(Tables& tables, const query::StoredPartition& stored, const BatchLimit& limit,
+                                   Fetch::Partition& into) {
     log::ReadRange range;
     range.from_offset = into.offset;
     range.block_bytes = 256 * limits::kib;  // stays in the CPU's cache until it is copied
-    const auto batches = TRY(log::PartitionReader::open(disk, stored.dir, stored.bound, range, true));
+    range.buffer = &tables.blocks;
+    const auto batches = TRY(log::PartitionReader::open(tables.disk, stored.dir, stored.bound, range, true));
     for (std::int32_t epoch = -1; into.records.empty() || into.records.size() < limit.bytes;) {
         const auto bytes = TRY(batches->next());
         if (!bytes && into.records.empty()) {
@@ -72,25 +74,35 @@ Result<std::size_t> read_batches(os::Disk& disk, const query::StoredPartition& s
         const record::BatchView batch = TRY(record::read_batch(*bytes));
         epoch = batch.header.leader_epoch;
         if (!TRY(has_record_from(batch, into.offset))) continue;
-        if (into.records.size() + bytes->size() > limit.bytes && !(limit.takes_one && into.records.empty())) break;
-        if (bytes->size() > fetch_bytes_max && batch.header.count > 1) {
+        const std::size_t size = record::plain_size(batch);
+        if (into.records.size() + size > limit.bytes && !(limit.takes_one && into.records.empty())) break;
+        if (size > fetch_bytes_max && batch.header.count > 1) {
             into.records = TRY(slice_of(batch, into.offset, std::max(limit.bytes, limits::mib)));
             break;
         }
-        if (batch.codec() == record::Codec::zstd && !limit.takes_zstd) {
+        if (batch.codec() == record::Codec::zstd && !record::is_server_compressed(batch) && !limit.takes_zstd) {
             if (into.records.empty()) into.code = Code::unsupported_compression_type;
             break;
         }
-        if (into.records.empty()) {
-            // Room for as many such batches as are left and fit, so that nothing is copied again. The usual limit
-            // itself, 1 MiB, would be mapped anew for each fetch.
-            const auto left = static_cast<std::size_t>(stored.bound.end_offset - batch.header.base_offset);
-            const auto count = static_cast<std::size_t>(std::int32_t{batch.header.count});
-            into.records.reserve(std::min(left / count, limit.bytes / bytes->size()) * bytes->size());
-        }
-        into.records += *bytes;
+        TRY(record::append_plain_batch(batch, into.records));
+        // The next batch is probably as large. If that does not fit, it would be read and checked in vain.
+        if (size >= copied_records_bytes_max && into.records.size() + size > limit.bytes) break;
     }
     return into.records.size();
+}
+
+// The same, in a buffer of the pool. Budgets count a response's size, so records that fill less than half of the buffer
+// get a string of their own.
+Result<std::size_t> read_batches(Tables& tables, os::BufferPool& buffers, const query::StoredPartition& stored,
+                                 const BatchLimit& limit, Fetch::Partition& into) {
+    into.records = buffers.take();
+    Result<std::size_t> counted = append_batches(tables, stored, limit, into);
+    if (into.records.size() < fetch_buffer_bytes / 2) {
+        std::string exact = into.records;
+        buffers.give_back(std::exchange(into.records, std::move(exact)));
+    }
+    if (tables.blocks.size() > 2 * fetch_buffer_bytes) std::vector<char>().swap(tables.blocks);
+    return counted;
 }
 
 FoundTopic find_fetched_topic(const Call& call, const Uuid& id) {
@@ -135,7 +147,8 @@ Fetch::Found Fetch::read(Tables& tables, std::size_t budget_bytes) {
                 const BatchLimit batch_limit{own_limit, bytes == 0, call->header.version >= first_fetch_with_zstd};
                 Result<std::size_t> counted = std::size_t{0};
                 if (own_limit > 0 || bytes == 0)
-                    counted = read_batches(tables.disk, *stored.value(), batch_limit, partition);
+                    counted =
+                        read_batches(tables, call->broker.fetches.buffers, *stored.value(), batch_limit, partition);
                 if (!counted) status = counted.error();
                 const std::size_t own_bytes = counted ? counted.value() : partition.records.size();
                 bytes += own_bytes;
@@ -154,7 +167,7 @@ Fetch::Found Fetch::read(Tables& tables, std::size_t budget_bytes) {
 void Fetch::drop_records() {
     for (Topic<Partition>& topic : topics)
         for (Partition& partition : topic.partitions)
-            std::string().swap(partition.records);
+            call->broker.fetches.buffers.give_back(std::exchange(partition.records, {}));
 }
 
 void Fetch::answer() {
