@@ -5,6 +5,7 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "query/append_times.h"
+#include "query/column_value.h"
 #include "query/id_look_up.h"
 #include "query/scan_range.h"
 #include "query/view_db.h"
@@ -13,7 +14,6 @@
 #include "record/json_string.h"
 #include "record/subtypes.h"
 #include "record/time.h"
-#include "store/untyped.h"
 
 #include <algorithm>
 #include <array>
@@ -91,24 +91,8 @@ class StreamScan final : public store::Scan {
   private:
     Value schema_column(std::size_t c) const {
         if (!uses_.decode || !uses_.columns[c]) return Value::null();
-        const record::ColumnData& data = columns_.columns[c];
-        if (data.present[row_] == 0) return Value::null();
-        if (parts_->stream->schema.columns[c].is_untyped)
-            return store::untyped_value(columns_.text(c, row_), unescaped_[c]);
-        switch (parts_->stream->schema.columns[c].type) {
-            case record::ColumnType::integer:
-            case record::ColumnType::timestamp:
-            case record::ColumnType::boolean:
-                return Value::of(data.number[row_]);
-            case record::ColumnType::real:
-                return Value::of(columns_.real(c, row_));
-            case record::ColumnType::text:
-            case record::ColumnType::json:
-                return Value::of(columns_.text(c, row_));
-            case record::ColumnType::blob:
-                return Value::of_blob(columns_.text(c, row_));
-        }
-        return Value::null();
+        return column_value(parts_->stream->schema.columns[c], columns_, c, row_,
+                            [this, c]() -> std::string& { return unescaped_[c]; });
     }
 
     Value hidden(Hidden column) const {

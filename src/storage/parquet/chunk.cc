@@ -12,23 +12,42 @@ namespace {
 
 constexpr std::size_t sampled_values = 16'384;  // if three quarters of them differ, a dictionary is of no use
 constexpr std::size_t merged_values = 32, merged_text_bytes_max = 256;  // a longer text is merged at once
+constexpr std::size_t small_slots_max = 4096;                           // such a dictionary stays in the CPU's cache
 static_assert(sampled_values % merged_values == 0);
 
 }  // namespace
 
-void ChunkBuilder::add(std::size_t row, std::uint64_t hash, Code code) {
+// Returns the code of a value that a small dictionary has, or 0.
+Code ChunkBuilder::find_in_small(std::uint64_t hash, const auto& is_same) const {
+    if (slots_.empty() || slots_.size() > small_slots_max) return 0;
+    const auto short_hash = static_cast<std::uint32_t>(hash >> 32);
+    const std::size_t mask = slots_.size() - 1;
+    std::size_t at = short_hash & mask;
+    while (slots_[at].code != 0 && (slots_[at].hash != short_hash || !is_same(slots_[at].code)))
+        at = (at + 1) & mask;
+    return slots_[at].code;
+}
+
+inline void ChunkBuilder::add_code(std::size_t row, Code code) {
     CHECK(row >= chunk_.codes.size() && row < group_rows_max);
     if (row > chunk_.codes.size()) chunk_.codes.resize(row);
     chunk_.codes.push_back(code);
-    ++values_;
-    if (!looks_up_) return;
-    unmerged_.push_back({static_cast<std::uint32_t>(hash >> 32), static_cast<std::uint32_t>(row)});
-    if (!slots_.empty()) __builtin_prefetch(&slots_[unmerged_.back().hash & (slots_.size() - 1)]);
-    if (values_ % merged_values == 0 || (has_texts_ && chunk_.text(code).size() > merged_text_bytes_max)) merge();
+    if (++values_ % merged_values != 0 || !looks_up_) return;
+    merge();
     if (values_ == sampled_values && chunk_.entries.size() > sampled_values / 4 * 3) {
         looks_up_ = false;
         slots_ = {};
     }
+}
+
+// Of a value that has just got an entry.
+void ChunkBuilder::add(std::size_t row, std::uint64_t hash, Code code) {
+    if (!looks_up_) return add_code(row, code);
+    unmerged_.push_back({static_cast<std::uint32_t>(hash >> 32), static_cast<std::uint32_t>(row)});
+    if (!slots_.empty()) __builtin_prefetch(&slots_[unmerged_.back().hash & (slots_.size() - 1)]);
+    const bool is_long = has_texts_ && chunk_.text(code).size() > merged_text_bytes_max;
+    add_code(row, code);
+    if (is_long) merge();
 }
 
 void ChunkBuilder::merge() {
@@ -84,12 +103,18 @@ void ChunkBuilder::grow() {
 void ChunkBuilder::add_number(std::size_t row, std::int64_t number) {
     constexpr std::uint64_t odd = 0x9e3779b97f4a7c15;
     const std::uint64_t mixed = (static_cast<std::uint64_t>(number) ^ seed_) * odd;
-    add(row, (mixed ^ mixed >> 32) * odd, chunk_.append_number(number));
+    const std::uint64_t hash = (mixed ^ mixed >> 32) * odd;
+    const Code known = find_in_small(hash, [&](Code code) { return chunk_.entries[code] == number; });
+    if (known != 0) return add_code(row, known);
+    add(row, hash, chunk_.append_number(number));
 }
 
 void ChunkBuilder::add_text(std::size_t row, std::string_view text) {
     has_texts_ = true;
-    add(row, looks_up_ ? record::fingerprint({seed_}, text).hi : 0, chunk_.append_text(text));
+    const std::uint64_t hash = looks_up_ ? record::fingerprint({seed_}, text).hi : 0;
+    const Code known = find_in_small(hash, [&](Code code) { return chunk_.text(code) == text; });
+    if (known != 0) return add_code(row, known);
+    add(row, hash, chunk_.append_text(text));
 }
 
 Chunk ChunkBuilder::take(std::size_t rows) {

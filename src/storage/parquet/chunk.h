@@ -58,6 +58,8 @@ class ChunkBuilder {
     struct Unmerged {
         std::uint32_t hash = 0, row = 0;
     };
+    Code find_in_small(std::uint64_t hash, const auto& is_same) const;
+    void add_code(std::size_t row, Code code);
     void add(std::size_t row, std::uint64_t hash, Code code);
     void merge();
     void grow();

@@ -1,5 +1,5 @@
 set(record_sources
-    batch.cc calendar.cc calendar_interval.cc columns.cc compress.cc csv.cc events_pool.cc exact_number.cc
+    batch.cc calendar.cc calendar_interval.cc columns.cc compress.cc csv.cc event_shapes.cc events_pool.cc exact_number.cc
     fingerprint.cc inflate.cc json.cc overflows.cc
     json_look_up.cc json_string.cc json_syntax.cc log_layout.cc member_scanner.cc members.cc
     path.cc proposal.cc schema.cc session_zone.cc subtypes.cc text_encoding.cc text_pattern.cc time.cc time_math.cc

@@ -1031,11 +1031,7 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
         Read read = is_of_value ? read_value(planned_column, values.of(stored_scanner, planned_column), event.reader,
                                              out.bytes, scratch, cell)
                                 : parts.read(schema.columns[c], planned_column, event, out.bytes, cell);
-        // A time that the door found too far ahead counts as none.
-        if ((schema.lenient || schema.keeps_all()) && static_cast<int>(c) == schema.time_column() &&
-            read == Read::value &&
-            (schema.columns[c].has_microseconds() ? floor_milliseconds(cell.number) : cell.number) != event.time_ms)
-            read = Read::wrong_type;
+        if (read == Read::value && detail::is_refused_time(schema, c, cell, event.time_ms)) read = Read::wrong_type;
         if (read == Read::value)
             put_value(column, sliced, row, cell);
         else

@@ -43,6 +43,7 @@ struct TestBatch {
     PartitionNo partition = 0;
     std::vector<TestEvent> events;
     record::Codec codec = record::Codec::none;
+    record::ReaderVersion reader = record::ReaderVersion::first;
 };
 
 class SmallShard {
@@ -114,7 +115,7 @@ class SmallShard {
                             event.value, headers);
             }
             const std::int64_t least = builder.min_timestamp_ms(), greatest = builder.max_timestamp_ms();
-            kept_.push_back(std::string(builder.finish(base, 0, batch.codec)));
+            kept_.push_back(std::string(builder.finish(base, 0, batch.codec, batch.reader)));
             must(log.append(kept_.back(), base, static_cast<std::int32_t>(batch.events.size()), least, greatest,
                             append_ms));
             must(log.flush());

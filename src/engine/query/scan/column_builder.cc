@@ -1,7 +1,15 @@
-// Builds a column file from the stream's own table, so that it has the values that a query would read from the log.
+// Builds a column file with the values that a query would read from the log.
+//
+// An event is decoded as for a query, and its JSON is walked for the members. That also shows which value each column
+// and member has in all events of the same shape (record/event_shapes.h), so those are neither decoded nor walked.
+#include "apply/tables.h"
+#include "base/check.h"
 #include "base/limits.h"
 #include "parquet/writer.h"
+#include "query/column_value.h"
+#include "query/partition_reads.h"
 #include "query/scan/column_file.h"
+#include "record/event_shapes.h"
 #include "record/member_scanner.h"
 #include "store/native_functions.h"
 
@@ -9,6 +17,8 @@
 #include <array>
 #include <deque>
 #include <new>
+#include <optional>
+#include <span>
 
 namespace weir::query {
 namespace {
@@ -29,6 +39,7 @@ struct BuiltInput {
     // Most members are also declared columns. While one has had its column's value in every row, it builds nothing.
     BuiltInput* twin = nullptr;  // of each, the other
     store::Value present;        // of a column, in the present row
+    std::string unescaped;       // its text, if the column is untyped
 
     std::size_t values() const { return by_type[0].values() + by_type[1].values() + by_type[2].values(); }
     // Of a member, before the column has the present row.
@@ -61,49 +72,60 @@ struct JsonRoot {
     BuiltInput arrays;                 // the column itself, while it has only short arrays
 };
 
+// What the events of one shape have in a JSON column.
+struct ShapedRoot {
+    bool is_object = false;  // otherwise each event's value of the column is walked
+    // The members of that object, each with its place among the event's values. Objects are not among them: they are
+    // left in the log at the first event.
+    std::vector<std::pair<BuiltInput*, std::size_t>> members;
+};
+
 bool is_same_value(const store::Value& a, const store::Value& b) {
     if (a.type != b.type) return false;
     if (a.type == store::ValueType::integer) return a.integer == b.integer;
     if (a.type == store::ValueType::real)
         return std::bit_cast<std::int64_t>(a.real) == std::bit_cast<std::int64_t>(b.real);
-    return a.type == store::ValueType::null || a.text == b.text;
+    if (a.type == store::ValueType::null) return true;
+    return a.text.size() == b.text.size() && (a.text.data() == b.text.data() || a.text == b.text);
 }
 
 class ColumnFileBuilder {
   public:
-    ColumnFileBuilder(const record::Schema& schema, const std::vector<store::SourceColumn>& columns)
-        : columns_(columns), used_(columns.size()), value_(static_cast<std::size_t>(column_named(columns, "_value"))) {
+    ColumnFileBuilder(const record::Schema& schema, const std::vector<store::SourceColumn>& columns, bool uses_shapes)
+        : schema_(schema),
+          columns_(columns),
+          value_(static_cast<std::size_t>(column_named(columns, "_value"))),
+          used_(schema.columns.size()),
+          unshaped_(schema.columns.size()) {
+        if (uses_shapes) shapes_.emplace(schema);
         for (std::size_t c = 0; c < schema.columns.size(); ++c) {
             const bool is_json = columns[c].sql_type == "JSON";
             if (columns[c].sql_type == "BLOB") continue;
             (is_json ? roots_.emplace_back().column : plain_.emplace_back().column) = c;
             used_[c] = true;
+            unshaped_[c] = !shapes_ || !shapes_->reads(c);
+            has_unshaped_ = has_unshaped_ || unshaped_[c];
             if (is_json && schema.columns[c].path.empty()) whole_event_ = c;
         }
         if (whole_event_ == SIZE_MAX) roots_.emplace_back().column = value_;
-        used_[value_] = true;
     }
 
-    const std::vector<bool>& used() const { return used_; }
     std::size_t rows() const { return rows_; }
+    std::size_t shaped_events() const { return shaped_events_; }
     void skip_to(std::size_t row) { rows_ = row; }  // over a gap
 
     // False: the file is full.
-    bool add_row(store::Scan& scan) {
-        const auto cell = [&scan](std::size_t column) { return scan.column(static_cast<int>(column)); };
-        // In place, because copying a value that was just written stalls the processor.
-        for (BuiltInput& input : plain_)
-            new (&input.present) store::Value(cell(input.column));
-        const store::Value event = cell(value_);
-        for (JsonRoot& root : roots_)
-            add_members(root, root.column == value_ ? event : cell(root.column));
+    bool add_row(const record::StoredEvent& event) {
+        if (const auto shape = shapes_ ? shapes_->match(event) : std::nullopt)
+            read_by_shape(event, *shape);
+        else
+            read_by_walk(event);
         for (BuiltInput& input : plain_) {
             if (input.twin != nullptr && input.twin->last_row != rows_ && input.present.type != store::ValueType::null)
                 input.twin->leave_twin();
             input.add(rows_, input.present);
         }
-        if (whole_event_ != SIZE_MAX && cell(whole_event_).text != event.text) whole_event_ = SIZE_MAX;
-        unmeasured_bytes_ += event.text.size() + 64;
+        unmeasured_bytes_ += event.bytes.size() + 64;
         events_.push_back(static_cast<Code>(rows_++));
         if (unmeasured_bytes_ < 64 * limits::kib) return true;
         unmeasured_bytes_ = 0;
@@ -143,8 +165,75 @@ class ColumnFileBuilder {
     }
 
   private:
-    void add_members(JsonRoot& root, const store::Value& json) {
-        using Kind = record::JsonPiece::Kind;
+    store::Value decoded(std::size_t c, std::string& unescaped) const {
+        return column_value(schema_.columns[c], decoded_, c, 0, [&unescaped]() -> std::string& { return unescaped; });
+    }
+
+    void read_by_walk(const record::StoredEvent& event) {
+        decoded_.reset(schema_);
+        decoder_.decode_wanted(schema_, event, used_, decoded_);
+        for (BuiltInput& input : plain_)
+            input.present = decoded(input.column, input.unescaped);
+        const store::Value whole = event.is_null ? store::Value::null() : text_or_blob(event.bytes);
+        const auto shape = shapes_ ? shapes_->learn(event) : std::nullopt;
+        if (shape) shaped_roots_.resize(*shape + 1);
+        for (JsonRoot& root : roots_) {
+            const store::Value json = root.column == value_ ? whole : decoded(root.column, scratch_);
+            walk_members(root, json);
+            if (root.column == whole_event_ && json.text != whole.text) whole_event_ = SIZE_MAX;
+            if (shape) shaped_roots_.back().push_back(shaped_root_of(root, event.bytes));
+        }
+    }
+
+    // After the event was learnt, and walked for this root.
+    ShapedRoot shaped_root_of(const JsonRoot& root, std::string_view event) const {
+        if (root.column != value_ && unshaped_[root.column]) return {};
+        const std::string_view object = root.column == value_ ? event : shapes_->object_of(root.column);
+        ShapedRoot shaped{!object.empty(), {}};
+        if (!shaped.is_object || !root.is_json) return shaped;
+        const auto values = shapes_->values();
+        for (const auto& [number, found] : root.scanner.found()) {
+            if (found.kind == record::JsonPiece::Kind::object) continue;
+            const char* const begin = object.data() + (found.raw.data() - padded_.data());
+            const auto value =
+                std::ranges::lower_bound(values, begin, {}, [](const auto& v) { return v.piece.raw.data(); });
+            CHECK(value != values.end() && value->piece.raw.data() == begin);
+            shaped.members.emplace_back(root.members[number], static_cast<std::size_t>(value - values.begin()));
+        }
+        return shaped;
+    }
+
+    void read_by_shape(const record::StoredEvent& event, std::size_t shape) {
+        ++shaped_events_;
+        if (has_unshaped_) {
+            decoded_.reset(schema_);
+            unshaped_decoder_.decode_wanted(schema_, event, unshaped_, decoded_);
+        }
+        const auto cells = shapes_->read_columns(shape, event);
+        const auto cell = [&](std::size_t c, std::string& unescaped) {
+            if (has_unshaped_ && unshaped_[c]) return decoded(c, unescaped);
+            if (!cells[c].is_present) return store::Value::null();
+            return typed_column_value(schema_.columns[c].type, cells[c].number, cells[c].text);
+        };
+        // In place, because copying a value that was just written stalls the processor.
+        for (BuiltInput& input : plain_)
+            new (&input.present) store::Value(cell(input.column, input.unescaped));
+        const auto values = shapes_->values();
+        auto shaped = shaped_roots_[shape].begin();
+        for (JsonRoot& root : roots_) {
+            if (!shaped->is_object) {
+                const store::Value json = cell(root.column, scratch_);
+                walk_members(root, json);
+                if (root.column == whole_event_ && json.text != event.bytes) whole_event_ = SIZE_MAX;
+            } else if (root.is_json) {
+                for (const auto& [member, place] : shaped->members)
+                    add_member(*member, values[place]);
+            }
+            ++shaped;
+        }
+    }
+
+    void walk_members(JsonRoot& root, const store::Value& json) {
         if (json.type == store::ValueType::null || !root.is_json) return;
         if (!json.text.starts_with('[') || json.text.size() > stored_array_bytes_max) root.arrays.leave_in_log();
         root.arrays.add(rows_, json);
@@ -158,16 +247,23 @@ class ColumnFileBuilder {
             added.path = root.scanner.path(root.members.size());
             root.members.push_back(&added);
         }
-        for (const auto& [number, value] : root.scanner.found()) {
-            BuiltInput& member = *root.members[number];
-            member.last_row = rows_;
-            member.has_only_arrays = member.has_only_arrays && value.kind == Kind::array;
-            if (value.kind == Kind::object ||
-                (value.kind == Kind::array && (!member.is_stored || value.raw.size() > stored_array_bytes_max))) {
-                member.leave_twin();
-                member.leave_in_log();
-                continue;
-            }
+        for (const auto& [number, value] : root.scanner.found())
+            add_member(*root.members[number], {value});
+    }
+
+    void add_member(BuiltInput& member, const record::EventShapes::Value& found) {
+        using Kind = record::JsonPiece::Kind;
+        const record::JsonPiece& value = found.piece;
+        member.last_row = rows_;
+        member.has_only_arrays = member.has_only_arrays && value.kind == Kind::array;
+        if (found.is_plain) {
+            add_to_member(member, value.kind == Kind::text ? store::Value::of(found.plain_text())
+                                                           : store::Value::of(found.integer));
+        } else if (value.kind == Kind::object ||
+                   (value.kind == Kind::array && (!member.is_stored || value.raw.size() > stored_array_bytes_max))) {
+            member.leave_twin();
+            member.leave_in_log();
+        } else {
             add_to_member(member, store::value_of_piece(value, scratch_));
             if (member.is_stored && (value.kind == Kind::yes || value.kind == Kind::no))
                 member.truths.add_text(rows_, value.raw);
@@ -253,13 +349,19 @@ class ColumnFileBuilder {
         return place;
     }
 
+    const record::Schema& schema_;
     const std::vector<store::SourceColumn>& columns_;
-    std::vector<bool> used_;
     const std::size_t value_;
-    std::size_t whole_event_ = SIZE_MAX;  // a JSON column that has been equal to _value so far
+    std::vector<bool> used_, unshaped_;  // by column; the second ones are decoded even where the shape is known
+    bool has_unshaped_ = false;
+    record::JsonDecoder decoder_, unshaped_decoder_;  // each has the plan for its columns
+    record::ColumnBatch decoded_;                     // the present row
+    std::optional<record::EventShapes> shapes_;
+    std::vector<std::vector<ShapedRoot>> shaped_roots_;  // by shape, then as roots_
+    std::size_t whole_event_ = SIZE_MAX;                 // a JSON column that has been equal to _value so far
     std::deque<BuiltInput> plain_, members_;
     std::deque<JsonRoot> roots_;
-    std::size_t rows_ = 0, unmeasured_bytes_ = 0;
+    std::size_t rows_ = 0, unmeasured_bytes_ = 0, shaped_events_ = 0;
     Selection events_;  // the rows that are no gaps
     std::string padded_, scratch_;
 
@@ -271,19 +373,26 @@ class ColumnFileBuilder {
 }  // namespace
 
 Result<BuiltColumnFile> build_column_file(const StreamTableParts& parts, const LogRange& range,
-                                          const std::function<Status()>& go_on) {
+                                          const std::function<Status()>& go_on, bool uses_shapes) {
+    const auto partition = std::ranges::find(parts.partitions, range.partition, &PartitionBound::partition);
+    CHECK(partition != parts.partitions.end());
     const auto table = make_stream_table(parts);
-    ColumnFileBuilder builder(parts.stream->schema, table->columns());
-    const auto scan = TRY(scan_log(*table, -1, builder.used(), range));
-    const int offset = column_named(table->columns(), "_offset");
+    ColumnFileBuilder builder(parts.stream->schema, table->columns(), uses_shapes);
+    const std::string dir = apply::partition_dir(parts.shard_dir, parts.stream->id, range.partition);
+    auto records = TRY(PartitionRecords::open(
+        *parts.disk, dir, partition->bound, {.from_offset = range.from, .to_offset = range.to, .aside = parts.aside}));
     bool has_room = true;
-    for (std::size_t read = 0; has_room && TRY(scan->next()); ++read) {
+    for (std::int64_t read = 0, next = std::max(range.from, partition->bound.start_offset); has_room; ++read) {
         if (read % 256 == 0) TRY(go_on());
-        builder.skip_to(static_cast<std::size_t>(scan->column(offset).integer - range.from));
-        has_room = builder.add_row(*scan);
+        const record::Record* const one = TRY(records.first_in(next, range.to));
+        if (one == nullptr) break;
+        next = one->offset + 1;
+        builder.skip_to(static_cast<std::size_t>(one->offset - range.from));
+        has_room = builder.add_row(record::stored_event(*one, range.partition));
     }
     if (has_room) builder.skip_to(static_cast<std::size_t>(range.to - range.from));
-    return BuiltColumnFile{builder.finish(range.from), range.from + static_cast<std::int64_t>(builder.rows())};
+    return BuiltColumnFile{builder.finish(range.from), range.from + static_cast<std::int64_t>(builder.rows()),
+                           builder.shaped_events()};
 }
 
 }  // namespace weir::query

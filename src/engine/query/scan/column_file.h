@@ -122,10 +122,12 @@ int column_named(const std::vector<store::SourceColumn>& columns, std::string_vi
 
 struct BuiltColumnFile {
     std::string bytes;
-    std::int64_t to = 0;  // less than asked for if the file is full
+    std::int64_t to = 0;            // less than asked for if the file is full
+    std::size_t shaped_events = 0;  // that needed no walk
 };
-// Takes about 2 us an event, and at most 64 MiB. Errors: those of reading the log, and of `go_on`.
+// Takes about 1.5 us an event, and at most 64 MiB. Without `uses_shapes` it walks each event, and writes the same file.
+// Errors: those of reading the log, and of `go_on`.
 Result<BuiltColumnFile> build_column_file(const StreamTableParts& parts, const LogRange& range,
-                                          const std::function<Status()>& go_on);
+                                          const std::function<Status()>& go_on, bool uses_shapes = true);
 
 }  // namespace weir::query

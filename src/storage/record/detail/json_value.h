@@ -4,6 +4,7 @@
 #include "record/columns.h"
 #include "record/detail/json_scan.h"
 #include "record/reader_version.h"
+#include "record/subtypes.h"
 
 #include <cstdint>
 #include <string>
@@ -41,5 +42,12 @@ Read read_value(const PlannedColumn& column, const Token& token, ReaderVersion r
 // keep the values that they had.
 Read first_read_value(const PlannedColumn& column, const Token& token, ReaderVersion reader, std::string& bytes,
                       std::string& scratch, Cell& cell);
+
+// Whether the cell of column `c` is an event time that the door found too far ahead. It counts as none, and its record
+// has another time.
+inline bool is_refused_time(const Schema& schema, std::size_t c, const Cell& cell, std::int64_t record_ms) {
+    return (schema.lenient || schema.keeps_all()) && static_cast<int>(c) == schema.time_column() &&
+           (schema.columns[c].has_microseconds() ? floor_milliseconds(cell.number) : cell.number) != record_ms;
+}
 
 }  // namespace weir::record::detail
