@@ -50,7 +50,8 @@ std::string Client::new_event(Prng& prng) {
     const char* kinds[] = {"a", "b", "c"};
     const bool bad = prng.chance(0.03);
     return "{\"id\":\"e" + std::to_string(id) + "\",\"n\":" + (bad ? "-1" : std::to_string(prng.below(100))) +
-           ",\"kind\":\"" + kinds[prng.below(3)] + "\",\"ts\":" + std::to_string(at) + "}";
+           ",\"kind\":\"" + kinds[prng.below(3)] + "\",\"ts\":" + std::to_string(at) +
+           std::string(sends_large_events && id % 10 == 0 ? 8'500 : 0, ' ') + "}";
 }
 
 std::vector<std::string> Client::next_request(Prng& prng) {

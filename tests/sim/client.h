@@ -37,6 +37,7 @@ struct Client {
     std::vector<std::pair<std::string, std::pair<PartitionNo, std::int64_t>>> places;  // that answers named, by id
     std::vector<Range> ranges;
     std::uint64_t duplicates = 0;
+    bool sends_large_events = false;  // every tenth, so that format 6 compresses its batch
 
     // New events, a few of them bad, mixed with unanswered and with acknowledged ones.
     std::vector<std::string> next_request(Prng& prng);

@@ -32,7 +32,8 @@ void add_topic_records(std::string_view bytes, TopicRecords& all) {
 
 class ErasingHistory {
   public:
-    explicit ErasingHistory(std::uint64_t seed) : prng_(seed), three_(seed, seed % 2 == 0 ? limits::mib : 2'000) {
+    explicit ErasingHistory(std::uint64_t seed)
+        : compresses_(seed % 4 == 3), prng_(seed), three_(seed, seed % 2 == 0 ? limits::mib : 2'000) {
         for (std::size_t number = 0; number < cluster::voters_min; number++) {
             three_.machine(number).heals_segments = true;
             three_.machine(number).world.tune = [before = three_.machine(number).world.tune](
@@ -69,7 +70,7 @@ class ErasingHistory {
   private:
     void use(Node& node) {
         if (node.applier->format() < Format::v4) {
-            if (prng_.chance(0.02)) node.control(log::RaiseFormat{Format::v4}, true);
+            if (prng_.chance(0.02)) node.control(log::RaiseFormat{compresses_ ? Format::v6 : Format::v4}, true);
             return;
         }
         const record::StreamPtr topic = node.definitions->stream("t");
@@ -82,7 +83,8 @@ class ErasingHistory {
         if (prng_.chance(0.1)) {
             std::string body;
             for (int line = 0; line < 3; line++)
-                body += concat(R"({"k":"k)", prng_.below(200), R"(","n":)", next_number_++, "}\n");
+                body += concat(R"({"k":"k)", prng_.below(200), R"(","n":)", next_number_++,
+                               std::string(compresses_ && prng_.chance(0.05) ? 8'500 : 0, ' '), "}\n");
             node.send(
                 body, [](replica::IngestOutcome&&) {}, "t");
         }
@@ -217,6 +219,7 @@ class ErasingHistory {
         return {};
     }
 
+    const bool compresses_;  // some events are large enough for that
     Prng prng_;
     ThreeNodes three_;
     ObjectId topic_;

@@ -77,6 +77,9 @@ class History {
             asked_view_ = true;
             node.control(log::CatalogPut{log::ObjectKind::view, "v", view_sql(options_.seed)}, true);
         }
+        client_.sends_large_events = options_.compresses;
+        if (options_.compresses && node.applier->format() < Format::v6 && prng.chance(0.005))
+            node.control(log::RaiseFormat{Format::v6}, true);
         if (!node.stream() || !prng.chance(0.15)) return;
         client_.send(node, client_.next_request(prng));
     }
@@ -102,6 +105,8 @@ class History {
     std::string check() {
         Model model;
         if (auto wrong = read_entries(world_, options_.expiry, model); !wrong.empty()) return wrong;
+        for (const auto& command : world_.log->commands)
+            result_.saved_bytes += log::buffer_of_entry(command.second)->saved_bytes;
         result_.stored = model.stored();
         result_.dead_letters = model.dead_letters();
         result_.duplicates = client_.duplicates;

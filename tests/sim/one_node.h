@@ -160,6 +160,7 @@ struct HistoryOptions {
     double crash_chance = 0;  // a step
     bool expiry = false;      // hours pass: retention and dedup expiry are at work
     Guard off = Guard::none;
+    bool compresses = false;  // some events are large, and the format is raised on the way
 };
 struct HistoryResult {
     std::string violation;  // empty: everything held
@@ -168,6 +169,7 @@ struct HistoryResult {
     std::uint64_t stored_again = 0;  // ids that came back after their bucket was forgotten
     std::uint64_t retained = 0;      // records that retention took
     std::uint64_t runs_expired = 0;  // dedup buckets forgotten by an entry
+    std::uint64_t saved_bytes = 0;   // in the committed entries, by compression
 };
 // What must hold after every history: nothing acknowledged is lost; no id is stored twice within WITHIN; each
 // acknowledged duplicate points at the stored event; offsets are dense; retention takes nothing that is younger than

@@ -66,6 +66,14 @@ TEST_CASE("rule: expiry is an entry: hours pass, what expired goes and nothing e
     CHECK(stored_again > 100);
 }
 
+TEST_CASE("one node: compressed batches survive power cuts, and expire alike on every replica") {
+    std::uint64_t saved_bytes = 0;
+    for (std::uint64_t seed = 700; seed < 708; seed++)
+        saved_bytes +=
+            must_hold({.seed = seed, .crash_chance = 0.004, .expiry = seed % 2 == 0, .compresses = true}).saved_bytes;
+    CHECK(saved_bytes > 1'000'000);
+}
+
 TEST_CASE("one node: the same seed is the same history") {
     const HistoryOptions options{.seed = 4711, .crash_chance = 0.004, .expiry = true};
     const auto first = must_hold(options);

@@ -45,7 +45,8 @@ class ThreeNodes {
     Tally tally() const;
 
     double fault_chance = 0, command_chance = 0;  // a step
-    void allow_damage();                          // before found()
+    void send_large_events() { client_.sends_large_events = true; }
+    void allow_damage();  // before found()
     std::function<void(std::size_t sender, std::size_t receiver)> on_copy;
     std::function<void(Node&)> on_leader;  // at each step of a node that takes events
     // Set: finish() checks this instead, and tables are not compared. Rewrites make them differ between nodes.

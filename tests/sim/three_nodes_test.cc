@@ -100,6 +100,29 @@ TEST_CASE("three nodes: whatever fails, what was acknowledged is stored once, an
     }
 }
 
+TEST_CASE("three nodes: whatever fails, all agree on compressed batches") {
+    obs::set_log_level(obs::Level::error);
+    std::size_t saved_bytes = 0;
+    for (std::uint64_t seed = 1, seeds = number_from("WEIR_SEEDS", 6); seed <= seeds; seed++) {
+        ThreeNodes three(seed, seed % 2 == 0 ? limits::mib : little_log_bytes);
+        Prng chance(seed);
+        three.send_large_events();
+        three.on_leader = [&chance](Node& node) {
+            if (node.applier->format() < Format::v6 && chance.chance(0.002))
+                node.control(log::RaiseFormat{Format::v6}, true);
+        };
+        three.found(seed % 3 == 0);
+        three.fault_chance = 0.001;
+        three.run(14'000);
+        three.finish();
+        INFO("seed " << seed);
+        CHECK(three.violation() == "");
+        for (const auto& command : three.machine(0).world.log->commands)
+            saved_bytes += log::buffer_of_entry(command.second)->saved_bytes;
+    }
+    CHECK(saved_bytes > 200'000);
+}
+
 TEST_CASE("five nodes: whatever fails while nodes are added and removed, nothing is lost, and the changes finish") {
     Tally sum;
     for (std::uint64_t seed = 1, seeds = number_from("WEIR_SEEDS", 12); seed <= seeds; seed++)

@@ -1,9 +1,11 @@
 """What system tests share: a server as a process, an oracle that shares no code with it, waiting. run.py sets WEIR."""
+import base64
 import collections
 import gzip
 import http.client
 import json
 import os
+import random
 import re
 import resource
 import shutil
@@ -23,6 +25,11 @@ FORMAT = 6  # the newest data format
 
 class Skip(Exception):
     pass
+
+
+def noise(length, seed=0):
+    """Text that the server cannot compress to half, so its batches keep their size and their bytes on the disk."""
+    return base64.b64encode(random.Random(seed).randbytes(length))[:length].decode()
 
 
 def free_ports(count):

@@ -38,8 +38,8 @@ def begin(vault, server, count=10):
     vault.wait_for(server)
 
 
-def send(server, numbers):
-    status, answer = server.post("s", events(numbers))
+def send(server, numbers, compressible=True):
+    status, answer = server.post("s", events(numbers, compressible))
     assert (status, answer.get("accepted")) == (200, len(numbers)), answer
 
 
@@ -130,7 +130,7 @@ def test_archive_that_is_away_gets_the_kept_log_or_a_gap_and_a_new_base():
         def send_while_away(numbers):
             with vault.unmounted():
                 for at in range(0, len(numbers), 1000):
-                    send(server, numbers[at:at + 1000])
+                    send(server, numbers[at:at + 1000], compressible=False)
                 wait_for_alert(server, True)
                 assert server.sql("SELECT state, lag_ms > 0, error LIKE '%vault%' FROM sys.archive") == [
                     ["retrying", 1, 1]]
@@ -168,7 +168,7 @@ def test_archive_lags_until_a_base_follows_its_gap():
         pieces = os.path.dirname(os.path.dirname(vault.objects("bases")[0])) + "/pieces"
         with vault.unmounted():
             for at in range(10, 8010, 1000):
-                send(server, range(at, at + 1000))
+                send(server, range(at, at + 1000), compressible=False)
             assert server.stop() == 0  # it makes a checkpoint
         os.rename(pieces, pieces + ".away")
         open(pieces, "w").close()

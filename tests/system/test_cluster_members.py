@@ -95,7 +95,7 @@ def test_cluster_a_node_that_missed_more_than_the_log_returns_by_itself():
         others = cluster.others(away)
         away.kill()
         for _ in range(10):
-            load.send(others[0], 1000)
+            load.send(others[0], 1000, compressible=False)
         for node in others:  # a stop makes a checkpoint, and that cuts the log
             node.stop()
             node.start()

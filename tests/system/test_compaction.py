@@ -7,7 +7,7 @@ import tempfile
 from collections.abc import Callable
 from typing import Any
 
-from harness import FORMAT, wait_for
+from harness import FORMAT, noise, wait_for
 from kafka_port import KafkaServer, kafka_address, kcat
 from targets import Folder, settings, workers_of
 from test_damage import flip, segments
@@ -36,7 +36,7 @@ class Topic:
         for number in range(batches):
             offsets = range(self.end, self.end + size)
             keys = [f"once{n}" if n % 97 == 0 else f"k{n * n % 53}" for n in offsets]
-            values = [json.dumps({"n": n, "pad": "x" * padding}) for n in offsets]
+            values = [json.dumps({"n": n, "pad": noise(padding, n)}) for n in offsets]
             records = [(key.encode(), value.encode()) for key, value in zip(keys, values)]
             plain = batch(records, (self.producer, 0, self.end))
             packed = gzipped(plain) if number % 3 == 1 else plain

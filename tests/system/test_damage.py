@@ -15,9 +15,10 @@ STREAM = "CREATE STREAM s (id TEXT, n INTEGER) PARTITIONS 1 RETAIN 7d MAX 1MB"
 TOTALS = "SELECT count(id), sum(n) FROM s"
 
 
-def send(node, batches, first=0):
+def send(node, batches, first=0, compressible=True):
     for batch in range(first, first + batches):
-        lines = "".join(f'{{"id":"e{n}","n":{n},"pad":"{"x" * 900}"}}\n' for n in range(batch * 50, batch * 50 + 50))
+        lines = "".join(f'{{"id":"e{n}","n":{n},"pad":"{"x" * 900 if compressible else harness.noise(900, n)}"}}\n'
+                        for n in range(batch * 50, batch * 50 + 50))
         assert node.post("s", lines)[0] == 200
 
 
@@ -139,7 +140,7 @@ def test_damage_in_a_cluster_heals():
         flip_text(n3.dir + "/wal/0.wal", b"WalMark")
         send(n1, 1, 12)
         cluster.start()
-        send(n1, 1, 13)
+        send(n1, 1, 13, compressible=False)
         totals = cluster.same_rows(TOTALS)
         n3.stop()
         flip_text(n3.dir + "/wal/0.wal", b'"e660"')
@@ -155,7 +156,7 @@ def test_damage_at_the_end_of_a_log_elects_no_leader_without_its_events():
         cluster.make_leader(n1)
         cluster.same_rows(TOTALS)
         n3.kill()
-        send(n1, 1)
+        send(n1, 1, compressible=False)
         n1.kill()
         n2.kill()
         flip_text(n2.dir + "/wal/0.wal", b'"e49"')

@@ -201,8 +201,9 @@ def test_delete_reaches_packed_files_and_what_no_query_sees() -> None:
         send(server, "orders", [order(5000, n=REFUSED)])
         wait_for(lambda: server.sql("SELECT 1 FROM sys.sink_dead_letters"), "the sink's dead letter", PATIENCE)
         server.sql("PAUSE SINK k")
-        for first in range(0, 2400, 400):
-            send(server, "orders", (order(number, n=0, text="x" * 100) for number in range(first, first + 400)))
+        # Small batches are compressed with their segment, and large ones before the log.
+        for first, count in (*((n, 32) for n in range(0, 1600, 32)), (1600, 400), (2000, 400)):
+            send(server, "orders", (order(number, n=0, text="x" * 100) for number in range(first, first + count)))
         wait_for(lambda: {".parquet", ".zst"} <= {os.path.splitext(name)[1] for name in files_with(server)}
                  or threading.Event().wait(0.3), "column files and a compressed segment", 120)
         answer = delete(server)

@@ -7,7 +7,7 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from harness import Server, wait_for, wait_live
+from harness import Server, noise, wait_for, wait_live
 from targets import Folder, settings, workers_of
 from test_damage import flip, flip_text
 from test_delete import ANN, ERASE, ORDERS, TOTALS, delete, files_with, order, send, wait_until_done
@@ -77,7 +77,7 @@ def test_erased_rewrite_waits_for_room_and_says_how_much() -> None:
     with small_disk("400m") as point, Server(data=point) as server:
         server.sql(ORDERS)
         server.sql("CREATE STREAM other (n INTEGER)")
-        send(server, "orders", (order(n, text=os.urandom(250_000).hex()) for n in range(24)))
+        send(server, "orders", (order(n, text=noise(500_000, n)) for n in range(24)))
         assert server.stop() == 0
         server.start()
         ballast = point + "/ballast"

@@ -3,11 +3,11 @@ import json
 import os
 import subprocess
 
-from harness import Server, wait_for
+from harness import Server, noise, wait_for
 from test_main_job import fill, is_allocated, small_disk, turned_away, wait_until_full
 
 MIB = 1 << 20
-EVENTS = "\n".join([json.dumps({"text": "x" * 65_000})] * 64)  # 4 MiB
+EVENTS = "\n".join(json.dumps({"text": noise(65_000, n)}) for n in range(64))  # 4 MiB
 
 
 def free_bytes(point: str) -> int:

@@ -280,7 +280,7 @@ def test_kafka_bench_reads_back_what_it_produced() -> None:
     with KafkaServer() as server:
         at = server.kafka
         words = ["bench", "kafka", "--json", "--events", "1001", "--batch", "100", "--connections", "3"]
-        for more in (["--dir", server.data], ["--broker", at, "--topic-config", "flush.messages=1"]):
+        for more in (["--dir", server.data], ["--broker", at, "--web-events", "--topic-config", "flush.messages=1"]):
             done = server.cli(*words, *more)
             assert done.returncode == 0, done.stderr
             assert json.loads(done.stdout)["consume"]["events_per_s"] > 0

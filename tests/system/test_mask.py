@@ -10,6 +10,7 @@ from kafka_port import KafkaServer, Wire, kcat
 from sharded import Sharded
 from targets import Folder, becomes, settings
 from test_alter import refusal, sender
+from test_delete import unpacked
 from test_connectors import put_file
 from test_kafka_produce import batch, new_producer, produce
 from test_kafka_transactions import Producer
@@ -26,10 +27,9 @@ def event(name: str, **more: Any) -> str:
 
 
 def files_with(text: bytes, folder: str) -> list[str]:
-    """What is small and new is not compressed yet."""
     def has(path: str) -> bool:
         with contextlib.suppress(FileNotFoundError, IsADirectoryError), open(path, "rb") as file:
-            return text in file.read()
+            return any(text in part for part in unpacked(file.read()))
         return False
     return [path for path in glob.glob(os.path.join(folder, "**"), recursive=True) if has(path)]
 

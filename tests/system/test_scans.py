@@ -15,10 +15,11 @@ QUESTION = "SELECT _value->>'kind', count(*), sum(n), median(n) FROM s {} WHERE 
 
 
 def send(server: Any, first: int, last: int) -> None:
-    for start in range(first, last, 500):
+    """In batches that are too small to be compressed before their segment is."""
+    for start in range(first, last, 30):
         lines = (json.dumps({"id": str(n), "n": n, "kind": "abc"[n % 3], "text": "x" * 150})
-                 for n in range(start, start + 500))
-        assert server.post("s", "\n".join(lines))[1]["accepted"] == 500
+                 for n in range(start, start + 30))
+        assert server.post("s", "\n".join(lines))[1]["accepted"] == 30
 
 
 def files(folder: str, pattern: str) -> list[str]:

@@ -352,8 +352,9 @@ VIEW = ("CREATE MATERIALIZED VIEW {} AS SELECT window_start, count(*) AS events,
         "FROM TUMBLE(s, 1m) GROUP BY window_start")
 
 
-def events(numbers):
-    return "".join(f'{{"id":"e{n}","n":{n},"ts":{1_700_000_000_000 + n},"pad":"{"x" * 200}"}}\n' for n in numbers)
+def events(numbers, compressible=True):
+    return "".join(f'{{"id":"e{n}","n":{n},"ts":{1_700_000_000_000 + n},'
+                   f'"pad":"{"x" * 200 if compressible else harness.noise(200, n)}"}}\n' for n in numbers)
 
 
 class Load:
@@ -400,16 +401,16 @@ class Load:
                 self.is_over.wait(0.02)
         connection.close()
 
-    def send(self, node, count, connection=None):
+    def send(self, node, count, connection=None, compressible=True):
         if connection is None:
             with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.port, timeout=PATIENCE)) as own:
-                return self.send(node, count, own)
+                return self.send(node, count, own, compressible)
         with self.lock:
             numbers = range(self.last_number + 1, self.last_number + 1 + count)
             self.last_number += count
         began = time.monotonic()
         try:
-            connection.request("POST", "/v1/streams/s/events", events(numbers).encode(),
+            connection.request("POST", "/v1/streams/s/events", events(numbers, compressible).encode(),
                                {"Content-Type": "application/x-ndjson", **node.headers})
             response = connection.getresponse()
             status, answer = response.status, json.loads(response.read())

@@ -75,13 +75,15 @@ class EventSteps {
             while (partition.next_offset < place.base_offset + place.count) {
                 const auto bytes = TRY(partition.batches->next());
                 if (!bytes) return Error{Errc::corrupt, "a stream of the copy has fewer events than its journal says"};
-                partition.next_offset = TRY(record::read_batch(*bytes)).next_offset();
-                if (bytes_ + bytes->size() > undo_step_bytes && bytes_ > 0) {
+                const record::BatchView batch = TRY(record::read_batch(*bytes));
+                partition.next_offset = batch.next_offset();
+                const std::size_t size = record::plain_size(batch);  // apply inflates it
+                if (bytes_ + size > undo_step_bytes && bytes_ > 0) {
                     step_.entries.push_back({std::exchange(entry.batches, {}), entry.record});
                     TRY(flush());
                 }
                 entry.batches.push_back({place.partition, std::string(*bytes)});
-                bytes_ += bytes->size();
+                bytes_ += size;
             }
         }
         if (record.index.value != 0) entry.record = record;

@@ -37,7 +37,10 @@ std::string differences_path(const std::string& shard_dir) {
     return columns_dir(shard_dir) + "/sizes";  // {stream u64 | difference i64}
 }
 
-bool is_plain_topic(const record::Schema& schema) {
+// A table's changes, or a topic without declared members.
+bool is_rarely_scanned(const record::Stream& stream) {
+    if (stream.is_table()) return true;
+    const record::Schema& schema = stream.schema;
     return schema.keeps_all() && std::ranges::all_of(schema.columns, [](const record::Column& column) {
                return column.source != record::ColumnSource::match && column.path.empty();
            });
@@ -111,7 +114,9 @@ class ShardCompactor final : public Compactor {
         // By partition, the segments below these are sealed: as of `sealed_at`, and in a durable checkpoint.
         std::map<PartitionNo, std::int64_t> sealed, durable;
         LogIndex sealed_at;
-        std::map<std::string, std::int64_t> differences;  // by path
+        std::map<std::string, std::int64_t> sizes;  // of its files on the disk, by path
+        std::int64_t plain_bytes = 0;               // of its segments, as of those sizes
+        std::set<std::string> left_plain;           // paths of segments that are not worth compressing
         // Column files that cannot be written because a batch is damaged: their partition, and where they would end.
         std::set<std::pair<PartitionNo, std::int64_t>> damaged;
     };
@@ -123,7 +128,8 @@ class ShardCompactor final : public Compactor {
         std::set<std::pair<PartitionNo, std::int64_t>> damaged = stream.damaged;
         bool is_due = false;
         Status status = {};
-        std::map<std::string, std::int64_t> differences = {};
+        std::map<std::string, std::int64_t> sizes = {};
+        std::set<std::string> left_plain = {};
     };
 
     // Ends early during a burst, to see when that is over, and once a checkpoint lets segments be compressed.
@@ -197,10 +203,14 @@ class ShardCompactor final : public Compactor {
 
     Status visit(ObjectId id, Stream& stream) {
         StreamTableParts parts;
+        std::int64_t plain_bytes = 0;
         CatalogReader catalog(*reader_, disk_, options_.shard_dir, {});
         auto bounds = TRY(in_snapshot(*reader_, [&]() -> Result<std::map<PartitionNo, log::ReadBound>> {
             TRY(catalog.begin());
             parts = TRY(catalog.parts_of_stream(stream.name));
+            plain_bytes =
+                TRY(select_rows(*reader_, "SELECT sum(bytes) FROM main._ends WHERE stream = ?1", {id_value(id)}))[0][0]
+                    .integer;
             return read_bounds(*reader_, id, "TRUE");  // the dead letters too
         }));
         if (parts.stream->id != id) return Error{Errc::not_found, "the stream was dropped"};
@@ -214,18 +224,21 @@ class ShardCompactor final : public Compactor {
         const std::string columns = columns_dir(options_.shard_dir) + "/" + id.file_text();
         if (parts.is_mostly_gaps()) {
             TRY(disk_.remove_tree(columns));
-        } else if (stream.is_scanned || !is_plain_topic(parts.stream->schema) || TRY(disk_.exists(columns))) {
+        } else if (stream.is_scanned || !is_rarely_scanned(*parts.stream) || TRY(disk_.exists(columns))) {
             for (const PartitionBound& of : parts.partitions)
                 tasks.push_back({stream, [&](Task& task) { return update_column_files(task, parts, of); }});
         }
         // These come last, because column files are sooner made from a segment that is not compressed yet.
-        for (const auto& durable : stream.durable) {
-            tasks.push_back({stream, [&, start = bounds[durable.first].start_offset](Task& task) {
-                                 const std::string dir = apply::partition_dir(options_.shard_dir, id, durable.first);
-                                 return compress_segments(task, dir, start, durable.second);
+        for (const auto& bound : bounds) {
+            tasks.push_back({stream, [&, durable = stream.durable.find(bound.first)](Task& task) {
+                                 const std::string dir = apply::partition_dir(options_.shard_dir, id, bound.first);
+                                 return visit_segments(task, dir, bound.second,
+                                                       durable == stream.durable.end() ? 0 : durable->second);
                              }});
         }
-        return run_all(tasks, stream);
+        TRY(run_all(tasks, stream));
+        stream.plain_bytes = plain_bytes;
+        return {};
     }
 
     // Runs the tasks side by side, and gives the stream what they have found.
@@ -240,16 +253,19 @@ class ShardCompactor final : public Compactor {
         }
         open.wait();
         Status all;
-        std::map<std::string, std::int64_t> differences;
+        std::map<std::string, std::int64_t> sizes;
+        std::set<std::string> left_plain;
         for (Task& task : tasks) {
             stream.damaged.merge(task.damaged);
-            differences.merge(task.differences);
+            sizes.merge(task.sizes);
+            left_plain.merge(task.left_plain);
             if (!task.status) all = task.status;
         }
         TRY(std::move(all));
         stream.wants_check = false;
         stream.is_due = std::ranges::any_of(tasks, &Task::is_due);
-        stream.differences = std::move(differences);
+        stream.sizes = std::move(sizes);
+        stream.left_plain = std::move(left_plain);
         return {};
     }
 
@@ -364,54 +380,66 @@ class ShardCompactor final : public Compactor {
         return disk_.rename(scratch, path);
     }
 
-    // One segment at most, of those below the offset `below`.
-    Status compress_segments(Task& task, const std::string& dir, std::int64_t start, std::int64_t below) {
-        if (below <= start) return {};
+    // Notes the sizes of a partition's segments, and compresses at most one of those below the offset `durable`.
+    Status visit_segments(Task& task, const std::string& dir, const log::ReadBound& bound, std::int64_t durable) {
+        task.sizes[dir] = static_cast<std::int64_t>(bound.last_bytes);  // of the open segment
+        if (bound.last_segment <= bound.start_offset) return {};
         const std::vector<log::SegmentName> names = TRY(log::list_segments(disk_, dir));
         bool has_compressed = false;
-        for (std::size_t i = 0; i < names.size() && names[i].base_offset < below; ++i) {
-            if ((i + 1 < names.size() ? names[i + 1].base_offset : names[i].end_offset) <= start) continue;
+        for (std::size_t i = 0; i < names.size() && names[i].base_offset < bound.last_segment; ++i) {
+            if ((i + 1 < names.size() ? names[i + 1].base_offset : names[i].end_offset) <= bound.start_offset) continue;
             const std::string path = log::segment_path(dir, names[i]);
             const std::string compressed = concat(path, log::compressed_suffix);
-            if (!task.stream.differences.contains(compressed) && TRY(disk_.exists(path))) {
-                if (TRY(TRY(disk_.open(path, os::OpenMode::read))->size()) < options_.segment_bytes_min) continue;
-                if (std::exchange(has_compressed, true)) {
+            bool is_plain = task.stream.left_plain.contains(path) ||
+                            (!task.stream.sizes.contains(compressed) && TRY(disk_.exists(path)));
+            if (is_plain && names[i].base_offset < durable) {
+                if (task.stream.left_plain.contains(path) || (!has_compressed && !TRY(is_worth_compressing(path)))) {
+                    task.left_plain.insert(path);
+                } else if (has_compressed) {
                     task.is_due = true;
-                    continue;
+                } else {
+                    TRY(compress(path, task.scratch));
+                    has_compressed = true;
+                    is_plain = false;
                 }
-                TRY(may_write());
-                TRY(disk_.make_dirs(columns_dir(options_.shard_dir)));
-                (void)disk_.remove(task.scratch);
-                TRY(log::compress_segment(disk_, path, task.scratch, [&]() -> Status {
-                    // The scratch file must not keep what a rewrite has removed.
-                    return TRY(disk_.exists(path)) ? go_on() : make_error(Errc::not_found, path, " is gone");
-                }));
-                ++counters_.compressed_segments;
             }
-            TRY(note_size(task, compressed));
+            TRY(note_size(task, is_plain ? path : compressed));
         }
         return {};
     }
 
+    Result<bool> is_worth_compressing(const std::string& path) {
+        if (TRY(TRY(disk_.open(path, os::OpenMode::read))->size()) < options_.segment_bytes_min) return false;
+        return log::is_worth_compressing(disk_, path);
+    }
+
+    Status compress(const std::string& path, const std::string& scratch) {
+        TRY(may_write());
+        TRY(disk_.make_dirs(columns_dir(options_.shard_dir)));
+        (void)disk_.remove(scratch);
+        TRY(log::compress_segment(disk_, path, scratch, [&]() -> Status {
+            // The scratch file must not keep what a rewrite has removed.
+            return TRY(disk_.exists(path)) ? go_on() : make_error(Errc::not_found, path, " is gone");
+        }));
+        ++counters_.compressed_segments;
+        return {};
+    }
+
+    // Of a file that does not change any more.
     Status note_size(Task& task, const std::string& path) {
-        const auto known = task.stream.differences.find(path);
-        std::int64_t& difference = task.differences[path];
-        if (known != task.stream.differences.end()) {
-            difference = known->second;
-            return {};
-        }
-        difference = static_cast<std::int64_t>(TRY(TRY(disk_.open(path, os::OpenMode::read))->size()));
-        if (path.ends_with(log::compressed_suffix))
-            difference -= static_cast<std::int64_t>(TRY(TRY(log::open_segment(disk_, path))->size()));
+        const auto known = task.stream.sizes.find(path);
+        task.sizes[path] = known != task.stream.sizes.end()
+                               ? known->second
+                               : static_cast<std::int64_t>(TRY(TRY(disk_.open(path, os::OpenMode::read))->size()));
         return {};
     }
 
     Status write_differences(bool revisits) {
         std::string bytes;
         for (const auto& [id, stream] : streams_) {
-            std::int64_t sum = 0;
-            for (const auto& [path, difference] : stream.differences)
-                sum += difference;
+            std::int64_t sum = -stream.plain_bytes;
+            for (const auto& [path, size] : stream.sizes)
+                sum += size;
             if (sum == 0) continue;
             WireWriter(bytes).u64(id.packed());
             WireWriter(bytes).i64(sum);

@@ -49,8 +49,8 @@ class Compactor {
     virtual Result<bool> step() = 0;
     // A query met a damaged column file: all are checked, and the damaged ones written again. Any thread.
     virtual void check_column_files() = 0;
-    // A query scans it. A topic without declared members gets column files only after that: most are never queried,
-    // and the files would cost several times as much as storing the records. Any thread.
+    // A query scans it. A table's changes, and a topic without declared members, get column files only after that:
+    // most are never queried, and the files would cost several times as much as storing the records. Any thread.
     virtual void want_column_files(ObjectId stream) = 0;
     virtual const Counters& counters() const = 0;
 };

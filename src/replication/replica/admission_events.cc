@@ -228,8 +228,7 @@ void Admission::close_batch(const StreamState& state, PartitionTail& tail) const
 // Hidden streams stay as they are: their records are read again soon, one at a time.
 void Admission::compress_last_batch(const StreamState& state, PartitionTail& tail) const {
     ClosedBatch& batch = tail.closed.back();
-    if (true || board_->format < Format::v6 || state.stream->id.is_null() || !record::may_compress_batch(batch.bytes))
-        return;
+    if (board_->format < Format::v6 || state.stream->id.is_null() || !record::may_compress_batch(batch.bytes)) return;
     batch.compression = std::make_shared<BatchCompression>(std::move(batch.bytes));
     if (options_.offer_work) options_.offer_work([compression = batch.compression] { compression->run(); });
 }

@@ -113,8 +113,9 @@ void RaftLoop::carry_out(consensus::Effects&& effects, const std::shared_ptr<con
             const bool is_command = entry.type == consensus::EntryType::command;
             has_own_entry = has_own_entry || !is_command;
             truncate_from(entry.index);
-            // Only this node's proposals have a buffer. A leader's entries, and consensus' own, bring their payload.
-            const auto buffer = is_command ? command : nullptr;
+            // A leader's entries, and consensus' own, bring their payload. Commands stay in memory for apply.
+            auto buffer = is_command ? command : nullptr;
+            if (is_command && !buffer) buffer = log::buffer_of_entry(std::move(entry.payload));
             job.items.push_back({entry.index, entry.term, static_cast<std::uint8_t>(entry.type), buffer,
                                  buffer ? std::string() : std::move(entry.payload)});
             in_flight_.push_back({entry.index, entry.term, entry.type, /*is_persisted=*/false, buffer});

@@ -15,6 +15,15 @@ namespace {
 constexpr std::size_t entry_kept_bytes_max = 8 * limits::mib;  // beyond it batches are read and decoded again
 constexpr std::size_t changes_a_step = 1024;                   // of a table, between two looks at memory
 
+// Otherwise each flow that reads the records of a compressed batch would inflate them.
+Status inflate_once(auto& batch, std::size_t& kept_bytes) {
+    if (batch.bytes.empty() || !batch.inflated.empty()) return {};
+    const record::BatchView view = TRY(record::read_batch(batch.bytes));
+    if (!record::is_server_compressed(view) || kept_bytes + record::plain_size(view) > entry_kept_bytes_max) return {};
+    kept_bytes += record::plain_size(view);
+    return record::append_plain_batch(view, batch.inflated);
+}
+
 }  // namespace
 
 void Applier::Flows::add_batch(const Stream& stream, const log::BatchSection& section,
@@ -107,6 +116,8 @@ Status Applier::Flows::read(Stream& stream, Entry& entry, View& reader, bool wan
             bytes = TRY(entry.stored->at(*stream.def, batch.place.partition, log.state(), batch.place.base_offset));
         }
         if (bytes.empty()) continue;  // all of its events were removed
+        if (wants_records || (batch.carried == nullptr && !batch.decoded)) TRY(inflate_once(batch, entry.kept_bytes));
+        if (!batch.inflated.empty()) bytes = batch.inflated;
         const stream::PartitionRows place{batch.place.partition, batch.place.base_offset, nullptr, {}, entry.append_ms};
         BatchParts parts(place, log.start_offset(), bytes, wants_records, on_rows);
         if (const auto planned = reader.planned_columns.find(stream.def->id); planned != reader.planned_columns.end()) {
