@@ -2,16 +2,16 @@
 """What a Kafka consumer gets. Servers run in the current folder.
 
 delay       200 records a second: the time from sending one until a waiting consumer has it, beside the producer's
-            latency. A TARGET is a program, or the 127.0.0.1:PORT of any broker
-compressed  fetching from a compressed segment, beside the newest one, which is not compressed
+            latency
+librdkafka  the rate at which kcat reads JSON events from several partitions
+
+A TARGET is a program, or the 127.0.0.1:PORT of any broker.
 """
 import argparse
 import contextlib
-import glob
 import os
 import random
 import statistics
-import struct
 import sys
 import tempfile
 import threading
@@ -19,15 +19,15 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
 import harness  # noqa: E402
-from kafka_port import CREATE_TOPICS, KafkaServer, Wire, one_partition, pack  # noqa: E402
+from kafka_port import CREATE_TOPICS, KafkaServer, Wire, kcat, one_partition, pack  # noqa: E402
 from test_kafka_produce import PRODUCE, batch  # noqa: E402
 
 RATE = 200
-SEGMENT_BYTES = 128 << 20
+PARTITIONS = 4
 
 
-def produce(wire: Wire, topic: str, records: bytes) -> int:
-    body = pack("ShiA", None, -1, 30_000, one_partition(topic, pack("iB", 0, records)))
+def produce(wire: Wire, topic: str, records: bytes, partition: int = 0) -> int:
+    body = pack("ShiA", None, -1, 30_000, one_partition(topic, pack("iB", partition, records)))
     return int(wire.ask(PRODUCE, 3, body, "[S[ihqq]]i")[0][0][1][0][1])
 
 
@@ -42,8 +42,8 @@ def events(chance: random.Random, count: int) -> bytes:
     return batch([(None, value.encode()) for value in values], ms=int(time.time() * 1000))
 
 
-def create(wire: Wire, topic: str) -> None:
-    body = pack("Aib", [pack("SihAA", topic, 1, 1, [], [])], 30_000, False)
+def create(wire: Wire, topic: str, partitions: int = 1) -> None:
+    body = pack("Aib", [pack("SihAA", topic, partitions, 1, [], [])], 30_000, False)
     assert wire.ask(CREATE_TOPICS, 4, body, "i[ShS]")[1][0][1] == 0
     harness.wait_for(lambda: wire.fetch(topic, 0)[0] == 0, "the topic")
 
@@ -77,58 +77,47 @@ def delay(address: str, seconds: float) -> str:
             f"ratio {seen[49] / latency[49]:.1f}")
 
 
-def fetch_range(server: KafkaServer, offsets: range, seconds: float) -> tuple[float, float]:
-    """Again and again. MB a second, and the server's CPU ms for one. Only the batches' headers are looked at."""
-    began, ticks, total = time.monotonic(), harness.cpu_ticks(server.pid()), 0
-    with contextlib.closing(Wire(server.kafka)) as wire:
-        offset = offsets.start
-        while time.monotonic() - began < seconds:
-            wire.send_fetch("t", offset)
-            response = wire.input.read(struct.unpack(">i", wire.input.read(4))[0])
-            at = struct.calcsize(">iihiihsiihqqqiii")
-            assert struct.unpack_from(">q", response, at)[0] == offset
-            while at < len(response):
-                offset += struct.unpack_from(">i", response, at + 57)[0]
-                at += 12 + struct.unpack_from(">i", response, at + 8)[0]
-            total += len(response)
-            offset = offset if offset + 5_000 < offsets.stop else offsets.start
-    cpu_ms = (harness.cpu_ticks(server.pid()) - ticks) * 1000 / os.sysconf("SC_CLK_TCK")
-    return total / 1e6 / (time.monotonic() - began), cpu_ms / (total / 1e6)
+def consume_with_librdkafka(address: str, topic: str) -> int:
+    """Reads all partitions on one connection, and returns the number of records."""
+    words = ["-C", "-t", topic, "-e", "-q", "-f", ".", "-X", "check.crcs=true", "-X", "fetch.wait.max.ms=10",
+             "-X", "queued.min.messages=10000000", "-X", "queued.max.messages.kbytes=1000000"]  # it never pauses
+    return len(kcat(address, *words))
 
 
-def compressed(server: KafkaServer, seconds: float) -> str:
-    chance = random.Random(42)
-    batches = [events(chance, 1000) for _ in range(3)]  # they repeat beyond what compression sees
-    count = int(1.5 * SEGMENT_BYTES / len(batches[0]))
-    with contextlib.closing(Wire(server.kafka)) as wire:
-        create(wire, "t")
+def librdkafka(address: str, seconds: float) -> str:
+    topic, chance = f"librdkafka_{time.time_ns()}", random.Random(42)
+    batches = [events(chance, 1000) for _ in range(3)]
+    count = PARTITIONS * max(int(seconds * 25), 1)
+    with contextlib.closing(Wire(address)) as wire:
+        create(wire, topic, PARTITIONS)
         for number in range(count):
-            assert produce(wire, "t", batches[number % 3]) == 0
-    pattern = server.data + "/d/shards/0/streams/*/p0/*.log"
-    harness.wait_for(lambda: (server.metric("weir_segments_compressed_total") or 0) > 0, "compression", 120)
-    newest = max(int(os.path.basename(path)[:-4]) for path in glob.glob(pattern))
-    plain_rate, plain_cpu = fetch_range(server, range(newest, count * 1000), seconds)
-    rate, cpu = fetch_range(server, range(newest), seconds)
-    return (f"uncompressed {plain_rate:,.0f} MB/s, CPU {plain_cpu:.2f} ms an MB; compressed {rate:,.0f} MB/s, CPU "
-            f"{cpu:.2f} ms an MB; ratio of CPU {cpu / plain_cpu:.1f}")
+            # Kafka's other partitions may be ready a moment after the first.
+            harness.wait_for(lambda: produce(wire, topic, batches[number % 3], number % PARTITIONS) == 0, "a batch")
+        rates = []
+        for _ in range(3):
+            began = time.monotonic()
+            assert consume_with_librdkafka(address, topic) == count * 1000
+            rates.append(count * 1000 / (time.monotonic() - began))
+        wire.delete(topic)
+    return f"{statistics.median(rates):,.0f} records/s from {PARTITIONS} partitions"
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("what", choices=["delay", "compressed"])
+    parser.add_argument("what", choices=["delay", "librdkafka"])
     parser.add_argument("targets", nargs="+", metavar="TARGET")
     parser.add_argument("--seconds", type=float, default=10, help="of each measurement")
     options = parser.parse_args()
+    measure = delay if options.what == "delay" else librdkafka
     for target in options.targets:
-        if options.what == "delay" and not os.path.exists(target):
-            delay(target, options.seconds / 2)  # for its JVM
-            print(f"broker at {target}: {delay(target, options.seconds)}", flush=True)
+        if not os.path.exists(target):
+            measure(target, options.seconds / 2)  # for its JVM
+            print(f"broker at {target}: {measure(target, options.seconds)}", flush=True)
             continue
         harness.WEIR = os.path.abspath(target)
         with tempfile.TemporaryDirectory(prefix="weir-consumers-", dir=".") as folder, \
                 KafkaServer(data=os.path.abspath(folder)) as server:
-            result = delay(server.kafka, options.seconds) if options.what == "delay" \
-                else compressed(server, options.seconds)
+            result = measure(server.kafka, options.seconds)
         print(f"{target}: {result}", flush=True)
 
 

@@ -60,13 +60,20 @@ def result_of(load: subprocess.Popen[bytes]) -> Any:
     return result
 
 
+def is_compressed(path: str) -> bool:
+    """Whether the server compressed the segment's first batch before the log. Such a segment stays as it is."""
+    with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
+        return bool(int.from_bytes(file.read(23)[21:], "big") & 0x1000)
+    return True
+
+
 def has_caught_up(folder: str, stream: str, ends: list[list[int]]) -> bool:
-    """Each partition has one uncompressed segment, and column files up to its tail."""
+    """Each partition has at most one uncompressed segment, and column files up to its tail."""
     for partition, end in ends:
         files = glob.glob(f"{folder}/d/shards/0/columns/{stream}/p{partition}/*.parquet")
         covered = max((int(os.path.basename(path).split("-")[1]) for path in files), default=0)
         uncompressed = glob.glob(f"{folder}/d/shards/0/streams/{stream}/p{partition}/*.log")
-        if covered <= end - TAIL_EVENTS or len(uncompressed) > 1:
+        if covered <= end - TAIL_EVENTS or sum(not is_compressed(path) for path in uncompressed) > 1:
             return False
     return True
 

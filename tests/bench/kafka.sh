@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The Kafka port beside Apache Kafka: one node each, the same client (`weir bench kafka`), the same run and disk.
-# Prints records a second and weir's ratio, for records of 250 and 1,000 bytes (SIZES), and the delay of a consumer.
+# Prints records a second and weir's ratio, for JSON events and for 250 and 1,000 random letters (SIZES). Then it
+# prints the rate of librdkafka (kcat) from several partitions, and the delay of a consumer.
 #
 #   tests/bench/kafka.sh [--quick] [path/to/weir]        in a folder on the disk that is to be measured
 #
@@ -17,8 +18,9 @@ programs=(${BEFORE:+"$(realpath "$BEFORE")"} "$(realpath "${1:-$here/../../build
 weir=${programs[-1]}
 
 scratch=$(mktemp -d "$PWD/weir-kafka-XXXXXX")
-broker=
+broker='' server=
 finish() {
+    if [ -n "$server" ]; then kill -KILL "$server"; wait "$server" 2> /dev/null || true; fi
     if [ -n "$broker" ]; then kill -KILL "$broker"; wait "$broker" 2> /dev/null || true; fi
     rm -rf "$scratch"
 }
@@ -29,7 +31,7 @@ cd "$scratch"
 libs=${KAFKA_LIBS:-$scratch/libs}
 [ -n "${KAFKA_LIBS:-}" ] || mvn -q -B -f "$here/peers/pom.xml" dependency:copy-dependencies "-DoutputDirectory=$libs" \
     "-DmarkersDirectory=$scratch/markers"
-read -r port controller < <(python3 -c 'import socket; print(*(s.getsockname()[1] for s in [socket.create_server(("127.0.0.1", 0)) for _ in "ab"]))')
+read -r port controller own_port < <(python3 -c 'import socket; print(*(s.getsockname()[1] for s in [socket.create_server(("127.0.0.1", 0)) for _ in "abc"]))')
 cat > kafka.properties << P
 process.roles=broker,controller
 node.id=1
@@ -43,8 +45,20 @@ java -cp "$libs/*" kafka.tools.StorageTool format -t MkU3OEVBNTcwNTJENDM2Qg -c k
 java -Xms1G -Xmx1G -cp "$libs/*" kafka.Kafka kafka.properties >> kafka.log 2>&1 &
 broker=$!
 
-measure() { # PROGRAM, BYTES, options of `weir bench kafka`. Batches have 250 KB.
-    "$1" bench kafka --json --bytes "$2" --batch $((250000 / $2)) --events $((mb * 1000000 / $2)) "${@:3}"
+measure() { # BYTES or "events", options of `weir bench kafka`. Batches have about 250 KB.
+    local size=$1 values=(--bytes "$1")
+    if [ "$1" = events ]; then size=280 values=(--web-events); fi
+    "$weir" bench kafka --json "${values[@]}" --batch $((250000 / size)) --events $((mb * 1000000 / size)) "${@:2}"
+}
+measure_program() { # PROGRAM, then as for measure. An earlier program may lack options, so it is only the server.
+    "$1" serve --data data --http 127.0.0.1:0 --kafka "127.0.0.1:$own_port" > serve.log 2>&1 &
+    server=$!
+    until grep -q "ready in" serve.log; do kill -0 "$server"; sleep 0.1; done
+    measure "$2" --broker "127.0.0.1:$own_port"
+    kill "$server"
+    wait "$server"
+    server=
+    rm -rf data serve.log
 }
 has_lasted() { # FILE of runs: they have produced for the whole duration
     [ -s "$1" ] && python3 -c 'import json, sys
@@ -52,25 +66,26 @@ runs = map(json.loads, open(sys.argv[1]))
 sys.exit(sum(run["conditions"]["events"] / run["produce"]["events_per_s"] for run in runs) < float(sys.argv[2]))' "$1" "$duration"
 }
 until has_lasted warm; do
-    if measure "$weir" 250 --broker "127.0.0.1:$port" > run 2> bench.log; then cat run >> warm && continue; fi
+    if measure 250 --broker "127.0.0.1:$port" > run 2> bench.log; then cat run >> warm && continue; fi
     if [ "$SECONDS" -gt 600 ] || ! kill -0 "$broker"; then tail -n 5 kafka.log bench.log >&2; exit 1; fi
     sleep 1
 done
 
 echo "cores $(nproc), load $(cut -d ' ' -f 1-3 /proc/loadavg), $mb MB a run"
-for bytes in ${SIZES:-250 1000}; do
+for bytes in ${SIZES:-events 250 1000}; do
     until has_lasted "default-$bytes"; do # in turn, so that a machine that gets busier slows all alike
-        for i in "${!programs[@]}"; do measure "${programs[i]}" "$bytes" >> "$i-$bytes"; done
+        for i in "${!programs[@]}"; do measure_program "${programs[i]}" "$bytes" >> "$i-$bytes"; done
         has_lasted "syncs-$bytes" ||
-            measure "$weir" "$bytes" --broker "127.0.0.1:$port" --topic-config flush.messages=1 >> "syncs-$bytes"
-        measure "$weir" "$bytes" --broker "127.0.0.1:$port" >> "default-$bytes"
+            measure "$bytes" --broker "127.0.0.1:$port" --topic-config flush.messages=1 >> "syncs-$bytes"
+        measure "$bytes" --broker "127.0.0.1:$port" >> "default-$bytes"
     done
     python3 - "$bytes" "${programs[@]}" << 'PY'
 import json, statistics, sys
 def rate(who, phase):
     return statistics.median(json.loads(line)[phase]["events_per_s"] for line in open(f"{who}-{sys.argv[1]}"))
+values = "JSON events" if sys.argv[1] == "events" else f"{sys.argv[1]} random letters"
 for number, program in enumerate(sys.argv[2:]):
-    print(f"{program}, records of {sys.argv[1]} bytes\n{'':<36} {'weir/s':>12} {'Kafka/s':>12} {'ratio':>7} {'target':>7}")
+    print(f"{program}, {values}\n{'':<36} {'weir/s':>12} {'Kafka/s':>12} {'ratio':>7} {'target':>7}")
     for what, kafka, phase, target in (("produce; Kafka syncs every append", "syncs", "produce", 1),
                                        ("produce; Kafka does not sync", "default", "produce", 0.6),
                                        ("consume", "default", "consume", 0.8)):
@@ -78,5 +93,7 @@ for number, program in enumerate(sys.argv[2:]):
         print(f"  {what:<34} {ours:>12,.0f} {theirs:>12,.0f} {ours / theirs:>6.2f}x {target:>6}x")
 PY
 done
+echo "librdkafka reads JSON events"
+"$here/consumers.py" librdkafka "${programs[@]}" "127.0.0.1:$port" --seconds "$duration"
 echo "200 records a second; Kafka does not sync"
 "$here/consumers.py" delay "${programs[@]}" "127.0.0.1:$port" --seconds "$duration"

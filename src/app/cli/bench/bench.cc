@@ -448,6 +448,7 @@ void declare_bench(Command& weir) {
     Command* kafka = add(BenchKind::kafka, "kafka", "measure Kafka producers and consumers",
                          "records to produce and consume; default 4000000");
     kafka->option("--bytes", &options.record_bytes, "N", "size of a record's value; default 250").between(40, 100'000);
+    kafka->flag("--web-events", &options.sends_events, "send JSON events instead of random letters");
     kafka->option("--batch", &options.load.batch, "N", "records per batch; default 1000").between(1, 10'000);
     kafka
         ->option("--connections", &options.connections, "N",

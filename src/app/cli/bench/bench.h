@@ -38,6 +38,7 @@ struct BenchOptions {
     // Of kafka.
     std::string broker = {};  // "": start a server
     std::int64_t record_bytes = 250;
+    bool sends_events = false;                    // those of make_load(), instead of record_bytes of random letters
     std::vector<std::string> topic_configs = {};  // "name=value"
 };
 

@@ -14,6 +14,7 @@
 #include <deque>
 #include <optional>
 #include <poll.h>
+#include <span>
 
 namespace weir::cli {
 namespace {
@@ -27,6 +28,7 @@ struct KafkaRun {
     Clock& clock;
     os::HostPort broker;
     std::string topic;
+    std::vector<std::string> values;  // of each batch, with zeros for their offsets
 
     std::int64_t records_of(std::int32_t partition) const {
         return (options.load.events + partition) / options.connections;
@@ -46,6 +48,34 @@ struct KafkaPhase {
     std::vector<double> ms;  // sorted
 };
 
+std::vector<std::string> batch_values(const BenchOptions& options) {
+    const std::int64_t count = std::min(options.load.batch, options.load.events);
+    const Load events = make_load({.events = count, .batch = 1, .duplicates_percent = 0, .seed = options.load.seed});
+    Prng chance(options.load.seed);
+    std::vector<std::string> values(static_cast<std::size_t>(count),
+                                    concat(value_front, std::string(offset_digits, '0')));
+    for (std::size_t i = 0; i < values.size(); ++i) {
+        std::string& value = values[i];
+        if (options.sends_events) {
+            const std::string_view line = events.body(i);
+            value.append("\",").append(line.substr(1, line.rfind('}')));
+            continue;
+        }
+        value += value_middle;
+        while (std::ssize(value) + std::ssize(value_back) < options.record_bytes)
+            value += static_cast<char>('a' + chance.next() % 26);
+        value += value_back;
+    }
+    return values;
+}
+
+std::int64_t mean_bytes(const std::vector<std::string>& values) {
+    std::int64_t bytes = 0;
+    for (const std::string& value : values)
+        bytes += std::ssize(value);
+    return bytes / std::ssize(values);
+}
+
 void write_offset(char* digits, std::int64_t offset) {
     for (std::size_t i = offset_digits; i > 0; --i, offset /= 10)
         digits[i - 1] = static_cast<char>('0' + offset % 10);
@@ -55,13 +85,9 @@ void write_offset(char* digits, std::int64_t offset) {
 class NumberedBatch {
   public:
     NumberedBatch(const KafkaRun& run, std::int64_t count) {
-        Prng chance(run.options.load.seed);
         record::BatchBuilder builder;
-        for (std::int64_t i = 0; i < count; ++i) {
-            std::string value = concat(value_front, std::string(offset_digits, '0'), value_middle);
-            while (std::ssize(value) + std::ssize(value_back) < run.options.record_bytes)
-                value += static_cast<char>('a' + chance.next() % 26);
-            builder.add(run.clock.wall_ms(), std::nullopt, value.append(value_back));
+        for (const std::string& value : std::span(run.values).first(static_cast<std::size_t>(count))) {
+            builder.add(run.clock.wall_ms(), std::nullopt, value);
             digits_at_.push_back(builder.bytes() - 1 - value.size() + value_front.size());  // 1: no headers
         }
         bytes_ = builder.finish(0, -1);
@@ -132,7 +158,8 @@ Status consume_lane(const KafkaRun& run, KafkaLane& lane) {
     bool is_right = true;
     const auto check = [&](const record::Record& got) {
         write_offset(digits.data(), offset);
-        is_right = is_right && got.offset == offset && std::ssize(got.value) == run.options.record_bytes &&
+        const std::string& sent = run.values[static_cast<std::size_t>(offset) % run.values.size()];
+        is_right = is_right && got.offset == offset && got.value.size() == sent.size() &&
                    got.value.substr(value_front.size(), offset_digits) == digits;
         offset += is_right ? 1 : 0;
     };
@@ -182,8 +209,8 @@ Result<std::vector<KafkaPhase>> measure_topic(const KafkaRun& run) {
     return std::vector{std::move(produced), TRY(run_lanes(run, lanes, consume_lane))};
 }
 
-Result<std::vector<KafkaPhase>> measure_kafka(const Console& console, const BenchOptions& options) {
-    KafkaRun run{options, *console.clock, {}, concat("bench_", console.clock->wall_ms())};
+Result<std::vector<KafkaPhase>> measure_kafka(const Console& console, KafkaRun& run) {
+    const BenchOptions& options = run.options;
     std::optional<OwnServer> server;
     if (options.broker.empty()) {
         OwnServer::Options own = bench_server_options(console, options);
@@ -202,10 +229,12 @@ Result<std::vector<KafkaPhase>> measure_kafka(const Console& console, const Benc
 }  // namespace
 
 Result<Exit> run_kafka_bench(const Console& console, const BenchOptions& options) {
-    const std::vector<KafkaPhase> phases = TRY(measure_kafka(console, options));
+    KafkaRun run{options, *console.clock, {}, concat("bench_", console.clock->wall_ms()), batch_values(options)};
+    const std::int64_t record_bytes = mean_bytes(run.values);
+    const std::vector<KafkaPhase> phases = TRY(measure_kafka(console, run));
     Json out = {{"bench", "kafka"}, {"ok", true}};
     out["conditions"] = bench_conditions({{"events", options.load.events},
-                                          {"bytes", options.record_bytes},
+                                          {"bytes", record_bytes},
                                           {"batch", options.load.batch},
                                           {"connections", options.connections}});
     RowSet rows{.names = {"", "records/s", "MB/s", "p50 ms", "p99 ms"}};
@@ -213,7 +242,7 @@ Result<Exit> run_kafka_bench(const Console& console, const BenchOptions& options
         const KafkaPhase& phase = phases[i];
         const char* const name = i == 0 ? "produce" : "consume";
         const double rate = static_cast<double>(options.load.events) / phase.seconds;
-        const double mb_per_s = rate * static_cast<double>(options.record_bytes) / 1e6;
+        const double mb_per_s = rate * static_cast<double>(record_bytes) / 1e6;
         const double p50_ms = percentile(phase.ms, 0.5), p99_ms = percentile(phase.ms, 0.99);
         out[name] = {{"events_per_s", std::llround(rate)},
                      {"mb_per_s", rounded(mb_per_s)},
