@@ -244,8 +244,9 @@ void DemoTraffic::append(std::int64_t now_ms, DemoLines& lines) {
     }
     if (visit.route->path == "/checkout" && number % traced_every == 0)
         append_trace(chance, visit, now_ms - age_ms, incident, lines);
-    if (visit.route->method == "POST" || (visit.status >= 400 && visit.route->path != "/wp-login.php"))
-        lines.app_log += app_log_line(chance, visit);
+    const bool is_logged =
+        visit.route->method == "POST" || (visit.status >= 400 && visit.route->path != "/wp-login.php");
+    if (is_logged && !late) lines.app_log += app_log_line(chance, visit);
 }
 
 std::string demo_countries() {
