@@ -189,12 +189,12 @@ def test_hooks_two_secrets_are_valid_while_one_is_replaced_and_mistakes_name_no_
                 ]
 
             assert after_reload() == [200, 401]
-            assert server.sql("SELECT secret_used_at IS NULL, second_secret_used_at IS NULL FROM sys.hooks") == [
+            assert server.sql("SELECT verified_at IS NULL, second_verified_at IS NULL FROM sys.hooks") == [
                 [False, True]
             ]
             write(f'scheme = "github"\nsecond_secret = "{NEXT_SECRET}"')
             assert after_reload() == [200, 200]
-            assert server.sql("SELECT secrets, second_secret_used_at IS NULL FROM sys.hooks") == [[2, False]]
+            assert server.sql("SELECT secrets, second_verified_at IS NULL FROM sys.hooks") == [[2, False]]
             write('scheme = "github"', NEXT_SECRET)
             assert after_reload() == [401, 200]
         for text, secret, says in (

@@ -161,7 +161,7 @@ query::ServerTable hooks_table(std::function<std::vector<auth::Hook>()> hooks, c
     return {"sys.hooks", query::RowsFrom::this_node,
             query::typed_columns("name TEXT, stream TEXT, scheme TEXT, path TEXT, secrets INTEGER, accepted INTEGER, "
                                  "failed INTEGER, rate_limited INTEGER, no_signature INTEGER, wrong_signature INTEGER, "
-                                 "old_timestamp INTEGER, secret_used_at TIMESTAMP, second_secret_used_at TIMESTAMP"),
+                                 "old_timestamp INTEGER, verified_at TIMESTAMP, second_verified_at TIMESTAMP"),
             rows_now};
 }
 

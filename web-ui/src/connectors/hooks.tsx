@@ -14,10 +14,10 @@ export interface Hook {
   no_signature: number;
   wrong_signature: number;
   old_timestamp: number;
-  signed_at: string | null;
+  last_at: string | null;
 }
 
-export const hooksStatement = "SELECT *, greatest(secret_used_at, second_secret_used_at) AS signed_at FROM sys.hooks ORDER BY name";
+export const hooksStatement = "SELECT *, greatest(verified_at, second_verified_at) AS last_at FROM sys.hooks ORDER BY name";
 
 const refusals = [["no_signature", "unsigned"], ["wrong_signature", "wrongly signed"], ["old_timestamp", "too old"], ["rate_limited", "over the rate limit"], ["failed", "failed"]] as const;
 
@@ -42,7 +42,7 @@ export function Hooks({ all }: { all: Hook[] }) {
                   <td><Link to={`/s/${encodeURIComponent(hook.stream)}`}>{hook.stream}</Link></td>
                   <td class="right" data-name="accepted"><Count of={hook.accepted} /></td>
                   <td data-name="not stored">{refused.length > 0 ? <Status tone="warn">{refused.join(", ")}</Status> : <span class="dim">none</span>}</td>
-                  <td data-name="last valid signature">{hook.signed_at ? <Time at={hook.signed_at} short /> : <span class="dim">never</span>}</td>
+                  <td data-name="last valid signature">{hook.last_at ? <Time at={hook.last_at} short /> : <span class="dim">never</span>}</td>
                 </tr>
               );
             })}
