@@ -125,6 +125,7 @@ class SqliteReader final : public Reader {
         TRY(detail::register_query_zone_functions(db));
         TRY(detail::register_quick_math(db));
         TRY(detail::register_log_functions(db));
+        TRY(detail::register_metric_functions(db));
         TRY(detail::register_series_table(db));
         TRY(detail::register_postgres_functions(db));
         TRY(detail::register_aggregate_functions(db, &warnings_));

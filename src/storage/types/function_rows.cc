@@ -217,6 +217,16 @@ constexpr Function all[] = {
      "the type of the value: null, true, false, integer, real, text, array or object"},
     {"json_valid", of(document), to_boolean, since_1, "text", "whether the text is valid JSON"},
 
+    // OpenTelemetry metrics
+    {"otel_delta", of(document, document, timestamp), to_json, never, "point, previous, since",
+     "a metric's point as the change from the previous one; a first point counts if its series began at or after "
+     "since"},
+    {"otel_percentile", of(document, number), to_real, never, "delta, 0.99",
+     "an estimate of the percentile of explicit or exponential histograms", aggregate},
+    {"otel_rate", of(document), to_real, never, "delta",
+     "the increase of a counter or of a histogram's count per second, summed over series", aggregate},
+    {"otel_series", of(document), to_text, never, "point", "the same text for all points of one series of a metric"},
+
     // Aggregates
     {"approx_quantile", of(quantity, number), to_mean, since_1, "x, 0.99",
      "an estimate of the percentile; 0.99 asks for the 99th", aggregate},

@@ -95,6 +95,7 @@ Status register_to_char(sqlite3* db, Warnings* warnings);
 Status register_rounded_math(sqlite3* db);        // for stored expressions
 Status register_quick_math(sqlite3* db);          // for queries
 Status register_log_functions(sqlite3* db);       // for queries
+Status register_metric_functions(sqlite3* db);    // for queries
 Status register_series_table(sqlite3* db);        // for queries
 Status register_postgres_functions(sqlite3* db);  // for queries
 // `bad_time_is_null`: see register_functions().
