@@ -70,9 +70,9 @@ test("west of UTC, days stay as they were written, and a dashboard has its own z
   await node.ask("/v1/dashboards/shop", { method: "PUT", body: JSON.stringify({ title: "Shop", tiles }), headers: { "Content-Type": "application/json" } });
   await visit(page, "/dashboards/shop");
   await page.getByRole("cell", { name: "2024-12-31", exact: true }).waitFor();
-  await page.getByRole("button", { name: "Settings" }).click();
+  for (const name of ["Edit", "Settings"]) await page.getByRole("button", { name, exact: true }).click();
   await page.getByLabel("Time zone of its days").selectOption("viewer");
-  await page.getByRole("button", { name: "Save" }).click();
+  for (const name of ["Apply", "Save"]) await page.getByRole("button", { name, exact: true }).click();
   await page.getByRole("cell", { name: "2024-12-30", exact: true }).waitFor();
   await shot(page, "dashboard-zone");
   noFaults(page);

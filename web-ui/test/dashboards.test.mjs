@@ -53,11 +53,11 @@ test("empty, stale and failed tiles say since when; a tile is edited", async () 
   await node.sql("DROP STREAM gone");
   await page.locator("[data-state=failed]", { hasText: /7.*Failed; showing the result of/ }).waitFor();
   await looks(page, "dashboard");
-  await page.getByRole("button", { name: "Edit Fails" }).click();
+  for (const name of ["Edit", "Edit Fails"]) await page.getByRole("button", { name, exact: true }).click();
   await page.getByRole("dialog").getByLabel("SQL").fill("SELECT 8");
   await page.getByLabel("Unit").fill("€");
   await accessible(page);
-  await page.getByRole("button", { name: "Save", exact: true }).click();
+  for (const name of ["Apply", "Save"]) await page.getByRole("button", { name, exact: true }).click();
   await page.locator(".big-value", { hasText: "€ 8" }).waitFor();
   noFaults(page);
   await page.context().close();
@@ -105,14 +105,16 @@ test("tiles get the time range and the variables as parameters, and move by drag
   await page.getByLabel("Time range", { exact: true }).selectOption("Last 6 hours");
   await counts(3);
 
+  await click("Edit");
   await click("Settings");
   await page.getByLabel("Name of variable 1").fill("shop");
   await page.getByLabel("Query of variable 1").fill("SELECT DISTINCT shop FROM visits");
   await looks(page, "dashboard-settings");
-  await click("Save");
+  await click("Apply");
   await click("Edit Visits");
   const statement = page.getByRole("dialog").getByLabel("SQL");
   await statement.fill(`${await statement.inputValue()} AND (:shop IS NULL OR shop = :shop)`);
+  await click("Apply");
   await click("Save");
   await page.getByLabel("shop", { exact: true }).selectOption("it's <b>");
   await counts(1);
@@ -124,12 +126,15 @@ test("tiles get the time range and the variables as parameters, and move by drag
   await looks(page, "dashboard-range");
 
   const stored = (titles) => until(async () => JSON.parse((await node.ask("/v1/dashboards/shops")).text).tiles.map((t) => t.title).join() === titles, titles);
+  const shown = (titles) => until(async () => (await page.locator(".board-tile h2").allTextContents()).join() === titles, titles);
+  await click("Edit");
   await page.getByRole("button", { name: "Move Visits" }).dragTo(page.getByRole("region", { name: "One", exact: true }));
-  await stored("Visits,One,Two");
+  await shown("Visits,One,Two");
   await page.getByRole("button", { name: "Move Visits" }).focus();
   for (const key of ["ArrowRight", "ArrowDown"]) await page.keyboard.press(key);
-  await stored("One,Two,Visits");
+  await shown("One,Two,Visits");
   await page.keyboard.press("ArrowLeft");
+  await click("Save");
   await stored("One,Visits,Two");
   await page.getByRole("link", { name: "Wall mode" }).click();
   await page.locator(".wall").getByText("shop: a").waitFor();

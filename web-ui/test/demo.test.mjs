@@ -9,6 +9,7 @@ const views = {
   "/pipeline": ".flow-box >> text=checkout_fails",
   "/streams": ".rows-box a >> text=requests",
   "/s/requests": ".tail-row >> text=GET",
+  "/s/requests/chart?by=status": ".builder canvas",
   "/s/app_log": ".tail-row .said",
   "/s/requests/schema": ".misfit",
   "/s/requests/settings": ".facts dd",

@@ -185,3 +185,30 @@ test("a file proposes its stream's name", async () => {
   const { streamNameOf } = await load("stream/columns.ts");
   assert.deepEqual(["Sales (1).csv", "Umsätze.csv", "2026 Q1.csv", "Продажи.csv"].map(streamNameOf), ["sales_1", "umsatze", "upload_2026_q1", "upload"]);
 });
+
+test("a filter is written into a simple SELECT without changing what its other conditions mean", async () => {
+  const { bucketedTime, filtersOf, outlineOf, trendSql, withCondition } = await load("dashboard/outline.ts");
+  const f = (sql, want) => assert.equal(withCondition(sql, "X").replace(/\s+/g, " "), want);
+  f("SELECT count(*) FROM s;", "SELECT count(*) FROM s WHERE X;");
+  f("select a from s where a = 'x'or b group by 1", "select a from s where (a = 'x'or b) AND X group by 1");
+  f(`SELECT 'from t where' FROM "my s" WHERE a -- or b\nLIMIT 1`, `SELECT 'from t where' FROM "my s" WHERE a AND X -- or b LIMIT 1`);
+  f("SELECT sum(n) FROM (SELECT n FROM s WHERE n IN (SELECT 1 WHERE a OR b))", "SELECT sum(n) FROM (SELECT n FROM s WHERE n IN (SELECT 1 WHERE a OR b) AND X)");
+  for (const sql of ["SELECT 1", "SELECT * FROM a, b", "SELECT * FROM a JOIN b USING (k)", "SELECT * FROM a UNION SELECT * FROM b", "SELECT * FROM sys.streams", "WITH a AS (SELECT 1) SELECT * FROM a", "SELECT * FROM (SELECT * FROM a LIMIT 3)"])
+    assert.equal(outlineOf(sql), undefined, sql);
+  const outline = outlineOf("SELECT bucket(coalesce(a, b), '1m') AS t, count(*) FROM s WHERE ts BETWEEN :from AND :to AND n BETWEEN 1 AND 2 AND CASE WHEN p AND q THEN 1 END AND (:v IS NULL OR v = :v) AND (:w IS NULL OR w = :w) GROUP BY 1");
+  assert.deepEqual(filtersOf(outline, new Map([["v", "it's"], ["w", null]])), ["n BETWEEN 1 AND 2", "CASE WHEN p AND q THEN 1 END", "v = 'it''s'"]);
+  assert.equal(bucketedTime(outline, "t"), "coalesce(a, b)");
+  assert.equal(trendSql("SELECT sum(n) FROM (SELECT n FROM s WHERE ts BETWEEN :from AND :to)", "1m"), "SELECT bucket(_trend, '1m'), sum(n) FROM (SELECT ts AS _trend, n FROM s WHERE ts BETWEEN :from AND :to)\nGROUP BY 1 ORDER BY 1");
+});
+
+test("a series keeps its colour from chart to chart, and only errors are red", async () => {
+  const { colorsOf } = await load("sql/colors.ts");
+  const countries = ["BR", "CA", "DE", "FR", "IN", "JP", "PL", "US"], colors = colorsOf(countries, "country");
+  assert.equal(new Set(colors).size, 8);
+  assert.deepEqual(colorsOf(["US", "DE"], "country"), [colors[7], colors[2]]);
+  const reds = (labels, column) => labels.filter((_, i) => colorsOf(labels, column)[i].startsWith("red"));
+  assert.deepEqual(reds(countries, "country"), []);
+  assert.deepEqual(reds(["200", "404", "500", "504"], "status"), ["500", "504"]);
+  assert.deepEqual(reds(["500", "no error", "failed"], "size"), ["failed"]);
+  assert.deepEqual(reds(["info", "ERR"], "level"), ["ERR"]);
+});

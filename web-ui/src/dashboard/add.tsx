@@ -1,12 +1,15 @@
 // "Add to dashboard": a button beside a chart, and its dialog.
 import { useSignal } from "@preact/signals";
-import { useResource } from "../api.ts";
+import { get, useResource } from "../api.ts";
+import { durationMs } from "../format.ts";
 import { may } from "../me.ts";
 import { go } from "../router.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Shown } from "../ui/states.tsx";
 import { Check, Field, FormDialog } from "../ui/form.tsx";
-import { change, create, dashboardPath, listDashboards, type Tile, zoneOf } from "./model.ts";
+import { withFittingBuckets } from "./buckets.ts";
+import { filterableIn, lackedBy, withVariables } from "./filters.ts";
+import { change, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, type Tile, usualRange, zoneOf } from "./model.ts";
 import { followingRange } from "./parameters.ts";
 
 // The dashboard that was open last in this tab: new tiles go there by default.
@@ -31,12 +34,24 @@ export function AddDialog({ tile, zone, close }: { tile: Tile; zone: string | un
   const target = chosen.value ?? (all.find((d) => d.name === recent.name) ?? all[0])?.name ?? "";
   const zoneThere = target ? zoneOf({ time_zone: all.find((d) => d.name === target)?.time_zone || undefined }) : zone;
   const following = followingRange(tile.sql);
+  const loadFilters = async (name: string) => {
+    const { variables = [] } = name ? await get<Dashboard>(dashboardApi(name)) : {};
+    return { name, variables, fields: variables.length > 0 ? await filterableIn(tile.sql) : new Map<string, string>() };
+  };
+  const asked = useSignal("");
+  asked.value = target;
+  const loaded = useResource(() => loadFilters(asked.value)).data.value;
+  const filters = loaded?.name === target ? loaded : undefined;
+  const lacked = filters ? lackedBy(tile.sql, filters.fields, filters.variables) : [];
   const add = async (field: (name: string) => string) => {
     if (!list.data.value) throw new Error("The list of dashboards has not loaded yet. Try again.");
     const follows = field("follow") ? following : undefined;
-    const added = { ...tile, sql: follows?.sql ?? tile.sql, title: field("title"), display: { ...tile.display, unit: field("unit") || undefined } };
-    if (target) await change(target, (now) => ({ ...now, tiles: [...now.tiles, added] }));
-    go(dashboardPath(target || (await create(field("dashboard"), [added], all, follows?.span, zone))));
+    const { fields, variables } = filters ?? (await loadFilters(target));
+    const sql = withVariables(follows?.sql ?? tile.sql, fields, !filters || field("variables") ? variables : []);
+    // A shared link and an embedded dashboard use the stored bucket, so it must fit the default range.
+    const added = (range = usualRange) => ({ ...tile, sql: follows ? withFittingBuckets(sql, durationMs(range)!) : sql, title: field("title"), display: { ...tile.display, unit: field("unit") || undefined } });
+    if (target) await change(target, (now) => ({ ...now, tiles: [...now.tiles, added(now.range)] }));
+    go(dashboardPath(target || (await create(field("dashboard"), [added(follows?.span)], all, follows?.span, zone))));
   };
   return (
     <FormDialog title="Add to dashboard" verb="Add" submit={add} close={close}>
@@ -57,6 +72,7 @@ export function AddDialog({ tile, zone, close }: { tile: Tile; zone: string | un
           </div>
         )}
       </Shown>
+      {lacked.length > 0 && <Check label={`Filter it by the dashboard's ${lacked.join(", ")}`} name="variables" isOn />}
       {(zoneThere ?? "UTC") !== (zone ?? "UTC") && <p class="status warn">This result has the days of {zone ?? "UTC"}, and the dashboard has those of {zoneThere ?? "UTC"}.</p>}
     </FormDialog>
   );

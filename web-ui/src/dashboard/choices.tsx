@@ -3,6 +3,7 @@ import { tokensIn, useResource } from "../api.ts";
 import * as f from "../format.ts";
 import { plain } from "../json.ts";
 import { setQuery } from "../router.tsx";
+import { Icon } from "../ui/icons.tsx";
 import { serverNow } from "../views.ts";
 import { type Dashboard, ranges, usualRange, type Variable, zoneOf } from "./model.ts";
 import { namesIn, usesRange, type Values } from "./parameters.ts";
@@ -23,7 +24,9 @@ export function chosenOf(d: Dashboard, address: URLSearchParams): Chosen {
   };
 }
 
-const boundsOf = (range: Chosen["range"]) => (typeof range === "string" ? [serverNow() - (f.durationMs(range) ?? 0), serverNow()] : range);
+export const boundsOf = (range: Chosen["range"]): [number, number] => (typeof range === "string" ? [serverNow() - (f.durationMs(range) ?? 0), serverNow()] : range);
+
+export const spanMsOf = ({ range }: Chosen) => (typeof range === "string" ? f.durationMs(range) ?? 0 : range[1] - range[0]);
 
 export function valuesOf({ range, variables }: Chosen): Values {
   // The page knows the server's clock only to a second or two, and a live tile must not miss the newest event.
@@ -33,6 +36,14 @@ export function valuesOf({ range, variables }: Chosen): Values {
 
 // Changes when the tile has to start anew.
 export const keyOf = (sql: string, { range, variables }: Chosen) => JSON.stringify([usesRange(sql) && range, variables.filter(([name]) => namesIn(sql).includes(name))]);
+
+// What the viewer has chosen and this statement does not read.
+export const ignoredBy = (sql: string, of: Dashboard, { range, variables }: Chosen) => [
+  ...(range !== (of.range ?? usualRange) && !usesRange(sql) && hasRange(of) ? ["the time range"] : []),
+  ...variables.filter(([name, value]) => value && !namesIn(sql).includes(name)).map(([name]) => name),
+];
+
+export const zoomTo = (from: number, to: number) => setQuery({ from_ms: String(from), to_ms: String(to) }, { replace: false });
 
 export const rangeLabel = (range: string) => `Last ${f.period(f.durationMs(range) ?? 0).replace(/^1 /, "")}`;
 const minuteOf = (ms: number) => `${f.day(ms)}T${f.clock(ms, { withSeconds: false })}`;
@@ -58,13 +69,14 @@ export function Choices({ of, chosen, list }: { of: Dashboard; chosen: Chosen; l
 
 function Range({ range, usual }: { range: Chosen["range"]; usual: string }) {
   const isFixed = typeof range !== "string";
+  const isZoomed = isFixed && range.some((ms) => ms % 60_000 !== 0); // a drag chooses seconds
   const choose = (next: string) => {
     const [from, to] = next ? [] : boundsOf(range).map((ms) => String(Math.ceil(ms / 60_000) * 60_000));
     setQuery({ range: next === usual ? undefined : next, from_ms: from, to_ms: to }, { replace: false });
   };
   const bound = (label: string, name: string, ms: number) => (
     <label class="row tight"><span class="dim">{label}</span>
-      <input type="datetime-local" defaultValue={minuteOf(ms)} onChange={(e) => {
+      <input type="datetime-local" step={isZoomed ? 1 : 60} value={isZoomed ? `${f.day(ms)}T${f.clock(ms, { withMs: false })}` : minuteOf(ms)} onChange={(e) => {
         const clock = Date.parse(`${e.currentTarget.value}Z`);
         if (Number.isFinite(clock)) setQuery({ [name]: String(clock - f.minutesAhead(clock - f.minutesAhead(clock) * 60_000) * 60_000) });
       }} />
@@ -77,6 +89,7 @@ function Range({ range, usual }: { range: Chosen["range"]; usual: string }) {
         <option value="">Between two times</option>
       </select>
       {isFixed && <>{bound("From", "from_ms", range[0])}{bound("To", "to_ms", range[1])}<span class="dim">{f.zoneName(range[1])}</span></>}
+      {isFixed && <button type="button" class="button quiet small" onClick={() => setQuery({ from_ms: undefined, to_ms: undefined }, { replace: false })}><Icon name="cross" size={12} /> Reset range</button>}
     </>
   );
 }

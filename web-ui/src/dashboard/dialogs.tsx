@@ -1,32 +1,40 @@
-// The dialogs that change a dashboard: one tile, its settings, its link.
+// The dialogs that change a dashboard: one tile, a filter, its settings, its link.
 import { useSignal } from "@preact/signals";
-import { text } from "../api.ts";
+import { useRef } from "preact/hooks";
+import { text, useResource } from "../api.ts";
 import { parse } from "../json.ts";
 import { places } from "../prefs.ts";
-import { go, link } from "../router.tsx";
-import { charts, type Display, displayPath, refreshes } from "../sql/display.ts";
+import { link } from "../router.tsx";
+import { charts, type Display, refreshes } from "../sql/display.ts";
 import { Copy } from "../ui/copy.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { Field, FormDialog, Select, useFields } from "../ui/form.tsx";
+import { Shown } from "../ui/states.tsx";
 import { rangeLabel } from "./choices.tsx";
-import { change, changeTile, type Dashboard, dashboardApi, dashboardPath, moveTile, ranges, type Tile, usualRange, variablesMost } from "./model.ts";
-import { type Values, withLiterals } from "./parameters.ts";
+import { filterableIn, lackedBy, withFilter } from "./filters.ts";
+import { type Dashboard, dashboardApi, dashboardPath, ranges, usualRange, variablesMost, withTileMoved, withTiles } from "./model.ts";
 
 const upTo = (n: number) => Array.from({ length: n }, (_, i) => String(i + 1));
 
-export function TileDialog({ name, tile, values, zone, close }: { name: string; tile: Tile; values: Values; zone: string | undefined; close: () => void }) {
-  const save = (field: (name: string) => string) => {
+interface Editing {
+  of: Dashboard;
+  apply: (next: Dashboard) => void; // to the draft
+  close: () => void;
+}
+
+export function TileDialog({ of, at, apply, close }: Editing & { at: number }) {
+  const tile = useRef(of.tiles[at]!).current; // it may be removed before the dialog has closed
+  const save = async (field: (name: string) => string) => {
     const limit = field("warn_above");
     const display: Display = { ...tile.display, chart: (field("chart") || undefined) as Display["chart"], unit: field("unit") || undefined, refresh: field("refresh"), warn_above: limit ? Number(limit) : undefined };
-    return changeTile(name, tile, (tiles, at) => (tiles[at] = { title: field("title"), sql: field("sql"), width: Number(field("width")), height: Number(field("height")), display }));
+    apply(withTiles(of, at, { title: field("title"), sql: field("sql"), width: Number(field("width")), height: Number(field("height")), display }));
   };
-  const move = (by: number) => () => moveTile(name, tile, by);
+  const move = (by: number) => async () => apply(withTileMoved(of, at, at + by));
   return (
-    <FormDialog title="Edit the tile" verb="Save" submit={save} close={close} more={[
-      ["Open in SQL", async () => go(displayPath(withLiterals(tile.sql, values), tile.display ?? {}) + (zone ? `&zone=${encodeURIComponent(zone)}` : ""))],
+    <FormDialog title="Edit the tile" verb="Apply" submit={save} close={close} more={[
       ["Move back", move(-1)],
       ["Move forward", move(1)],
-      ["Remove", () => changeTile(name, tile, (tiles, at) => tiles.splice(at, 1))],
+      ["Remove", async () => apply(withTiles(of, at))],
     ]}>
       <Field label="Title" name="title" value={tile.title} required maxLength={200} />
       <div class="fields">
@@ -38,20 +46,36 @@ export function TileDialog({ name, tile, values, zone, close }: { name: string; 
         <Field label="Number: warn above" name="warn_above" value={tile.display?.warn_above} pattern="-?[0-9]+([.][0-9]+)?" />
       </div>
       <label>SQL<textarea name="sql" rows={5} required spellcheck={false} defaultValue={tile.sql} /></label>
-      <p class="dim">For the time range, write <code>ts BETWEEN :from AND :to</code>.{[...values.keys()].slice(2, 3).map((v) => <> For a variable, write <code>(:{v} IS NULL OR {v} = :{v})</code>.</>)}</p>
+      <p class="dim">For the time range, write <code>ts BETWEEN :from AND :to</code>.{of.variables?.slice(0, 1).map(({ name: v }) => <> For a variable, write <code>(:{v} IS NULL OR {v} = :{v})</code>.</>)}</p>
     </FormDialog>
   );
 }
 
-export function SettingsDialog({ name, of, close }: { name: string; of: Dashboard; close: () => void }) {
+export function FilterDialog({ of, apply, close }: Editing) {
+  const found = useResource(() => Promise.all(of.tiles.map((tile) => filterableIn(tile.sql))));
+  const fields = found.data.value ?? [], variables = of.variables ?? [];
+  const tilesOf = (name: string) => of.tiles.filter((tile, i) => lackedBy(tile.sql, fields[i]!, [{ name }]).length > 0).length;
+  const names = [...new Set(fields.flatMap((some) => [...some.keys()]))].filter((name) => tilesOf(name) > 0 && (variables.length < variablesMost || variables.some((v) => v.name === name)));
+  return (
+    <FormDialog title="Add a filter" verb="Apply" isReady={names.length > 0} submit={async (field) => apply(withFilter(of, fields, field("field")))} close={close}>
+      <Shown of={found} what="The list of fields" rows={1}>
+        {() => names.length === 0 ? <p>There is no further field to filter by. You can define a variable under <b>Settings</b>, and use it in a tile's SQL.</p>
+          : <Select label="Field" name="field" of={names.map((name) => [name, `${name} (${tilesOf(name)} of ${of.tiles.length} tiles)`])} />}
+      </Shown>
+      <p class="dim">Viewers choose a value above the tiles. It applies to every tile whose stream or view has this field.</p>
+    </FormDialog>
+  );
+}
+
+export function SettingsDialog({ of, apply, close }: Editing) {
   const field = useFields();
   const slots = Array.from({ length: variablesMost }, (_, i) => i);
   const named = slots.filter((i) => field(`name ${i}`));
   const variables = named.map((i) => ({ name: field(`name ${i}`), default: field(`default ${i}`) || undefined, sql: field(`sql ${i}`) || undefined }));
-  const save = () => change(name, (now) => ({ ...now, title: field("title"), columns: Number(field("columns")) || undefined, range: field("range"), time_zone: field("zone") || undefined, variables }));
+  const save = async () => apply({ ...of, title: field("title"), columns: Number(field("columns")) || undefined, range: field("range"), time_zone: field("zone") || undefined, variables });
   const range = of.range ?? usualRange;
   return (
-    <FormDialog title="Dashboard settings" verb="Save" fields={field} submit={save} close={close}>
+    <FormDialog title="Dashboard settings" verb="Apply" fields={field} submit={save} close={close}>
       <Field label="Title" name="title" value={of.title} required maxLength={200} />
       <div class="fields">
         <Select label="Columns" name="columns" value={of.columns} of={[["", "Automatic"], ...upTo(6)]} />

@@ -1,5 +1,5 @@
 // Dashboards as the API has them.
-import { get, Problem, text } from "../api.ts";
+import { get, text } from "../api.ts";
 import { shownZone } from "../calendar.ts";
 import type { Display } from "../sql/display.ts";
 
@@ -44,9 +44,10 @@ export const dashboardApi = (name: string) => `/v1${dashboardPath(name)}`;
 export const sharedApi = (name: string, link: string) => `${dashboardApi(name)}/shared?link=${encodeURIComponent(link)}`;
 export const listDashboards = async (signal?: AbortSignal) => (await get<{ dashboards: Listed[] }>("/v1/dashboards", { signal })).dashboards;
 
-const save = (name: string, { title, columns, range, time_zone, variables, tiles }: Dashboard) =>
-  // Defaults are left out, because older data formats lack these members.
-  text(dashboardApi(name), { method: "PUT", type: "application/json", body: JSON.stringify({ title, columns, range: range === usualRange ? undefined : range, time_zone, variables: variables?.length ? variables : undefined, tiles }) });
+// Defaults are left out, because older data formats lack these members.
+export const storedText = ({ title, columns, range, time_zone, variables, tiles }: Dashboard) =>
+  JSON.stringify({ title, columns, range: range === usualRange ? undefined : range, time_zone, variables: variables?.length ? variables : undefined, tiles });
+const save = (name: string, board: Dashboard) => text(dashboardApi(name), { method: "PUT", type: "application/json", body: storedText(board) });
 
 // Reads it again first, so that what a colleague changed a moment ago is kept.
 export const change = async (name: string, edit: (now: Dashboard) => Dashboard) => save(name, edit(await get<Dashboard>(dashboardApi(name))));
@@ -56,20 +57,18 @@ export async function create(title: string, tiles: Tile[], taken: Listed[], rang
   const stem = title.toLowerCase().replace(/[^a-z0-9]+/g, "_").replace(/^[^a-z]+|_$/g, "").slice(0, 60) || "dashboard";
   let name = stem;
   for (let n = 2; taken.some((d) => d.name.toLowerCase() === name); n++) name = `${stem}_${n}`;
-  await save(name, { title, range, time_zone: zone, tiles });
+  await save(name, { title, columns: tiles[0]?.width ? 4 : undefined, range, time_zone: zone, tiles });
   return name;
 }
 
-// Replaces one tile by what `edit` makes of the list and its place in it.
-export const changeTile = (name: string, tile: Tile, edit: (tiles: Tile[], at: number) => void) =>
-  change(name, (now) => {
-    const at = now.tiles.findIndex((t) => JSON.stringify(t) === JSON.stringify(tile));
-    if (at < 0) throw new Problem(409, "conflict", "Somebody else has changed this tile. Look at it again, and repeat your change.");
-    edit(now.tiles, at);
-    return now;
-  });
+// `by` takes the place of the tile at `at`.
+export const withTiles = (board: Dashboard, at: number, ...by: Tile[]): Dashboard => ({ ...board, tiles: board.tiles.flatMap((tile, i) => (i === at ? by : [tile])) });
 
-export const moveTile = (name: string, tile: Tile, by: number) => changeTile(name, tile, (tiles, at) => tiles.splice(Math.max(0, at + by), 0, ...tiles.splice(at, 1)));
+export function withTileMoved(board: Dashboard, from: number, to: number): Dashboard {
+  const tiles = [...board.tiles];
+  tiles.splice(Math.max(0, to), 0, ...tiles.splice(from, 1));
+  return { ...board, tiles };
+}
 
 // By default the grid is about as wide as high, which suits a 16:9 screen.
 export function columnsOf({ columns, tiles }: Dashboard): number {

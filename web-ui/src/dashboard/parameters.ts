@@ -2,7 +2,7 @@
 export type Values = Map<string, string | null>;
 
 // Comments, strings, quoted names and casts are matched first, so that a colon in them is left alone.
-const skipped = /--[^\n]*|\/\*[^]*?\*\/|'(?:''|[^'])*'|"(?:""|[^"])*"|`[^`]*`|::/.source;
+export const skipped = /--[^\n]*|\/\*[^]*?\*\/|'(?:''|[^'])*'|"(?:""|[^"])*"|`[^`]*`|::/.source;
 const replaced = (sql: string, what: RegExp, by: (found: string) => string) =>
   sql.replace(new RegExp(`${skipped}|${what.source}`, "gi"), (all, found: string | undefined) => (found === undefined ? all : by(found)));
 export const eachName = (sql: string, by: (name: string) => string) => replaced(sql, /:(\w+)/, by);
@@ -18,7 +18,7 @@ export const usesRange = (sql: string) => namesIn(sql).some((name) => name === "
 export function bound(sql: string, values: Values) {
   const params: (string | null)[] = [];
   const query = eachName(sql, (name) => {
-    if (!values.has(name)) throw new Error(`this dashboard has no variable ${name}; add it under Settings`);
+    if (!values.has(name)) throw new Error(`this dashboard has no variable ${name}; add it under Edit, Settings`);
     return `?${params.push(values.get(name)!)}`;
   });
   return { query, params };
@@ -31,6 +31,8 @@ export const withLiterals = (sql: string, values: Values) =>
 // The statement with the dashboard's range in place of its own `>= ago('1h')`. One with several different spans compares them, and stays as it is.
 export function followingRange(sql: string): { sql: string; span: string } | undefined {
   const spans = new Set<string>();
-  const next = replaced(sql, /(?<![<>-])>=?\s*ago\('(\d+[smhdw])'\)(?!\s*[-+*/|])/, (span) => (spans.add(span), "BETWEEN :from AND :to"));
+  const ranged = replaced(sql, /(?<![<>-])>=?\s*ago\('(\d+[smhdw])'\)(?!\s*[-+*/|])/, (span) => (spans.add(span), "BETWEEN :from AND :to"));
+  // The last argument of otel_delta() is the start of the range.
+  const next = /\botel_delta\(/i.test(sql) ? replaced(ranged, /\), ago\('(\d+[smhdw])'\)\)/, (span) => (spans.add(span), "), :from)")) : ranged;
   return spans.size === 1 && replaced(next, /\b(ago|now)\(/, () => "") === next ? { sql: next, span: [...spans][0]! } : undefined;
 }

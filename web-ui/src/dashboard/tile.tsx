@@ -10,20 +10,35 @@ import { listen, socketBlocked, type Subscription } from "../live.ts";
 import { visible } from "../prefs.ts";
 import { AnswerReader, apart, cells, isNumber } from "../sql/answer.ts";
 import type { Column } from "../sql/catalog.ts";
-import { draw, rolesOf } from "../sql/drawing.ts";
-import { Figure } from "../sql/figure.tsx";
+import { draw, type Picked, rolesOf } from "../sql/drawing.ts";
+import { Figure, type History } from "../sql/figure.tsx";
 import { calendarsOf } from "../sql/shape.ts";
 import { Icon } from "../ui/icons.tsx";
 import { Time } from "../ui/values.tsx";
 import { serverNow } from "../views.ts";
 import type { Tile } from "./model.ts";
 
-interface Answer {
+export interface Answer {
   columns: Column[];
   rows: string[];
   truncated: boolean;
   unhealthy?: string | undefined; // why the rows are not current
   tookMs: number;
+}
+
+export function answerIn(response: string): Answer {
+  const answer: Answer = { columns: [], rows: [], truncated: false, tookMs: 0 };
+  const reader = new AnswerReader(answer.rows, (head) => (answer.columns = apart(head)));
+  reader.take(response, true);
+  return { ...answer, truncated: reader.end?.truncated ?? false, unhealthy: reader.end?.health && reader.end.warnings?.[0] };
+}
+
+// What needs the tile's SQL and a key. A shared link and an embedded dashboard have none of it.
+export interface Exploring {
+  history?: (column: number, abort: AbortSignal) => Promise<History>;
+  zoom?: (from: number, to: number) => void;
+  pick?: (timeColumn: string | undefined) => ((picked: Picked) => void) | undefined;
+  menu?: (answer: Answer | undefined) => ComponentChildren;
 }
 
 const tableRowsMax = 50;
@@ -42,7 +57,8 @@ function useChanges(views: string[], result: Resource<Answer>) {
       held = views.map((view) => listen({ topic: `views/${view}`, from: "end" }, { subscribed: reload, health: reload, rows: changed, resync: changed, end: () => later(5000) }, 1));
       before.forEach((s) => s.close());
     };
-    const later = (ms: number) => void (timer ??= setTimeout(subscribe, ms));
+    // Before the first result `ms` is far below zero, which setTimeout would wrap around to days.
+    const later = (ms: number) => void (timer ??= setTimeout(subscribe, Math.max(0, ms)));
     // A slow query takes at most a quarter of the time.
     const pause = () => (result.error.peek() ? 5000 : Math.max(400, 3 * (result.data.peek()?.tookMs ?? 0)));
     const changed = () => later(result.error.peek() ? pause() : result.at.peek() + pause() - Date.now());
@@ -66,7 +82,7 @@ export function useNow() {
 
 // `run` gives the text of the query's response. `views`: those that the query reads. `polls`: there is no WebSocket to
 // tell of their changes. `now` ticks, so that a tile turns stale by itself.
-export function TileBox({ tile, run, views, polls, columns, now, isPast, handle, edit }: {
+export function TileBox({ tile, run, views, polls, columns, now, isPast, span, ignored, exploring = {}, tools }: {
   tile: Tile;
   run: (abort: AbortSignal) => Promise<string>;
   views: string[];
@@ -74,29 +90,33 @@ export function TileBox({ tile, run, views, polls, columns, now, isPast, handle,
   columns: number;
   now: Signal<number>;
   isPast: boolean; // its time range has a fixed end
-  handle: ComponentChildren;
-  edit?: () => void;
+  span?: () => [from: number, to: number]; // its time range
+  ignored: string[]; // the viewer's choices that it does not follow
+  exploring?: Exploring;
+  tools?: ComponentChildren; // of edit mode
 }) {
   const display = tile.display ?? {};
   const refreshMs = f.durationMs(display.refresh ?? "10s") ?? 10_000;
   const emptySince = useRef<number | undefined>(undefined);
   const result = useResource<Answer>(async (abort) => {
     const began = performance.now();
-    const answer: Answer = { columns: [], rows: [], truncated: false, tookMs: 0 };
-    const reader = new AnswerReader(answer.rows, (head) => (answer.columns = apart(head)));
-    reader.take(await run(abort), true);
+    const answer = answerIn(await run(abort));
     const hasValue = answer.rows.some((row) => cells(row).some((value) => value !== "null"));
     emptySince.current = hasValue ? undefined : emptySince.current ?? Date.now();
-    return { ...answer, truncated: reader.end?.truncated ?? false, unhealthy: reader.end?.health && reader.end.warnings?.[0], tookMs: performance.now() - began };
+    return { ...answer, tookMs: performance.now() - began };
   }, (last) => (views.length > 0 && (polls || socketBlocked.peek()) ? Math.min(refreshMs, Math.max(700, 3 * (last?.tookMs ?? 0))) : refreshMs));
   useChanges(polls ? [] : views, result);
 
   const answer = result.data.value, error = result.error.value;
-  const drawn = useMemo(() => {
-    if (!answer || display.chart === "table") return undefined;
+  const [drawn, column] = useMemo(() => {
+    if (!answer || display.chart === "table") return [];
     const roles = rolesOf(answer.columns, answer.rows, display);
-    return roles.y.length === 0 ? undefined : draw(answer.columns, answer.rows, roles, display, 8 * (tile.height ?? 1));
+    return roles.y.length === 0 ? [] : [draw(answer.columns, answer.rows, roles, display, (exploring.pick ? 7 : 8) * (tile.height ?? 1)), roles.y[0]] as const;
   }, [answer]);
+  const numberAt = useSignal<number | undefined>(undefined);
+  numberAt.value = drawn?.kind === "number" ? column : undefined;
+  const history = useResource((abort) => (numberAt.value === undefined ? undefined : exploring.history?.(numberAt.value, abort)), Math.max(refreshMs, 30_000));
+  const isCompact = display.chart === "number" || drawn?.kind === "number";
   const since = (ms: number) => f.shortTime(Math.floor(ms / 1000) * 1000);
   const isOffline = error?.status === 0 || node.value.state === "down";
   const isOverdue = now.value - result.at.value > 2 * refreshMs + 15_000;
@@ -112,18 +132,22 @@ export function TileBox({ tile, run, views, polls, columns, now, isPast, handle,
     : hasEnded ? [drawn.stepMs < 86_400_000 ? "old" : "fresh", `No new data since ${drawn.calendar ? wallLabel(drawn.times.at(-1)!, drawn.calendar.unit) : since(end)}`]
     : ["fresh", ""];
   const left = drawn?.kind === "bars" || (drawn?.kind === "series" && display.chart !== "columns") ? drawn.left : drawn ? 0 : (answer?.rows.length ?? 0) - tableRowsMax;
+  // The size of an automatic bucket changes with the range, and so does what a column counts.
+  const bucket = drawn?.kind === "series" && drawn.addsUp && tile.sql.includes("/* auto") && drawn.stepMs < 28 * 86_400_000 && drawn.stepMs;
   return (
-    <section class="board-tile" data-state={state} aria-label={tile.title} style={{ "--width": Math.min(tile.width ?? 1, columns), "--height": tile.height ?? 1 }}>
+    <section class={`board-tile ${isCompact ? "compact" : ""}`} data-state={state} aria-label={tile.title} style={{ "--width": Math.min(tile.width ?? 1, columns), "--height": (tile.height ?? 1) * (isCompact ? 1 : 2) }}>
       <header>
         <h2 title={tile.title}>{tile.title}</h2>
         {answer?.truncated ? <span class="dim">first {f.full(answer.rows.length, "rows")}</span> : left > 0 && <span class="dim">{f.full(left)} more</span>}
-        {edit && <button type="button" class="button quiet small" aria-label={`Edit ${tile.title}`} onClick={edit}>Edit</button>}
-        {handle}
+        {bucket && <span class="dim">per {f.period(bucket).replace(/^1 /, "")}</span>}
+        {tools || exploring.menu?.(answer)}
       </header>
       <div class="board-body">
         {!answer ? state === "loading" && !note && <div class="bone" /> : emptySince.current !== undefined ? <p class="board-empty">No rows since {since(emptySince.current)}</p>
-          : drawn ? <Figure drawn={drawn} display={display} title={tile.title} height="fill" /> : <Table answer={answer} name={tile.title} />}
+          : drawn ? <Figure drawn={drawn} display={display} title={tile.title} height="fill" history={history.error.value ? undefined : history.data.value} span={span?.()} zoom={exploring.zoom} pick={exploring.pick?.(drawn.kind === "series" ? drawn.timeColumn : undefined)} />
+          : <Table answer={answer} name={tile.title} />}
       </div>
+      {ignored.length > 0 && <p class="board-ignores">Ignores {ignored.join(" and ")}</p>}
       {note && <p class="board-note" title={note}><Icon name={state === "failed" || note === answer?.unhealthy ? "warn" : "clock"} /> {note}</p>}
     </section>
   );

@@ -1,19 +1,22 @@
 // The list of dashboards, and one of them: in the frame, or alone on a wall screen (?wall, or a shared link).
 import { untracked, useSignal } from "@preact/signals";
-import { useRef } from "preact/hooks";
+import { useEffect } from "preact/hooks";
 import { answerTo, get, node, text, useResource } from "../api.ts";
 import { recent } from "../dashboard/add.tsx";
-import { Choices, chosenOf, ChosenText, keyOf, valuesOf } from "../dashboard/choices.tsx";
-import { SettingsDialog, ShareDialog, TileDialog } from "../dashboard/dialogs.tsx";
+import { withFittingBuckets } from "../dashboard/buckets.ts";
+import { boundsOf, Choices, chosenOf, ChosenText, ignoredBy, keyOf, spanMsOf, valuesOf } from "../dashboard/choices.tsx";
+import { FilterDialog, SettingsDialog, ShareDialog, TileDialog } from "../dashboard/dialogs.tsx";
+import { draftOf } from "../dashboard/draft.ts";
+import { exploringOf } from "../dashboard/exploring.tsx";
 import { Handle } from "../dashboard/handle.tsx";
-import { columnsOf, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, moveTile, sharedApi, type Tile, zoneOf } from "../dashboard/model.ts";
+import { columnsOf, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, sharedApi, type Tile, withTileMoved, zoneOf } from "../dashboard/model.ts";
 import { bound, usesRange } from "../dashboard/parameters.ts";
 import { TileBox, useNow } from "../dashboard/tile.tsx";
 import * as f from "../format.ts";
 import { useKeys } from "../keys.ts";
 import { may } from "../me.ts";
 import { isWall, type PageProps } from "../pages.ts";
-import { go, Link, query, viewPath } from "../router.tsx";
+import { go, Link, query, streamPath, viewPath } from "../router.tsx";
 import { say } from "../say.ts";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
@@ -66,10 +69,13 @@ function All() {
 // Where tiles come from.
 function Sources() {
   const views = useResource(loadViews).data.value?.filter((v) => v.kind !== "stream") ?? [];
+  const streams = useResource((signal) => get<{ streams: { name: string }[] }>("/v1/streams", { signal })).data.value?.streams ?? [];
   return (
     <>
-      <p>Open a chart and choose <b>Add to dashboard</b> beside it. {views.length > 0 ? "Start from a view or a query:" : "Start from a query:"}</p>
+      <p>Open a chart and choose <b>Add to dashboard</b> beside it. Start from a stream, a view or a query:</p>
       <div class="row board-sources">
+        {streams.slice(0, 12).map((s) => <Link key={s.name} to={streamPath(s.name, "chart")} class="button small" aria-label={`Chart ${s.name}`}><Icon name="streams" /> <Name of={s.name} /></Link>)}
+        {streams.length > 12 && <Link to="/streams" class="button small">All streams</Link>}
         {views.slice(0, 12).map((v) => <Link key={v.name} to={viewPath(v.name)} class="button small" aria-label={v.name}><Icon name="views" /> <Name of={v.name} /></Link>)}
         {views.length > 12 && <Link to="/views" class="button small">All {f.full(views.length)} views</Link>}
         <Link to="/queries" class="button small"><Icon name="saved" /> Saved queries</Link>
@@ -81,10 +87,11 @@ function Sources() {
 
 // With `link`, everything is read through the dashboard's own route, which needs no key.
 function One({ name, link }: { name: string; link: string | null }) {
-  const moves = useRef<Promise<unknown>>(Promise.resolve());
-  // An answer from before a move would put the tile back.
-  const board = useResource((signal) => moves.current.then(() => get<Dashboard & { views: string[][] }>(link ? sharedApi(name, link) : dashboardApi(name), { signal })), 10_000);
-  const open = useSignal<Tile | "add" | "settings" | "share" | "delete" | undefined>(undefined);
+  const board = useResource((signal) => get<Dashboard & { views: string[][] }>(link ? sharedApi(name, link) : dashboardApi(name), { signal }), 10_000);
+  const open = useSignal<number | "add" | "filter" | "settings" | "share" | "delete" | undefined>(undefined); // a number: that tile
+  const failed = useSignal("");
+  const draft = draftOf(name);
+  useEffect(() => () => void (draftOf(name).isChanged || draftOf(name).close()), []);
   const now = useNow();
   const wall = isWall();
   const chosenNow = [...query.value].filter(([key]) => key !== "wall");
@@ -93,37 +100,49 @@ function One({ name, link }: { name: string; link: string | null }) {
   recent.name = name;
   useKeys(link ? [] : [{ keys: "w", about: "wall mode on or off", run: () => go(wall ? here : onWall) }, { keys: "Escape", about: "leave wall mode", run: () => wall && go(here) }]);
   const error = board.error.value;
-  const d = error?.status === 404 ? undefined : board.data.value;
-  if (!d)
+  const stored = error?.status === 404 ? undefined : board.data.value;
+  if (!stored)
     return (
       <>
         <div class="page-head"><h1>{name}</h1></div>
         {error ? <Failed problem={error} retry={board.reload} what="The dashboard" all={link ? undefined : "dashboards"} /> : <Loading />}
       </>
     );
-  const close = () => {
-    open.value = undefined;
+  const isEditing = draft.board !== undefined && !wall;
+  const d = isEditing ? draft.board! : stored;
+  const close = () => (open.value = undefined);
+  const leave = () => {
+    failed.value = "";
+    draft.close();
     board.reload();
   };
+  const save = (then?: typeof open.value) => draft.save().then(() => {
+    board.data.value = { ...d, views: d.tiles.map(viewsOf) };
+    open.value = then;
+    leave();
+  }, (e: Error) => (failed.value = e.message));
+  const viewsOf = (tile: Tile) => stored.views[stored.tiles.findIndex((t) => t.sql === tile.sql)] ?? [];
   const button = (what: typeof open.value, label: string) => <button type="button" class="button small" onClick={() => (open.value = what)}>{label}</button>;
   const columns = columnsOf(d);
   const chosen = chosenOf(d, link ? new URLSearchParams() : query.value);
   const zone = zoneOf(d);
   const runSql = async (sql: string, signal: AbortSignal) => {
-    const { query: statement, params } = bound(sql, untracked(() => valuesOf(chosen)));
+    const { query: statement, params } = bound(withFittingBuckets(sql, spanMsOf(chosen)), untracked(() => valuesOf(chosen)));
     return answerTo(statement, { params, zone, signal });
   };
   const run = (tile: Tile, at: number, signal: AbortSignal) =>
     link ? text(`${sharedApi(name, link)}&tile=${at}${zone ? `&time_zone=${encodeURIComponent(zone)}` : ""}`, { signal }) : runSql(tile.sql, signal);
-  // The screen moves at once. The server gets the moves one after the other.
   const move = (from: number, to: number) => {
-    const moved = <T,>(all: T[]) => all.flatMap((one, i) => (i === from ? [] : i !== to ? [one] : to < from ? [all[from]!, one] : [one, all[from]!]));
-    board.data.value = { ...d, tiles: moved(d.tiles), views: moved(d.views) };
+    draft.push(withTileMoved(d, from, to));
     say(`${d.tiles[from]!.title} is tile ${to + 1} of ${d.tiles.length}`, false);
-    moves.current = moves.current.then(() => moveTile(name, d.tiles[from]!, to - from)).catch((e: Error) => say(`The tile was not moved: ${e.message}`));
-    board.reload();
   };
-  const mayEdit = !wall && may("save");
+  const tools = (tile: Tile, at: number) => (
+    <>
+      <button type="button" class="button quiet small" aria-label={`Edit ${tile.title}`} onClick={() => (open.value = at)}>Edit</button>
+      {d.tiles.length > 1 && <Handle title={tile.title} at={at} count={d.tiles.length} move={(to) => move(at, to)} />}
+    </>
+  );
+  const editing = { of: d, apply: draft.push, close };
   const texts = d.tiles.map((tile) => JSON.stringify(tile));
   return (
     <>
@@ -138,34 +157,49 @@ function One({ name, link }: { name: string; link: string | null }) {
             {node.value.state === "down" ? <Status tone="err">disconnected</Status> : <Status tone="ok">live</Status>}
             <Clock now={now} />
           </>
+        ) : isEditing ? (
+          <>
+            <button key="undo" type="button" class="button small" disabled={!draft.isChanged} onClick={draft.undo}>Undo</button>
+            <button key="mode" type="button" class="button small" onClick={leave}>Cancel</button>
+            <button key="save" type="button" class="button small primary" onClick={() => save()}>Save</button>
+          </>
         ) : (
           <>
-            {mayEdit && button("add", "Add tile")}
-            {mayEdit && button("settings", "Settings")}
+            {may("save") && <button key="mode" type="button" class="button small" onClick={() => draft.push(stored)}>Edit</button>}
             {may("operate") && button("share", "Share")}
-            {mayEdit && button("delete", "Delete")}
-            <Link to={onWall} class="button small primary"><Icon name="wall" /> Wall mode</Link>
+            <Link to={onWall} class="button small"><Icon name="wall" /> Wall mode</Link>
             <CopyAs forms={() => ({ curl: curlOf(dashboardApi(name)), cli: cliOf(`dashboard export ${shell(name)}`) })} />
           </>
         )}
       </div>
+      {isEditing && (
+        <div class="row board-editing" role="group" aria-label="Edit the dashboard">
+          <button type="button" class="button small" onClick={() => (draft.isChanged ? save("add") : (open.value = "add"))}><Icon name="plus" /> {draft.isChanged ? "Save and add tile" : "Add tile"}</button>
+          {button("filter", "Add filter")}
+          {button("settings", "Settings")}
+          <span class="dim spring">Others see your changes when you save.</span>
+          {button("delete", "Delete")}
+          {failed.value && <p class="status err" role="alert">{failed.value}</p>}
+        </div>
+      )}
       {!wall && <Choices of={d} chosen={chosen} list={(variable, signal) => runSql(variable.sql!, signal)} />}
       {d.tiles.length === 0 ? <Empty title="This dashboard has no tiles yet" icon="dashboard">{!wall && <Sources />}</Empty> : (
-        <div class="board" style={{ "--columns": columns }}>
+        <div class={`board ${isEditing ? "editing" : ""}`} style={{ "--columns": columns }}>
           {d.tiles.map((tile, i) => (
-            <TileBox key={`${link ? i : texts.slice(0, i).filter((t) => t === texts[i]).length} ${texts[i]} ${keyOf(tile.sql, chosen)} ${zone}`} tile={tile} views={(d.views[i] ?? []).slice(0, 2)}
+            <TileBox key={`${link ? i : texts.slice(0, i).filter((t) => t === texts[i]).length} ${texts[i]} ${keyOf(tile.sql, chosen)} ${zone}`} tile={tile} views={viewsOf(tile).slice(0, 2)}
               polls={link !== null} columns={columns} now={now} run={(signal) => run(tile, i, signal)} isPast={typeof chosen.range !== "string" && usesRange(tile.sql)}
-              handle={mayEdit && d.tiles.length > 1 && <Handle title={tile.title} at={i} count={d.tiles.length} move={(to) => move(i, to)} />}
-              edit={mayEdit ? () => (open.value = tile) : undefined} />
+              span={usesRange(tile.sql) ? () => boundsOf(chosen.range) : undefined} ignored={ignoredBy(tile.sql, d, chosen)} tools={isEditing && tools(tile, i)}
+              exploring={link ? undefined : exploringOf(tile, chosen, zone, { readsEvents: viewsOf(tile).length === 0, isStill: wall || isEditing })} />
           ))}
         </div>
       )}
-      {typeof open.value === "object" && <TileDialog name={name} tile={open.value} values={valuesOf(chosen)} zone={zone} close={close} />}
+      {typeof open.value === "number" && <TileDialog {...editing} at={open.value} />}
       {open.value === "add" && <Dialog title="Add a tile" onClose={close}><div class="form"><Sources /></div></Dialog>}
-      {open.value === "settings" && <SettingsDialog name={name} of={d} close={close} />}
-      {open.value === "share" && <ShareDialog name={name} of={d} close={close} />}
+      {open.value === "settings" && <SettingsDialog {...editing} />}
+      {open.value === "filter" && <FilterDialog {...editing} />}
+      {open.value === "share" && <ShareDialog name={name} of={d} close={() => (close(), board.reload())} />}
       {open.value === "delete" && (
-        <Danger title={`Delete ${d.title}?`} text={d.tiles.map((t) => t.title).join("\n") || "no tiles"} name={name} verb="Delete it" close={() => (open.value = undefined)} run={() => text(dashboardApi(name), { method: "DELETE" }).then(() => go("/dashboards"))}>
+        <Danger title={`Delete ${d.title}?`} text={d.tiles.map((t) => t.title).join("\n") || "no tiles"} name={name} verb="Delete it" close={close} run={() => text(dashboardApi(name), { method: "DELETE" }).then(() => (draft.close(), go("/dashboards")))}>
           <p>This deletes the dashboard and its link for everyone. Its data stays.</p>
         </Danger>
       )}

@@ -2,7 +2,7 @@
 // opens, and never sees SQL.
 import { untracked } from "@preact/signals";
 import { apiKey, get, text, useResource } from "../api.ts";
-import { Choices, chosenOf, keyOf, valuesOf } from "../dashboard/choices.tsx";
+import { Choices, chosenOf, ignoredBy, keyOf, valuesOf } from "../dashboard/choices.tsx";
 import { columnsOf, type Dashboard, dashboardApi, type Tile, type Variable, zoneOf } from "../dashboard/model.ts";
 import { namesIn, usesRange } from "../dashboard/parameters.ts";
 import { TileBox, useNow } from "../dashboard/tile.tsx";
@@ -46,7 +46,7 @@ export default function Embed({ rest: [name] }: PageProps) {
       <Choices of={d} chosen={chosen} list={(variable, signal) => run({ choices: variable.name }, variable.sql!, signal)} />
       <div class="board" style={{ "--columns": columns }}>
         {d.tiles.map((tile, i) => (
-          <TileBox key={`${i} ${JSON.stringify(tile)} ${keyOf(tile.sql, chosen)} ${zone}`} tile={tile} views={[]} polls columns={columns} now={now} handle={null}
+          <TileBox key={`${i} ${JSON.stringify(tile)} ${keyOf(tile.sql, chosen)} ${zone}`} tile={tile} views={[]} polls columns={columns} now={now} ignored={ignoredBy(tile.sql, d, chosen)}
             run={(signal) => run({ tile: String(i) }, tile.sql, signal)} isPast={typeof chosen.range !== "string" && usesRange(tile.sql)} />
         ))}
       </div>

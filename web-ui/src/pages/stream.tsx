@@ -33,7 +33,7 @@ import type { Pick } from "../ui/payload.tsx";
 import { Empty, Failed, Loading, Nowhere, Shown } from "../ui/states.tsx";
 import { Count, isAlarming } from "../ui/values.tsx";
 
-const tabs = [["", "Events"], ["schema", "Schema"], ["settings", "Settings"], ["send", "Send"]] as const;
+const tabs = [["", "Events"], ["chart", "Chart"], ["schema", "Schema"], ["settings", "Settings"], ["send", "Send"]] as const;
 
 // from= of the address: the list reads the log from there, in the order of arrival.
 const fromNow = () => query.value.get("from")?.replace(/^latest$/, "") || undefined;
@@ -97,7 +97,7 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
   const info = useResource((s) => get<StreamInfo>(path, { signal: s }), 5_000);
   // Dropped and made anew, or another server's: of the stream that had this name before, no event stays.
   const made = info.data.value && `${info.data.value.id} ${info.data.value.created_at}`;
-  const sample = useSample(path, info.data.value, tab === "" || tab === "schema");
+  const sample = useSample(path, info.data.value, tab === "" || tab === "chart" || tab === "schema");
   const fields = useMemo(() => (info.data.value ? fieldsOf(info.data.value, sample ?? []) : []), [made, info.data.value?.version, sample]);
   const counts = useSignal<Counts | undefined>(undefined); // of the histogram
   const isDeclaring = useSignal(false);
@@ -128,9 +128,10 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
       <HealthNotice key={name} name={name} />
       {info.data.value?.settings.undeclared && <Notices key={made} info={info.data.value} />}
       <nav class="tabs" aria-label={`Parts of ${name}`}>
-        {tabs.filter(([id]) => id !== "send" || may("write")).map(([id, title]) => <Link key={id} to={streamPath(name, id)} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}
+        {tabs.filter(([id]) => id !== "send" || may("write")).map(([id, title]) => <Link key={id} to={streamPath(name, id) + (id === "" || id === "chart" ? scopeQuery() : "")} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}
       </nav>
       {tab === "" && (info.data.value && sample ? <Events key={made} info={info.data.value} fields={fields} counts={counts} declare={declare} chosen={chosen.value} /> : <Loading />)}
+      {tab === "chart" && (info.data.value && sample ? <ChartTab key={made} info={info.data.value} fields={fields} /> : <Loading />)}
       {tab === "schema" && <Shown of={info} what="The stream">{(i) => <Schema info={i} declare={declare} reload={info.reload} />}</Shown>}
       {tab === "settings" && <Settings of={info} />}
       {!tabs.some(([id]) => id === tab) && <Nowhere />}
@@ -158,6 +159,17 @@ function eventForms(info: StreamInfo, fields: Field[]): CopyForms {
 function Notices({ info }: { info: StreamInfo }) {
   const part = usePart(() => import("../stream/notices.tsx")).data.value;
   return part ? <part.Notices info={info} /> : null;
+}
+
+// The events and their chart share the filter and the time range.
+function scopeQuery() {
+  const kept = [...query.value].filter(([name]) => ["q", "where", "range", "from_ms", "to_ms"].includes(name));
+  return kept.length > 0 ? `?${new URLSearchParams(kept)}` : "";
+}
+
+function ChartTab({ info, fields }: { info: StreamInfo; fields: Field[] }) {
+  const part = usePart(() => import("../builder/builder.tsx")).data.value;
+  return <><Filter info={info} fields={fields} />{part ? <part.Builder info={info} fields={fields} /> : <Loading />}</>;
 }
 
 const Summary = ({ info }: { info: StreamInfo }) => (

@@ -1,12 +1,13 @@
 // From a result and the way it should be shown to what is drawn: series over time, bars, or one number.
 import { bucketEnds, type Calendar, labelIn, wallOf } from "../calendar.ts";
-import { amount, millis } from "../format.ts";
+import { amount, durationMs, millis } from "../format.ts";
 import { plain } from "../json.ts";
 import type { Bar } from "../ui/bars.tsx";
 import type { Line } from "../ui/chart.tsx";
 import { largestEight, linesOf, type Point } from "../ui/lines.ts";
 import { cells } from "./answer.ts";
 import type { Column } from "./catalog.ts";
+import { byLabel, colorsOf } from "./colors.ts";
 import type { Display } from "./display.ts";
 import { calendarsOf, type Shape, shapeOf } from "./shape.ts";
 
@@ -40,14 +41,20 @@ export function rolesOf(columns: Column[], rows: string[], display: Display): Ro
   const split = !overTime || display.by === "-" ? -1 : named(display.by, others) ?? splitOf(rows, shape, x);
   const free = shape.number.filter((c) => c !== x && c !== split);
   const chosen = named(display.y, shape.number);
-  const many = overTime && split < 0 && display.chart !== "number";
-  return { shape, x, split, overTime, y: chosen !== undefined ? [chosen] : free.length === 0 ? shape.number.slice(0, 1) : free.slice(0, many ? 8 : 1) };
+  const most = display.chart === "number" || split >= 0 ? 1 : overTime ? 8 : display.chart === "bars" || shape.label.includes(x) ? 4 : 1;
+  return { shape, x, split, overTime, y: chosen !== undefined ? [chosen] : free.length === 0 ? shape.number.slice(0, 1) : free.slice(0, most) };
+}
+
+// A point of a chart, by the result's columns: its bucket, and the value (as JSON) that its series or bar stands for.
+export interface Picked {
+  time?: { column: string; from: number; to: number };
+  value?: { column: string; token: string };
 }
 
 export type Drawn =
   // `left` series have no line of their own. With a `calendar`, the times are those of its zone's clock.
-  | { kind: "series"; times: number[]; stepMs: number; lines: Line[]; left: number; addsUp: boolean; calendar?: Calendar }
-  | { kind: "bars"; bars: Bar[]; left: number } // `left` rows have no bar
+  | { kind: "series"; times: number[]; stepMs: number; lines: (Line & Pick<Picked, "value">)[]; left: number; addsUp: boolean; calendar?: Calendar; timeColumn: string }
+  | { kind: "bars"; bars: (Bar & { of: Picked["value"] })[]; measures: string[]; left: number } // `left` rows have no bar
   | { kind: "number"; value: number }
   | { kind: "none"; why: string };
 
@@ -59,10 +66,18 @@ export function draw(columns: Column[], rows: string[], { x, y, split, overTime 
   if (!overTime) {
     const known = read.filter((r) => r[first] !== "null");
     if (known.length > 0 && (display.chart === "number" || (rows.length === 1 && x === first))) return { kind: "number", value: Number(known[0]![first]) };
-    const bars = known.slice(0, barsMax).map((r) => ({ label: labelIn(calendar, plain(r[x]!)) ?? plain(r[x]!), value: Number(r[first]), text: amount(r[first]!, display.unit).join(" ").trim() }));
-    return { kind: "bars", bars, left: rows.length - bars.length };
+    const shown = known.slice(0, Math.ceil(barsMax / y.length)), measures = y.map((c) => columns[c]!.name);
+    const colors = colorsOf(measures);
+    // Bars of one measure have one colour, unless their labels are statuses or levels.
+    const ofLabels = y.length === 1 && /status|level|severity/i.test(columns[x]!.name) ? colorsOf(shown.map((r) => plain(r[x]!)), columns[x]!.name) : [];
+    const bars = shown.map((r, i) => {
+      const [own, ...more] = y.map((c, m) => ({ value: Number(r[c]) || 0, text: amount(r[c] === "null" ? null : r[c], display.unit).join(" ").trim(), color: ofLabels[i] ?? colors[m] }));
+      return { ...own!, more, label: labelIn(calendar, plain(r[x]!)) ?? plain(r[x]!), of: { column: columns[x]!.name, token: r[x]! } };
+    });
+    return { kind: "bars", bars, measures, left: rows.length - bars.length };
   }
   const points: Point[] = [];
+  const tokens = new Map(split < 0 ? [] : read.map((r) => [plain(r[split]!), r[split]!]));
   for (const r of read) {
     const at = millis(plain(r[x]!));
     if (at === undefined) continue;
@@ -73,7 +88,11 @@ export function draw(columns: Column[], rows: string[], { x, y, split, overTime 
   if (twice) return { kind: "none", why: "Several rows have the same time. Group by time, or split by a column that distinguishes them." };
   // Nothing says whether the series can be added up: means and percentiles cannot.
   if (display.chart === "number" && lines.length > 1) return { kind: "none", why: "A number shows one series, and this result has several. Group by time only, or choose another chart." };
-  const stepMs = calendar && times.length > 0 ? bucketEnds(calendar, times).at(-1)! - times.at(-1)! : times.length > 1 ? Math.min(...times.slice(1).map((t, i) => t - times[i]!)) : 60_000;
-  const addsUp = y.every((column) => /^(sum_\w+|events|count\(\*\))$/i.test(columns[column]!.name)); // over time
-  return { kind: "series", times, stepMs, addsUp, ...(calendar && { calendar }), lines: split >= 0 ? largestEight(lines, display.chart === "columns") : lines, left: Math.max(0, lines.length - 8) };
+  const stepMs = calendar && times.length > 0 ? bucketEnds(calendar, times).at(-1)! - times.at(-1)! : durationMs(columns[x]!.bucket ?? "") ?? (times.length > 1 ? Math.min(...times.slice(1).map((t, i) => t - times[i]!)) : 60_000);
+  const addsUp = y.every((column) => /^(sum_\w+|events|increase|count\(\*\))$/i.test(columns[column]!.name)); // over time
+  const column = columns[split]?.name ?? "";
+  const kept: Line[] = split >= 0 ? largestEight(lines, display.chart === "columns") : lines;
+  const own = kept.slice(0, 8).sort(split >= 0 ? byLabel(column) : () => 0), colors = colorsOf(own.map((line) => line.label), column);
+  const colored = own.map((line, i) => ({ ...line, color: colors[i], ...(split >= 0 && { isNamed: true, value: { column, token: tokens.get(line.label)! } }) }));
+  return { kind: "series", times, stepMs, addsUp, ...(calendar && { calendar }), timeColumn: columns[x]!.name, lines: [...colored, ...kept.slice(8)], left: Math.max(0, lines.length - 8) };
 }

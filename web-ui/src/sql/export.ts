@@ -39,7 +39,7 @@ export function* parts({ columns, rows }: Pick<Result, "columns" | "rows">, form
   if (format === "json") yield "\n]\n";
 }
 
-export function download(result: Result, format: Format, name: string) {
+export function download(result: Pick<Result, "columns" | "rows">, format: Format, name: string) {
   const blocks: Blob[] = [];
   let block: string[] = [];
   for (const part of parts(result, format)) {

@@ -1,5 +1,5 @@
 // A drawn result, on the SQL screen and on a dashboard.
-import { bucketEnds, type Calendar, wallLabel, wallOf } from "../calendar.ts";
+import { bucketEnds, type Calendar, instantOf, wallLabel, wallOf } from "../calendar.ts";
 import * as f from "../format.ts";
 import { Bars } from "../ui/bars.tsx";
 import { Chart } from "../ui/chart.tsx";
@@ -8,12 +8,28 @@ import { windowEnds } from "../ui/lines.ts";
 import { Spark } from "../ui/spark.tsx";
 import { serverNow } from "../views.ts";
 import type { Display } from "./display.ts";
-import type { Drawn } from "./drawing.ts";
+import type { Drawn, Picked } from "./drawing.ts";
 
-export function Figure({ drawn, display, title, height }: { drawn: Drawn; display: Display; title: string; height: number | "fill" }) {
+// What a lone number is compared with.
+export interface History {
+  trend: (number | null)[];
+  before: number | null; // in the period before
+  periodMs: number;
+}
+
+export function Figure({ drawn, display, title, height, history, span, zoom, pick }: {
+  drawn: Drawn;
+  display: Display;
+  title: string;
+  height: number | "fill";
+  history?: History;
+  span?: [from: number, to: number];
+  zoom?: (from: number, to: number) => void;
+  pick?: (picked: Picked) => void;
+}) {
   if (drawn.kind === "none") return <p class="dim pad">{drawn.why}</p>;
-  if (drawn.kind === "bars") return <Bars bars={drawn.bars} name={title} />;
-  if (drawn.kind === "number") return <BigNumber times={[]} values={[drawn.value]} display={display} />;
+  if (drawn.kind === "bars") return <Bars bars={drawn.bars} name={title} measures={drawn.measures} pick={pick && ((row) => pick({ value: drawn.bars[row]!.of }))} />;
+  if (drawn.kind === "number") return <BigNumber times={[]} values={[drawn.value]} display={display} history={history} />;
   const { times, stepMs, lines, calendar } = drawn;
   const ends = calendar ? bucketEnds(calendar, times) : windowEnds(times, stepMs);
   const now = wallOf(serverNow(), calendar?.zone ?? "UTC");
@@ -24,13 +40,17 @@ export function Figure({ drawn, display, title, height }: { drawn: Drawn; displa
     return <BigNumber times={times} values={lines[0]?.values.slice(0, complete) ?? []} display={display} calendar={calendar} />;
   }
   const windows = display.chart === "columns" ? { ends, filling, stacked: true } : undefined;
-  return <Chart title={title} unit={display.unit ?? ""} times={times} lines={lines} height={height} area={lines.length === 1} legend={windows && drawn.addsUp ? "total" : "last"} windows={windows} calendar={calendar} />;
+  const instant = (ms: number) => (calendar ? instantOf(ms, calendar.zone) : ms);
+  const picked = (i: number, line: number | undefined): Picked => ({ time: { column: drawn.timeColumn, from: instant(times[i]!), to: instant(ends[i]!) }, value: lines[line ?? -1]?.value });
+  return <Chart span={calendar ? undefined : span} zoom={zoom && ((from, to) => zoom(instant(from), instant(to)))} pick={pick && ((i, line) => pick(picked(i, line)))}
+    title={title} unit={display.unit ?? ""} times={times} lines={lines} height={height} area={lines.length === 1} legend={windows && drawn.addsUp ? "total" : "last"} windows={windows} calendar={calendar} />;
 }
 
 // The last of `values`, how it changed, and all of them as a line.
-function BigNumber({ times, values, display, calendar }: { times: number[]; values: (number | null)[]; display: Display; calendar?: Calendar }) {
+function BigNumber({ times, values, display, calendar, history }: { times: number[]; values: (number | null)[]; display: Display; calendar?: Calendar; history?: History }) {
   const last = values.findLastIndex((v) => v !== null);
-  const value = values[last] ?? null, before = values[last - 1];
+  const value = values[last] ?? null, before = history ? history.before : values[last - 1];
+  const trend = history?.trend ?? values;
   const [number, unit] = f.amount(value, display.unit);
   const limit = display.warn_above ?? Infinity;
   const isAbove = value !== null && value > limit;
@@ -38,14 +58,14 @@ function BigNumber({ times, values, display, calendar }: { times: number[]; valu
   const since = values.findLastIndex((v, i) => i < last && v !== null && v <= limit) + 1;
   const change = value === null || !before ? "" : value === before ? "no change" : `${value > before ? "▲" : "▼"} ${f.percent(Math.abs(value - before), Math.abs(before))}`;
   return (
-    <div class={`big ${isAbove ? "above" : ""}`}>
+    <div class={`big ${isAbove ? "above" : ""}`} style={{ "--chars": Math.max(6, number.length + unit.length / 2) }}>
       <p class="big-value">{number} {unit && <small>{unit}</small>}</p>
       <p class="big-note">
         {isAbove ? (
           <><Icon name="warn" /> above {f.amount(limit, display.unit).join(" ")}{times.length > 0 && ` since ${clock(since)}`}</>
-        ) : change && `${change} in ${f.period(times[last]! - times[last - 1]!)}`}
+        ) : change && (history ? <>{change} <span>vs. previous {history.periodMs % 60_000 ? "period" : f.period(history.periodMs).replace(/^1 /, "").replace(" ", "\u00a0")}</span></> : `${change} in ${f.period(times[last]! - times[last - 1]!)}`)}
       </p>
-      {values.length > 1 && <div class="big-spark"><Spark values={values} /></div>}
+      {trend.length > 1 && <div class="big-spark"><Spark values={trend} /></div>}
     </div>
   );
 }

@@ -15,7 +15,7 @@ export const measureLabel = ({ of, how }: Measure) => (of ? `${how === "avg" ? "
 export const numberSql = (f: Field) => (f.isDeclared ? f.sql : `iif(typeof(${f.sql}) = 'text', NULL, ${f.sql})`);
 export const measureSql = ({ of, how }: Measure) => (of ? `${how}(${numberSql(of)})` : "count(*)");
 
-const columnName = (name: string) => name.normalize("NFD").replace(/\p{M}/gu, "").replace(/\W+/g, "_").replace(/^_+|_+$/g, "").replace(/^(?=\d|$)/, "c");
+export const columnName = (name: string) => name.normalize("NFD").replace(/\p{M}/gu, "").replace(/\W+/g, "_").replace(/^_+|_+$/g, "").replace(/^(?=\d|$)/, "c");
 const measureItem = (m: Measure) => `${measureSql(m)} AS ${m.of ? `${m.how === "avg" ? "mean" : "sum"}_${columnName(m.of.name)}` : "events"}`;
 export const fieldItem = (f: Field) => (f.isDeclared ? f.sql : `${f.sql} AS ${ident(columnName(f.name))}`);
 

@@ -13,7 +13,8 @@ import { drawWindows, stackRange } from "./window-bars.ts";
 export interface Line {
   label: string;
   values: (number | null)[];
-  color?: number; // 1..8, a series token, or 0 for grey; by default its place
+  color?: number | string; // 1..8, a series token, or 0 for grey, or any token's name; by default its place
+  isNamed?: boolean; // the legend names it even if it is the only one
   now?: () => number | null; // newer than the last point, where points are far apart
 }
 
@@ -28,6 +29,9 @@ interface Props {
   // `times` are the starts of windows. Those from `filling` on still get events: they are hatched, and not what the legend says.
   windows?: { ends: number[]; filling: number | undefined; stacked: boolean };
   calendar?: Calendar; // `times` stand for days, months or years, and are those of its zone's clock
+  span?: [from: number, to: number]; // the axis shows at least these times
+  zoom?: (from: number, to: number) => void; // after a drag
+  pick?: (index: number, line: number | undefined) => void; // after a click or Enter; no line: all of them
 }
 
 let library: Promise<typeof uPlot> | undefined;
@@ -51,9 +55,12 @@ function token(name: string) {
   return color;
 }
 
+const colorOf = ({ color }: Line, i: number) => (typeof color === "string" ? color : color === 0 ? "line-strong" : `s${color ?? (i % 8) + 1}`);
 const faint = (color: string, share: number) => color.replace("rgb(", "rgba(").replace(")", `, ${share})`);
 
 const dashes = [[], [6, 3], [2, 3], [8, 3, 2, 3], [4, 2], [1, 2], [10, 4], [3, 3]];
+// A line with a colour of its own looks the same in every chart, whatever its place.
+const dashOf = ({ color }: Line, i: number) => (typeof color === "string" ? 0 : i % dashes.length);
 // Steps between ticks. Half an entry is none: what is counted has whole ones.
 const binary = Array.from({ length: 50 }, (_, i) => 2 ** i);
 const whole = Array.from({ length: 46 }, (_, i) => [1, 2, 5][i % 3]! * 10 ** Math.floor(i / 3));
@@ -91,9 +98,10 @@ function calendarLabels(props: Props, ticks: number[]): string[] {
   return ticks.map((at) => (props.calendar && places.includes(at) ? wallLabel(props.times[places.indexOf(at)]!, props.calendar.unit) : ""));
 }
 // A single time stands in the middle of an hour: the library would show years behind it. Few windows leave room for ten.
-function xRange({ times, windows }: Props, low: number, high: number): [number, number] {
+function xRange({ times, windows, span }: Props, low: number, high: number): [number, number] {
   if (times.length === 0) return [low, high];
   const first = times[0]! / 1000;
+  if (span) return [Math.min(first, span[0] / 1000), Math.max((windows?.ends ?? times).at(-1)!, span[1]) / 1000];
   if (!windows) return times.length === 1 ? [first - 1800, first + 1800] : [low, high];
   const end = windows.ends.at(-1)! / 1000;
   const spare = Math.max(0, 10 * (windows.ends[0]! / 1000 - first) - (end - first)) / 2;
@@ -107,6 +115,17 @@ const alone: uPlot.Series.Points.Filter = (u, series) => {
   for (let i = 0; i < values.length; i++) if (values[i] != null && values[i - 1] == null && values[i + 1] == null && (i > 0 || values.length === 1)) found.push(i);
   return found;
 };
+// The part of a stack that has this height, or the line that is within `near` of it.
+function lineAt({ lines, windows }: Props, index: number, height: number, near: number): number | undefined {
+  let top = 0;
+  const distances = lines.map(({ values }) => {
+    const value = values[index] ?? null;
+    if (value === null) return Infinity;
+    return !windows?.stacked ? Math.abs(value - height) : height <= (top += Math.max(0, value)) ? 0 : Infinity;
+  });
+  const least = Math.min(...distances);
+  return least <= near ? distances.indexOf(least) : undefined;
+}
 const isFilling = ({ times, windows }: Props, i: number) => times[i]! >= (windows?.filling ?? Infinity);
 const lastOf = (values: (number | null)[]) => values.findLast((v) => v !== null) ?? null;
 // What the legend says unasked: now, or the last value that is complete.
@@ -149,7 +168,7 @@ export function Chart(props: Props) {
   const attempt = useSignal(0);
   const at = useSignal<number | undefined>(undefined);
   const id = useId();
-  const labels = `${windows?.stacked} ${calendar?.unit} ${lines.map((l) => l.label).join("\n")}`;
+  const labels = `${windows?.stacked} ${calendar?.unit} ${lines.map((l) => `${l.label} ${l.color}`).join("\n")}`;
   const theme = `${isDark()} ${zone.value} ${place.value}`;
   const steps = stepsOf(props);
   const latest = useRef(props);
@@ -167,7 +186,7 @@ export function Chart(props: Props) {
       const scale = fills ? Math.max(1, parseFloat(getComputedStyle(box.current).fontSize) / 14) : 1;
       const axis = { stroke: token("fg-3"), grid: { stroke: token("line"), width: 1 }, ticks: { show: false }, font: `${Math.round(11 * scale)}px system-ui, sans-serif` };
       const now = latest.current;
-      const colors = now.lines.map((line, i) => token(line.color === 0 ? "line-strong" : `s${line.color ?? (i % 8) + 1}`));
+      const colors = now.lines.map((line, i) => token(colorOf(line, i)));
       const room = () => ({ width: Math.max(box.current!.clientWidth, 120), height: Math.max(box.current!.clientHeight, 40) });
       const bars = (u: uPlot) => {
         const p = latest.current;
@@ -176,6 +195,12 @@ export function Chart(props: Props) {
       const yRange: uPlot.Range.Function = (_u, least, most) => {
         const [low, high] = latest.current.windows?.stacked ? stackRange(latest.current.lines) : [least ?? 0, most ?? 0];
         return [Math.min(0, low), Math.max(high > 0 ? high * 1.1 : 1, steps === whole ? 1 : 0)];
+      };
+      const selected = (u: uPlot) => {
+        const { left, width } = u.select;
+        if (width === 0) return;
+        u.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false);
+        latest.current.zoom?.(Math.floor(u.posToVal(left, "x")) * 1000, Math.ceil(u.posToVal(left + width, "x")) * 1000);
       };
       const labelWidth = now.calendar ? (wallLabel(0, now.calendar.unit).length * 6.5 + 20) * scale : 0;
       const byCalendar: uPlot.Axis = now.calendar ? { space: 1, splits: (u) => calendarTicks(u, latest.current, labelWidth), values: (_u, ticks) => calendarLabels(latest.current, ticks) } : {};
@@ -186,7 +211,7 @@ export function Chart(props: Props) {
           tzDate: (s) => new Date(s * 1000 + (minutesAhead(s * 1000) + new Date(s * 1000).getTimezoneOffset()) * 60_000),
           legend: { show: false },
           padding: [8 * scale, Math.max(fills ? 16 * scale : 28, labelWidth / 2 - 8), 0, 0],
-          cursor: { sync: fills ? undefined : { key: "page" }, y: false, drag: { x: false, y: false }, points: now.windows ? { show: false } : { size: 6 } },
+          cursor: { sync: fills ? undefined : { key: "page" }, y: false, drag: { x: now.zoom !== undefined, y: false, setScale: false, dist: 8 }, points: now.windows ? { show: false } : { size: 6 } },
           scales: { x: { range: (_u, low, high) => xRange(latest.current, low, high) }, y: { range: yRange } },
           axes: [
             { ...axis, grid: { ...axis.grid, show: !fills && !now.windows }, size: 26 * scale, space: 70 * scale, incrs: timeSteps.flatMap(([unit, steps]) => steps.map((n) => n * unit)), values: (_u, ticks, _axis, _space, step) => timesText(ticks, step), ...byCalendar },
@@ -194,17 +219,26 @@ export function Chart(props: Props) {
           ],
           series: [
             {},
-            ...now.lines.map(({ label }, i): uPlot.Series =>
+            ...now.lines.map((line, i): uPlot.Series =>
               now.windows
-                ? { label, paths: () => null, points: { show: false } }
-                : { label, stroke: colors[i], width: 1.5 * scale, dash: dashes[i % dashes.length], points: { size: 4, show: true, filter: alone }, fill: area && i === 0 ? faint(colors[0]!, 0.12) : undefined }),
+                ? { label: line.label, paths: () => null, points: { show: false } }
+                : { label: line.label, stroke: colors[i], width: 1.5 * scale, dash: dashes[dashOf(line, i)], points: { size: 4, show: true, filter: alone }, fill: area && i === 0 ? faint(colors[0]!, 0.12) : undefined }),
           ],
-          hooks: { draw: [bars], setCursor: [(u) => (at.value = u.cursor.idx ?? undefined)] },
+          hooks: { draw: [bars], setSelect: [selected], setCursor: [(u) => (at.value = u.cursor.idx ?? undefined)] },
         },
         data(now),
         box.current,
       );
       plot.current = made;
+      // A finger cannot hover, so its first tap on a point only reads the values.
+      let isTouch = false, tapped: number | undefined;
+      made.over.addEventListener("pointerdown", (e) => (isTouch = e.pointerType === "touch"));
+      made.over.addEventListener("click", () => {
+        const { idx, top = 0 } = made.cursor, height = made.posToVal(top, "y");
+        if (idx == null) return;
+        if (!isTouch || tapped === idx) latest.current.pick?.(idx, lineAt(latest.current, idx, height, height - made.posToVal(top + 12, "y")));
+        tapped = idx;
+      });
       size = new ResizeObserver(() => box.current && made.setSize(room()));
       size.observe(box.current);
     }, lost);
@@ -214,13 +248,14 @@ export function Chart(props: Props) {
       plot.current?.destroy();
       plot.current = undefined;
     };
-  }, [labels, theme, height, steps, asTable, attempt.value]);
+  }, [labels, theme, height, steps, asTable, attempt.value, !props.zoom]);
 
   useEffect(() => {
     plot.current?.setData(data(props));
   }, [times, lines]);
 
   const move = (e: KeyboardEvent) => {
+    if (e.key === "Enter" && times.length > 0) props.pick?.(Math.min(at.value ?? Infinity, times.length - 1), undefined);
     const step = { ArrowLeft: -1, ArrowRight: 1, PageUp: -10, PageDown: 10, "[": -1, "]": 1 }[e.key];
     if (step === undefined || times.length === 0) return;
     e.preventDefault();
@@ -243,9 +278,9 @@ export function Chart(props: Props) {
         <span class={`legend ${lines.length > 1 ? "many" : ""}`}>
           {note && <span class="legend-note dim" style={{ visibility: index === undefined ? "" : "hidden" }}>{note}:</span>}
           {lines.map((line, i) => (
-            <span class={`key s${line.color ?? (i % 8) + 1}`} key={line.label}>
-              <i class={windows ? "dash swatch" : `dash d${i % 8}`} />
-              {lines.length > 1 && line.label} <b><Reading of={props} line={line} index={index} /></b>
+            <span class="key" key={line.label}>
+              <i class={windows ? "dash swatch" : `dash d${dashOf(line, i)}`} style={{ color: `var(--${colorOf(line, i)})` }} />
+              {(lines.length > 1 || line.isNamed) && line.label} <b><Reading of={props} line={line} index={index} /></b>
             </span>
           ))}
         </span>
@@ -276,7 +311,7 @@ export function Chart(props: Props) {
           </table>
         </div>
       ) : (
-        <div class="chart-box" ref={box} role="img" tabIndex={0} aria-label={sentence(props)} onKeyDown={move} style={fills ? undefined : { height: `${height}px` }} />
+        <div class={`chart-box ${props.pick ? "picks" : props.zoom ? "zooms" : ""}`} ref={box} role="img" tabIndex={0} aria-label={sentence(props)} onKeyDown={move} style={fills ? undefined : { height: `${height}px` }} />
       )}
     </figure>
   );

@@ -1,0 +1,180 @@
+// The Chart tab of a stream: measures, a split and a bucket over the events that match. All choices are in the address.
+import { useSignal } from "@preact/signals";
+import { useMemo } from "preact/hooks";
+import { answerTo, ident, quote, sql, useResource } from "../api.ts";
+import { shownZone } from "../calendar.ts";
+import { AddToDashboard } from "../dashboard/add.tsx";
+import { autoMark, bucketFor, buckets } from "../dashboard/buckets.ts";
+import { showEvents } from "../dashboard/events.ts";
+import { ranges } from "../dashboard/model.ts";
+import { answerIn } from "../dashboard/tile.tsx";
+import * as f from "../format.ts";
+import { Link, query, setQuery } from "../router.tsx";
+import { type Display, displayPath } from "../sql/display.ts";
+import { draw, rolesOf } from "../sql/drawing.ts";
+import { Figure } from "../sql/figure.tsx";
+import type { StreamInfo } from "../stream/about.tsx";
+import { hasEventDays } from "../stream/cells.ts";
+import { type Field, fieldsOf, measuresOf } from "../stream/fields.ts";
+import { levelNameSql } from "../stream/levels.ts";
+import { ageNow, eventsName, eventTimeSql, filterOf, isNarrowed, narrow, rangeSql, timeLiteral, timeNow, whereOf } from "../stream/scope.ts";
+import { timeSql } from "../stream/statements.ts";
+import { Choice } from "../ui/choice.tsx";
+import { Copy } from "../ui/copy.tsx";
+import { Icon } from "../ui/icons.tsx";
+import { Empty, Shown } from "../ui/states.tsx";
+import { serverNow } from "../views.ts";
+import { type Measure, type Metric, type Plan, splitName, statementOf, titleOf, unitOf, waysOf } from "./statement.ts";
+
+const types = [["columns", "Columns"], ["line", "Lines"], ["bars", "Bars"], ["number", "Number"]] as const;
+const measuresMost = 4;
+
+interface Props {
+  info: StreamInfo;
+  fields: Field[];
+}
+// What the time range holds.
+interface Found {
+  from: number;
+  to: number;
+  metrics: (Metric & { examples: string[] })[];
+}
+
+const timeOf = ({ info, fields }: Props) => (info.settings.event_time ? eventTimeSql(info) : timeSql(info, fields));
+const hasMetrics = (fields: Field[]) => [/^\$\.(temporality|resource\..*|scope)$/, /^\$\.(value|count)$/, /^\$\.type$/, /^\$\.event_type$/].every((path) => fields.some((field) => path.test(field.path)));
+
+async function find(props: Props, signal: AbortSignal): Promise<Found> {
+  const { info, fields } = props, time = timeOf(props);
+  const events = `FROM ${ident(eventsName(info))}${whereOf(rangeSql(info, time))}`;
+  const ageMs = isNarrowed() ? undefined : f.durationMs(ageNow(info));
+  const [first, last] = ageMs ? [serverNow() - ageMs, serverNow()] : (await sql(`SELECT epoch_ms(min(${time})), epoch_ms(max(${time})) ${events}`, { signal })).rows[0]!;
+  const listed = hasMetrics(fields) ? (await sql(`SELECT _value ->> 'event_type', max(_value ->> 'type'), max(_value ->> 'unit'), max(_value ->> 'monotonic'), min(CAST(_value AS TEXT)), max(CAST(_value AS TEXT)) ${events} GROUP BY 1 ORDER BY 1 LIMIT 2000`, { signal })).rows : [];
+  const metrics = listed.map(([name, type, unit, grows, ...examples]) => ({
+    name: String(name), unit: String(unit ?? ""), examples: examples.map(String),
+    kind: /histogram/i.test(String(type)) ? "histogram" as const : type === "summary" ? "summary" as const : Number(grows) ? "counter" as const : "gauge" as const,
+  }));
+  return { from: timeNow("from_ms") ?? Number(first ?? serverNow()), to: timeNow("to_ms") ?? Number(last ?? serverNow()), metrics };
+}
+
+export function Builder(props: Props) {
+  const range = useSignal("");
+  range.value = rangeSql(props.info).join();
+  const found = useResource((signal) => (void range.value, find(props, signal)));
+  return <Shown of={found} what="The chart">{(now) => <Built {...props} found={now} />}</Shown>;
+}
+
+function Pick({ label, name = label, of, now, set }: { label: string; name?: string; of: (readonly [string, string])[]; now: string; set: (value: string) => void }) {
+  return (
+    <label>
+      <span class="dim">{label}</span>
+      <select aria-label={name} value={now} onChange={(e) => set(e.currentTarget.value)}>{of.map(([id, text]) => <option key={id} value={id}>{text}</option>)}</select>
+    </label>
+  );
+}
+const named = (fields: Field[]) => fields.map(({ name }) => [name, name] as const);
+
+function Built({ info, fields, found }: Props & { found: Found }) {
+  const asked = (name: string) => query.value.get(name) ?? "";
+  const metric = found.metrics.find((m) => m.name === asked("metric")) ?? found.metrics[0];
+  const ways = waysOf(metric);
+  const numbers = [...new Set([...measuresOf(fields), ...fields.filter((field) => field.kind === "number")])];
+  const takenBy = (how: string) => (ways[how]!.takes === "any" ? fields : ways[how]!.takes ? numbers : []);
+  const offered = Object.keys(ways).filter((how) => !ways[how]!.takes || takenBy(how).length > 0);
+  const splits = useMemo(() => {
+    const all = metric ? fieldsOf(info, metric.examples).filter((field) => /^(attributes|resource)\./.test(field.name)) : fields.filter((field) => field.kind !== "time" && !field.isMeasure && !field.isIdentity && field.type !== "JSON");
+    return all.map((field) => (field.isLevel ? { ...field, name: "level", isDeclared: false, sql: levelNameSql(field.sql, field) } : field));
+  }, [fields, metric]);
+
+  const wanted = types.find(([id]) => id === asked("chart"))?.[0];
+  const by = wanted === "number" ? undefined : splits.find((field) => field.name === asked("by")) ?? (wanted === "bars" ? splits[0] : undefined);
+  // Over time, the series are either the measures or the values of the split.
+  const most = wanted === "number" || (by && wanted !== "bars") ? 1 : measuresMost;
+  const texts = [...new Set(query.value.getAll("measure"))].filter((text) => offered.includes(text.split(":")[0]!));
+  const measures = (texts.length > 0 ? texts : [offered[0]!]).slice(0, most).map((text): Measure => {
+    const how = text.split(":")[0]!;
+    return { how, of: takenBy(how).find((field) => `${how}:${field.name}` === text) ?? takenBy(how)[0] };
+  });
+  const setMeasures = (next: Measure[]) => setQuery({ measure: next.map(({ how, of }) => (of ? `${how}:${of.name}` : how)) });
+  const changed = (at: number, next: Measure) => setMeasures(measures.map((m, i) => (i === at ? next : m)));
+  const unused = ["p95", "p50", "p99", ...offered].find((how) => offered.includes(how) && !measures.some((m) => m.how === how));
+  const addsUp = measures.length === 1 && ways[measures[0]!.how]!.addsUp;
+  const off = [...(!addsUp && (by || measures.length > 1) ? ["columns" as const] : []), ...(splits.length === 0 ? ["bars" as const] : [])];
+  const chart = wanted && !off.some((id) => id === wanted) ? wanted : addsUp ? "columns" : "line";
+
+  const hasDays = hasEventDays(info, fields);
+  const least = hasDays ? "1d" : metric ? "1m" : undefined; // SDKs export once a minute by default
+  const fitting = bucketFor(found.to - found.from, least);
+  const size = buckets.find((one) => one === asked("bucket"));
+  const isOverTime = chart === "line" || chart === "columns";
+  const zone = isOverTime && !hasDays && f.durationMs(size ?? fitting)! >= 3_600_000 && shownZone() !== "UTC" ? shownZone() : undefined;
+  const time = timeOf({ info, fields });
+  const planOf = (age: string | undefined): Plan => ({
+    stream: eventsName(info), time, metric, measures, by,
+    conditions: [...(age ? [`${time} >= ago('${age}')`] : rangeSql(info, time)), ...(metric ? [`event_type = ${quote(metric.name)}`] : []), ...filterOf(fields)],
+    since: age ? `ago('${age}')` : timeLiteral(timeNow("from_ms") ?? 0),
+    bucket: !isOverTime ? undefined : size ? `'${size}'` : `'${fitting}' ${autoMark(least)}`,
+  });
+  const age = isNarrowed() || ageNow(info) === "all" ? undefined : ageNow(info).replace("24h", "1d");
+  const plan = planOf(age), statement = statementOf(plan), title = titleOf(plan);
+  const display: Display = { chart, unit: unitOf(plan), ...(by ? { [isOverTime ? "by" : "x"]: splitName(by) } : isOverTime && { by: "-" }) };
+  // A dashboard's range ends now, so the tile gets the shortest one that has these events.
+  const tile = () => ({ title, display, width: chart === "number" ? 1 : 2, sql: statementOf(planOf(age ?? ranges.find((range) => serverNow() - found.from <= f.durationMs(range)!))) });
+
+  return (
+    <>
+      <section class="panel builder" aria-label="Chart builder">
+        <div class="builder-choices">
+          {metric && <Pick label="Metric" of={found.metrics.map(({ name }) => [name, name])} now={metric.name} set={(name) => setQuery({ metric: name, measure: undefined })} />}
+          {measures.map((m, i) => (
+            <div class="builder-measure" key={i}>
+              <Pick label={i === 0 ? "Measure" : "and"} name={`Measure ${i + 1}`} of={offered.map((how) => [how, ways[how]!.label])} now={m.how} set={(how) => changed(i, { ...m, how })} />
+              {m.of && <Pick label="of" name={`Field of measure ${i + 1}`} of={named(takenBy(m.how))} now={m.of.name} set={(name) => changed(i, { ...m, of: fields.find((field) => field.name === name) })} />}
+              {measures.length > 1 && <button type="button" class="button quiet square" aria-label={`Remove measure ${i + 1}`} onClick={() => setMeasures(measures.filter((other) => other !== m))}><Icon name="cross" size={12} /></button>}
+            </div>
+          ))}
+          {measures.length < most && unused && <button type="button" class="button quiet" onClick={() => setMeasures([...measures, { how: unused, of: measures.at(-1)!.of }])}><Icon name="plus" /> Add measure</button>}
+          <span class="spring" />
+          {chart !== "number" && <Pick label="Split by" of={[...(chart === "bars" ? [] : [["", "nothing"] as const]), ...named(splits)]} now={by?.name ?? ""} set={(name) => setQuery({ by: name })} />}
+          {isOverTime && <Pick label="Bucket" of={[["", `Auto (${fitting})`], ...buckets.map((one) => [one, one] as const)]} now={size ?? ""} set={(bucket) => setQuery({ bucket })} />}
+        </div>
+        <div class="panel-head">
+          <Choice name="Chart type" of={types} now={chart} off={off} set={(id) => setQuery({ chart: id })} />
+          <span class="spring" />
+          <AddToDashboard tile={tile} zone={zone} />
+        </div>
+        <Preview key={`${statement} ${chart} ${zone}`} statement={statement} display={display} title={title} zone={zone} />
+      </section>
+      <section class="panel builder-sql" aria-label="SQL of the chart">
+        <div class="panel-head">
+          <h2>SQL</h2>
+          <span class="spring" />
+          <Copy text={statement} label="Copy SQL" />
+          <Link class="button small" to={displayPath(statement, display) + (zone ? `&zone=${encodeURIComponent(zone)}` : "")}><Icon name="sql" /> Open in SQL</Link>
+        </div>
+        <pre>{statement}</pre>
+      </section>
+    </>
+  );
+}
+
+function Preview({ statement, display, title, zone }: { statement: string; display: Display; title: string; zone: string | undefined }) {
+  const result = useResource(async (signal) => {
+    const { columns, rows, truncated } = answerIn(await answerTo(statement, { zone, signal }));
+    const roles = rolesOf(columns, rows, display);
+    return { truncated, count: rows.length, drawn: roles.y.length > 0 ? draw(columns, rows, roles, display, 12) : undefined };
+  }, 30_000);
+  return (
+    <div class="builder-chart">
+      <Shown of={result} what="The chart">
+        {({ drawn, truncated, count }) => !drawn ? <Empty title="There is nothing to chart" icon="metrics"><p>Choose a longer time range, or change the filter.</p></Empty> : (
+          <>
+            {(drawn.kind === "bars" || drawn.kind === "number") && <h2 class="chart-title">{title}</h2>}
+            <Figure drawn={drawn} display={display} title={title} height={300} zoom={(from, to) => narrow(from, to)} pick={(picked) => showEvents(statement, new Map(), picked)} />
+            {truncated ? <p class="status warn pad">The chart has only the first {f.full(count, "rows")}. Choose a larger bucket, or a split with fewer values.</p>
+              : drawn.kind === "series" && <p class="dim pad">{drawn.left > 0 && "These are the 8 largest series. "}Drag to zoom in, or click to see the events.</p>}
+          </>
+        )}
+      </Shown>
+    </div>
+  );
+}

@@ -1,0 +1,92 @@
+// The measures that the chart builder offers, and the SQL that it writes.
+import { ident } from "../sql/ident.ts";
+import type { Field } from "../stream/fields.ts";
+import { whereOf } from "../stream/scope.ts";
+import { columnName, fieldItem, numberSql } from "../stream/statements.ts";
+
+export interface Metric {
+  name: string;
+  kind: "counter" | "histogram" | "summary" | "gauge";
+  unit: string;
+}
+
+interface Way {
+  label: string;
+  sql: (of: string) => string;
+  takes?: "number" | "any"; // a field
+  addsUp?: boolean; // over time and over series, so it can be stacked
+}
+const percentiles = (sql: (of: string, share: number) => string, takes?: "number") =>
+  Object.fromEntries([95, 50, 90, 99].map((n): [string, Way] => [`p${n}`, { label: n === 50 ? "Median" : `${n}th percentile`, sql: (of) => sql(of, n / 100), takes }]));
+const simple = (label: string, call: string, takes?: "number"): Way => ({ label, sql: (of) => `${call}(${of})`, takes });
+const rate = simple("Rate per second", "otel_rate");
+const mean: Way = { label: "Mean", sql: (delta) => `total(${delta} ->> 'sum') / nullif(sum(${delta} ->> 'count'), 0)` };
+
+const ways: Record<Metric["kind"] | "events", Record<string, Way>> = {
+  events: {
+    events: { label: "Count", sql: () => "count(*)", addsUp: true },
+    sum: { ...simple("Sum", "sum", "number"), addsUp: true },
+    mean: simple("Mean", "avg", "number"),
+    ...percentiles((of, share) => `percentile_cont(${of}, ${share})`, "number"),
+    min: simple("Minimum", "min", "number"),
+    max: simple("Maximum", "max", "number"),
+    distinct: { label: "Distinct values", sql: (of) => `count(DISTINCT ${of})`, takes: "any" },
+  },
+  counter: { rate, increase: { label: "Increase", sql: (delta) => `sum(${delta} ->> 'value')`, addsUp: true } },
+  histogram: { ...percentiles((delta, share) => `otel_percentile(${delta}, ${share})`), mean, rate },
+  summary: { mean, rate },
+  gauge: { mean: simple("Mean", "avg"), min: simple("Minimum", "min"), max: simple("Maximum", "max") },
+};
+export const waysOf = (metric: Metric | undefined) => ways[metric?.kind ?? "events"];
+
+export interface Measure {
+  how: string; // a key of waysOf()
+  of?: Field;
+}
+export interface Plan {
+  stream: string;
+  time: string;
+  conditions: string[];
+  since: string; // the start of the time range, as SQL
+  metric?: Metric;
+  measures: Measure[];
+  by?: Field;
+  bucket?: string; // bucket()'s size, as SQL; without it the chart is not over time
+}
+
+// Measures of one field need no name for it, and "p95" then has the same colour in every chart.
+export function measureName({ how, of }: Measure, all: Measure[]) {
+  const isShort = !of || (how !== "sum" && all.length > 1 && all.every((other) => other.of === of));
+  return isShort ? how : `${how}_${columnName(of.name)}`;
+}
+export const splitName = (by: Field) => (by.isDeclared ? by.name : columnName(by.name));
+
+export function statementOf({ stream, time, conditions, since, metric, measures, by, bucket }: Plan): string {
+  const isDelta = metric !== undefined && metric.kind !== "gauge";
+  const argument = ({ how, of }: Measure) => (isDelta ? "delta" : !of ? "_value ->> 'value'" : how === "distinct" ? of.sql : numberSql(of));
+  const keys = [...(bucket ? [`bucket(${isDelta ? "point_time" : time}, ${bucket}) AS time`] : []), ...(by ? [isDelta ? ident(splitName(by)) : fieldItem(by)] : [])];
+  const values = measures.map((m) => `${waysOf(metric)[m.how]!.sql(argument(m))} AS ${measureName(m, measures)}`);
+  const events = `FROM ${ident(stream)}${whereOf(conditions).replace(" WHERE", isDelta ? "\n  WHERE" : "\nWHERE")}`;
+  const from = !isDelta ? events : `FROM (
+  SELECT ${time} AS point_time,${by ? ` ${fieldItem(by)},` : ""}
+    otel_delta(_value, lag(_value) OVER (PARTITION BY otel_series(_value) ORDER BY ${time}), ${since}) AS delta
+  ${events}
+)`;
+  const tail = bucket ? `\nGROUP BY ${by ? "1, 2" : "1"} ORDER BY 1` : by ? "\nGROUP BY 1 ORDER BY 2 DESC LIMIT 40" : "";
+  return `SELECT ${[...keys, ...values].join(",\n  ")}\n${from}${tail}`;
+}
+
+export function titleOf({ stream, metric, measures, by }: Plan): string {
+  const of = new Set(measures.map((m) => m.of));
+  const names = measures.map((m, i) => (m.how === "events" ? stream : `${m.how}${m.of && (of.size > 1 || i === measures.length - 1) ? ` of ${m.of.name}` : ""}`)).join(", ");
+  const title = `${names}${metric ? ` of ${metric.name}` : ""}${by ? ` by ${by.name.replace(/^(attributes|resource)\./, "")}` : ""}`;
+  return title.replace(/^(?!p\d)./, (first) => first.toUpperCase()).slice(0, 200);
+}
+
+// The unit that all measures have, if any.
+export function unitOf({ metric, measures }: Plan): string | undefined {
+  const given = metric && ({ s: "seconds", By: "bytes" }[metric.unit] ?? metric.unit.replace(/^(1|\{.*\})$/, ""));
+  const units = new Set(measures.map(({ how, of }) =>
+    how === "rate" ? (given === "bytes" && metric?.kind === "counter" ? "bytes/s" : "/s") : given ?? (of && how !== "distinct" ? /(ms|seconds|bytes)$/i.exec(of.name.replace(/^.*[a-z]ms$/, ""))?.[1]!.toLowerCase() : "")));
+  return (units.size === 1 && [...units][0]) || undefined;
+}

@@ -1,0 +1,50 @@
+// What a viewer with a key gets beyond a tile's rows: a number's history, zooming, the events, and the tile's menu.
+import { untracked } from "@preact/signals";
+import { tokens } from "../api.ts";
+import { full } from "../format.ts";
+import { Link } from "../router.tsx";
+import { displayPath } from "../sql/display.ts";
+import type { Picked } from "../sql/drawing.ts";
+import { download } from "../sql/export.ts";
+import { Dropdown } from "../ui/dropdown.tsx";
+import { Icon } from "../ui/icons.tsx";
+import { bucketFor, withFittingBuckets } from "./buckets.ts";
+import { boundsOf, type Chosen, spanMsOf, valuesOf, zoomTo } from "./choices.tsx";
+import { leadsToEvents, showEvents } from "./events.ts";
+import type { Tile } from "./model.ts";
+import { trendSql } from "./outline.ts";
+import { bound, usesRange, withLiterals } from "./parameters.ts";
+import type { Exploring } from "./tile.tsx";
+
+const numberIn = (token = "null") => (Number.isFinite(Number(token)) ? Number(token) : null);
+
+// `readsEvents`: its source is not a view or a table. `isStill`: nothing reacts to the pointer.
+export function exploringOf(tile: Tile, chosen: Chosen, zone: string | undefined, { readsEvents, isStill }: { readsEvents: boolean; isStill: boolean }): Exploring {
+  const periodMs = spanMsOf(chosen), sql = withFittingBuckets(tile.sql, periodMs), hasRange = usesRange(sql);
+  const rowsIn = async (statement: string | undefined, range: Chosen["range"], signal: AbortSignal) => {
+    if (!statement) return [];
+    const { query, params } = bound(statement, valuesOf({ ...chosen, range }));
+    return (await tokens(query, { params, zone, signal })).rows;
+  };
+  const history: Exploring["history"] = (column, signal) => untracked(async () => {
+    const [from] = boundsOf(chosen.range);
+    const [before, trend] = await Promise.all([rowsIn(sql, [from - periodMs, from - 1], signal), rowsIn(trendSql(sql, bucketFor(periodMs, "1s", 40)), chosen.range, signal)]);
+    // The first and the last bucket are incomplete, and a count would seem to drop there.
+    return { periodMs, before: numberIn(before[0]?.[column]), trend: trend.slice(1, -1).map((row) => numberIn(row[column + 1])) };
+  });
+  if (isStill) return { history: hasRange ? history : undefined };
+  const show = (picked: Picked) => showEvents(sql, valuesOf(chosen), picked);
+  const pick: Exploring["pick"] = (timeColumn) => (readsEvents && leadsToEvents(sql, timeColumn) ? show : undefined);
+  const menu: Exploring["menu"] = (answer) => (
+    <Dropdown label={`Actions of ${tile.title}`} icon="dots" class="board-menu">
+      {() => (
+        <>
+          {pick(undefined) && <button type="button" class="menu-item" onClick={() => show({})}><Icon name="streams" /> Show events</button>}
+          {answer && <button type="button" class="menu-item" onClick={() => download(answer, "csv", tile.title)}><Icon name="save" /> Download {answer.truncated ? `the first ${full(answer.rows.length, "rows")}` : "CSV"}</button>}
+          <Link class="menu-item" to={displayPath(withLiterals(sql, valuesOf(chosen)), tile.display ?? {}) + (zone ? `&zone=${encodeURIComponent(zone)}` : "")}><Icon name="sql" /> Open in SQL</Link>
+        </>
+      )}
+    </Dropdown>
+  );
+  return { ...(hasRange && { history, zoom: zoomTo }), pick, menu };
+}

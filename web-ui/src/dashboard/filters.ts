@@ -1,0 +1,46 @@
+// Writes a dashboard's variables into the SQL of tiles whose source has a field of that name.
+import { get, ident, type Problem, sql } from "../api.ts";
+import type { LiveEvent } from "../live.ts";
+import type { StreamInfo } from "../stream/about.tsx";
+import { fieldsOf, sampleSize } from "../stream/fields.ts";
+import { columnName } from "../stream/statements.ts";
+import type { Dashboard, Tile, Variable } from "./model.ts";
+import { outlineOf, rangedTime, withCondition } from "./outline.ts";
+import { namesIn } from "./parameters.ts";
+
+// By a variable's name, the SQL that reads the field as text.
+export type Filterable = Map<string, string>;
+
+export const streamInfo = (name: string) => get<StreamInfo>(`/v1/streams/${encodeURIComponent(name)}`);
+
+async function fieldsIn(source: string) {
+  const info = await streamInfo(source).catch((e: Problem) => (e.status === 404 ? undefined : Promise.reject(e)));
+  if (!info || info.settings.table) return (await sql(`SELECT * FROM ${ident(source)} LIMIT 0`)).columns.map((c) => ({ ...c, sql: ident(c.name), isDeclared: true }));
+  const { events } = await get<{ events: LiveEvent[] }>(`/v1/streams/${encodeURIComponent(source)}/events?last=${sampleSize}&limit=${sampleSize}`, { raw: "value" });
+  return fieldsOf(info, events.map((e) => e.value)).filter((f) => !f.isMeasure && !f.isIdentity);
+}
+
+// Empty if the statement has no outline, or its source is gone.
+export async function filterableIn(statement: string): Promise<Filterable> {
+  const source = outlineOf(statement)?.source;
+  const fields = source ? await fieldsIn(source).catch((e: Problem) => (e.status === 400 || e.status === 404 ? [] : Promise.reject(e))) : [];
+  const named = fields.filter((f) => /^(TEXT|INTEGER|BOOLEAN|)$/.test(f.type)).map((f): [string, string] =>
+    [columnName(f.name.replace(/^(attributes|resource)\./, "")).toLowerCase(), f.isDeclared && f.type === "TEXT" ? f.sql : `CAST(${f.sql} AS TEXT)`]);
+  return new Map(named.filter(([name]) => name !== "from" && name !== "to"));
+}
+
+export const lackedBy = (statement: string, fields: Filterable, variables: Variable[]) =>
+  variables.map((v) => v.name).filter((name) => fields.has(name) && !namesIn(statement).includes(name));
+
+export const withVariables = (statement: string, fields: Filterable, variables: Variable[]) =>
+  lackedBy(statement, fields, variables).reduce((text, name) => withCondition(text, `(:${name} IS NULL OR ${fields.get(name)} = :${name})`), statement);
+
+// `fields`: of each tile. A new variable lists the values of the first tile that has the field.
+export function withFilter(board: Dashboard, fields: Filterable[], name: string): Dashboard {
+  const first = fields.findIndex((some) => some.has(name));
+  const outline = outlineOf(board.tiles[first]!.sql)!, time = rangedTime(outline);
+  const variable = { name, sql: `SELECT DISTINCT ${fields[first]!.get(name)} FROM ${ident(outline.source)}${time ? ` WHERE ${time} BETWEEN :from AND :to` : ""} ORDER BY 1 LIMIT 201` };
+  const variables = board.variables ?? [];
+  const tiles = board.tiles.map((tile, i): Tile => ({ ...tile, sql: withVariables(tile.sql, fields[i]!, [variable]) }));
+  return { ...board, tiles, variables: variables.some((v) => v.name === name) ? variables : [...variables, variable] };
+}

@@ -1,0 +1,167 @@
+// From a stream to a chart, a dashboard, and back to the events, without SQL.
+import assert from "node:assert/strict";
+import test from "node:test";
+import { accessible, looks, Node, noFaults, saved, tab, visit } from "./harness.mjs";
+
+const node = await Node.start();
+const minute = 60_000, end = Math.floor(Date.now() / minute) * minute, spike = end - 20 * minute;
+const size = { width: 1440, height: 900 };
+const reading = (page, name) => page.getByRole("img", { name }).waitFor();
+const stored = async (name) => JSON.parse((await node.ask(`/v1/dashboards/${name}`)).text);
+
+test("requests by status and their 95th percentile go on a dashboard with a filter, and a spike leads to its events", async () => {
+  const request = (at, status, region, duration_ms) => ({ timestamp: new Date(at).toISOString(), status, region, duration_ms, path: "=cmd()" });
+  const usual = Array.from({ length: 400 }, (_, i) => request(end - 40 * minute + i * 6000, i % 10 ? 200 : 404, i % 2 ? "eu" : "us", 20));
+  await node.send("web", [...usual, ...Array.from({ length: 60 }, (_, i) => request(spike + i * 500, 500, i % 3 ? "eu" : "us", 900))]);
+  const page = await tab(`${node.url}/s/web?range=1h`, { size, zone: "Asia/Kolkata" });
+  const click = (name, role = "button") => page.getByRole(role, { name, exact: true }).click();
+  const choose = (label, option) => page.getByLabel(label, { exact: true }).selectOption(option);
+  const byStatus = page.getByRole("region", { name: "Web by status" });
+  const start = async () => {
+    await click("Edit");
+    await click("Add tile");
+    await click("Chart web", "link");
+  };
+
+  await click("Chart", "link");
+  await choose("Split by", "status");
+  await reading(page, /^Web by status.*200 .*total 360.*404 .*total 40.*500 .*total 60/);
+  await looks(page, "builder");
+  await page.setViewportSize(size);
+  await click("Add to dashboard");
+  await page.getByLabel("Name of the new dashboard").fill("Web");
+  await click("Add");
+  await byStatus.locator("canvas").waitFor();
+  assert.equal(await page.getByRole("button", { name: /^(Delete|Move .*|Edit .+)$/ }).count(), 0, "it opens for reading");
+  assert.match(await byStatus.locator(".key", { hasText: "500" }).locator("i").getAttribute("style"), /--red1/);
+
+  await click("Edit");
+  await click("Add filter");
+  await choose("Field", "region");
+  await accessible(page);
+  await click("Apply");
+  await click("Save and add tile");
+  await click("Chart web", "link");
+  await choose("Measure 1", "95th percentile");
+  await reading(page, /^p95 of duration_ms.* 20(\.0)? ms to 900 ms/);
+  await click("Add to dashboard");
+  await page.getByLabel("Filter it by the dashboard's region").waitFor();
+  await click("Add");
+  await start();
+  await click("Number");
+  await click("Add to dashboard");
+  await page.getByLabel("Filter it by the dashboard's region").uncheck();
+  await click("Add");
+
+  await choose("region", "eu");
+  await reading(page, /^Web by status.*500 .*total 40/);
+  await reading(page, /^p95 of duration_ms/);
+  const count = page.getByRole("region", { name: "Web", exact: true });
+  await count.getByText("Ignores region").waitFor();
+  await count.locator(".big-spark").waitFor();
+  assert.equal(await page.getByText(/^Ignores/).count(), 1);
+  assert.ok((await count.boundingBox()).height < 130);
+  await looks(page, "built-dashboard");
+  await page.setViewportSize(size);
+
+  await click("Actions of Web by status");
+  await accessible(page);
+  const file = await saved(page, () => click("Download CSV"));
+  assert.match(file.text, new RegExp(`^\uFEFFtime,status,events\r\n[^]*${new Date(spike).toISOString()},500,40\r\n`));
+
+  // Drags over the ten minutes around the spike, and clicks the middle of its column.
+  const plot = byStatus.locator(".u-over");
+  const xOf = (box, at, from, to) => box.x + (box.width * (at - from)) / (to - from);
+  await page.reload();
+  await plot.waitFor();
+  let box = await plot.boundingBox();
+  await page.mouse.move(xOf(box, spike - 5 * minute, Date.now() - 60 * minute, Date.now()), box.y + 20);
+  await page.mouse.down();
+  await page.mouse.move(xOf(box, spike + 5 * minute, Date.now() - 60 * minute, Date.now()), box.y + 20, { steps: 4 });
+  await page.mouse.up();
+  await byStatus.getByText("per 10 seconds").waitFor();
+  const [from, to] = ["from_ms", "to_ms"].map((name) => Number(new URL(page.url()).searchParams.get(name)));
+  assert.ok(Math.abs(from - (spike - 5 * minute)) < minute && Math.abs(to - (spike + 5 * minute)) < minute, page.url());
+  await plot.waitFor();
+  box = await plot.boundingBox();
+  await page.mouse.click(xOf(box, spike + 15_000, from, to), box.y + box.height / 2);
+  await page.locator(".tail-row:visible").first().waitFor();
+  const address = new URL(page.url()).searchParams;
+  assert.deepEqual(address.getAll("where"), ["CAST(payload ->> '$.region' AS TEXT) = 'eu'", "payload ->> '$.status' = 500"]);
+  assert.equal(Number(address.get("to_ms")) - Number(address.get("from_ms")), 9_999);
+  for (const row of await page.locator(".tail-row:visible").allTextContents()) assert.match(row, /500.*eu.*900/);
+
+  await visit(page, "/s/web/chart?chart=bars&by=path&measure=p50&measure=max");
+  await page.locator(".tally-box .legend", { hasText: "p50max" }).waitFor();
+  await accessible(page);
+  await click("=cmd()");
+  await page.locator(".chips", { hasText: "= '=cmd()'" }).waitFor();
+  noFaults(page);
+  await page.context().close();
+});
+
+test("a number shows its change from the period before; edits can be undone, cancelled, and do not overwrite unasked", async () => {
+  await node.sql("CREATE STREAM sold (at TIMESTAMP, EVENT TIME at)");
+  await node.send("sold", [90, 80, 30, 20, 10].map((minutes) => ({ at: end - minutes * minute })));
+  const board = { title: "Sold", tiles: [{ title: "Orders", sql: "SELECT count(*) FROM sold WHERE at BETWEEN :from AND :to" }, { title: "One", sql: "SELECT 1" }] };
+  const put = (body) => node.ask("/v1/dashboards/sold", { method: "PUT", body: JSON.stringify(body), headers: { "Content-Type": "application/json" } });
+  await put(board);
+  const page = await tab(`${node.url}/dashboards/sold`);
+  const click = async (...names) => {
+    for (const name of names) await page.getByRole("button", { name, exact: true }).click();
+  };
+  const shows = (count) => page.waitForFunction((n) => document.querySelectorAll(".board-tile").length === n, count);
+  await page.getByText(/▲ 50(\.0)? % vs\. previous.hour/).waitFor();
+  await click("Edit", "Edit One", "Remove");
+  await shows(1);
+  await looks(page, "dashboard-editing");
+  await click("Undo");
+  await shows(2);
+  await click("Edit Orders", "Remove", "Cancel");
+  await shows(2);
+  await click("Edit", "Edit One", "Remove");
+  await put({ ...board, title: "Theirs" });
+  await click("Save");
+  await page.getByRole("alert").getByText("was changed while you edited it").waitFor();
+  assert.equal((await stored("sold")).tiles.length, 2);
+  await click("Save");
+  await page.getByRole("button", { name: "Edit", exact: true }).waitFor();
+  assert.deepEqual((await stored("sold")).tiles, [board.tiles[0]]);
+  noFaults(page);
+  await page.context().close();
+});
+
+test("the builder charts the rate of an OTLP counter and a percentile of an OTLP histogram", async () => {
+  // Two points a second for each of two routes, in a process that restarts after five minutes.
+  const points = (members) => ["/a", "/b"].flatMap((route) => Array.from({ length: 10 }, (_, i) => ({
+    startTimeUnixNano: `${end - (i < 5 ? 10 : 5) * minute}000000`, timeUnixNano: `${end - (9 - i) * minute}000000`,
+    attributes: [{ key: "http.route", value: { stringValue: route } }], ...members(120 * ((i % 5) + 1)),
+  })));
+  const metrics = [
+    { name: "http.requests", sum: { aggregationTemporality: 2, isMonotonic: true, dataPoints: points((n) => ({ asInt: n })) } },
+    { name: "http.duration", unit: "ms", histogram: { aggregationTemporality: 2, dataPoints: points((n) => ({ count: n, explicitBounds: [100, 300], bucketCounts: [n / 2, n / 2, 0] })) } },
+  ];
+  const resource = { attributes: [{ key: "service.name", value: { stringValue: "shop" } }] };
+  await node.ask("/v1/metrics", { body: JSON.stringify({ resourceMetrics: [{ resource, scopeMetrics: [{ metrics }] }] }), headers: { "Content-Type": "application/json" } });
+  const page = await tab(`${node.url}/s/otel_metrics/chart`, { size });
+  const choose = (label, option) => page.getByLabel(label, { exact: true }).selectOption(option);
+  await reading(page, /^p95 of http.duration.* 280 ms to 280 ms/);
+  await choose("Metric", "http.requests");
+  await reading(page, /^Rate of http.requests.* 4 \/s to 4 \/s/);
+  await choose("Split by", "attributes.http.route");
+  await reading(page, /\/a 2 \/s to 2 \/s.*\/b 2 \/s to 2 \/s/);
+  await accessible(page);
+  await page.getByRole("button", { name: "Add to dashboard" }).click();
+  await page.getByRole("dialog").getByRole("combobox").selectOption("New dashboard");
+  for (const name of ["Add", "Edit", "Add filter"]) await page.getByRole("button", { name, exact: true }).click();
+  await choose("Field", "http_route");
+  for (const name of ["Apply", "Save"]) await page.getByRole("button", { name, exact: true }).click();
+  await choose("http_route", "/b");
+  await reading(page, /^Rate of http.requests by http.route, [^:]*: \/b 2 \/s to 2 \/s/);
+  assert.doesNotMatch((await stored("dashboard")).tiles[0].sql, /ago\(/);
+  await page.locator(".chart-box.picks:has(canvas)").press("Enter");
+  await page.locator(".tail-row:visible").first().waitFor();
+  assert.equal(await page.locator(".tail-row:visible").count(), 1);
+  noFaults(page);
+  await page.context().close();
+});
