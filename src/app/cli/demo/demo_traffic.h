@@ -57,27 +57,39 @@ std::string demo_countries();
 inline constexpr const char* demo_dashboard_name = "shop";
 
 inline constexpr const char* demo_dashboard =
-    R"json({"title": "Web shop", "columns": 4, "tiles": [
-  {"title": "Revenue by country, last hour", "height": 2, "display": {"chart": "bars", "unit": "€"},
-   "sql": "SELECT country, sum(cents) / 100 AS revenue )json"
-    R"json(FROM revenue_1m WHERE window_start >= ago('1h') GROUP BY 1 ORDER BY 2 DESC"},
-  {"title": "Orders per minute", "display": {"chart": "number"},
-   "sql": "SELECT window_start, sum(orders) AS orders FROM revenue_1m WHERE window_start >= ago('9m') GROUP BY 1"},
-  {"title": "Mean response time", "display": {"chart": "number", "unit": "ms"},
-   "sql": "SELECT window_start, sum(n * avg_ms) / sum(n) AS ms )json"
-    R"json(FROM requests_1m WHERE window_start >= ago('9m') GROUP BY 1"},
-  {"title": "Server errors", "display": {"chart": "number", "unit": "%", "warn_above": 1.5},
-   "sql": "SELECT window_start, 100.0 * sum(n * (status >= 500)) / sum(n) AS errors )json"
-    R"json(FROM requests_1m WHERE window_start >= ago('9m') GROUP BY 1"},
-  {"title": "Revenue per minute", "width": 3, "display": {"chart": "columns", "unit": "€"},
-   "sql": "SELECT window_start, sum(cents) / 100 AS revenue )json"
-    R"json(FROM revenue_1m WHERE window_start >= ago('10m') GROUP BY 1"},
-  {"title": "Failed requests per minute, by status", "width": 2, "display": {"chart": "columns", "by": "status"},
-   "sql": "SELECT window_start, status, n FROM requests_1m WHERE status >= 400 AND window_start >= ago('10m')"},
-  {"title": "Busiest paths", "display": {"chart": "bars"},
-   "sql": "SELECT path, requests FROM top_paths ORDER BY 2 DESC LIMIT 6"},
-  {"title": "Events stored", "display": {"chart": "number", "refresh": "1s"},
-   "sql": "SELECT sum(stored) AS events FROM sys.counters"}
+    R"json({"title": "Web shop", "columns": 4, "range": "5m",
+  "variables": [{"name": "country", "sql": "SELECT code FROM countries ORDER BY 1"}], "tiles": [
+  {"title": "Requests", "display": {"chart": "number"},
+   "sql": "SELECT count(*) AS requests)json"
+    R"json(\nFROM requests\nWHERE ts BETWEEN :from AND :to AND (:country IS NULL OR country = :country)"},
+  {"title": "Server errors", "display": {"chart": "number", "unit": "%", "warn_above": 3},
+   "sql": "SELECT 100.0 * avg(status >= 500) AS errors)json"
+    R"json(\nFROM requests\nWHERE ts BETWEEN :from AND :to AND (:country IS NULL OR country = :country)"},
+  {"title": "Latency (p95)", "display": {"chart": "number", "unit": "ms"},
+   "sql": "SELECT percentile_cont(duration_ms, 0.95) AS p95)json"
+    R"json(\nFROM requests\nWHERE ts BETWEEN :from AND :to AND (:country IS NULL OR country = :country)"},
+  {"title": "Revenue", "display": {"chart": "number", "unit": "€"},
+   "sql": "SELECT sum(total_cents) / 100 AS revenue)json"
+    R"json(\nFROM orders\nWHERE ts BETWEEN :from AND :to AND (:country IS NULL OR country = :country)"},
+  {"title": "Requests by status", "width": 2, "display": {"chart": "columns", "by": "status"},
+   "sql": "SELECT bucket(ts, '5s' /* auto */) AS time, status, count(*) AS events)json"
+    R"json(\nFROM requests\nWHERE ts BETWEEN :from AND :to AND (:country IS NULL OR country = :country))json"
+    R"json(\nGROUP BY 1, 2 ORDER BY 1"},
+  {"title": "Latency", "width": 2, "display": {"chart": "line", "unit": "ms"},
+   "sql": "SELECT bucket(ts, '5s' /* auto */) AS time, median(duration_ms) AS p50,\n  )json"
+    R"json(percentile_cont(duration_ms, 0.95) AS p95, percentile_cont(duration_ms, 0.99) AS p99)json"
+    R"json(\nFROM requests\nWHERE ts BETWEEN :from AND :to AND (:country IS NULL OR country = :country))json"
+    R"json(\nGROUP BY 1 ORDER BY 1"},
+  {"title": "Revenue by country", "width": 2, "display": {"chart": "columns", "unit": "€", "by": "country"},
+   "sql": "SELECT bucket(ts, '5s' /* auto */) AS time, country, sum(total_cents) / 100 AS sum_revenue)json"
+    R"json(\nFROM orders\nWHERE ts BETWEEN :from AND :to AND (:country IS NULL OR country = :country))json"
+    R"json(\nGROUP BY 1, 2 ORDER BY 1"},
+  {"title": "Slowest paths", "display": {"chart": "bars", "unit": "ms"},
+   "sql": "SELECT path, median(duration_ms) AS p50, percentile_cont(duration_ms, 0.95) AS p95)json"
+    R"json(\nFROM requests\nWHERE ts BETWEEN :from AND :to AND (:country IS NULL OR country = :country))json"
+    R"json(\nGROUP BY 1 HAVING count(*) > 200 ORDER BY 3 DESC LIMIT 4"},
+  {"title": "Busiest paths, all time", "display": {"chart": "bars"},
+   "sql": "SELECT path, requests FROM top_paths ORDER BY 2 DESC LIMIT 6"}
 ]})json";
 
 }  // namespace weir::cli
