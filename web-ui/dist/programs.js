@@ -1,4 +1,4 @@
-import{b as m}from"./shared-40.js";import{k as c}from"./shared-4.js";import"./shared-13.js";import{G as t,O as d,U as a,o as p}from"./shared-1.js";var l={js:`import { randomUUID } from "node:crypto";
+import{d as m,m as c}from"./shared-4.js";import"./shared-14.js";import{G as t,O as d,U as a,o as p}from"./shared-1.js";var l={js:`import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const url = "http://127.0.0.1:8080/v1/streams/orders/events";

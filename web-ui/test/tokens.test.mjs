@@ -26,7 +26,7 @@ for (const theme of ["light", "dark"]) {
     assert.ok(Object.keys(t).length > 25, "the sheet was read");
     for (const [name, color] of Object.entries(t)) {
       if (surfaces.includes(name) || decorative.includes(name) || name === "accent-fg") continue;
-      const least = name === "line-strong" ? 3 : 4.5;
+      const least = /^(line-strong|(c|red|amber|green)\d)$/.test(name) ? 3 : 4.5; // WCAG asks 3:1 of graphics
       for (const surface of surfaces) {
         const have = contrast(color, t[surface]);
         assert.ok(have >= least, `${name} on ${surface}: ${have.toFixed(2)}`);

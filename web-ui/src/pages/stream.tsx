@@ -167,10 +167,7 @@ function scopeQuery() {
   return kept.length > 0 ? `?${new URLSearchParams(kept)}` : "";
 }
 
-function ChartTab({ info, fields }: { info: StreamInfo; fields: Field[] }) {
-  const part = usePart(() => import("../builder/builder.tsx")).data.value;
-  return <><Filter info={info} fields={fields} />{part ? <part.Builder info={info} fields={fields} /> : <Loading />}</>;
-}
+const ChartTab = (props: { info: StreamInfo; fields: Field[] }) => <><Filter {...props} /><Later>{({ Builder }) => <Builder {...props} />}</Later></>;
 
 const Summary = ({ info }: { info: StreamInfo }) => (
   <span class="dim row below">

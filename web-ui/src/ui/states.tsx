@@ -9,6 +9,7 @@ import { me } from "../me.ts";
 import { logIn, logOut, SingleSignOn } from "./account.tsx";
 import { Copy } from "./copy.tsx";
 import { Icon, type IconName } from "./icons.tsx";
+import "./common.ts";
 
 // `first`: it stands for the whole view, so its title is the view's heading.
 export function Empty({ title, icon = "dot", first = false, children }: { title: string; icon?: IconName; first?: boolean; children?: ComponentChildren }) {

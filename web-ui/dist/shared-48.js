@@ -1,1 +1,0 @@
-import{a as s}from"./shared-12.js";import{a,b as t}from"./shared-40.js";import{G as n,K as o,M as p}from"./shared-1.js";var r=Object.keys(s),i=()=>r.find(e=>e===o.value.get("span"))??"1h",c=()=>n(t,{name:"Time range",keys:"t",of:a(r),now:i(),set:e=>p({span:e==="1h"?void 0:e})});export{i as a,c as b};
