@@ -3,8 +3,8 @@
 
 usage: clickhouse.py path/to/weir [EVENTS]      default 2,000,000
 
-Both go through the tests' HTTP front to chdb, into equal tables. The plain INSERT sends the stream's events as they
-were sent to Weirhouse, in one request. An INSERT of the finished table's rows in ClickHouse's own format is shown too.
+Both go through the tests' HTTP front to chdb, into equal tables. The plain INSERT sends the rows as JSON, which is
+how the stream has them, in one request. An INSERT of rows that are already in ClickHouse's own format is shown too.
 It needs chdb. Exit code 1: the target is missed.
 """
 import base64
@@ -47,7 +47,8 @@ def main():
         server.sql("DROP SINK a")
         print(f"the sink: {events / sink:,.0f} rows/s, in {len(house.inserts)} inserts")
         ratios = []
-        for form, rows in ("JSONEachRow", b"".join(bodies)), ("Native", post(house, b"SELECT * FROM a FORMAT Native")):
+        for form in "JSONEachRow", "Native":
+            rows = post(house, f"SELECT * FROM a FORMAT {form}".encode())
             house.sql(f"CREATE TABLE plain{form} AS a")
             statement = f"INSERT INTO plain{form} FORMAT {form}\n".encode() + rows
             plain = seconds_of(lambda: post(house, statement))

@@ -150,7 +150,8 @@ class Batch:
 
 def run_all(cases):
     def run(numbered):
-        with tempfile.TemporaryDirectory(prefix="weir-test-") as folder, Node(oracle.url, folder, house, catalog) as node:
+        with tempfile.TemporaryDirectory(prefix="weir-test-") as folder, \
+                Node(oracle.url, folder, house, catalog) as node:
             return Batch(numbered, node).run()
 
     def if_needed(way_out, server):

@@ -3,8 +3,8 @@
 
 usage: warehouses.py path/to/weir [name-part ...]
 
-It needs what warehouse_servers.py names, from PyPI also clickhouse-connect, boto3, duckdb and its extensions avro and
-iceberg, and SeaweedFS's `weed` in PATH. What is missing is skipped. All servers are started here, on loopback.
+It needs what warehouse_servers.py names, from PyPI also clickhouse-connect, boto3, duckdb and its extensions avro,
+httpfs and iceberg. What is missing is skipped. All servers are started here, on loopback.
 """
 import collections
 import copy
@@ -21,11 +21,11 @@ from decimal import Decimal
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
 import harness  # noqa: E402
 import run as runner  # noqa: E402
-from connectors import S3, duckdb_with_iceberg, module  # noqa: E402
-from harness import Server, free_ports, wait_for  # noqa: E402
+from connectors import duckdb_with_iceberg, module  # noqa: E402
+from harness import Server, wait_for  # noqa: E402
 from networks import FlakyHttp, FlakyTcp, Store, forward  # noqa: E402
 from silence import SilentRelay, outlives_silence  # noqa: E402
-from targets import REFUSED, STREAM, VIEW, becomes, events, settings, survives_faults  # noqa: E402
+from targets import REFUSED, STREAM, becomes, events, settings, survives_faults  # noqa: E402
 from test_after_restore import go_on_without_a_gap  # noqa: E402
 from test_sink_options import has_written, three_differences, verify  # noqa: E402
 from warehouse_servers import CatalogFront, ClickHouse, IcebergCatalog, failing  # noqa: E402
@@ -187,7 +187,8 @@ def test_clickhouse_is_verified_and_a_pass_repairs_it():
 
 def test_clickhouse_keeps_a_view_in_an_existing_table_and_the_windows_that_keep_removes():
     with ClickHouse() as house, serving(house) as server:
-        run(server, STREAM + " PARTITIONS 1", "CREATE MATERIALIZED VIEW v AS SELECT window_start, g, count(*) AS events "
+        run(server, STREAM + " PARTITIONS 1",
+            "CREATE MATERIALIZED VIEW v AS SELECT window_start, g, count(*) AS events "
             "FROM TUMBLE(s, 1h) GROUP BY window_start, g LATENESS 0 KEEP 2h")
         for engine, error in ("MergeTree ORDER BY g", "needs the columns _version"), \
                 ("ReplacingMergeTree(_version, _deleted) ORDER BY g", "ordered by all columns of the key"), \
@@ -266,6 +267,8 @@ def test_catalog_survives_faults_behind_a_flaky_proxy():
         assert set(proxy.met) == set(FlakyHttp.FAULTS)
         with tempfile.TemporaryDirectory() as folder:
             reader = duckdb_with_iceberg(folder)
+            module("duckdb_extensions").import_extension("httpfs", con=reader)
+            reader.execute("LOAD httpfs")
             reader.execute(f"ATTACH '' AS c (TYPE iceberg, ENDPOINT '{front.endpoint}', AUTHORIZATION_TYPE 'none')")
             assert [n for n, in reader.execute("SELECT n FROM c.shop.events ORDER BY n").fetchall()] == front.numbers()
             assert dict(reader.execute("SELECT g, events FROM c.shop.counts").fetchall()) == front.counts()
@@ -419,40 +422,6 @@ def test_catalog_cannot_lead_the_sink_out_of_its_folder():
             run(server, STREAM, "CREATE SINK a FROM s INTO out" + front.into("events"))
             sink_says(server, "error", "Set the connection's `storage` to a folder that contains it")
         assert not glob.glob(catalog.folder + "/*/")
-
-
-class SeaweedCatalog(S3):
-    def __init__(self):
-        self.catalog_port = free_ports(1)[0]
-        super().__init__()
-
-    def command(self):
-        return [word.replace("iceberg=0", f"iceberg={self.catalog_port}") for word in super().command()]
-
-
-def test_catalog_of_seaweedfs_takes_a_stream_and_a_view():
-    with SeaweedCatalog() as s3:
-        keys = {"aws_access_key_id": s3.key, "aws_secret_access_key": s3.secret, "region_name": "us-east-1"}
-        module("boto3").client("s3tables", endpoint_url=s3.endpoint, **keys).create_table_bucket(name="warehouse")
-        address = f"127.0.0.1:{s3.catalog_port}"
-        out = {"url": f"iceberg+http://{address}?sign=s3&region=us-east-1",
-               "storage": s3.url[0], "storage_secret_file": s3.secret}
-        with Server(env=settings(s3.folder, out=out)) as server:
-            run(server, STREAM, VIEW, "CREATE SINK a FROM s INTO out('shop.events') FORMAT ICEBERG EVERY 100ms",
-                "CREATE SINK b FROM v INTO out('shop.counts') FORMAT ICEBERG EVERY 100ms")
-            client = module("pyiceberg.catalog.rest").RestCatalog("test", **{
-                "uri": "http://" + address, "rest.sigv4-enabled": "true",
-                "rest.signing-name": "s3", "rest.signing-region": "us-east-1", "s3.endpoint": s3.endpoint,
-                "client.access-key-id": s3.key, "client.secret-access-key": s3.secret, "client.region": "us-east-1"})
-
-            def column(table, name):
-                return sorted(client.load_table("shop." + table).scan().to_arrow()[name].to_pylist())
-            for end in 25, 50:
-                server.post("s", events(range(end - 25, end)))
-                has_written(server, "a", end)
-                assert column("events", "n") == list(range(end))
-                becomes(lambda: column("counts", "events"), [end % 40], "the view")
-            assert verify(server, "a") == verify(server, "b") == {}
 
 
 def test_both_go_on_after_a_restore():

@@ -1,4 +1,4 @@
-"""The settings and statements of sinks to ClickHouse and to an Iceberg catalog. tests/interop/warehouses.py runs them."""
+"""Settings and statements of sinks to ClickHouse and to an Iceberg catalog. tests/interop/warehouses.py runs them."""
 import json
 import os
 import subprocess

@@ -309,7 +309,7 @@ nlohmann::json TableMetadata::commit_request(const TableMetadata& base) const {
     }
     Json changed = Json::object();
     for (const auto& one : json_.at("properties").items())
-        if (base.property(one.key()) != one.value()) changed[one.key()] = one.value();
+        if (one.value() != base.property(one.key())) changed[one.key()] = one.value();
     if (!changed.empty()) updates.push_back({{"action", "set-properties"}, {"updates", changed}});
     return request;
 }
