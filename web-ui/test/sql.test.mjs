@@ -76,7 +76,7 @@ test("what a chart draws and how long a statement may take are in the address, u
   await select(page, "within").selectOption("10 s");
   assert.deepEqual(more(), { y: "n_2" });
   await select(page, "Axis").selectOption("country");
-  await page.getByRole("list", { name: "N by country", exact: true }).waitFor();
+  await page.getByRole("list", { name: "N, cents and n 2 by country", exact: true }).waitFor();
   assert.deepEqual(more(), { x: "country" });
   for (const p of [page, other]) {
     noFaults(p);
