@@ -63,7 +63,7 @@ def filled(folder):
         server.sql("CREATE STREAM s (id TEXT, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1h) PARTITIONS 2 BY id")
         server.sql(VIEW)
         for batch in range(3):
-            server.post("s", "".join('{"id":"%d","ts":"2025-01-01T%02d:00:00Z"}\n' % (n, n % 24) for n in range(batch * 900, batch * 900 + 1000)) + "broken\n")
+            server.post("s", "".join('{"id":"%d","ts":"2025-01-01T%02d:00:00Z","pad":"%s"}\n' % (n, n % 24, harness.noise(30, n)) for n in range(batch * 900, batch * 900 + 1000)) + "broken\n")
         assert server.stop() == 0
     return os.path.join(folder, "d")
 
