@@ -56,9 +56,11 @@ def delay(address: str, seconds: float) -> str:
     with contextlib.closing(Wire(address)) as producer, contextlib.closing(Wire(address)) as consumer:
         def consume() -> None:
             while len(received) < count:
-                code, _, batches = consumer.fetch(topic, len(received), wait_ms=500)
+                # Wire.fetch() expects the last stable offset at the end, and Kafka's can be behind for a moment.
+                consumer.send_fetch(topic, len(received), wait_ms=500)
+                _, code, *_, batches = consumer.receive("ihi[S[ihqqq[qq]iB]]")[3][0][1][0]
                 assert code == 0, code
-                received.extend([time.monotonic()] * len(batches))
+                received.extend([time.monotonic()] * (len(batches) // len(record)))
 
         create(producer, topic)
         reader = threading.Thread(target=consume, daemon=True)
