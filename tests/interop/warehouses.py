@@ -421,7 +421,16 @@ def test_catalog_cannot_lead_the_sink_out_of_its_folder():
         with serving(front) as server:
             run(server, STREAM, "CREATE SINK a FROM s INTO out" + front.into("events"))
             sink_says(server, "error", "Set the connection's `storage` to a folder that contains it")
-        assert not glob.glob(catalog.folder + "/*/")
+            assert not glob.glob(catalog.folder + "/*/")
+
+            # A catalog that chooses no place gets one under `storage`.
+            os.mkdir(catalog.folder + "/inner")
+            front.on_request = lambda request, send: \
+                (400, "") if b"stage-create" in request.body and b"location" not in request.body else send()
+            run(server, "CREATE SINK b FROM s INTO out" + front.into("placed"))
+            server.post("s", events([1]))
+            has_written(server, "b", 1)
+            assert catalog.client.load_table("shop.placed").location() == catalog.warehouse + "/inner/shop/placed"
 
 
 def test_both_go_on_after_a_restore():
