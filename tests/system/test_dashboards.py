@@ -53,7 +53,7 @@ def test_dashboards_respect_keys_and_a_link_opens_only_its_own():
 
 
 def test_dashboards_keep_a_range_and_variables_and_a_link_gets_only_their_defaults():
-    sql = "SELECT epoch_ms(:to) - epoch_ms(:from), :country, :shop IS NULL, ':country' -- :shop"
+    sql = "SELECT :to - :from, :country, :shop IS NULL, ':country' -- :shop"
     variables = [{"name": "country", "default": "C'ôte"}, {"name": "shop", "sql": "SELECT 'a'"}]
     board = {"title": "Shop", "range": "2d", "variables": variables,
              "tiles": [{"title": "All", "sql": sql}, {"title": "Wrong", "sql": "SELECT :nope, :from"}]}

@@ -131,6 +131,20 @@ def test_serving_binds_typed_parameters_and_names_a_wrong_one() -> None:
             assert answer[0] == 400 and said in refusal(answer)[1], answer
 
 
+def test_serving_reads_a_timestamp_parameter_as_a_time_in_every_expression() -> None:
+    with serving() as server:
+        sql(server, "CREATE QUERY times (:a TIMESTAMP, :b TIMESTAMP DEFAULT '2026-03-01T09:00:00Z') AS "
+                    "SELECT :a, :b - :a, iif(:a < :b, 'before', 'after'), greatest(:a, max(at)) FROM secret_visits")
+        assert rows(server, "app", "times", "a=2026-03-01T10:00:00%2B02:00") == [
+            ["2026-03-01T08:00:00.000Z", 3_600_000, "before", "2026-03-02T00:00:00.000Z"]]
+        sql(server, "CREATE QUERY recent (:since TIMESTAMP) AS "
+                    "SELECT count(*) FROM secret_visits WHERE at >= greatest(:since, '2026-02-01'::timestamp)")
+        assert rows(server, "app", "recent", "since=2020-01-01") == [[3]]
+        sql(server, "CREATE MATERIALIZED VIEW times_seen AS SELECT at, count(*) AS n FROM secret_visits GROUP BY 1")
+        sql(server, "CREATE QUERY page (:since TIMESTAMP) AS SELECT n FROM times_seen WHERE at >= :since LIMIT 9")
+        wait_for(lambda: rows(server, "app", "page", "since=2026-03-02T01:00:00%2B02:00") == [[3]], "the view")
+
+
 def test_serving_has_formats_an_etag_and_never_cuts_a_result() -> None:
     with serving() as server:
         assert ask(server, "app", "pages", "site=1&format=csv")[2] == b"page,n\n/a,2\n/b,1\n"

@@ -14,19 +14,22 @@ export function namesIn(sql: string): string[] {
 }
 export const usesRange = (sql: string) => namesIn(sql).some((name) => name === "from" || name === "to");
 
+// The range is sent as text. Without the cast, greatest(:from, ago('7d')) or :to - :from would not read it as a time.
+const typed = (name: string, value: string) => (name === "from" || name === "to" ? `CAST(${value} AS TIMESTAMP)` : value);
+
 // The values travel beside the statement, so they never become SQL.
 export function bound(sql: string, values: Values) {
   const params: (string | null)[] = [];
   const query = eachName(sql, (name) => {
     if (!values.has(name)) throw new Error(`this dashboard has no variable ${name}; add it under Edit, Settings`);
-    return `?${params.push(values.get(name)!)}`;
+    return typed(name, `?${params.push(values.get(name)!)}`);
   });
   return { query, params };
 }
 
 // For the SQL screen, which has no parameters.
 export const withLiterals = (sql: string, values: Values) =>
-  eachName(sql, (name) => (!values.has(name) ? `:${name}` : values.get(name) === null ? "NULL" : `'${values.get(name)!.replaceAll("'", "''")}'`));
+  eachName(sql, (name) => (!values.has(name) ? `:${name}` : values.get(name) === null ? "NULL" : typed(name, `'${values.get(name)!.replaceAll("'", "''")}'`)));
 
 // The statement with the dashboard's range in place of its own `>= ago('1h')`. One with several different spans compares them, and stays as it is.
 export function followingRange(sql: string): { sql: string; span: string } | undefined {

@@ -132,7 +132,9 @@ Result<std::string> tile_request(const StoredDashboard& stored, const std::strin
             return make_error(Errc::invalid_argument, token.text,
                               " is no variable of this dashboard; add it under Settings");
         params.push_back(*value);
-        query += concat(text.substr(copied, token.end() - token.text.size() - copied), '?', params.size());
+        const bool is_time = token.text == ":from" || token.text == ":to";  // it is bound as text
+        query += concat(text.substr(copied, token.end() - token.text.size() - copied), is_time ? " CAST(?" : "?",
+                        params.size(), is_time ? " AS TIMESTAMP)" : "");
         copied = token.end();
     }
     Json request = Json::object();

@@ -48,6 +48,7 @@ bool Endpoint::uses(std::string_view name) const {
 
 Result<Endpoint> Endpoint::of(std::string_view text, const std::vector<DeclaredParameter>& declared) {
     Endpoint endpoint;
+    std::string with_casts;
     std::size_t copied = 0;
     for (const sql::Token& token : sql::parameters_in(text)) {
         if (!token.text.starts_with(':'))
@@ -60,11 +61,18 @@ Result<Endpoint> Endpoint::of(std::string_view text, const std::vector<DeclaredP
             endpoint.parameters.push_back(known != declared.end() ? *known : DeclaredParameter{name});
         }
         const auto place = std::ranges::find(endpoint.parameters, name, &DeclaredParameter::name);
-        append_all(endpoint.sql, text.substr(copied, token.position - copied), '?',
-                   place - endpoint.parameters.begin() + 1);
+        const std::string_view before = text.substr(copied, token.position - copied);
+        const std::string mark = concat('?', place - endpoint.parameters.begin() + 1);
+        append_all(endpoint.sql, before, mark);
+        append_all(with_casts, before,
+                   place->type == ParameterType::timestamp ? concat(" CAST(", mark, " AS TIMESTAMP)") : mark);
         copied = token.end();
     }
     endpoint.sql += text.substr(copied);
+    with_casts += text.substr(copied);
+    // A time is bound as text, which is read as a time only where it is compared with one. A page of a view has only
+    // such comparisons, and a CAST would take it off its fast path.
+    if (with_casts != endpoint.sql && !query::parse_page_statement(endpoint.sql)) endpoint.sql = std::move(with_casts);
     return endpoint;
 }
 
