@@ -144,7 +144,7 @@ def test_hooks_headers_are_columns_and_an_invalid_event_is_a_dead_letter():
             send(b'{"n":1}', "a"),
             send(b'{"n":1}', "a"),
             send(b'{"n":"x"}', "b"),
-            send(b"payload=%7B%7D", "c"),
+            send(b"n=1&m=2", "c"),
         ] == [200] * 4
         assert send(gzip.compress(b'{"n":2}'), "d", **{"Content-Encoding": "gzip"}) == 200
         assert send(b'{"n":3,"pad":"%s"}' % (b"x" * 200_000), "e") == 200
@@ -166,6 +166,36 @@ def test_hooks_headers_are_columns_and_an_invalid_event_is_a_dead_letter():
         rows(server, "ALTER STREAM events ALTER COLUMN n TYPE TEXT")
         assert server.request("POST", "/v1/streams/events/dead-letters/resend", "{}", OPS)[0] == 200
         assert rows(server, "SELECT kind, n FROM events WHERE id = 'b'") == [["push", "x"]]
+
+
+def test_hooks_read_a_form_payload_and_each_spelling_of_a_header():
+    with Server(env=hooks_env(gh=hook_table("github"), std=hook_table("standard", "messages"))) as server:
+        rows(
+            server,
+            "CREATE STREAM events (id TEXT FROM '$._request.X-GitHub-Delivery', title TEXT, "
+            "same TEXT FROM '$._request.x_github_delivery', proof TEXT FROM '$._request.x-hub-signature-256', "
+            "DEDUP KEY (id) WITHIN 1h)",
+        )
+        form = b"payload=%7B%22title%22%3A%22C%2B%2B+%26+caf%C3%A9%22%7D"
+        for delivery, body in (("a", form), ("a", form), ("b", b'{"title":"x+y"}'), ("c", b"payload=text")):
+            headers = {"X-GitHub-Delivery": delivery, "Content-Type": "application/x-www-form-urlencoded"}
+            assert deliver(server, "gh", body, signed("github", body) | headers) == 200
+        assert rows(server, "SELECT * FROM events ORDER BY id") == [
+            ["a", "C++ & café", "a", None],
+            ["b", "x+y", "b", None],
+        ]
+        assert rows(server, "SELECT raw FROM events_dead_letters") == [["payload=text"]]
+        rows(
+            server,
+            "CREATE STREAM messages (sent INTEGER FROM '$._request.webhook_timestamp', "
+            "id TEXT FROM '$._request.Svix-Id') MASK ('$._request.svix_id' AS HASH)",
+        )
+        svix = {name.replace("webhook", "svix"): value for name, value in signed("standard", b"{}").items()}
+        assert deliver(server, "std", b"{}", svix | {"webhook-timestamp": "1"}) == 200
+        assert rows(server, "SELECT sent, id FROM messages") == [[int(svix["svix-timestamp"]), None]]
+        for method, path in (("POST", "/v1/hooks/gh/"), ("GET", "/v1/hooks/gh"), ("POST", "/v1/public/events/")):
+            status, _, answer = server.request(method, path)
+            assert status == 401 and b"no slash after the name" in answer, answer
 
 
 def test_hooks_two_secrets_are_valid_while_one_is_replaced_and_mistakes_name_no_secret():

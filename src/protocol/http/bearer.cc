@@ -55,6 +55,10 @@ std::optional<Problem> identify(auth::Authenticator& keys, const RequestHead& he
         const bool is_page = head.has_page_mark || same_text(head.sec_fetch_site, "same-origin");
         if (!is_page || !cookies_named(head.cookie, login_cookie).empty())
             keys.note(auth::Failure::missing, caller, route);
+        // These routes need no key, so a request gets here only with a wrong method or path.
+        if (head.path().starts_with("/v1/hooks/") || head.path().starts_with("/v1/public/"))
+            return unauthorised("use POST /v1/hooks/NAME or POST /v1/public/STREAM?key=, with no slash after the name",
+                                "");
         return unauthorised(
             "this server wants an API key: send Authorization: Bearer KEY (weir: --api-key-file or WEIR_API_KEY)", "");
     }

@@ -63,8 +63,12 @@ std::string request_fields(const os::SocketAddress& sender, const auth::HeaderFi
                            const auth::HookSignature& signature) {
     std::string json = "{";
     append_member(json, "address", os::source_text(sender));
-    // The signed id has both of its names, so that an added header cannot make a repeated delivery look new.
-    if (!signature.id.empty()) append_members(json, {{"webhook_id", signature.id}, {"svix_id", signature.id}});
+    // The signed id and time have both of their names, so an added header cannot make a repeated delivery look new.
+    if (!signature.id.empty()) {
+        const std::string seconds = std::to_string(signature.timestamp_s);
+        append_members(json, {{"webhook_id", signature.id}, {"svix_id", signature.id}});
+        append_members(json, {{"webhook_timestamp", seconds}, {"svix_timestamp", seconds}});
+    }
     for (const auto& field : fields) {
         std::string name = lower_ascii(field.first);
         if (!is_word_with(name, "-") || is_credential_field(name, signature)) continue;
@@ -108,7 +112,7 @@ Problem no_hook_problem() {
 Problem no_public_key_problem() {
     return problem_of({Errc::unauthorised,
                        "this route needs ?key= with a public key that this server knows; `weir key add NAME --role "
-                       "public` makes one. Other keys must not stand in a URL"});
+                       "public` makes one. Never put another kind of key in a URL"});
 }
 
 // The same for a stream that the key does not name, a missing stream and a table.

@@ -124,6 +124,7 @@ void tell_backup_access(const Console& console, const BackupAccess& access) {
                 printable(join_with({access.keys.begin(), access.keys.end()}, ", ")),
                 ". A key that was removed after the backup works again: remove it with `weir key rm` before clients "
                 "can reach the server");
+    console.say("To serve the restored data, the settings need an admin key, which `weir key create` makes.");
 }
 
 Result<shard::CopyManifest> restore_backup(const Console& console, const std::string& dir, const std::string& data_dir,

@@ -1,6 +1,7 @@
 #include "intake/detail/decoder.h"
 
 #include "base/check.h"
+#include "base/encodings.h"
 #include "base/format.h"
 #include "base/limits.h"
 #include "base/wire.h"
@@ -143,6 +144,18 @@ Step end_without_events(Work& work, const shard::Handle& shard) {
     return Step::ended;
 }
 
+// By default, GitHub sends its JSON as a form with the single field `payload`. Any other body stays as it is.
+void unwrap_form_payload(std::string& body) {
+    constexpr std::string_view field = "payload=";
+    if (!body.starts_with(field) || body.find('&') != std::string::npos) return;
+    std::string value = body.substr(field.size());
+    std::ranges::replace(value, '+', ' ');
+    value = percent_decoded(value);
+    if (!looks_like_json(value)) return;
+    body = std::move(value);
+    body.reserve(body.size() + record::JsonDecoder::padding_bytes);
+}
+
 }  // namespace
 
 Step Decoder::begin(Work& work) {
@@ -163,6 +176,7 @@ Step Decoder::begin(Work& work) {
         // Its size is known now, so it queues again until there is memory for its columns.
         if (work.is_large && work.body.size() > batch_bytes_max) return Step::wants_thread;
     }
+    if (!work.plan.request_fields.empty() && !work.plan.is_public) unwrap_form_payload(work.body);
     if (!work.plan.shape && work.plan.request_fields.empty() && !work.body.empty() && !looks_like_json(work.body))
         return end_with(work, {Errc::unsupported, "the body has no type, and does not begin with { or ["});
     if (work.plan.translate) return translate(work);

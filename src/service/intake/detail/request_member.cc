@@ -35,12 +35,37 @@ void append_stamped(std::string_view event, std::string_view fields, std::string
     out += event.substr(end);
 }
 
+// A path may spell a header as it is sent, with capitals and hyphens.
+bool is_same_header(std::string_view a, std::string_view b) {
+    const auto plain = [](std::string_view name) {
+        std::string lower = lower_ascii(name);
+        std::ranges::replace(lower, '-', '_');
+        return lower;
+    };
+    return a.size() == b.size() && plain(a) == plain(b);
+}
+
+bool is_request_path(const std::vector<record::PathStep>& steps) {
+    return steps.size() == 2 && same_text(steps[0].name, request_member);
+}
+
+// Whether a MASK names this header, but would miss it under this spelling.
+bool evades_mask(const record::Schema& schema, std::string_view spelling) {
+    bool evades = false;
+    for (const record::Mask& mask : schema.masks) {
+        if (!is_request_path(mask.path)) continue;
+        if (same_text(mask.path[1].name, spelling)) return false;
+        evades = evades || is_same_header(mask.path[1].name, spelling);
+    }
+    return evades;
+}
+
 }  // namespace
 
 std::string wanted_request_fields(const record::Schema& schema, std::string_view fields) {
     std::vector<std::string> names;
-    const auto note = [&names](const std::vector<record::PathStep>& steps) {
-        if (steps.size() == 2 && same_text(steps[0].name, request_member)) names.push_back(lower_ascii(steps[1].name));
+    const auto note = [&](const std::vector<record::PathStep>& steps) {
+        if (is_request_path(steps) && !evades_mask(schema, steps[1].name)) names.push_back(steps[1].name);
     };
     for (const record::Column& column : schema.columns) {
         note(column.match ? column.match->member.steps : column.path);
@@ -52,9 +77,15 @@ std::string wanted_request_fields(const record::Schema& schema, std::string_view
     for (bool has_more = in.take('{') && in.peek() != '}'; has_more; has_more = in.take(',')) {
         const std::string name(in.name().value_or(""));
         const std::string_view value = in.skip();
-        if (std::erase(names, name) == 0) continue;  // of a repeated name, only the first value counts
-        append_name(wanted, name);
-        wanted += value;
+        // Each spelling gets its own member. Of a repeated header, only the first value counts.
+        const auto reads_it = [&name](const std::string& written) { return is_same_header(written, name); };
+        for (auto at = std::ranges::find_if(names, reads_it); at != names.end();
+             at = std::ranges::find_if(names, reads_it)) {
+            const std::string spelling = *at;
+            std::erase(names, spelling);
+            append_name(wanted, spelling);
+            wanted += value;
+        }
     }
     return wanted.size() == 1 ? std::string() : wanted + '}';
 }
