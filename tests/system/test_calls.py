@@ -1,6 +1,7 @@
 """Sinks with RETURNING INTO: each event gets one answer or one dead letter."""
 import collections
 import contextlib
+import gzip
 import json
 import threading
 
@@ -71,6 +72,17 @@ def test_calls_keep_the_key_the_time_and_the_order_of_their_events():
         assert service.most_open <= 4
         becomes(lambda: sink(server, "state, written, lag"), ["running", 200, 0], "the sink")
         assert server.sql("SELECT source, kind FROM sys.lineage WHERE target = 'scored'") == [["payments", "stream"]]
+
+
+def test_calls_read_answers_in_gzip_or_with_a_byte_order_mark():
+    zipped = {"Content-Encoding": "gzip"}
+    answers = [(200, gzip.compress(b'{"a": 0}'), zipped), b'\xef\xbb\xbf{"a": 1}',
+               (404, gzip.compress(b'{"a": 2}'), zipped), (200, gzip.compress(b"x" * (2 ** 20 + 1)), zipped),
+               (200, b"no gzip", zipped)]
+    with scoring(lambda request: answers[request.json["n"]], "ATTEMPTS 1", more=", delivered = [404]") as (server, _):
+        server.post("payments", payments(range(5)))
+        has(server, LETTERS, [3, 4])
+        has(server, "SELECT answer.a FROM scored ORDER BY 1", [0, 1, 2])
 
 
 def test_calls_are_made_of_columns_which_stay_data():

@@ -2,7 +2,9 @@
 
 #include "base/encodings.h"
 #include "base/limits.h"
+#include "base/utf8.h"
 #include "os/clock.h"
+#include "record/compress.h"
 #include "record/json.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
@@ -16,6 +18,7 @@ namespace weir::connect {
 namespace {
 
 constexpr std::size_t answer_bytes_max = limits::mib;
+constexpr const char* answer_too_large = "the answer is larger than 1 MiB. Ask the service for less";
 
 // The values of one event, by the names of their columns.
 struct RequestValues {
@@ -58,6 +61,7 @@ Result<std::string> body_of_request(const sql::CallClauses& call, const RequestV
 }
 
 std::string answer_as_json(std::string body) {
+    if (body.starts_with(byte_order_mark) && record::is_utf8(body)) body.erase(0, byte_order_mark.size());
     if (body.empty()) return "null";
     if (!record::is_utf8(body)) return R"({"base64":")" + to_base64(body) + "\"}";
     if (record::is_json(body)) {
@@ -68,6 +72,19 @@ std::string answer_as_json(std::string body) {
     std::string text;
     record::append_json_string(body, text);
     return text;
+}
+
+// A request without Accept-Encoding allows any coding, and some services always use gzip.
+CallOutcome outcome_of_answer(const connection::HttpResponse& response, std::string body) {
+    using enum CallOutcome::Kind;
+    const bool is_gzip = std::ranges::any_of(response.headers, [](const auto& header) {
+        return header.first == "content-encoding" && header.second == "gzip";
+    });
+    if (!is_gzip || body.empty()) return {answered, answer_as_json(std::move(body)), response.status};
+    Result<std::string> plain = record::inflate(record::Codec::gzip, body, answer_bytes_max);
+    if (plain) return {answered, answer_as_json(std::move(plain.value())), response.status};
+    if (plain.error().code == Errc::too_large) return {refused, answer_too_large};
+    return {failed, "the answer has Content-Encoding: gzip, but cannot be decompressed", response.status};
 }
 
 CallOutcome outcome_of_failure(const connection::HttpResponse& response, std::string why) {
@@ -114,18 +131,18 @@ CallOutcome make_call(connection::WebhookSender& sender, const connection::Webho
     std::string body;
     Result<connection::HttpResponse> sent = sender.exchange(request, [&](std::string_view piece) -> Status {
         if (body.size() + piece.size() > answer_bytes_max)
-            return Error{Errc::too_large, "the answer is larger than 1 MiB. Ask the service for less"};
+            return Error{Errc::too_large, answer_too_large};
         body += piece;
         return clock.elapsed_us() < until_us ? Status() : Error{Errc::io, "the answer took longer than TIMEOUT"};
     });
     if (!sent) return {sent.error().code == Errc::too_large ? refused : unavailable, sent.error().detail};
     connection::HttpResponse& response = sent.value();
-    if (response.is_success()) return {answered, answer_as_json(std::move(body)), response.status};
+    if (response.is_success()) return outcome_of_answer(response, std::move(body));
     Error meaning = sender.explain(response);
     if (meaning.code != Errc::already_exists) return outcome_of_failure(response, std::move(meaning.detail));
     if (response.body.size() >= connection::HttpResponse::body_bytes_max)
         return {refused, concat("an answer with the status ", response.status, " must be smaller than 4 KiB")};
-    return {answered, answer_as_json(std::move(response.body)), response.status};
+    return outcome_of_answer(response, response.body);
 }
 
 std::string answer_event(const DeadLetter& input, const CallOutcome& answer) {
