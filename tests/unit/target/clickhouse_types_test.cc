@@ -41,7 +41,11 @@ TEST_CASE("a ClickHouse time is cut to its precision, and refused outside of its
     CHECK(in_clickhouse("Date32", "1969-12-31") == "ffffffff");
     CHECK(in_clickhouse("Date", "1969-12-31") == "refused");
     CHECK(in_clickhouse("Date32", "2300-01-01") == "refused");
-    CHECK(in_clickhouse("DateTime('Asia/Tokyo')", std::int64_t{1'999}) == "01000000");
+    CHECK(in_clickhouse("DateTime('Asia/Tokyo')", std::int64_t{1'999}, Type::timestamp) == "01000000");
+    CHECK(in_clickhouse("DateTime", std::int64_t{1'700'000'000}, Type::integer) == "00f15365");
+    CHECK(in_clickhouse("DateTime", std::int64_t{1'700'000'000'999}, Type::integer) == "00f15365");
+    CHECK(in_clickhouse("DateTime", 1'700'000'000.5, Type::real) == "00f15365");
+    CHECK(in_clickhouse("DateTime", std::int64_t{0}, Type::integer) == "00000000");
     CHECK(in_clickhouse("DateTime64(3, 'UTC')", "1969-12-31T23:59:59.999999Z") == "ffffffffffffffff");
     CHECK(in_clickhouse("DateTime64(9)", "2263-01-01T00:00:00Z") == "refused");
 }

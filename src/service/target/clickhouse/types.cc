@@ -109,11 +109,22 @@ bool append_boolean(std::string& out, const store::Value& value) {
     return is_true || (is_integer ? value.integer == 0 : value.text == "false");
 }
 
-// A number counts milliseconds. Digits that the column has no room for are cut off.
-bool append_date_or_time(std::string& out, const store::Value& value, const ClickHouseType& to) {
-    std::optional<std::int64_t> us =
-        value.type == ValueType::text ? record::parse_microseconds(value.text) : std::nullopt;
-    if (value.type == ValueType::integer && __builtin_mul_overflow(value.integer, 1000, &us.emplace())) return false;
+// A TIMESTAMP counts milliseconds. Any other number is read as a TIMESTAMP column reads it: its size gives its unit.
+std::optional<std::int64_t> microseconds_of_value(Type from, const store::Value& value) {
+    if (value.type == ValueType::text) return record::parse_microseconds(value.text);
+    if (from == Type::timestamp && value.type == ValueType::integer) {
+        std::int64_t us = 0;
+        return __builtin_mul_overflow(value.integer, 1000, &us) ? std::nullopt : std::optional(us);
+    }
+    if (!value.is_number()) return std::nullopt;
+    if (value.as_double() == 0) return 0;  // the same time in every unit
+    std::string digits;
+    append_plain(digits, from, value);
+    return record::parse_microseconds(digits);
+}
+
+// Digits that the column has no room for are cut off.
+bool append_date_or_time(std::string& out, std::optional<std::int64_t> us, const ClickHouseType& to) {
     if (!us) return false;
     const std::int64_t day = floor_divided(*us, us_a_day);
     if (to.has_all_years ? day < day_of_0000 || day >= day_of_10000 : day < day_of_1900 || day >= day_of_2300)
@@ -233,7 +244,7 @@ bool append_clickhouse_value(std::string& out, Type from, const store::Value& va
             return append_boolean(out, value);
         case ClickHouseKind::date:
         case ClickHouseKind::time:
-            return append_date_or_time(out, value, to);
+            return append_date_or_time(out, microseconds_of_value(from, value), to);
         case ClickHouseKind::uuid:
             return append_uuid(out, value.text);
         case ClickHouseKind::string:
