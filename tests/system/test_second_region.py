@@ -1,5 +1,7 @@
 """The manual's second region: a cluster that reads another one through Kafka sources, takes over, and hands back."""
 import json
+import os
+import shutil
 
 from harness import wait_live
 from kafka_port import KafkaServer
@@ -74,3 +76,55 @@ def test_a_second_region_takes_over_and_hands_back():
             equals(rebuilt, unharmed)
             take_over(rebuilt)
             assert send(rebuilt, range(290, 310)) == 10
+
+
+def test_a_second_region_notices_a_stream_that_was_recreated():
+    create, numbers = "CREATE STREAM s (n INTEGER) PARTITIONS 1", "SELECT n FROM s ORDER BY n"
+    with KafkaServer() as first, KafkaServer(env=settings(None, other="kafka://" + first.kafka)) as second:
+        for server in first, second:
+            server.sql(create)
+        first.sql("INSERT INTO s VALUES (1)")
+        second.sql("CREATE SOURCE copy FROM other('s') INTO s")
+        becomes(lambda: second.sql(numbers), [[1]], "the copy")
+
+        # The last copied record is not stored again, and it may be gone.
+        for n, change in (2, "SELECT 1"), (3, "DELETE FROM s WHERE n = 2"):
+            second.sql("PAUSE SOURCE copy")
+            first.sql(change)
+            first.sql(f"INSERT INTO s VALUES ({n})")
+            second.sql("RESUME SOURCE copy")
+            becomes(lambda: second.sql(numbers), [[k + 1] for k in range(n)], "the copy")
+
+        second.sql("PAUSE SOURCE copy")
+        for statement in "DROP STREAM s", create, "INSERT INTO s VALUES (4), (5), (6), (7)":
+            first.sql(statement)
+        second.sql("RESUME SOURCE copy")
+        becomes(lambda: second.sql("SELECT state, error LIKE '%recreated%' FROM sys.sources"), [["stopped", 1]],
+                "the source")
+        second.sql("RESUME SOURCE copy FROM BEGINNING")
+        becomes(lambda: second.sql(numbers), [[n] for n in range(1, 8)], "the copy")
+
+
+def test_a_second_region_goes_on_after_a_restart_of_the_first_and_stops_after_its_restore():
+    numbers = "SELECT n FROM s ORDER BY n"
+    with KafkaServer() as first, KafkaServer(env=settings(None, other="kafka://" + first.kafka)) as second:
+        first.extra = ["--kafka", first.kafka]
+        backup, data = os.path.join(first.data, "backup"), os.path.join(first.data, "d")
+        for server in first, second:
+            server.sql("CREATE STREAM s (n INTEGER) PARTITIONS 1")
+        assert first.cli("backup", "create", backup).returncode == 0
+        first.sql("INSERT INTO s VALUES (1)")
+        second.sql("CREATE SOURCE copy FROM other('s') INTO s")
+        becomes(lambda: second.sql(numbers), [[1]], "the copy")
+        first.kill()
+        first.start()
+        first.sql("INSERT INTO s VALUES (2)")
+        becomes(lambda: second.sql(numbers), [[1], [2]], "the copy")
+
+        first.kill()
+        shutil.rmtree(data)
+        assert first.cli("backup", "restore", backup, "--data", data).returncode == 0
+        first.start()
+        first.sql("INSERT INTO s VALUES (3), (4), (5)")
+        becomes(lambda: second.sql("SELECT state FROM sys.sources"), [["stopped"]], "the source")
+        assert second.sql(numbers) == [[1], [2]]

@@ -47,9 +47,7 @@ struct TopicReader::State {
 TopicReader::TopicReader() : state_(std::make_unique<State>()) {}
 
 TopicReader::~TopicReader() {
-    state_->drop_messages();
-    for (const std::int32_t partition : state_->started)
-        CLIENT(rd_kafka_consume_stop)(state_->client.topic(), partition);
+    stop_all();
     if (state_->queue != nullptr) CLIENT(rd_kafka_queue_destroy)(state_->queue);
 }
 
@@ -99,6 +97,16 @@ Status TopicReader::start(std::int32_t partition, std::int64_t offset) {
         return state_->client.failure(CLIENT(rd_kafka_last_error)());
     state_->started.push_back(partition);
     return {};
+}
+
+void TopicReader::stop_all() {
+    state_->drop_messages();
+    for (const std::int32_t partition : std::exchange(state_->started, {}))
+        CLIENT(rd_kafka_consume_stop)(state_->client.topic(), partition);
+}
+
+bool TopicReader::has_lost_connection() const {
+    return state_->client.has_trouble();
 }
 
 Result<std::vector<TopicRecord>> TopicReader::read(int timeout_ms, std::size_t count_max, std::size_t bytes_max) {

@@ -130,8 +130,7 @@ CallOutcome make_call(connection::WebhookSender& sender, const connection::Webho
     const std::int64_t until_us = clock.elapsed_us() + 1000 * timeout_ms;
     std::string body;
     Result<connection::HttpResponse> sent = sender.exchange(request, [&](std::string_view piece) -> Status {
-        if (body.size() + piece.size() > answer_bytes_max)
-            return Error{Errc::too_large, answer_too_large};
+        if (body.size() + piece.size() > answer_bytes_max) return Error{Errc::too_large, answer_too_large};
         body += piece;
         return clock.elapsed_us() < until_us ? Status() : Error{Errc::io, "the answer took longer than TIMEOUT"};
     });

@@ -1,14 +1,20 @@
 // Reads a Kafka topic. Its records are stored whole, as if a producer had sent them to the Kafka port, and the offsets
 // go into the same entry. Partition N of the topic goes to the stream's partition N modulo their number.
+//
+// A topic that was recreated or restored can have other records at the same offsets. So the position's cursor has a
+// checksum of each partition's last copied record, which is read again at a start and after a lost connection.
 #include "base/limits.h"
 #include "base/text.h"
 #include "connect/worker/job.h"
 #include "record/batch.h"
+#include "record/fingerprint.h"
 #include "target/topic_reader.h"
 
 #include <algorithm>
 #include <map>
 #include <span>
+#include <sstream>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -18,11 +24,42 @@ namespace {
 constexpr std::size_t topic_events_max = 5'000;
 constexpr std::int64_t partitions_every_us = 10'000'000;
 
+struct CopiedRecord {
+    std::int64_t offset = 0;
+    std::uint64_t checksum = 0;
+};
+using LastCopied = std::map<std::int32_t, CopiedRecord>;  // by partition
+
+std::uint64_t checksum_of_record(const target::TopicRecord& one) {
+    const record::Fingerprint of_key =
+        record::fingerprint({static_cast<std::uint64_t>(one.time_ms)}, one.key.value_or(""));
+    return record::fingerprint({of_key.hi}, one.value.value_or("")).hi;
+}
+
+std::string encode_last_copied(const LastCopied& all) {
+    std::string text;
+    for (const auto& [partition, one] : all)
+        append_all(text, partition, ',', one.offset, ',', one.checksum, ',');
+    return text;
+}
+
+LastCopied decode_last_copied(std::string text) {
+    std::ranges::replace(text, ',', ' ');
+    std::istringstream in(text);
+    LastCopied all;
+    CopiedRecord one;
+    for (std::int32_t partition = 0; in >> partition >> one.offset >> one.checksum;)
+        all[partition] = one;
+    return all;
+}
+
 class KafkaSource {
   public:
     explicit KafkaSource(Job& job) : job_(job), offsets_(job.progress.offsets) {}
 
     Error run() {
+        if (!offsets_.empty()) last_copied_ = decode_last_copied(job_.progress.position.cursor);
+        job_.progress.position.cursor = encode_last_copied(last_copied_);
         reader_ = TRY(target::TopicReader::open(job_.connection, job_.definition.said.target));
         for (std::int64_t next_look_us = 0;;) {
             if (job_.clock.monotonic_us() >= next_look_us) {  // also notices that the brokers are gone
@@ -55,23 +92,47 @@ class KafkaSource {
                         ? "the topic is shorter than it was"
                         : concat("Kafka removed ", people_count_of(there.first - offsets_[at], "record"),
                                  " before the source could read them");
-                return make_error(Errc::unsupported, "partition ", started_, ": ", what,
-                                  ". Say where to go on: RESUME SOURCE ", said.name,
-                                  " FROM BEGINNING, FROM NOW or FROM 'time'");
+                return lost_position(started_, what);
             }
-            TRY(reader_->start(started_, offsets_[at]));
+            const auto last = last_copied_.find(started_);
+            const bool can_compare = last != last_copied_.end() && last->second.offset >= there.first;
+            TRY(reader_->start(started_, can_compare ? std::min(last->second.offset, offsets_[at]) : offsets_[at]));
         }
         TRY(reader_->check_leaders());
         job_.mark_healthy();
         return job_.save_progress();
     }
 
+    Error lost_position(std::int32_t partition, std::string_view what) const {
+        return make_error(Errc::unsupported, "partition ", partition, ": ", what,
+                          ". Say where to go on: RESUME SOURCE ", job_.definition.said.name,
+                          " FROM BEGINNING, FROM NOW or FROM 'time'");
+    }
+
+    Status compare_with_copied(const target::TopicRecord& one) const {
+        const auto last = last_copied_.find(one.partition);
+        if (last == last_copied_.end() || last->second.offset != one.offset ||
+            last->second.checksum == checksum_of_record(one))
+            return {};
+        return lost_position(one.partition, concat("the record at offset ", one.offset,
+                                                   " has changed, so the topic was recreated or restored"));
+    }
+
     Status copy_some() {
         std::vector<target::TopicRecord> records = TRY(reader_->read(250, topic_events_max, limits::mib));
+        if (reader_->has_lost_connection()) {  // the brokers may come back with restored data
+            reader_->stop_all();
+            started_ = 0;
+            return start_partitions();
+        }
         std::vector<std::int64_t> next = offsets_;
         std::map<std::int32_t, std::vector<target::TopicRecord>> by_partition;  // of the stream
         for (target::TopicRecord& one : records) {
             std::int64_t& offset = next.at(static_cast<std::size_t>(one.partition));
+            if (!one.is_end && one.offset < offset) {
+                TRY(compare_with_copied(one));
+                continue;
+            }
             offset = std::max(offset, one.is_end ? one.offset : one.offset + 1);
             if (!one.is_end) by_partition[one.partition % partitions_].push_back(std::move(one));
         }
@@ -83,6 +144,15 @@ class KafkaSource {
             TRY(store(partition, some));
         offsets_ = std::move(next);  // also past the marks of transactions
         return {};
+    }
+
+    void note_last_copied(std::span<const target::TopicRecord> records) {
+        std::map<std::int32_t, const target::TopicRecord*> last;
+        for (const target::TopicRecord& one : records)
+            last[one.partition] = &one;
+        for (const auto& [partition, one] : last)
+            last_copied_[partition] = {one->offset, checksum_of_record(*one)};
+        job_.progress.position.cursor = encode_last_copied(last_copied_);
     }
 
     // If the stream refuses the batch, each half is tried, down to the records that it can never take.
@@ -97,6 +167,7 @@ class KafkaSource {
                 offsets_[static_cast<std::size_t>(one.partition)] = one.offset + 1;
             }
             batch.finish(0, 0);
+            note_last_copied(records);
             const std::string why = TRY(job_.store(batch.take(), std::ssize(records), partition));
             if (why.empty()) continue;
             if (const std::size_t half = records.size() / 2; half > 0) {
@@ -113,6 +184,7 @@ class KafkaSource {
 
     Job& job_;
     std::vector<std::int64_t>& offsets_;  // the next one of each partition
+    LastCopied last_copied_;
     std::unique_ptr<target::TopicReader> reader_;
     std::int32_t started_ = 0;
     std::int32_t partitions_ = 1;  // of the stream

@@ -34,6 +34,7 @@ class KafkaClient {
     Error failure(rd_kafka_resp_err_t code);
     // The first failed delivery since the last call.
     rd_kafka_resp_err_t take_undelivered() { return std::exchange(undelivered_, RD_KAFKA_RESP_ERR_NO_ERROR); }
+    bool has_trouble() const { return !trouble_.empty(); }  // a connection has failed since count_partitions()
 
   private:
     rd_kafka_t* handle_ = nullptr;
