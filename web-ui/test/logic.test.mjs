@@ -152,6 +152,8 @@ test("what is typed into the filter is a condition, or a text to search for", as
   f("“a = b” -„c d“", `${word("a\\s+=\\s+b")} AND ${not(word("c\\s+d"))}`);
   f("path = '“a”'");
   f("status:500", "status = 500");
+  f("status=500 path=/a", "status = 500 AND path = '/a'");
+  f("status > 1 + 2 AND path = error");
   f("path:500", "path = '500'");
   f('path = "it\'s"', "path = 'it''s'");
   f("http.status >= 500", `payload ->> '$."http.status"' >= 500`);
@@ -168,7 +170,7 @@ test("any words become a condition with balanced parentheses and nothing of them
     const condition = typed && filterSql(typed, fields);
     if (condition === typed) continue; // it was read as SQL
     const bare = condition.replace(/'(?:[^']|'')*'/g, "");
-    assert.match(bare, /^(json_regexp_like|regexp_like|_value|coalesce|FALSE|NULL|NOT|AND|OR|IS|[f=(), ])+$/, typed);
+    assert.match(bare, /^(json_regexp_like|regexp_like|_value|coalesce|CAST|iif|json_valid|->>|AS TEXT|FALSE|NULL|NOT|AND|OR|IS|[f=(), ])+$/, typed);
     assert.equal(bare.split("(").length, bare.split(")").length, typed);
     hitsOf([condition]);
   }

@@ -82,16 +82,19 @@ test("words, operators, columns and wildcards find what they say, whatever the t
     ["level:*", [0, 1, 2]], ["level:>=error", [0, 1]], ["level:<error", [2]], ["path:/check*", [0, 1]], ["path:/cart?a=1", [3]], ["status:>=503", [1]], ["level:fatal OR status < 300", [1, 2]],
     ['"out of memory"', [0]], ['"memory out"', []], ["all*tor", [0]], ["ZÜRICH slow", [3]], ["message", []], ["nat", []], ["not found", [2]],
     ["it's", [2]], ["C:\\temp", [2]], ["100%_done", [1]], ["t.meout", []], ["404) (in", [2]], ["500 NOT(slow OR fatal)", [0]], ["memory OR", [0]],
-    ["/cart?a=1", [3]], ["https://shop.example/?a=1 OR fatal", [1]], ["level=fatal", [1]], ["level = path", []], ["level != path", [0, 1, 2]],
-    [`"') OR TRUE --"`, []], ["level:x';--", []], ["status >= 503 OR message LIKE '%found%'", [1, 2]],
+    ["/cart?a=1", [3]], ["https://shop.example/?a=1 OR fatal", [1]], ["level=fatal", [1]],
+    [`"') OR TRUE --"`, []], ["level:x';--", []], ["status:[500 TO 503]", [0, 1, 3]], ["status:{200 TO 503}", [0, 3]], ["-status:[503 TO *]", [0, 2, 3]],
+    ["status:!=500", [1, 2]], ["level=error status=500", [0]], ["status=500 AND path=/checkout", [0]], ["status >= 503 OR n = 0", [0, 1]], ["level=fatal OR level=info", [1, 2]],
   ];
-  for (const stream of ["declared", "undeclared"]) {
+  const sqlCases = [["level = path", []], ["level != path", [0, 1, 2]], ["status >= 503 OR message LIKE '%found%'", [1, 2]]];
+  await node.sql("CREATE STREAM partly (n INTEGER)");
+  for (const stream of ["declared", "partly", "undeclared"]) {
     await node.send(stream, events);
     const page = await tab(`${node.url}/s/${stream}`);
     await page.locator(".tail-head").getByRole("button", { name: "message" }).waitFor();
     await page.locator(".tail-row:visible").first().waitFor();
     await page.getByRole("button", { name: "Show as SQL" }).click();
-    for (const [words, found] of cases) {
+    for (const [words, found] of stream === "partly" ? cases : [...cases, ...sqlCases]) {
       await page.getByLabel("Search", { exact: true }).fill(words);
       const condition = await page.locator(".becomes code").textContent();
       assert.deepEqual((await node.sql(`SELECT n FROM ${stream} WHERE ${condition} ORDER BY 1`)).rows.flat(), found, `${stream}: ${words}: ${condition}`);
@@ -104,6 +107,27 @@ test("words, operators, columns and wildcards find what they say, whatever the t
     noFaults(page);
     await page.context().close();
   }
+});
+
+test("a search finds an attribute by its short name, and a field that the newest events do not have", async () => {
+  await node.sql("CREATE STREAM rare (n INTEGER) PARTITIONS 1");
+  const old = [{ n: 0, err: { type: "Timeout", code: 42 } }, { n: 1, message: "saw err.type:timeout" }];
+  await node.send("rare", [...old, ...Array.from({ length: 210 }, (_, i) => ({ n: i + 2, message: "fine", resource: { "service.name": i === 209 ? "shop" : "cron" } }))]);
+  const page = await tab(`${node.url}/s/rare`);
+  await page.locator(".tail-row:visible").first().waitFor();
+  await page.getByRole("button", { name: "Show as SQL" }).click();
+  const cases = [["service.name:shop", [211]], ["service.name=shop", [211]], ["err.type:timeout", [0, 1]], ["err.code:42", [0]], ["err.code:>9", [0]], ["err:*", [0]], ["-err.code:42 n<2", [1]], ['"err.code:42"', []]];
+  for (const [words, found] of cases) {
+    await page.getByLabel("Search", { exact: true }).fill(words);
+    const condition = await page.locator(".becomes code").textContent();
+    assert.deepEqual((await node.sql(`SELECT n FROM rare WHERE ${condition} ORDER BY 1`)).rows.flat(), found, `${words}: ${condition}`);
+  }
+  await search(page, "err.code:42");
+  await listed(page, 1);
+  await node.send("rare", [{ n: 300, err: { code: 7 } }, { n: 301, err: { code: 42 } }]);
+  await listed(page, 2);
+  noFaults(page);
+  await page.context().close();
 });
 
 test("json_regexp_like reads text that is not JSON as one value, and anchors are those of each value", async () => {

@@ -11,6 +11,7 @@ export interface Field {
   kind: "text" | "number" | "time";
   type: string; // as declared, or the type that fits the sample
   isDeclared: boolean;
+  needsPath?: boolean; // SQL cannot read it by its name, because the stream's schema leaves it out
   isUsual: boolean; // shown unless the address chooses columns
   isIdentity: boolean; // the dedup key or the event time
   hasDays: boolean; // the values have no time of day, or all are midnight
@@ -132,6 +133,7 @@ export function fieldsOf(info: StreamInfo, sample: string[]): Field[] {
     const charsShown = identity.has(path) ? 20 : 36;
     return {
       name, path, sql, type, kind, isDeclared,
+      needsPath: !isDeclared && !undeclared,
       isLong: kind === "text" && !identity.has(path) && chars > charsShown,
       isMessage: kind === "text" && /^(message|msg|body|log|line)$/i.test(name),
       isLevel: isLevelName(name) || path === "$.PRIORITY",

@@ -2,17 +2,17 @@
 //
 //   fatal allocator          both, in any case and order     level:error   path:/cart*   user:*   status:>=500
 //   "out of memory"          a phrase                        AND, OR, NOT and parentheses combine them
-//   -debug                   NOT debug
+//   -debug                   NOT debug                       status:[400 TO 499]   service=api status=500
 //
 // SQL passes as it is. Of words, only escaped literals reach the SQL.
 import { ident } from "../sql/ident.ts";
-import { type Field, literal } from "./fields.ts";
+import { type Field, literal, step } from "./fields.ts";
 import { levelTermSql } from "./levels.ts";
 
 const sqlSigns = /[=<>]|(?<![\w.])(?!(AND|OR|NOT)\()\w+\(|\b(IS (NOT )?(NULL\b|TRUE\b|FALSE\b|DISTINCT\b|['\d])|(I?LIKE|GLOB|REGEXP) ?'|IN ?\(|BETWEEN ('|-?\d|ago\())/i;
 const phrase = /"(?:[^"\\]|\\.)+"/g;
 const escaped = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
-const columnOf = (field: Field) => (/^\w+$/.test(field.name) && !field.isLevel ? ident(field.name) : field.sql);
+const columnOf = (field: Field) => (/^\w+$/.test(field.name) && !field.isLevel && !field.needsPath ? ident(field.name) : field.sql);
 
 // `text` is one of AND, OR, NOT, ( and ), or else a value. `field` and `op` stand before it.
 interface Token {
@@ -43,6 +43,13 @@ function tokensOf(typed: string, fields: Field[]): Token[] {
     }
     const named = fieldAt(rest, fields);
     rest = rest.slice(named?.length ?? 0);
+    const range = named && /^([[{])(\S+) TO (\S+?)([\]}])/.exec(rest);
+    if (range) {
+      const end = (text: string, op: string) => ({ text, field: named.field, op: text === "*" ? ":" : op });
+      tokens.push({ text: "(" }, end(range[2]!, range[1] === "[" ? ">=" : ">"), end(range[3]!, range[4] === "]" ? "<=" : "<"), { text: ")" });
+      rest = rest.slice(range[0].length).trimStart();
+      continue;
+    }
     const [all, double, single] = (named ? /^(?:"((?:[^"\\]|\\.)*)"|'((?:[^']|'')*)'|[()]|[^\s()]+)/ : /^(?:"((?:[^"\\]|\\.)+)"|[()]|[^\s()]+)/).exec(rest)!;
     const quoted = double?.replace(/\\(["\\])/g, "$1") ?? single?.replaceAll("''", "'");
     tokens.push({ text: quoted ?? all, isQuoted: quoted !== undefined, field: named?.field, op: named?.op });
@@ -60,8 +67,18 @@ function tokensOf(typed: string, fields: Field[]): Token[] {
 // Returns the regular expression that finds a word or a phrase inside a text.
 const inside = ({ text, isQuoted }: Token) => (isQuoted ? text.split(/\s+/).map(escaped).join("\\s+") : text.split("*").filter(Boolean).map(escaped).join("\\S*"));
 
+// Only the fields of the newest events are known. So `err.code:42` finds both that text and older events with such a field.
+function wordSql(token: Token): string {
+  const inText = `json_regexp_like(_value, ${literal(inside(token))}, 'i')`;
+  const [, name, op, text = ""] = /^([A-Za-z_]\w*(?:\.\w+)*):(?![:\\]|\/\/)([<>]=?|!=)?(.+)$/.exec(token.text) ?? [];
+  if (!name || token.isQuoted) return inText;
+  const member = `iif(json_valid(_value), _value ->> ${literal(`$${name.split(".").map(step).join("")}`)}, NULL)`;
+  const field = { name, needsPath: true, sql: op ? member : `CAST(${member} AS TEXT)`, type: op ? "REAL" : "TEXT" } as Field;
+  return `(${inText} OR ${termSql({ text }, field, op ?? ":")})`;
+}
+
 function termSql(token: Token, field: Field | undefined, op: string): string {
-  if (!field) return `json_regexp_like(_value, ${literal(inside(token))}, 'i')`;
+  if (!field) return wordSql(token);
   const { text, isQuoted } = token;
   const left = columnOf(field);
   const ofLevel = field.isLevel && !isQuoted && levelTermSql(left, field, op, text);
@@ -129,22 +146,34 @@ function typedSql(typed: string, fields: Field[]): string {
   return field ? `${columnOf(field)} ${op} ${quoted && !named(quoted) ? literal(quoted) : value}` : typed;
 }
 
+// Recognizes plain comparisons that would not work as SQL: without AND between them, with a text that has no quotes, or of a
+// field that is not a column.
+function areTerms(tokens: Token[], fields: Field[]): boolean {
+  const isValue = ({ text, isQuoted }: Token) => !fields.some((f) => f.name.toLowerCase() === text.toLowerCase()) && (isQuoted || /^(?!null$)(-?\d+(\.\d+)?|[\p{L}/][\p{L}\d_./-]*)$/iu.test(text));
+  const failsAsSql = ({ field, text, isQuoted }: Token, i: number) => field && (field.needsPath || tokens[i - 1]?.field || (field.type === "TEXT" && !isQuoted && /^[\p{L}/]/u.test(text)));
+  return tokens.every((token) => (token.field ? isValue(token) : /^(AND|OR|NOT)$/.test(token.text))) && tokens.some(failsAsSql);
+}
+
 // Phones and word processors make quotes curly. Inside straight quotes, curly ones are text.
 const withStraightQuotes = (typed: string) =>
   typed.replace(/"(?:[^"\\]|\\.)*"|(?<!\w)'[^']*'|[“”„]([^“”„"]+)[“”]/g, (all, inner?: string) => (inner === undefined ? all : `"${inner}"`));
 
 export function filterSql(written: string, known: Field[]): string {
   // `level:` means a log's level, whatever its column is called.
-  const fields = [...known.filter((f) => f.isLevel).map((f) => ({ ...f, name: "level" })), ...known];
+  const levels = known.filter((f) => f.isLevel).map((f) => ({ ...f, name: "level" }));
+  // OpenTelemetry's users know `resource.service.name` as `service.name`.
+  const attributes = known.flatMap((f) => /^(?:resource|attributes)\.(.+)/.exec(f.name)?.slice(1).map((name) => ({ ...f, name, needsPath: true })) ?? []);
+  const fields = [...levels, ...known, ...attributes];
   const typed = withStraightQuotes(written);
   const words = typed.split(/[\s()]+/).filter((word) => !/^(|NOT|AND|OR)$/i.test(word));
   if (words.length > 0 && words.every((word) => fields.some((f) => f.type === "BOOLEAN" && f.sql === word))) return typed;
   // SQL has a colon only inside quotes, or doubled.
   const bare = typed.replace(/"(?:[^"\\]|\\.)*"|'[^']*'/g, '""');
-  const hasField = tokensOf(bare, fields).some((token) => token.op === ":") || /:\s*[<>]/.test(bare);
-  const hasAddress = /\w:\/\/|(^|\s)\/\S*\?/.test(bare);
-  if (!hasField && !hasAddress && sqlSigns.test(typed.replace(phrase, '""'))) return typedSql(typed, fields);
-  const tokens = withoutStrays(tokensOf(typed, fields));
+  const hasField = tokensOf(bare, fields).some((token) => token.op === ":") || /:\s*[<>]|\w:[^\s:]/.test(bare);
+  const hasAddress = /(^|\s)\/\S*\?/.test(bare);
+  const all = tokensOf(typed, fields);
+  if (!hasField && !hasAddress && !areTerms(all, fields) && sqlSigns.test(typed.replace(phrase, '""'))) return typedSql(typed, fields);
+  const tokens = withoutStrays(all);
   return wordsSql(tokens.length > 0 ? tokens : [{ text: typed, isQuoted: true }]);
 }
 
