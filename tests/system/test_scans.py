@@ -75,6 +75,16 @@ def test_scans_of_a_compacted_stream_survive_a_kill_damage_and_a_backup() -> Non
         assert server.sql(QUESTION.format("")) == want
 
 
+def test_scans_leave_an_aggregate_without_its_argument_to_sqlite() -> None:
+    with Server() as server:
+        server.sql("CREATE STREAM s (n INTEGER) PARTITIONS 1")
+        assert server.post("s", '{"n":1}\n' * 2_100)[0] == 200
+        assert server.sql("SELECT sum(n) FROM (SELECT count() AS n FROM s)") == [[2_100]]
+        for call in "sum()", "sum(*)":
+            status, _, answer = server.sql_answer(f"SELECT count(*) FROM (SELECT {call} FROM s)")
+            assert status == 400 and b"wrong number of arguments to function sum()" in answer, (call, answer)
+
+
 def read_parquet(file: bytes) -> Any:
     """With an implementation that shares no code with ours."""
     folder = os.path.join(ROOT, "tests", "system", "parquet")

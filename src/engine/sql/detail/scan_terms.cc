@@ -574,7 +574,7 @@ std::optional<ScanOutput> ScanTerms::aggregate(ScanNode call, bool is_partial) {
     for (std::size_t i = 0; i < sides.size(); ++i)
         if (!(i == 0 || out.kind == Kind::function ? is_term(sides[i]) : is_constant(sides[i]))) return std::nullopt;
     if (filter != nullptr) out.filter = truth_term(filter);
-    if (sides.empty()) return out;
+    if (sides.empty()) return out.kind == Kind::count ? std::optional(out) : std::nullopt;  // SQLite refuses sum()
     if (call->is_distinct && out.kind == Kind::count)
         out.kind = Kind::count_distinct;
     else if (call->is_distinct)
