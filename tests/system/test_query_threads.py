@@ -47,3 +47,14 @@ def test_query_threads_do_not_change_a_row_or_a_digit():
         server.start()
         for query, *rows in zip(queries, plain, alone, answers(server, queries)):
             assert rows[0] == rows[1] == rows[2], query
+
+
+def test_a_sum_beyond_64_bits_fails_with_advice_that_works():
+    with Server() as server:
+        server.sql("CREATE STREAM s (k INTEGER, n INTEGER)")
+        assert server.post("s", "\n".join(json.dumps({"k": 1, "n": 2**62 + i}) for i in range(3)))[0] == 200
+        for query in ("SELECT sum(n) FROM s", "SELECT k, sum(DISTINCT n) FROM s GROUP BY k",
+                      "SELECT sum(n) OVER () FROM s"):
+            status, _, body = server.request("POST", "/v1/sql", query)
+            assert status == 400 and "Use sum(x::numeric)" in json.loads(body)["detail"], (query, body)
+        assert server.sql("SELECT sum(n::numeric)::text, total(n) FROM s") == [[str(3 * 2**62 + 3), 3 * 2.0**62]]

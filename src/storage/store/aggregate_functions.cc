@@ -100,7 +100,11 @@ class Sum {
         if (count_ == 0 && shows != SumShows::total) return;
         const std::uint64_t divisor = shows == SumShows::average ? static_cast<std::uint64_t>(count_) : 1;
         if (shows != SumShows::sum || reals_ != 0) return sqlite3_result_double(context, real_.read(whole_, divisor));
-        if (whole_ < int128{INT64_MIN} || whole_ > int128{INT64_MAX}) return fail_with(context, "integer overflow");
+        if (whole_ < int128{INT64_MIN} || whole_ > int128{INT64_MAX})
+            return fail_with(context,
+                             "integer overflow: a sum does not fit into 64 bits. Use sum(x::numeric) for the exact "
+                             "value, or total(x) for a REAL",
+                             Reason::numeric_overflow);
         sqlite3_result_int64(context, static_cast<std::int64_t>(whole_));
     }
 

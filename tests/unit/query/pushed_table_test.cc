@@ -867,7 +867,9 @@ TEST_CASE("pushed scans: only the original statement decides whether a query fai
     events[4'400].value = R"({"k":2,"text":"no JSON","v":-5})";
     shard.entry(*stream, 1, {{0, events}});
     shard.commit();
-    CHECK(worker_answer(shard, "SELECT sum(v) FROM s WHERE k = 1") == "integer overflow");
+    CHECK(worker_answer(shard, "SELECT sum(v) FROM s WHERE k = 1") ==
+          "integer overflow: a sum does not fit into 64 bits. Use sum(x::numeric) for the exact value, or total(x) "
+          "for a REAL");
     CHECK(worker_answer(shard, "SELECT k, sum(v) FROM s GROUP BY k HAVING k = 2") == "2|-5;");
     // The first row has been sent when the second block fails.
     CHECK(worker_answer(shard, "SELECT _offset FROM s WHERE text->>'a' > 0 LIMIT 2") == "5;4100;");
