@@ -37,8 +37,8 @@ def main() -> int:
         wait_for(lambda: time.sleep(0.2) or sum(sink(server, "written, refused")) == count, "the answers", 600)
         rate = count / (time.monotonic() - began)
         answers, letters = server.sql(ANSWERED, max_rows=count), server.sql(LETTERS)
-    print(f"{rate:.0f} events a second (target {CALLS_A_SECOND}): {len(service.requests)} calls, {len(answers)} answers, "
-          f"{len(letters)} dead letters")
+    print(f"{rate:.0f} events a second (target {CALLS_A_SECOND}): {len(service.requests)} calls, "
+          f"{len(answers)} answers, {len(letters)} dead letters")
     return 0 if sorted(answers + letters) == [[n] for n in range(count)] and rate >= CALLS_A_SECOND else 1
 
 

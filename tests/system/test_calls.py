@@ -118,7 +118,7 @@ def test_equal_calls_share_an_answer():
 
 def test_a_slow_call_does_not_stop_the_others():
     gate = threading.Event()
-    with scoring(lambda request: (request.json["n"] > 0 or gate.wait(PATIENCE)) and doubled(request)) as (server, service):
+    with scoring(lambda r: (r.json["n"] > 0 or gate.wait(PATIENCE)) and doubled(r)) as (server, service):
         server.post("payments", payments([0]))
         server.post("payments", payments(range(1, 100), cards=50))
         becomes(lambda: sorted(r.json["n"] for r in service.requests), [n for n in range(100) if n != 50], "the calls")

@@ -369,6 +369,7 @@ def test_doctor_recomputes_views_and_names_the_row_that_differs():
             assert server.stop() == 0
         data = os.path.join(folder, "d")
         found = diagnosis(data)
+        assert "too small to have indexes" in found.pop("indexes of access")["found"]  # its batches are compressed
         assert all(check["result"] == "ok" for name, check in found.items() if name != "view now"), found
         assert found["view now"]["result"] == "skipped" and "FROM NOW" in found["view now"]["found"], found
         assert " rows recomputed from " in found["view late"]["found"], found["view late"]

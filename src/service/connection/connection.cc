@@ -258,7 +258,8 @@ Result<Connection> Connections::named(std::string_view name) const {
 Error no_connection(std::string_view name) {
     const std::string shown = printable(name.substr(0, 100));
     return {Errc::not_found,
-            concat("there is no connection named ", shown, ": run `weir connection add ", shown, "` on every node")};
+            concat("there is no connection named ", shown, ": on every node, run `weir connection add ", shown,
+                   "` or add [connections.", shown, "] to the settings")};
 }
 
 }  // namespace weir::connection

@@ -240,7 +240,8 @@ TEST_CASE("a wrong type, unit or range in the file says file:line, the key and w
     }
     says("log.level = \"loud\"", "w.toml:1: log.level = \"loud\": expected auto, debug, info, warning or error");
     says("traces.to = \"otel\"",
-         "w.toml:1: traces.to: there is no connection named otel: run `weir connection add otel` on every node");
+         "w.toml:1: traces.to: there is no connection named otel: on every node, run `weir connection add otel` or add "
+         "[connections.otel] to the settings");
     says("ui.colour = \"pink\"", "w.toml:1: ui.colour = \"pink\": expected none, red, orange, green, blue or violet");
     says("ui.label = \"a\\nb\"", "w.toml:1: ui.label = \"a\\nb\": expected up to 40 characters on one line");
     says("ui.label = \"" + std::string(41, 'x') + "\"",

@@ -176,8 +176,8 @@ class ColumnChangeCheck {
     void warn_of_wider_sinks(const std::string& relation, const std::string& sinks) {
         std::string warning = concat(
             "a PostgreSQL or ClickHouse sink follows a wider type in a table that it has created, and an Iceberg sink "
-            "follows a "
-            "DECIMAL. Any other sink that writes typed columns stops: change its target, then use RESUME SINK. The "
+            "follows a DECIMAL. Any other sink that writes typed columns stops: change its target, then use RESUME "
+            "SINK. The "
             "sinks of ",
             relation, " are ", sinks);
         if (std::ranges::count(warnings_, warning) == 0) warnings_.push_back(std::move(warning));
