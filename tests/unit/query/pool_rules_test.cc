@@ -98,7 +98,9 @@ TEST_CASE("rule: user SQL runs in worker processes: niced, and bounded in memory
 TEST_CASE("rule: user SQL runs in worker processes: the kernel holds them, whatever the SQL layer overlooks",
           "[rule]") {
     HalfCommitted s;
-    auto pool = Pool::make(options_for(s.shard.dir()));
+    PoolOptions options = options_for(s.shard.dir());
+    options.worker_threads = 4;
+    auto pool = Pool::make(options);
     CHECK(run(*pool, "SELECT 1") == "1");
     const auto worker = children();
     REQUIRE(worker.size() == 1);

@@ -209,7 +209,7 @@ TEST_CASE("frames: golden bytes") {
           "000002000000732a020000000003010000007401000000010000006102000000010000006b0400000054455854010000006e"
           "040000005245414c0100000003010000007402000000000000e03f");
     CHECK(query_frame(read_query(query_frame(request).substr(5)).value()) == query_frame(request));
-    CHECK(to_hex(hello_frame({1, 2})) == "110000000101000000000000000200000000000000");
+    CHECK(to_hex(hello_frame({1, 2, 3})) == "15000000010100000000000000020000000000000003000000");
     CHECK(to_hex(columns_frame({{"k", "TEXT"}})) == "120000000301000000010000006b0400000054455854");
     CHECK(to_hex(done_frame(LogIndex(1), false, {"w"}, true)) == "0f000000050100000000000000020100000077");
     Error error{Errc::conflict, "d"};
