@@ -131,16 +131,14 @@ HealthReport::ByRelation HealthReport::follow_lineage(const apply::Definitions& 
     };
     // Links have no place in the order of flows, so each round may pass only one of them.
     const std::vector<apply::ViewPtr> flows = present.flows_in_order();
-    for (bool has_changed = true; has_changed;) {
+    ByRelation before;
+    do {
         for (const apply::ViewPtr& flow : flows)
             for (const ObjectId source : flow->sources)
                 pass_on(source, flow->id, flow->name, flow.get());
-        if (origins.links.empty()) break;
-        const ByRelation before = all;
         for (const Link& link : origins.links)
             pass_on(link.from, link.to, link.to_name, nullptr);
-        has_changed = all != before;
-    }
+    } while (!origins.links.empty() && std::exchange(before, all) != all);
     return all;
 }
 

@@ -145,7 +145,7 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
           <label><span>Role</span><select name="role" onChange={(e) => (isPublic.value = e.currentTarget.value === "public")}>{["reader", "writer", "admin", "sender", "public"].map((role) => <option key={role}>{role}</option>)}</select></label>
           {isPublic.value && <p class="dim">A public key stands in a web page, where anybody can read it. It can only send.</p>}
           {field("streams", "Streams", isPublic.value ? "whole names, such as visits" : "all, or such as shop_*, returns")}
-          {isPublic.value && field("origins", "Origins", "such as https://shop.example")}
+          {isPublic.value && field("origins", "Origins", "the address of each site, without a path")}
           {isPublic.value && field("per_address", "Events per second from one address", "20")}
           {field("expires", "Expires", "never, or such as 90d")}
           {!isPublic.value && field("groups", "Consumer groups", "named like its streams")}
