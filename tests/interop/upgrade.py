@@ -71,7 +71,6 @@ NEW_STATEMENTS = [
     "CREATE STREAM {}dated (d DATE, t TIME, EVENT TIME (d, t) ZONE 'Europe/Berlin')",
     "ALTER STREAM {}prices ADD COLUMN day DATE FORMAT '%d/%m/%Y'",
     "CREATE STREAM {}later AS SELECT to_timestamp(price) AS due FROM {}prices EVENT TIME due",
-    "CREATE STREAM {}hosts AS SELECT url_host(note) AS host, user_agent_os(note) AS os FROM {}prices",
     "UPDATE {}rates SET rate = rate + 1",
     "ALTER STREAM {}prices ADD COLUMN initial TEXT FROM '$.note' MATCH '^(.)'",
     "ALTER STREAM {}prices ADD COLUMN owner INTEGER FROM KEY '$.id'",
@@ -166,6 +165,8 @@ def use_new_features(server: Server, prefix: str) -> Iterator[tuple[int, dict[st
 def new_features_wait(server: Server, prefix: str) -> None:
     for status, headers, body in use_new_features(server, prefix):
         assert status == 503 and "retry-after" in headers and WAITS in body, (status, body)
+    status, _, body = server.sql_answer(f"CREATE STREAM hosts AS SELECT url_host('a') AS host FROM {prefix}prices")
+    assert status == 400 and b"needs data format 6" in body, (status, body)
 
 
 def new_features_work(server: Server, prefix: str) -> None:

@@ -14,6 +14,7 @@
 #include "store/functions.h"
 #include "store/untyped.h"
 #include "syntax/tokens.h"
+#include "types/functions.h"
 
 #include <algorithm>
 #include <array>
@@ -402,6 +403,10 @@ class SqliteExpression final : public Expression {
             error.detail +=
                 " (now(), ago() and current_date can only be used in queries, and in the WHERE or HAVING of a "
                 "materialized view)";
+        } else if (error.reason == Reason::no_such_function) {
+            const types::Function* const row = types::find_function(lower_ascii(error.subject), 1);
+            if (row != nullptr && row->flows == types::Flows::since_7 && semantics_ < Semantics::seventh)
+                error.detail += " (flows and CHECKs have it from SEMANTICS 7 on, which needs data format 6)";
         }
         return error;
     }
