@@ -52,7 +52,7 @@ Result<os::SocketAddress> sender_of(os::SocketAddress peer, const auth::HeaderFi
     return peer;
 }
 
-// Whoever reads the stream must not get a credential, or a signature with which to repeat a delivery.
+// These headers are not stored, because a reader of the stream could use them to log in or to repeat a delivery.
 bool is_credential_field(const std::string& name, const auth::HookSignature& signature) {
     const auto has = [&name](std::string_view part) { return name.find(part) != name.npos; };
     return has("authorization") || has("cookie") || has("signature") || same_text(name, signature.header);

@@ -254,7 +254,7 @@ Status StoredRows::make_room() {
     return {};
 }
 
-// Returns null if a search is not needed to know that there is no such row, as in a load in the order of the key.
+// Returns null if the row is known to be missing without a search, as it is while rows are loaded in key order.
 // Otherwise a missing row is also cached, because it is usually written next, or looked for again.
 Result<RowCache::Entry*> StoredRows::load(std::string_view key) {
     if (RowCache::Entry* cached = cache_.find(key)) return cached;

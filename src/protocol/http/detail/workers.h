@@ -9,7 +9,7 @@
 // goes first who has fewest queries running, then who has taken least time lately, then who came first.
 //
 // Calls with a token have two fifths of those threads and half of the line at most, all customers together. Within that
-// share, the last thread goes only to a customer who has none.
+// share, the last free thread is reserved for customers without a running call.
 // Owner: the loop (submit, on_free); the constructor and destructor are for the main thread, before and after the loop
 // runs.
 #pragma once
