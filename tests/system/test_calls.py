@@ -206,6 +206,17 @@ def test_a_sink_that_calls_is_refused_where_it_cannot_work():
         becomes(lambda: server.sql("SELECT answer.score FROM scored"), [[2]], "the new stream")
 
 
+def test_a_sink_that_calls_warns_if_events_may_get_a_second_answer():
+    def warns(statement):
+        status, _, body = server.sql_answer(statement)
+        assert status == 200, body
+        return b"gets a second one" in body
+    with scoring(doubled, None) as (server, _):
+        assert not warns(SCORE) and not warns("RESUME SINK score") and warns("RESUME SINK score FROM BEGINNING")
+        assert not warns("DROP SINK score") and warns(SCORE)
+        assert not warns("DROP SINK score") and not warns(SCORE + " FROM NOW")
+
+
 def test_a_file_declares_a_sink_that_calls_and_changes_its_limits():
     script = f"{PAYMENTS}; CREATE MATERIALIZED VIEW total AS SELECT count(*) AS n FROM scored; {SCORE} BODY (n) "
     with scoring(doubled, None) as (server, _):

@@ -315,6 +315,19 @@ Result<std::vector<std::string>> alter_source(const Parts& parts, const AskPostg
     return prepare_added_tables(parts, ask, probe, source);
 }
 
+// Opens the stream of answers for a sink that is to run. One that starts in the past may repeat the calls of another.
+Status prepare_calls(const Parts& parts, const Change& statement, Definition& sink,
+                     std::vector<std::string>& warnings) {
+    const bool is_new = statement.verb == Change::Verb::create;
+    if (!is_new && statement.verb != Change::Verb::resume) return {};
+    const bool had_stream = parts.catalog.snapshot()->streams.find(sink.said.call.stream) != nullptr;
+    TRY(open_answer_stream(parts, sink));
+    if (had_stream && statement.from != Change::From::now && (is_new || statement.from != Change::From::unsaid))
+        warnings.push_back(concat("if an event already has an answer in ", sink.said.call.stream,
+                                  ", it is called again and gets a second one. FROM NOW leaves earlier events out"));
+    return {};
+}
+
 // Two first sources that are created at once both name a slot of their own, so the later one moves to the other's.
 Status join_earlier_slot(const Parts& parts, const AskPostgres& ask, Definition& source) {
     const auto present = parts.catalog.snapshot();
@@ -408,16 +421,13 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
             letters.back().number;
     } else if (statement.from != Change::From::unsaid) {
         if (waits_after_restore(parts, definition)) definition.run_base = run_base_after_restore(parts);
-        if (definition.makes_calls() && statement.from != Change::From::now)
-            warnings.push_back("events that have an answer in " + definition.said.call.stream + " get a second one");
         definition.said.from = statement.from;
         definition.said.from_ms = statement.from_ms;
         TRY(bind_relation(parts, ask, TRY(kind_of_endpoint(parts, definition.said)), definition, warnings));
     } else if (statement.verb == Change::Verb::resume && waits_after_restore(parts, definition)) {
         warnings = TRY(continue_after_restore(parts, TRY(kind_of_endpoint(parts, definition.said)), definition));
     }
-    if (definition.makes_calls() && (statement.verb == Change::Verb::create || statement.verb == Change::Verb::resume))
-        TRY(open_answer_stream(parts, definition));
+    if (definition.makes_calls()) TRY(prepare_calls(parts, statement, definition, warnings));
     if (statement.verb == Change::Verb::pause) definition.is_paused = true;
     if (statement.verb == Change::Verb::resume) definition.is_paused = false;
     definition.revision = present.revision + 1;
