@@ -230,6 +230,17 @@ def test_serving_refuses_a_token_that_would_open_too_much() -> None:
         assert mint(server)[0] == 409 and ask(server, "weirtoken.x", "top", Origin="https://a.example")[0] == 401
 
 
+def test_serving_a_token_reports_its_real_expiry_and_is_not_taken_for_a_wrong_key() -> None:
+    with serving() as server:
+        key = json.loads(server.request("POST", "/v1/keys/brief?role=reader&expires=2h", None, bearer("ops"))[2])
+        long, short = (json.loads(mint(server, key["key"], expires=lifetime)[2]) for lifetime in ("7d", "1m"))
+        assert short["expires_at"] < long["expires_at"] == key["expires_at"]
+        assert rows(server, long["token"], "top") == OWN
+        for path in "/v1/sql", "/v1/queries/top/rows":
+            status, detail = refusal(server.request("POST", path, "SELECT 1", bearer(long["token"])))
+            assert status == 401 and "GET /v1/queries/NAME/rows" in detail, detail
+
+
 def test_serving_a_token_is_for_its_origins() -> None:
     with serving() as server:
         good, holder = "https://app.example", token(server, origins=["https://app.example"], dashboard="board")

@@ -1,6 +1,7 @@
 #include "auth/authenticator.h"
 
 #include "auth/activity.h"
+#include "auth/token.h"
 #include "base/utf8.h"
 #include "obs/log.h"
 
@@ -57,6 +58,10 @@ Status Authenticator::identify(std::string_view secret, std::string_view what, C
     if (!has_keys()) return {};
     TRY(check_loaded());
     note(Failure::wrong_key, caller, what);
+    if (secret.starts_with(token_prefix))
+        return Error{Errc::unauthorised,
+                     "a token is not an API key, and opens only its saved queries and its dashboard: send it with "
+                     "`Authorization: Bearer` to GET /v1/queries/NAME/rows, or open /embed/NAME?token=TOKEN"};
     return Error{Errc::unauthorised, "this server does not know the API key"};
 }
 

@@ -5,6 +5,7 @@
 #include "http/detail/json_object.h"
 #include "http/serving/endpoint.h"
 #include "http/serving/token_check.h"
+#include "login/keyring.h"
 #include "record/time.h"
 
 #include <algorithm>
@@ -89,6 +90,13 @@ Result<auth::Grant> asked_grant(const Call& call, std::int64_t now_ms) {
     return grant;
 }
 
+// A token ends with its key. A backend that caches it needs that time in `expires_at`.
+void limit_to_key_expiry(auth::Grant& grant, const login::InForce& in_force, const auth::ApiKey& key) {
+    for (const login::Listed& one : in_force.listed)
+        if (one.expires_at_ms != 0 && one.key == key)
+            grant.expires_at_ms = std::min(grant.expires_at_ms, one.expires_at_ms);
+}
+
 Result<os::Digest> checked_digest(const auth::Grant& grant, bool is_dashboard, const apply::CatalogObject& object) {
     if (is_dashboard) {
         TRY(check_dashboard_for(grant, object));
@@ -114,6 +122,7 @@ Result<Answer> handle_make_token(const RouteContext& context, const Call& call, 
                      "this node has no secret for tokens: put the output of `openssl rand -hex 32` into a file, the "
                      "same on every node, and name it in auth.token_secret_file"};
     auth::Grant grant = TRY(asked_grant(call, context.parts.clock.wall_ms()));
+    if (context.options.keyring != nullptr) limit_to_key_expiry(grant, *context.options.keyring->now(), *key);
     for (auth::Grant::Target& target : grant.targets) {
         const auto object = TRY(find_saved(context, call, target.is_dashboard, target.name));
         const Result<os::Digest> digest = checked_digest(grant, target.is_dashboard, *object);
