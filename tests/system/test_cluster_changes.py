@@ -6,7 +6,7 @@ import socket
 import threading
 
 from harness import Server, wait_for
-from three_nodes import PATIENCE, Cluster, Load, events
+from three_nodes import PATIENCE, Cluster, Load, events, reserve_port
 
 
 def run_until_accepted(node, *words):
@@ -241,6 +241,21 @@ def test_cluster_a_node_on_all_addresses_accepts_the_host_that_its_status_shows(
         node.start()
         wait_for(node.is_ready, "the cluster of one", PATIENCE)
         check(node, "n1..invalid")
+
+
+def test_cluster_tells_a_replacement_at_a_new_address_how_to_be_found():
+    with Cluster() as cluster, reserve_port() as held:
+        cluster.start()
+        n1, _, n3 = cluster.nodes
+        old, new = f"127.0.0.1:{n3.peer_port}", f"127.0.0.1:{held.getsockname()[1]}"
+        n3.wipe()
+        n3.members = n3.members.replace(old, new)
+        n3.start()
+        run_until_accepted(n1, "replace", "n3")
+        n3.wait_for_output(f"If n3 has moved, start it with --advertise {new}")
+        n3.extra += ["--advertise", new]
+        restart(n3)
+        wait_for(n3.is_ready, "the node at its new address", PATIENCE)
 
 
 def test_cluster_replaces_its_secret_node_by_node():

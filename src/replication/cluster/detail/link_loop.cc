@@ -30,6 +30,17 @@ constexpr std::int64_t us(std::int64_t ms) {
     return ms * 1000;
 }
 
+// A node dials the address in its own list, unless the peer advertises one. Lists can differ on purpose, as with a
+// tunnel, so a difference is no conflict. Returns "" if `dialer` has this node's address.
+std::string moved_address_hint(const Hello& own, const Hello& dialer) {
+    const std::optional<os::HostPort> address = own.address();
+    const Member* const listed = dialer.members.find(own.node);
+    if (own.advertise || !address || listed == nullptr || listed->address == *address) return {};
+    return concat(", but the list of ", dialer.node, " has ", listed->address.text(), " for ", own.node, ". If ",
+                  own.node, " has moved, start it with --advertise ", address->text(), ", or restart ", dialer.node,
+                  " with the new list");
+}
+
 }  // namespace
 
 LinkLoop::LinkLoop(LinksOptions options, int listener, LinkEvents events, Clock& clock)
@@ -264,7 +275,7 @@ void LinkLoop::on_attempt_ready(Peer& peer) {
     }
     if (options_.hello.node < peer.outlet->name) return begin_link(peer, std::move(peer.attempt));
     // This node only announced itself. The other one dials now.
-    publish(peer, "waits for " + hello->node + " to connect", hello);
+    publish(peer, concat("waits for ", hello->node, " to connect", moved_address_hint(*attempt.own(), *hello)), hello);
     peer.attempt.reset();
     peer.dial_at_us = now_us_ + us(options_.retry_ms_max);
 }
