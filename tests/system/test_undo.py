@@ -216,6 +216,18 @@ def test_undo_a_delete_brings_back_only_what_is_missing():
         assert_sound(server)
 
 
+def test_undo_names_what_to_check_after_a_later_delete_and_where_its_connection_comes_from():
+    with Vault() as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        run(server, "CREATE STREAM visits (who TEXT)", "CREATE STREAM mails (who TEXT)",
+            "INSERT INTO visits VALUES ('c1')", "INSERT INTO mails VALUES ('c1')", "DROP STREAM visits",
+            "DELETE FROM mails WHERE who = 'c1'")
+        said, _ = vault.undo(server, "visits", code=6)
+        assert "check visits for the same data afterwards: DELETE FROM mails" in said, said
+        done = subprocess.run(vault.undo_words(server, "visits"), capture_output=True, text=True, timeout=PATIENCE)
+        assert done.returncode == 5 and "--config" in done.stderr and "every node" not in done.stderr, done
+
+
 def test_undo_a_delete_skips_ids_that_were_sent_again():
     with Vault() as vault, Server(env=vault.env) as server:
         wait_for_state(server, "running")

@@ -224,7 +224,12 @@ Result<connection::Connection> load_connection(const TextMap& environment, const
                   [](const FileEntry& entry) { return !entry.section.empty() || entry.key != "connections"; });
     for (FileEntry& entry : part.entries)
         std::erase_if(entry.items, [&name](const FileItem& table) { return table.value.text != name; });
-    return TRY(load_settings({}, variables, part)).settings.connections->named(name);
+    const auto loaded = TRY(load_settings({}, variables, part));
+    if (const connection::Connection* const found = loaded.settings.connections->find(name)) return *found;
+    return make_error(Errc::not_found, "there is no connection named ", printable(name.substr(0, 100)),
+                      file.path.empty() ? "" : concat(" in ", printable(file.path)),
+                      ". This command reads the archive itself, and cannot use a server's connections: name a file "
+                      "that has the connection with --config, or set WEIR_CONNECTIONS");
 }
 
 Status check_archive_connection(const connection::Connection& connection) {

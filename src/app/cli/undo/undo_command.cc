@@ -227,14 +227,15 @@ class UndoCommand {
         return fetched;
     }
 
-    static void add_deletions(Undoing& undo, const FetchedMoment& fetched) {
+    // A DELETE of another object counts, because an erasure could not reach what was missing at that time.
+    void add_deletions(Undoing& undo, const FetchedMoment& fetched) const {
         std::vector<LiveShard::Deletion> later = fetched.deletions;
         for (const LiveShard::Deletion& deletion : undo.live.deletions)
             if (deletion.index > std::max(fetched.deletions_end, undo.past.moment())) later.push_back(deletion);
         for (const LiveShard::Deletion& deletion : later)
-            undo.risks.push_back(concat("this may bring back what was deleted at ",
-                                        record::format_rfc3339(deletion.time_ms),
-                                        ". If that was an erasure, repeat it: ", deletion.statement));
+            undo.risks.push_back(concat("a later DELETE, at ", record::format_rfc3339(deletion.time_ms),
+                                        ", does not apply to what comes back. If it was an erasure, check ", name(),
+                                        " for the same data afterwards: ", deletion.statement));
     }
 
     // Looks at the object's other DROPs and DELETEs, before and after the moment.
