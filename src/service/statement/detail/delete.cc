@@ -105,7 +105,8 @@ class Deletion {
     Status check_can_begin() const {
         if (home_.disk_full())
             return Error{Errc::disk_full,
-                         "DELETE rewrites files, and the disk is full: free space, then send it again"};
+                         "DELETE rewrites files, and the disk is full: free space, then send it again. DROP and "
+                         "ALTER STREAM ... SET RETAIN work on a full disk. RETAIN counts from an event's arrival"};
         const auto is_built = [](const auto& flow) {
             return flow.value->state.is_building() || !flow.value->replacement.is_null();
         };
