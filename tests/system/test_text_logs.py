@@ -21,6 +21,10 @@ LAYOUTS = {
     "gin": ('[GIN] 2026/03/05 - 08:15:00 | 200 | 1.2ms | ::1 | GET "/cart"', "08:15:00.000", None),
     "compose": ("shop-payments-worker-europe-west-1  | 2026-03-05 08:15:00 INFO paid", "08:15:00.000", "INFO"),
     "evening": ("2026-03-05 08:15:00 PM INFO closed", "20:15:00.000", "INFO"),
+    "short_date": ("05/Mar/26 08:15:00 [INFO] [shop] due 2027-01-01 00:00:00", "08:15:00.000", "INFO"),
+    "java": ("Mar 5, 2026 8:15:00 AM shop.Cart add", "08:15:00.000", None),
+    "dotted": ("2026.03.05 08:15:00 WARN  web[] slow", "08:15:00.000", "WARN"),
+    "compact": ("20260305 08:15:00.123 INFO paid", "08:15:00.123", "INFO"),
     "request": ('Started GET "/cart" for 192.0.2.7 at 2026-03-05 09:15:00 +0100', "08:15:00.000", None),
 }
 
@@ -65,7 +69,8 @@ def test_text_logs_say_when_their_times_are_not_used():
         said = declare(server, "clock", "08:15:00.123 [main] INFO  shop.Cart - a\n", "--multiline")
         assert "lack the day or the year" in said and "EVENT TIME" not in said, said
         assert server.sql("SELECT level FROM clock") == [["INFO"]]
-        for name, line in [("short_year", "26/03/05 08:15:00 INFO Executor: a"), ("late", "INFO a, at 1772698500")]:
+        for name, line in [("short_year", "26/03/05 08:15:00 INFO Executor: a"), ("late", "INFO a, at 1772698500"),
+                           ("boost", "2026-Mar-05 08:15:00 a"), ("shell", "Thu Mar  5 08:15:00 UTC 2026 a")]:
             said = declare(server, name, line + "\n", "--multiline")
             assert "no time in a known layout" in said and "lack the day" not in said, said
         request = LAYOUTS["request"][0] + "\nProcessing by CartController#show\nRedirected\nCompleted 302 Found\n"

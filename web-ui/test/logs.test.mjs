@@ -268,6 +268,19 @@ test("a download has every match once, also beyond a result's rows, and one that
   await page.context().close();
 });
 
+test("a download has the event time's own column, and a search that fails as SQL suggests quotes", async () => {
+  await node.sql("CREATE STREAM visits (day DATE, note TEXT, EVENT TIME day)");
+  await node.send("visits", [{ day: "2026-03-05", note: "room=[4], late" }]);
+  const page = await tab(`${node.url}/s/visits`, { expectErrors: true });
+  await page.getByRole("button", { name: "Download" }).click();
+  const csv = (await saved(page, () => page.getByRole("button", { name: /^CSV/ }).click())).text;
+  assert.match(csv, /^\uFEFF_time,note,day,_value\r\n.*late",2026-03-05,"/);
+  await page.getByRole("button", { name: "Done" }).click();
+  await search(page, "room=[4], late");
+  await page.getByText('To find text, put it in "quotes".').waitFor();
+  await page.context().close();
+});
+
 test("levels are known by their numbers and words, for search and for colour", async () => {
   const logs = {
     bunyan: ["level", 30, 40, 50, 60], gelf: ["level", 6, 4, 3, 2], python: ["levelno", 20, 30, 40, 50], otlp: ["severity_number", 9, 13, 18, 21],

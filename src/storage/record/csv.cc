@@ -199,7 +199,7 @@ struct CsvReader::State {
     Tally short_rows;
     std::int64_t open_quote_end = 0;  // see CsvReader::open_quote_end()
     std::optional<HeldTotal> held;
-    bool has_noted_total = false;
+    bool has_noted_total = false, has_noted_quotes = false;
 
     State(const CsvOptions& wanted, CsvColumns known, CsvSink& to)
         : options(wanted), columns(std::move(known)), sink(to) {}
@@ -272,6 +272,30 @@ struct CsvReader::State {
                 return true;
         }
         return false;
+    }
+
+    // Two stray quotes in one column join the rows between them into one valid row. Each of its lines then has the
+    // separators of a whole row. With two columns, ordinary text has that shape too often.
+    void note_rows_in_quotes() {
+        if (has_noted_quotes || names.size() < 3 || splitter->size() != names.size()) return;
+        const char line_end = layout->has_cr_ends ? '\r' : '\n';
+        const auto separators = [this](std::string_view text) {
+            return static_cast<std::size_t>(std::ranges::count(text, layout->separator));
+        };
+        for (std::size_t i = 0; i < names.size(); ++i) {
+            const auto [text, is_quoted] = splitter->field(i);
+            const std::size_t end = is_quoted ? text.find(line_end) : std::string_view::npos;
+            if (end == std::string_view::npos || separators(text.substr(0, end)) != names.size() - 1 - i) continue;
+            const auto ends = static_cast<std::size_t>(std::ranges::count(text, line_end));
+            if (separators(text) != ends * (names.size() - 1)) continue;
+            has_noted_quotes = true;
+            table.note(concat("line ", splitter->line(), ": a quoted field joins ", ends + 1,
+                              " lines that look like rows, and they are read as one row. If they are rows, remove the "
+                              "stray quotes in lines ",
+                              splitter->line(), " and ", splitter->line() + static_cast<std::int64_t>(ends),
+                              ". Later fields of this kind are not reported"));
+            return;
+        }
     }
 
     // At the header, or at the first row of a table that has none.
@@ -426,7 +450,7 @@ struct CsvReader::State {
         open_quote_end = splitter->uncut_line();
         if (open_quote_end > 0)
             return bad(concat("a quote is not closed, and would join the rows up to line ", open_quote_end));
-        if (splitter->has_stray_text())
+        if (splitter->has_stray_text() || (splitter->has_quoted_word() && splitter->size() != names.size()))
             return bad("text after a closing quote; a quote within a field is written twice (\"\")");
         std::size_t fields = splitter->size();
         while (fields > names.size() && splitter->field(fields - 1).text.empty())
@@ -436,6 +460,7 @@ struct CsvReader::State {
                           layout->has_header ? ", and the header has " : ", and there are columns for ", names.size());
         };
         if (fields > names.size()) return bad(widths());
+        note_rows_in_quotes();
         if (layout->has_header && repeats_header(*splitter, header_row)) {
             skip(Skip::header);
             return {};

@@ -14,15 +14,21 @@ namespace {
 constexpr std::size_t log_lines_tried_max = 500, log_head_bytes = 200;
 
 constexpr auto log_times = std::to_array<std::string_view>({
-    R"(\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?)",                         // most loggers
-    R"(\d\d?[-/. ](?:\d\d|[A-Z][a-z]{2})[-/. ]\d{4}[ :]\d\d:\d\d:\d\d(?:[.,]\d+)?)",  // Tomcat, Redis and PHP
-    R"([A-Z][a-z]{2} [A-Z][a-z]{2} +\d+ \d\d:\d\d:\d\d(?:\.\d+)? \d{4})",             // Apache's error log
-    R"(\d{4}/\d\d/\d\d - \d\d:\d\d:\d\d)",                                            // Gin
+    R"(\d{4}[-/.]\d\d[-/.]\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?)",                         // most loggers
+    R"(\d\d?[-/. ](?:\d\d?|[A-Z][a-z]{2})[-/. ]\d{4}[ :]\d\d?:\d\d:\d\d(?:[.,]\d+)?)",  // Tomcat, Redis, PHP, .NET
+    R"([A-Z][a-z]{2} [A-Z][a-z]{2} +\d+ \d\d:\d\d:\d\d(?:\.\d+)? \d{4})",               // Apache's error log
+    R"(\d{4}/\d\d/\d\d - \d\d:\d\d:\d\d)",                                              // Gin
+    R"(\d\d?[-/ ][A-Z][a-z]{2}[-/ ]\d\d \d\d:\d\d:\d\d(?:[.,]\d+)?)",                   // Python, with a short year
+    R"([A-Z][a-z]{2} +\d\d?,? \d{4} \d\d?:\d\d:\d\d(?:[.,]\d+)?)",                      // java.util.logging
+    R"((?:19|20)\d{6}[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?)",                                  // a date without separators
 });
 // What stands before the time: nothing, a mark such as "I, [" or "time=", a level or an address, or the name of a
 // file or a container.
 constexpr auto log_time_places =
     std::to_array<std::string_view>({"^", R"(^.{0,8}?\b)", R"(^.{0,32}?\b)", R"(^\S+[ |]+)"});
+// A time of day with at most a day and a month before it, and one that has its year behind it.
+constexpr std::string_view log_clock_alone = R"(^\D{0,16}(?:(?:\d{1,4}|\d\d?[-/.]\d\d?)\D{1,5})?(\d\d:\d\d:\d\d))";
+constexpr std::string_view log_year_behind = R"(^.{0,16}?\d\d:\d\d:\d\d\S* (?:\S+ )?(20\d\d)\b)";
 constexpr std::string_view rails_request_time = R"(\bStarted [A-Z]+ "\S*" for \S+ at (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)";
 
 constexpr auto log_levels = std::to_array<std::string_view>({
@@ -82,8 +88,8 @@ LogLayout log_layout_of(const std::vector<std::string>& lines) {
         add_log_time(heads, std::string(rails_request_time), requests, layout);
         layout.is_rails = true;
     }
-    layout.has_only_clock = layout.time.empty() && is_usual(matching_lines(heads, R"(^.{0,16}?(\d\d:\d\d:\d\d))")) &&
-                            !is_usual(matching_lines(heads, R"(^\D{0,8}(\d\d?[-/.]\d\d?[-/.]\d\d+)\D+\d\d?:)"));
+    layout.has_only_clock = layout.time.empty() && is_usual(matching_lines(heads, std::string(log_clock_alone))) &&
+                            !is_usual(matching_lines(heads, std::string(log_year_behind)));
     most = 0;
     for (const std::string_view level : log_levels) {
         const std::size_t count = matching_lines(heads, std::string(level));

@@ -62,6 +62,7 @@ struct ProposedColumn {
 
 struct Proposal {
     std::int64_t rows = 0;
+    std::int64_t malformed_rows = 0;        // of a table; they are not among `rows`
     std::optional<CsvLayout> layout;        // of a table
     std::vector<std::string> leading_rows;  // of a table: those that could be its header; "" for a blank one
     bool has_lines = false;                 // JSON with one event a line

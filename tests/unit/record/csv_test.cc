@@ -101,9 +101,9 @@ TEST_CASE("a quote after a backslash is an error that names the line") {
 }
 
 TEST_CASE("a row whose fields cannot be told is no event, and keeps its text") {
-    CHECK(rows_of("a,b\n1,2,3\n4,5,\n\"x\"y,1\n") ==
+    CHECK(rows_of("a,b\n1,2,3\n4,5,\n\"x,\"y,1\n") ==
           "2: [\"1\",\"2\",\"3\"] [3 fields, and the header has 2]\n3: {\"a\":4,\"b\":5}\n"
-          "4: [\"xy\",\"1\"] [text after a closing quote; a quote within a field is written twice (\"\")]\n");
+          "4: [\"x,y\",\"1\"] [text after a closing quote; a quote within a field is written twice (\"\")]\n");
     CHECK(rows_of("a\n1\n\"open") == "2: {\"a\":1}\n!line 3: a quote that is never closed\n");
 }
 

@@ -53,7 +53,7 @@ export function Download({ info, fields, matching, close }: { info: StreamInfo; 
   useEffect(() => () => abort.abort(), []);
   const state = useSignal<{ events: number; saved?: string; failure?: string; savePart?: () => void; warnings?: string[] } | undefined>(undefined);
   const run = async (format: Format) => {
-    const columns = format === "csv" ? [...new Set([...shownOf(fields), ...fields.filter((c) => c.isDeclared && c.name !== info.settings["event_time"])])] : [];
+    const columns = format === "csv" ? [...new Set([...shownOf(fields), ...fields.filter((c) => c.isDeclared)])] : [];
     const lineOf = ([time, , , event, isJson, ...values]: string[]) => {
       if (format === "ndjson") return `${/^(1|true)$/.test(isJson!) ? unquote(event!).replace(/[\r\n]/g, " ") : event}\n`;
       const named = values.map((value, i) => {

@@ -93,7 +93,7 @@ export function Histogram({ info, fields, counts }: { info: StreamInfo; fields: 
         {events === 0 && (isNarrowed() || ageNow(info) !== "all") && <button type="button" class="button small" onClick={() => setAge("all")}>Search all time</button>}
         <button type="button" class="button small" aria-pressed={isComparing} title={`Compare ${isNarrowed() ? "this time range with the time around it" : "the last 10 minutes with the time before"}`} onClick={() => setQuery({ compare: isComparing ? undefined : "1" }, { replace: false })}>What changed?</button>
       </div>
-      {problem && <p class="pad warn-text wrap-text" role="alert">Counting failed: {problem.detail}{problem.code.includes("time") && ". Choose a shorter time range."}</p>}
+      {problem && <p class="pad warn-text wrap-text" role="alert">Counting failed: {problem.detail}{problem.code.includes("time") ? ". Choose a shorter time range." : problem.at.line && '. To find text, put it in "quotes".'}</p>}
       {c ? <Bars c={c} isFiltered={isFiltered} /> : !problem && <Loading rows={2} />}
     </section>
   );

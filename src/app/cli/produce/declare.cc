@@ -116,6 +116,11 @@ std::optional<Exit> declare_stream_for(const Console& console, Client& client, c
         tell_consequences(console, wanted, proposal);
         return Exit::ok;
     }
+    // All columns would be TEXT, and would stay so when the corrected file is sent.
+    if (member(proposal, "rows") == 0 && member(member(proposal, "table"), "malformed_rows") > 0) {
+        tell_consequences(console, wanted, proposal);
+        return fail("no row can be read, so the types of the columns are unknown");
+    }
     const Client::Outcome created = client.post("/v1/sql", "application/json", to_text(Json{{"query", statement}}));
     if (!created.ok()) return report(console, created.problem);
     for (std::string_view left = statement; !left.empty();) {

@@ -118,6 +118,7 @@ std::string layout_json(const Proposal& proposal) {
     return json_object({{"separator", std::string(1, layout.separator)},
                         {"header", layout.has_header},
                         {"title_rows", layout.header_row},
+                        {"malformed_rows", proposal.malformed_rows},
                         {"leading_rows", RawJson{json_strings(proposal.leading_rows)}}});
 }
 

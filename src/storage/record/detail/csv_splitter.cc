@@ -23,7 +23,8 @@ Error CsvSplitter::backslash() const {
 }
 
 void CsvSplitter::begin_row() {
-    is_new_ = has_quotes_ = has_stray_text_ = false;
+    is_new_ = has_quotes_ = has_stray_text_ = has_quoted_word_ = is_after_word_ = false;
+    gap_.clear();
     at_ = At::begin;
     row_line_ = line_;
     backslash_line_ = uncut_line_ = 0;
@@ -38,6 +39,9 @@ void CsvSplitter::end_field() {
         while (text_.size() > field_start_ && is_space(text_.back()))
             text_.pop_back();
     }
+    // In "a "b" c", the outer quotes may or may not be text.
+    if (std::exchange(is_after_word_, false) && text_.ends_with('"')) has_stray_text_ = true;
+    gap_.clear();
     has_quotes_ = has_quotes_ || is_quoted;
     if (ends_.size() > fields_max)
         text_.resize(field_start_);
@@ -45,6 +49,19 @@ void CsvSplitter::end_field() {
         ends_.push_back({text_.size(), is_quoted});
     field_start_ = text_.size();
     at_ = At::begin;
+}
+
+// Text follows a closing quote. The quotes are a part of the value if the field ends in the same place without them.
+void CsvSplitter::keep_quoted_word() {
+    const std::string marks{dialect_.separator, '"', '\r', '\n'};
+    if (text_.size() == field_start_ || text_.find_first_of(marks, field_start_) != std::string::npos) {
+        has_stray_text_ = true;
+        return;
+    }
+    text_.insert(field_start_, 1, '"');
+    text_ += '"';
+    text_ += gap_;
+    has_quoted_word_ = is_after_word_ = true;
 }
 
 // What stands up to the field's end, without quotes.
@@ -174,6 +191,7 @@ Result<bool> CsvSplitter::scan(std::string_view& text) {
             end_field();
             text.remove_prefix(1);
         } else if (is_space(c) && at_ != At::plain) {
+            if (at_ == At::behind_quotes) gap_ += c;
             text.remove_prefix(1);  // in front of a field, or behind its quotes
         } else if (c == '"' && at_ == At::begin) {
             at_ = At::quoted;
@@ -181,7 +199,7 @@ Result<bool> CsvSplitter::scan(std::string_view& text) {
         } else {
             if (at_ == At::behind_quotes) {
                 if (backslash_line_ > 0) return backslash();
-                has_stray_text_ = true;
+                keep_quoted_word();
             }
             at_ = At::plain;
             TRY(take_plain(text));

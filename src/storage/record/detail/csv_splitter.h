@@ -2,6 +2,7 @@
 //
 //   "a ""b"""   a field in quotes; spaces around the quotes do not count
 //   a           spaces around a field without quotes do not count either
+//   "a" b       text that begins with a quoted word keeps its quotes, unless it also ends in a quote
 //
 // Rows end in LF or CR LF, those of old Macs in CR alone. If a row spans lines and its quotes do not pair up, its first
 // line is taken to lack a closing quote: the row is cut there, and the other lines are read again. Owner: one thread.
@@ -43,6 +44,8 @@ class CsvSplitter {
     bool is_blank() const { return text_.empty() && !has_quotes_; }  // no field has anything in it
     // Text stands behind a closing quote: nobody knows where the field ends.
     bool has_stray_text() const { return has_stray_text_; }
+    // A field begins with a quoted word. That reading is right only if the row has the expected number of fields.
+    bool has_quoted_word() const { return has_quoted_word_; }
     std::int64_t line() const { return row_line_; }          // in which the row begins
     std::int64_t uncut_line() const { return uncut_line_; }  // the last one of the row before it was cut; 0: it was not
     bool has_line_end() const { return raw_.ends_with('\n') || raw_.ends_with(line_end()); }
@@ -61,6 +64,7 @@ class CsvSplitter {
     char line_end() const { return dialect_.has_cr_ends ? '\r' : '\n'; }
     void begin_row();
     void end_field();
+    void keep_quoted_word();
     Status take_plain(std::string_view& text);
     Status take_quoted(std::string_view& text);
     bool ends_row(char c) const { return c == '\n' || (c == '\r' && dialect_.has_cr_ends); }
@@ -73,7 +77,10 @@ class CsvSplitter {
     bool is_behind_cr_ = false;  // the row ended in CR alone: an LF behind it is part of that
     bool has_quotes_ = false;    // of the row
     bool has_stray_text_ = false;
-    std::int64_t line_;  // of the next byte
+    bool has_quoted_word_ = false;  // of the row
+    bool is_after_word_ = false;    // the present field begins with a quoted word
+    std::string gap_;               // the spaces behind the present field's closing quote
+    std::int64_t line_;             // of the next byte
     std::int64_t row_line_ = 1;
     std::int64_t backslash_line_ = 0;  // of the row's first quote behind a backslash; 0: none
     std::int64_t uncut_line_ = 0;

@@ -114,10 +114,13 @@ Result<SampledValues> sample_table(const Sample& sample, std::string_view text, 
         proposal.notes.emplace_back("the first row looks like data, so the table is read without a header");
     }
     const bool may_have_titles = events.faults > std::ssize(events.lines) && !sample.table.title_rows;
+    proposal.malformed_rows = events.faults;
     if (events.faults > 0)
-        proposal.notes.push_back(
-            concat(people_count_of(events.faults, "malformed row"), "; ", events.first_fault,
-                   may_have_titles ? ". If the header is further down, skip the rows above it (--title-rows)" : ""));
+        proposal.notes.push_back(concat(people_count_of(events.faults, "malformed row"), "; ", events.first_fault,
+                                        may_have_titles
+                                            ? ". If the header lacks a name, add it in the file. If the header is "
+                                              "further down, skip the rows above it (--title-rows)"
+                                            : ""));
     SampledValues sampled;
     if (!proposal.layout) return sampled;
     const CsvLayout& layout = *proposal.layout;
