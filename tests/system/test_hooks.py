@@ -349,6 +349,38 @@ def test_hooks_a_public_key_only_sends_to_its_streams_from_its_origins():
         assert late.getresponse().status == 401
 
 
+def otlp_logs(*records, padding=""):
+    resource = {"attributes": [{"key": "service.name", "value": {"stringValue": "till" + padding}}]}
+    return json.dumps({"resourceLogs": [{"resource": resource, "scopeLogs": [{"logRecords": records}]}]})
+
+
+def test_hooks_a_public_key_sends_each_record_of_an_otlp_envelope():
+    with Server(env=KEYS) as server:
+        rows(server, "CREATE STREAM visits (key TEXT, body TEXT, event_type TEXT, ip TEXT FROM '$._request.address')")
+        key = public_key(server, more="&per_address=1000")
+        paid, left = ({"body": {"stringValue": text}} for text in ("paid", "left"))
+        status, answer = beacon(server, key, otlp_logs(paid, {"timeUnixNano": "noon"}, left))
+        assert (status, answer["accepted"], answer["errors"]) == (200, 2, [{"index": 1, "code": "malformed_json"}])
+        assert rows(server, "SELECT key, body, ip FROM visits ORDER BY body") == [
+            ["till", "left", "127.0.0.1"],
+            ["till", "paid", "127.0.0.1"],
+        ]
+        assert '{"timeUnixNano": "noon"}' in rows(server, "SELECT * FROM visits_dead_letters")[0]
+        spans = {"resourceSpans": [{"scopeSpans": [{"spans": [{"name": "load"}, {"name": "click"}]}]}]}
+        assert beacon(server, key, json.dumps(spans))[1]["accepted"] == 2
+        assert beacon(server, key, '{"resourceSpans":[]}') == (200, {"accepted": 0, "rejected": 0, "errors": []})
+        assert beacon(server, key, otlp_logs(*[paid] * 501))[0] == 413
+        assert beacon(server, key, otlp_logs(*[paid] * 200, padding="x" * 30_000))[0] == 413
+        assert rows(server, "SELECT count(*) FROM visits") == [[4]]
+        for path, headers, refusal in (
+            (f"/v1/public/visits/?key={key}", SHOP, 403),
+            (f"/v1/traces?key={key}", SHOP, 403),
+            ("/v1/traces", {"Authorization": "Bearer " + key}, 401),
+        ):
+            status, _, answer = server.request("POST", path, "{}", headers)
+            assert status == refusal and b"only in POST /v1/public/STREAM?key=KEY" in answer, answer
+
+
 def test_hooks_the_request_member_cannot_be_forged_and_is_masked():
     with Server(env=KEYS) as server:
         for statement in (
@@ -426,7 +458,8 @@ def test_hooks_and_public_keys_reach_a_stream_of_another_shard():
         cluster.start()
         first, second = cluster.nodes
         rows(first, VISITS + " SHARD 1")
-        key = public_key(second, streams="visits,unmade", more="&per_address=1")
+        rows(first, "CREATE STREAM lines (body TEXT NOT NULL) SHARD 1")
+        key = public_key(second, streams="visits,lines,unmade", more="&per_address=1")
         first.headers = second.headers = {}
         for node, name in ((first, "1"), (second, "2")):
             body = b'{"id":"h%s"}' % name.encode()
@@ -448,6 +481,9 @@ def test_hooks_and_public_keys_reach_a_stream_of_another_shard():
             [name, "hook" if name < "p" else "page", "127.0.0.1"] for name in ("h1", "h2", "p1", "p2")
         ]
         assert rows(first, "SELECT accepted, no_signature FROM sys.hooks") == [[2, 1]]
+        for node in (first, second):
+            answer = beacon(node, key, otlp_logs(*[{"body": {"stringValue": "paid"}}] * 2), stream="lines")
+            assert answer == (200, {"accepted": 2, "rejected": 0, "errors": []}), answer
         assert [beacon(first, key, json.dumps([{"id": "z"}] * 100))[0] for _ in "12"] == [200, 429]
 
 

@@ -1,7 +1,9 @@
 #include "http/detail/browser.h"
 
+#include "auth/public_key.h"
 #include "base/ascii.h"
 #include "http/detail/media_type.h"
+#include "http/detail/routes.h"
 
 #include <algorithm>
 #include <arpa/inet.h>
@@ -9,6 +11,12 @@
 
 namespace weir::http {
 namespace {
+
+bool has_public_key(const RequestHead& head) {
+    const Result<Parameters> parameters = parse_query(query_of(head.target));
+    const auto key = parameters ? parameter(parameters.value(), "key") : std::nullopt;
+    return key && key->starts_with(auth::public_prefix);
+}
 
 bool is_port(std::string_view text) {
     return text.size() <= 5 && std::ranges::all_of(text, is_digit);
@@ -106,6 +114,11 @@ std::optional<Problem> check_browser(const AccessRules& rules, const RequestHead
     const bool is_link = is_page && same_text(head.sec_fetch_mode, "navigate");
     if (!is_other_host && (!other_site || is_link)) return std::nullopt;
     Problem p{.status = 403, .code = "cross_origin"};
+    // Listing its origin would not help a page that sends a public key to the wrong route.
+    if (has_public_key(head)) {
+        p.detail = auth::public_key_usage;
+        return p;
+    }
     p.detail = "a web page of another origin may not use this server; to allow it, add its origin to [http] origins";
     // Browsers send no Sec-Fetch-Site over plain HTTP, so this may also be the server's own page behind a proxy.
     if (head.sec_fetch_site.empty() && !authority.empty()) {

@@ -3,8 +3,10 @@
 #include "auth/activity.h"
 #include "auth/origins.h"
 #include "base/ascii.h"
+#include "base/json_cursor.h"
 #include "base/json_text.h"
 #include "base/utf8.h"
+#include "dialect/otlp.h"
 #include "http/detail/ingest_answer.h"
 #include "http/detail/ingest_plan.h"
 #include "http/detail/loop.h"
@@ -89,6 +91,22 @@ std::optional<Problem> plan_open_body(const RequestHead& head, bool is_hook, int
     return std::nullopt;
 }
 
+// OpenTelemetry's browser exporters send one envelope with many records. Its only member names the signal.
+void plan_public_otlp(std::string_view body, intake::Plan& plan) {
+    constexpr std::pair<std::string_view, dialect::Signal> envelopes[] = {
+        {"resourceLogs", dialect::Signal::logs},
+        {"resourceSpans", dialect::Signal::traces},
+        {"resourceMetrics", dialect::Signal::metrics}};
+    JsonCursor in(body);
+    const std::string member(in.take('{') ? in.name().value_or("") : "");
+    for (const auto& envelope : envelopes) {
+        if (envelope.first != member || in.peek() != '[') continue;
+        plan.translate = [signal = envelope.second](std::string_view whole, std::size_t bytes_max) {
+            return dialect::read_otlp(whole, signal, dialect::OtlpEncoding::json, bytes_max);
+        };
+    }
+}
+
 const auth::Hook* hook_named(const AccessRules& rules, std::string_view name) {
     const auto found = std::ranges::find(rules.hooks, name, &auth::Hook::name);
     return found == rules.hooks.end() ? nullptr : &*found;
@@ -170,7 +188,9 @@ Answer OpenRequest::answer(const intake::Receipt& receipt) const {
     const Errc code = outcome.status.error().code;
     if (code == Errc::not_found) return answer_of(closed_stream_problem());
     if (code == Errc::too_large)
-        return refused({code, concat("a public key can send at most ", intake::public_events_max, " events at once")});
+        return refused({code, concat("a public key can send at most ", intake::public_events_max,
+                                     " events at once, which may take ", intake::batch_bytes_max / limits::mib,
+                                     " MiB when stored")});
     Problem problem = problem_of(outcome.status.error());
     problem.detail = "the stream cannot take this body; send JSON objects";
     return answer_of(problem);
@@ -288,6 +308,7 @@ std::optional<Problem> OpenIngest::begin_public(Connection& c, const AccessRules
 std::optional<Problem> OpenIngest::verify(Connection& c, const AccessRules& rules) {
     OpenRequest& request = *c.open;
     request.hold(0);
+    if (!request.is_hook) plan_public_otlp(c.parser->body(), c.plan);
     if (c.guest != nullptr) return std::nullopt;
     if (!request.is_hook)
         return public_key_in(rules, c.parser->head()) != nullptr ? std::nullopt

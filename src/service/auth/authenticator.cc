@@ -1,6 +1,7 @@
 #include "auth/authenticator.h"
 
 #include "auth/activity.h"
+#include "auth/public_key.h"
 #include "auth/token.h"
 #include "base/utf8.h"
 #include "obs/log.h"
@@ -62,6 +63,7 @@ Status Authenticator::identify(std::string_view secret, std::string_view what, C
         return Error{Errc::unauthorised,
                      "a token is not an API key, and opens only its saved queries and its dashboard: send it with "
                      "`Authorization: Bearer` to GET /v1/queries/NAME/rows, or open /embed/NAME?token=TOKEN"};
+    if (secret.starts_with(public_prefix)) return Error{Errc::unauthorised, std::string(public_key_usage)};
     return Error{Errc::unauthorised, "this server does not know the API key"};
 }
 

@@ -1,7 +1,7 @@
 // The two routes that take events from the internet without an API key:
 //
 //   POST /v1/hooks/{hook}             a webhook, which proves its sender with a signature (auth/hook.h)
-//   POST /v1/public/{stream}?key=     a web page with a public key (auth/public_key.h)
+//   POST /v1/public/{stream}?key=     a web page with a public key (auth/public_key.h); JSON or OTLP/JSON
 //
 // The node that has the client makes every check. A node of the stream's shard only stores the events.
 //
@@ -86,7 +86,7 @@ class OpenIngest {
 
     // With the head. Sets `c.open`, `c.caller`, `c.cors` and `c.plan`. `parameter` is that of the path.
     std::optional<Problem> begin(Connection& c, const AccessRules& rules, const std::string& parameter);
-    // With the whole body. `rules` may have changed since the head.
+    // With the whole body. Completes `c.plan`. `rules` may have changed since the head.
     std::optional<Problem> verify(Connection& c, const AccessRules& rules);
     void charge(const OpenRequest& request, std::uint32_t events);
     void count(const OpenRequest& request, int status);

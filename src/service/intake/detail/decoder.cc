@@ -193,10 +193,11 @@ Step Decoder::begin(Work& work) {
 }
 
 Step Decoder::translate(Work& work) {
-    const std::size_t bytes_max = std::min(bytes_max_, limits::body_bytes_max);
+    const std::size_t limit = work.plan.is_public ? batch_bytes_max : limits::body_bytes_max;
+    const std::size_t bytes_max = std::min(bytes_max_, limit);
     Result<record::Translated> made = work.plan.translate(work.body, bytes_max);
     if (!made) {
-        if (made.error().code == Errc::too_large && bytes_max < limits::body_bytes_max) return Step::wants_thread;
+        if (made.error().code == Errc::too_large && bytes_max < limit) return Step::wants_thread;
         return end_with(work, std::move(made).error());
     }
     work.plan.translate = nullptr;
@@ -296,9 +297,18 @@ Status Decoder::make_lines(Work& work) const {
 Status Decoder::add_request_member(Work& work) const {
     const std::string fields = wanted_request_fields(work.stream->schema, work.plan.request_fields);
     StampedBody made =
-        TRY(with_request_member(work.shape, work.body, fields, std::min(bytes_max_, limits::body_bytes_max)));
-    if (work.plan.is_public && made.events > public_events_max)
+        TRY(with_request_member(work.shape, work.json(), fields, std::min(bytes_max_, limits::body_bytes_max)));
+    const std::size_t unreadable = work.translated ? work.translated->unreadable.size() : 0;
+    if (work.plan.is_public && made.events + unreadable > public_events_max)
         return Error{Errc::too_large, "too many events in one request; nothing was stored"};
+    if (work.translated) {
+        // The bytes of unreadable records follow the lines, which have grown.
+        const std::size_t old_end = std::exchange(work.translated->lines_bytes, made.bytes.size());
+        for (record::Rejection& rejection : work.translated->unreadable)
+            rejection.raw.offset = static_cast<std::uint32_t>(rejection.raw.offset - old_end + made.bytes.size());
+        made.bytes.append(work.body, old_end);
+        made.bytes.reserve(made.bytes.size() + record::JsonDecoder::padding_bytes);
+    }
     work.body = std::move(made.bytes);
     work.held_bytes = work.body.capacity();
     work.has_request_member = true;
