@@ -144,6 +144,16 @@ def test_schemas_a_deleted_schema_that_is_registered_again_gives_columns():
         assert server.sql("SELECT n FROM t") == [[7]]
 
 
+def test_schemas_a_column_that_reads_into_an_encoded_key_gets_a_warning():
+    with KafkaServer() as server:
+        assert register(server, "parts-key", avro(("id", "int"))) > 0
+        for name, warns in (("parts", True), ("tools", False)):
+            assert server.request("POST", "/v1/sql", f"CREATE STREAM {name} (n INTEGER)")[0] == 200
+            alter = f"ALTER STREAM {name} ADD COLUMN id TEXT FROM KEY '$.id'"
+            status, _, answer = server.request("POST", "/v1/sql", alter)
+            assert (status, b"keys are not decoded" in answer) == (200, warns), answer
+
+
 def test_schemas_a_field_that_would_break_a_join_is_decoded_without_a_column():
     with KafkaServer() as server:
         register(server, "t-value", avro(("n", "int")))
