@@ -250,7 +250,10 @@ Status check_same_windows(const ViewDefinition& old, const sql::CreateView& next
     const sql::CreateView before = TRY(sql::stored_view(old.statement));
     const sql::WindowKind kind = before.window.kind;
     if (before.is_row_view || (kind != sql::WindowKind::tumble && kind != sql::WindowKind::hop))
-        return refusal("it needs a view that groups a stream by TUMBLE or HOP. Leave it out, or use FROM RETAINED");
+        return refusal("it needs a view that groups a stream by TUMBLE or HOP. Leave it out, or use FROM RETAINED",
+                       before.is_row_view || in_force < Format::v6
+                           ? ""
+                           : ". To add a column and keep all rows, use ALTER MATERIALIZED VIEW ... ADD COLUMN");
     const bool is_sixth = in_force >= Format::v6;
     if (!has_same_windows(before, next) || (!is_sixth && !same_text(before.stream, next.stream)))
         return refusal(is_sixth ? "the new view must have the windows of " : "the new view must also read FROM ",

@@ -30,7 +30,9 @@ std::string_view over_fault(const syntax::Expr& call) {
     const bool looks_ahead = !over.bounds.empty() && over.bounds[0].words.ends_with("FOLLOWING");
     if (over.unit == "GROUPS" || !over.exclude.empty() || looks_ahead ||
         (over.bounds.size() > 1 && over.bounds[1].words != "CURRENT ROW"))
-        return "the frame must end at the current row: write ROWS 9 PRECEDING or RANGE 5m PRECEDING";
+        return call.is_call("lag") || call.is_call("row_number")
+                   ? "the frame must end at the current row. This function does not use the frame, so leave it out"
+                   : "the frame must end at the current row: write ROWS 9 PRECEDING or RANGE 5m PRECEDING";
     return {};
 }
 

@@ -224,8 +224,10 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     if (command.declares_timestamp)
         notify("NOTICE", "00000",
                "a timestamp column is a timestamptz here: it reads and shows times in the session's time zone");
-    if (command.has_subquery && !command.is_translated)
-        notify("NOTICE", "00000", "the SELECT in this statement has Weirhouse's meaning, not PostgreSQL's");
+    if (command.has_subquery && !command.is_translated) {
+        for (std::string& notice : dialect_notices(command, zone))
+            notify("NOTICE", "00000", std::move(notice));
+    }
     for (std::string& warning : answer.warnings)
         notify("NOTICE", "00000", std::move(warning));
     if (has_changed) note_done(command.is_insert() ? "INSERT" : tag, answer.changed);

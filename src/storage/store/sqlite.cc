@@ -1,5 +1,6 @@
 #include "store/detail/sqlite.h"
 
+#include "base/ascii.h"
 #include "base/check.h"
 #include "base/reason.h"
 #include "store/detail/vfs.h"
@@ -7,6 +8,7 @@
 #include <atomic>
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 namespace weir::store::detail {
 
@@ -51,6 +53,20 @@ void count_no_memory() {
     [[maybe_unused]] static const int configured = sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
 }
 
+// Some systems write a window as a call in GROUP BY. Returns nothing for other functions.
+std::string window_advice(std::string_view function) {
+    const std::string name = lower_ascii(function);
+    for (const auto& [window, example] : {std::pair<std::string, const char*>{"tumble", "TUMBLE(stream, 1m)"},
+                                          {"hop", "HOP(stream, 15m, 5m)"},
+                                          {"session", "SESSION(stream, 30m)"}}) {
+        if (name == window || name == window + "_start" || name == window + "_end")
+            return concat(
+                "; a window goes into the FROM of a materialized view, as in SELECT window_start, count(*) FROM ",
+                example, " GROUP BY window_start");
+    }
+    return {};
+}
+
 }  // namespace
 
 WrappingVfs::WrappingVfs(const std::string& base_name, decltype(xOpen) open) : sqlite3_vfs{} {
@@ -78,6 +94,7 @@ Error error_of(sqlite3* db, int code, std::string_view doing) {
     if (!error.detail.empty()) error.detail += ": ";
     error.detail += sqlite3_errmsg(db);
     classify(code, sqlite3_errmsg(db), error);
+    if (error.reason == Reason::no_such_function) error.detail += window_advice(error.subject);
     if (damaged != nullptr && damaged[0] != '\0') error = with_reason(Reason::bad_file, std::move(error), damaged);
     if (is_storage)
         append_all(error.detail, " (SQLite code ", code, os_errno != 0 ? concat(", ", std::strerror(os_errno)) : "",

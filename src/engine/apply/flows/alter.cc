@@ -172,8 +172,12 @@ Status Applier::Flows::check_readers(const Alteration& change) const {
     for (std::size_t c = 0; c < old.columns.size() && !change.def->is_table(); ++c)
         if (const int index = change.fates[c].index; index >= 0)
             changes_type |= old.columns[c].stored_type() != now.columns[static_cast<std::size_t>(index)].stored_type();
+    const bool has_lost_events =
+        !change.def->is_table() &&
+        std::ranges::any_of(change.stream.partitions, [](const auto& log) { return log->start_offset() > 0; });
     return make_error(Errc::conflict, join_with(obstacles, "; "), ". Drop ", obstacles.size() == 1 ? "it" : "them",
                       " first, and create ", obstacles.size() == 1 ? "it" : "them", " again afterwards",
+                      has_lost_events ? ". That loses the results of the events that RETAIN has removed" : "",
                       changes_type ? ". Or add a column of the new type with the same FROM, and replace what is in the "
                                      "way with a flow that reads that column"
                                    : "");

@@ -122,13 +122,14 @@ Status Applier::Flows::check_input_kept(const View& old, const Stream& input, co
                               "rows would be lost. Add FROM RETAINED if you no longer need them");
         }
         if (log.start_offset() > 0 && !create.from_retained && !create.keeps_history) {
-            return make_error(Errc::conflict, recomputes, "RETAIN has removed some of them (partition ", p, " of ",
-                              input.def->name, " begins at offset ", log.start_offset(),
-                              "): rows would be lost. Add FROM RETAINED if you no longer need them",
-                              may_keep ? ", or KEEP HISTORY to keep them as they are" : "",
-                              create.rebuilds || create.is_row_view || self_.format() < Format::v6
-                                  ? ""
-                                  : ". To rename columns, use ALTER MATERIALIZED VIEW, which keeps all rows");
+            return make_error(
+                Errc::conflict, recomputes, "RETAIN has removed some of them (partition ", p, " of ", input.def->name,
+                " begins at offset ", log.start_offset(),
+                "): rows would be lost. Add FROM RETAINED if you no longer need them",
+                may_keep ? ", or KEEP HISTORY to keep them as they are" : "",
+                create.rebuilds || create.is_row_view || self_.format() < Format::v6
+                    ? ""
+                    : ". To add, drop or rename columns, use ALTER MATERIALIZED VIEW, which keeps all rows");
         }
         if (create.from_now && log.end_offset() > 0) {
             return make_error(Errc::conflict, "OR REPLACE with FROM NOW: the rows of the events in ", input.def->name,

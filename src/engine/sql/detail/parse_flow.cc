@@ -29,7 +29,7 @@ Result<std::string> parse_alias(Cursor& cursor) {
         !syntax::qualifies_a_name(cursor.tokens(), cursor.peek().text))
         return std::string();
     const bool is_followed =
-        ends_source(cursor.peek(1)) || cursor.peek(1).is_one_of({"SEMI", "ANTI", "ALLOW", "EVENT"});
+        ends_source(cursor.peek(1)) || cursor.peek(1).is_one_of({"SEMI", "ANTI", "ALLOW", "EVENT", "WITHIN"});
     if (!cursor.peek().is_name() || ends_source(cursor.peek()) || !is_followed) return std::string();
     return cursor.name("an alias");
 }
@@ -104,6 +104,10 @@ Result<bool> parse_join(Cursor& cursor, Join& join) {
     if (join.alias.empty()) join.alias = join.name;
     if (join.kind == Join::Kind::each) return true;
     if (cursor.sees({"USING"})) return cursor.unsupported("USING is not supported: write ON a.x = b.x");
+    if (cursor.sees({"WITHIN"}))
+        return cursor.unsupported(
+            "a join has no WITHIN: compare the event times in ON, as in ON b.id = a.id AND b.ts BETWEEN a.ts - 1h AND "
+            "a.ts + 1h. In CREATE STREAM, also end the statement with a clause such as LATENESS 10m");
     TRY(cursor.expect({"ON"}));
     const syntax::Expr* on = TRY(cursor.tree("the condition after ON"));
     TRY(refuse_aggregates(cursor, *on));

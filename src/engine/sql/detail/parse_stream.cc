@@ -104,6 +104,8 @@ void set_default_path(record::Column& column) {
     column.path_text = is_word_with(column.name, "_") ? "$." + column.name : "$.\"" + column.name + '"';
 }
 
+constexpr const char* no_foreign_keys = "there are no foreign keys: leave this constraint out. Joins work without it";
+
 class StreamParser {
   public:
     explicit StreamParser(Cursor& cursor) : cursor_(cursor) {}
@@ -168,6 +170,8 @@ class StreamParser {
                 primary_key_.push_back({column.name, where.position});
             } else if (stream_.is_table && cursor_.sees({"UNIQUE"})) {
                 return cursor_.unsupported("UNIQUE is not supported: only the PRIMARY KEY identifies a row");
+            } else if (cursor_.sees({"REFERENCES"})) {
+                return cursor_.unsupported(no_foreign_keys);
             } else if (cursor_.sees_any({"PRIMARY", "UNIQUE"})) {
                 return cursor_.unsupported("PRIMARY KEY and UNIQUE: use DEDUP KEY (...) WITHIN d, which drops repeats");
             } else {
@@ -200,6 +204,9 @@ class StreamParser {
     // One thing between the parentheses.
     Status item() {
         if (cursor_.sees({"EVENT", "TIME"}) || cursor_.sees({"DEDUP", "KEY"})) return clause();
+        const std::size_t named = cursor_.sees({"CONSTRAINT"}) ? 2 : 0;
+        if (cursor_.peek(named).is_word("FOREIGN") && cursor_.peek(named + 1).is_word("KEY"))
+            return cursor_.unsupported(no_foreign_keys);
         // The name of a key is not kept. Without the parenthesis, this is a column called `constraint`.
         if (stream_.is_table && cursor_.sees({"CONSTRAINT"}) && cursor_.peek(1).is_name() &&
             cursor_.peek(2).is_word("PRIMARY") && cursor_.peek(4).is("("))
@@ -614,7 +621,10 @@ class StreamParser {
     }
 
     Status resolve_table() {
-        if (primary_key_.empty()) return cursor_.error("a table needs a key: add PRIMARY KEY to a column");
+        if (primary_key_.empty())
+            return cursor_.error(
+                "a table needs a key: add PRIMARY KEY to a column. For rows without a key, such as "
+                "events or measurements, use CREATE STREAM");
         const bool is_declared = !stream_.query;
         if (is_declared && (event_time_ || !dedup_key_.empty() || partition_by_ || schema().lenient ||
                             (cursor_.has_had("PARTITIONS") && schema().partitions > 1) || schema().keeps_all()))

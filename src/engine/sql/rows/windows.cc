@@ -1,7 +1,9 @@
 // The window functions of a row view. Those with the same PARTITION BY and ORDER BY become one step `over`.
+#include "base/ascii.h"
 #include "base/number_text.h"
 #include "sql/detail/view_aggregates.h"
 #include "sql/rows/planner.h"
+#include "types/functions.h"
 #include "types/type.h"
 
 #include <algorithm>
@@ -133,9 +135,11 @@ Result<std::string> RowViewPlanner::plan_window_aggregate(RowScope& scope, const
     const std::optional<AggregateCall> known = joins_values(call) ? std::nullopt : TRY(aggregate_of(cursor_, call));
     const AggregateKind kind = known ? known->kind : AggregateKind::count;
     if ((!known && !joins_values(call)) || kind == AggregateKind::first || kind == AggregateKind::last) {
-        return refuse(call.token, call.text +
-                                      "() cannot have OVER in a view: use row_number, rank, dense_rank, lag, lead, "
-                                      "first_value, last_value or an aggregate such as sum, or use it in a query");
+        const types::Function* const function = types::find_function(lower_ascii(call.text), call.args.size());
+        return refuse(call.token, concat(call.text,
+                                         "() cannot have OVER in a view: use row_number, rank, dense_rank, lag, lead, "
+                                         "first_value, last_value or an aggregate such as sum",
+                                         function != nullptr ? ", or use it in a query" : ""));
     }
     if (call.is_distinct || (!call.order_by.empty() && !call.is_within_group))
         return refuse(call.token, "an aggregate with OVER cannot have DISTINCT or an ORDER BY of its own");

@@ -1,0 +1,80 @@
+"""Statements as people write them for other systems: each refusal or notice names a way out, and that way works."""
+from harness import Server, wait_for
+from test_postgres_changes import notices_of
+from test_postgres_port import PostgresServer, connect
+
+TRIPS = "CREATE STREAM trips (car TEXT, km INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1"
+VIEW = "CREATE MATERIALIZED VIEW v"
+TOTALS = "AS SELECT car, sum(km) AS km FROM trips GROUP BY car"
+
+
+def refusal(server: Server, statement: str) -> str:
+    answer = server.sql_answer(statement)
+    assert answer[0] >= 400, (statement, answer)
+    return str(answer[2].decode())
+
+
+def test_other_dialects_are_refused_with_a_way_out() -> None:
+    pairs = "CREATE STREAM x AS SELECT a.km FROM trips a JOIN trips b "
+    counts = VIEW + " AS SELECT count(*) AS n FROM trips GROUP BY "
+    earlier = "CREATE STREAM y AS SELECT lag(km) OVER (ORDER BY ts {}) AS km FROM trips LATENESS 1m"
+    with Server() as server:
+        server.sql(TRIPS)
+        server.sql("CREATE TABLE cars (car TEXT PRIMARY KEY, seats INTEGER)")
+        for statement, advice in [
+                ("CREATE TABLE t (km INTEGER)", "use CREATE STREAM"),
+                ("CREATE TABLE t (n INTEGER PRIMARY KEY, car TEXT REFERENCES cars)", "no foreign keys"),
+                ("CREATE TABLE t (car TEXT PRIMARY KEY, FOREIGN KEY (car) REFERENCES cars)", "no foreign keys"),
+                ("CREATE STREAM t (car TEXT, CONSTRAINT c FOREIGN KEY (car) REFERENCES cars)", "no foreign keys"),
+                (f"{VIEW} WITH (timescaledb.continuous) {TOTALS}", "no WITH options"),
+                (f"{VIEW} (a, b) {TOTALS}", "name each one with AS"),
+                (f"{VIEW} {TOTALS} WITH NO DATA", "leave out WITH DATA"),
+                (pairs + "WITHIN 1 HOUR ON a.car = b.car", "b.ts BETWEEN"),
+                (VIEW + " AS SELECT count(*) AS n FROM trips a JOIN trips b WITHIN (1 HOUR, 0 SECONDS) "
+                 "ON a.car = b.car", "b.ts BETWEEN"),
+                (counts + "TUMBLE(ts, INTERVAL '1' MINUTE)", "FROM TUMBLE(stream, 1m)"),
+                (counts + "hop(INTERVAL '5 seconds', INTERVAL '15 seconds')", "FROM HOP(stream, 15m, 5m)"),
+                (earlier.format("ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING"), "leave it out")]:
+            assert advice in refusal(server, statement), statement
+        ranked = VIEW + " AS SELECT car, {} OVER (ORDER BY seats) AS n FROM cars"
+        assert "in a query" in refusal(server, ranked.format("ntile(2)"))
+        assert "in a query" not in refusal(server, ranked.format("lagInFrame(seats)"))
+        server.sql(pairs + "ON b.car = a.car AND b.ts BETWEEN a.ts - 1h AND a.ts + 1h LATENESS 10m")
+        server.sql(earlier.format(""))
+        server.sql(VIEW + " AS SELECT window_start, count(*) FROM HOP(trips, 15m, 5m) GROUP BY window_start")
+
+
+def test_other_dialects_advice_after_expiry_keeps_the_rows() -> None:
+    with Server() as server:
+        server.sql(TRIPS + " RETAIN 1s")
+        server.sql(f"{VIEW} {TOTALS}")
+        server.sql("INSERT INTO trips VALUES ('a', 7, '2024-01-01')")
+        wait_for(lambda: server.sql("SELECT count(*) FROM trips") == [[0]], "RETAIN 1s", 60)
+        wider = "CREATE OR REPLACE MATERIALIZED VIEW v " + TOTALS.replace(" FROM", ", count(*) AS n FROM")
+        assert "To add, drop or rename columns" in refusal(server, wider)
+        assert "ADD COLUMN" in refusal(server, wider + " KEEP HISTORY")
+        assert "loses the results" in refusal(server, "ALTER STREAM trips ALTER COLUMN km TYPE TEXT")
+        server.sql("ALTER MATERIALIZED VIEW v ADD COLUMN n AS count(*) ALLOW PARTIAL")
+        assert server.sql("SELECT car, km FROM v") == [["a", 7]]
+
+
+def test_other_dialects_a_view_names_its_differences_from_postgres() -> None:
+    first = "DISTINCT ON (car) car, km FROM trips ORDER BY car, km"
+    with PostgresServer() as server, connect(server.postgres, options="-c TimeZone=Asia/Tokyo") as session:
+        notices = notices_of(session)
+        server.sql(TRIPS)
+        server.sql("INSERT INTO trips VALUES ('a', NULL, '2024-01-01T16:00:00Z'), ('a', 3, '2024-01-01T17:00:00Z')")
+        for number, (select, notice) in enumerate([
+                (first, "NULLS LAST"),
+                (first + " NULLS LAST", None),
+                ("count(*) AS n FROM trips WHERE car LIKE 'A%'", "letter case"),
+                ("count(*) AS n FROM trips WHERE car <> 'like'", None),
+                ("ts AT TIME ZONE 'Asia/Tokyo' AS t, count(*) AS n FROM trips GROUP BY 1", "cast it to date"),
+                ("date_trunc('day', ts) AS d, count(*) AS n FROM trips GROUP BY 1", "'1d', 'Asia/Tokyo'"),
+                ("bucket(ts, '1d', 'Asia/Tokyo') AS d, count(*) AS n FROM trips GROUP BY 1", None)]):
+            notices.clear()
+            session.execute(f"{VIEW}{number} AS SELECT {select}")
+            told = [one for one in notices if one.startswith("its ")]
+            assert len(told) == (notice is not None) and all(notice in one for one in told), (select, notices)
+        assert session.execute("SELECT km FROM v1").fetchall() == [(3,)]
+        assert session.execute("SELECT n FROM v6 WHERE d = '2024-01-02'").fetchall() == [(2,)]
