@@ -171,6 +171,8 @@ def test_apply_loses_something_only_in_the_objects_that_are_named():
         assert (code, changes) == (0, [])
         unlisted = {step["name"] for step in steps if step["action"] == "unlisted"}
         assert unlisted == {"hourly", "overall", "large", "quiet"}
+        said = server.cli("apply", "-", input=sources.encode()).stderr.decode()
+        assert set(re.search(r"not in the file: (.*)\. To drop one", said)[1].split(", ")) == unlisted
         refuses(server, sources, "overall", "it is read by quiet", "--allow-drop", "overall")
         refuses(server, sources, "other", "never drops a stream", "--allow-drop", "other")
         assert applies(server, sources, "--allow-drop", "hourly,overall", "--allow-drop", "quiet,long_gone") == [
@@ -511,3 +513,12 @@ def test_apply_ignores_the_qualifier_that_a_formatter_adds_for_the_only_source()
             matches_its_definitions(server)
             assert applies(server, edited(script, " AS x FROM", " AS x, min(s.n) AS least FROM"))[0].startswith(
                 "ALTER MATERIALIZED VIEW m ADD COLUMN least")
+
+
+def test_the_plan_says_that_a_view_would_read_another_stream():
+    script = "CREATE STREAM visits (url TEXT); CREATE MATERIALIZED VIEW total AS SELECT count(*) AS n FROM visits"
+    with Server() as server:
+        applies(server, script)
+        _, changes, _ = apply(server, script.replace("visits", "hits"), "--dry-run")
+        assert [step["action"] for step in changes] == ["create", "rebuild"]
+        assert changes[1]["notice"].endswith("because it now reads hits instead of visits")

@@ -173,6 +173,13 @@ class FateFinder {
         });
     }
 
+    // A stream that was renamed in a pipeline file is a new, empty one, so the notice names both streams.
+    static std::string select_change(const sql::CreateView& stored, const sql::CreateView& next) {
+        if (stored.is_row_view || next.is_row_view || sql::same_word(stored.stream, next.stream))
+            return "its SELECT has changed";
+        return concat("it now reads ", next.stream, " instead of ", stored.stream);
+    }
+
     // Returns the columns whose values KEEP HISTORY does not keep.
     std::vector<std::string> unkept_columns(const sql::CreateView& stored, const sql::CreateView& next) const {
         const std::vector<int> kept = apply::kept_view_columns(stored, next, present_.format);
@@ -213,7 +220,7 @@ class FateFinder {
         }
         const std::string why = !others.empty()                     ? reasons_text(others)
                                 : !rest.empty()                     ? rest
-                                : !keeps_meaning(stored, next)      ? "its SELECT has changed"
+                                : !keeps_meaning(stored, next)      ? select_change(stored, next)
                                 : next.semantics > stored.semantics ? "its SEMANTICS has changed"
                                                                     : "";
         if (!why.empty()) {

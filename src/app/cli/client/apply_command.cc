@@ -126,6 +126,16 @@ class ApplyCommand {
             for (const std::string& note : step.notes)
                 say_note(step, note);
         }
+        say_unlisted();
+    }
+
+    void say_unlisted() const {
+        std::vector<std::string> names;
+        for (const PlannedStep& step : steps_)
+            if (step.action == "unlisted") names.push_back(printable(step.name));
+        if (!names.empty())
+            ask_.console.say("kept, although not in the file: ", join_with(names, ", "),
+                             ". To drop one, name it with --allow-drop");
     }
 
     void say_note(const PlannedStep& step, const std::string& note) {
