@@ -2,12 +2,14 @@
 """Runs Weirhouse, two small sites and each site's page of visits, until Ctrl+C. usage: run.py [path/to/weir]"""
 import http.server
 import json
+import os
 import re
 import signal
 import subprocess
 import sys
 import tempfile
 import time
+import urllib.error
 import urllib.request
 from pathlib import Path
 
@@ -41,8 +43,12 @@ class Backend(http.server.BaseHTTPRequestHandler):
                   "origins": [f"http://{host}"], "expires": "1h"}
         request = urllib.request.Request(f"{self.weir}/v1/tokens", json.dumps(wanted).encode(),
                                          {"Authorization": f"Bearer {self.backend_key}"})
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as made:
-            self.answer("application/json", json.dumps({"server": self.weir, "token": json.load(made)["token"]}))
+        try:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as made:
+                self.answer("application/json", json.dumps({"server": self.weir, "token": json.load(made)["token"]}))
+        except urllib.error.HTTPError as refused:
+            print(f"Weirhouse refused a token for {site}: {refused.read().decode()}", file=sys.stderr)
+            self.send_error(502)
 
     def answer(self, kind: str, text: str) -> None:
         self.send_response(200)
@@ -83,14 +89,20 @@ def set_up(folder: Path, origins: list[str]) -> None:
 def main(folder: Path) -> None:
     backend = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Backend)
     origins = [f"http://{site}:{backend.server_port}" for site in SITES]
+    (folder / "vault").mkdir()
+    config = folder / "weir.toml"
+    config.write_text(f'[connections.vault]\nurl = "file://{folder}/vault"\n\n[archive]\nto = "vault"\n')
     with open(folder / "log", "w") as log:
-        server = subprocess.Popen([WEIR, "serve", "--data", folder / "data", "--http", "127.0.0.1:0"],
-                                  stdout=log, stderr=log)
+        server = subprocess.Popen([WEIR, "serve", "--config", config, "--data", folder / "data",
+                                   "--http", "127.0.0.1:0"], stdout=log, stderr=log)
     try:
         Backend.weir = address_when_ready(server, folder / "log")
         set_up(folder, origins)
         print(f"Weirhouse runs at {Backend.weir}, and its admin key is in {folder}/admin.key.\n"
-              f"Open {origins[0]} and {origins[1]} in a browser. Ctrl+C ends the example.", flush=True)
+              f"Open {origins[0]} and {origins[1]} in a browser. Ctrl+C ends the example.\n"
+              "To use `weir` with this server, run this in a second terminal:\n"
+              f"  export WEIR_SERVER={Backend.weir} WEIR_API_KEY_FILE={folder}/admin.key WEIR_CONFIG={config}",
+              flush=True)
         backend.serve_forever()
     except KeyboardInterrupt:
         pass
@@ -100,6 +112,8 @@ def main(folder: Path) -> None:
 
 
 if __name__ == "__main__":
+    for name in ("WEIR_API_KEY", "WEIR_API_KEY_FILE"):  # a key in the environment belongs to another server
+        os.environ.pop(name, None)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     with tempfile.TemporaryDirectory(prefix="weir-analytics-") as temporary:
         main(Path(temporary))

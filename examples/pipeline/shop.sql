@@ -20,7 +20,8 @@ CREATE MATERIALIZED VIEW revenue_1m AS
   FROM TUMBLE(sales, 1m) GROUP BY window_start, country;
 CREATE MATERIALIZED VIEW traffic_1m AS
   SELECT window_start, c.country, count(*) AS clicks, count(*) FILTER (WHERE k.status >= 500) AS errors
-  FROM TUMBLE(clicks, 1m) k LEFT JOIN customers c ON c.id = k.customer_id GROUP BY window_start, c.country;
+  FROM TUMBLE(clicks, 1m) k LEFT JOIN customers FOR SYSTEM_TIME AS OF PROCTIME() c ON c.id = k.customer_id
+  GROUP BY window_start, c.country;
 
 -- A view over a view: the totals follow every change of the minutes.
 CREATE MATERIALIZED VIEW revenue AS

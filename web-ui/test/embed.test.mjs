@@ -1,9 +1,10 @@
 // examples/analytics in a browser: two sites send beacons, and each customer's page shows its own visits with a token.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import fs from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { accessible, binary, shot, tab, until } from "./harness.mjs";
 
 const example = fileURLToPath(new URL("../../examples/analytics/run.py", import.meta.url));
@@ -61,6 +62,16 @@ test("each customer sees the visits of their own site, in a frame and by fetch",
   }, [address, `${server}/v1/queries/top_pages/rows`]);
   assert.equal(fetched, "refused");
   await refused;
+
+  // The README's DROP and its undo work with the variables that the example prints.
+  const env = { ...process.env, ...Object.fromEntries([...said.matchAll(/(WEIR_\w+)=(\S+)/g)].map((found) => found.slice(1))) };
+  const weir = (...words) => promisify(execFile)(binary, [...words, "--server", server], { env });
+  await weir("sql", "DROP STREAM visits CASCADE");
+  await page.goto(`${shop}/customer`);
+  await page.getByText("Your visits cannot be loaded").waitFor();
+  await weir("archive", "undo", "vault", "--object", "visits");
+  await page.reload();
+  await page.getByText("/prices: 2").waitFor();
 
   await first.goto(address);
   await first.getByRole("region", { name: "Views by page" }).locator("li").first().waitFor();
