@@ -26,11 +26,13 @@ std::string slot_column(std::size_t slot) {
 
 class MemberWriter {
   public:
-    explicit MemberWriter(const JoinedRow& row) {
+    MemberWriter(const JoinedRow& row, bool writes_json_columns) {
         for (const JoinedRow::Source& source : row.sources()) {
             record::Schema own;
             for (std::size_t c = source.first; c < source.first + source.count; ++c)
                 own.columns.emplace_back(row.schema().columns[c]).name = row.own_name(c);
+            for (const record::Column& column : own.columns)
+                if (writes_json_columns && column.type == record::ColumnType::json) json_columns_.push_back(column.name);
             has_payload_ = has_payload_ || own.column("payload") >= 0;
             sources_.push_back(stream_shape(source.alias, own));
         }
@@ -38,9 +40,11 @@ class MemberWriter {
 
     // What does not parse is left to the planner, which says why.
     Status write(std::string& text, Places& places, std::span<const std::string> aliases = {}) const {
-        if (!has_payload_) return {};
+        if (!has_payload_ && json_columns_.empty()) return {};
         const auto parsed = read_expression(text, syntax::Grammar::weir);
         if (!parsed) return {};
+        const auto is_member = [this](const syntax::Expr& expr) { return names_member(expr); };
+        if (!has_payload_ && std::ranges::none_of(parsed.value().tree.exprs, is_member)) return {};
         Placed written = TRY(
             with_origin(binder::bind_members(parsed.value().tree, *parsed.value().root, sources_, aliases), places));
         // The printer also adds parentheses, which must not change a definition that has no such name.
@@ -54,7 +58,15 @@ class MemberWriter {
   private:
     static std::ptrdiff_t arrows_in(std::string_view text) { return std::ranges::count(text, '>'); }
 
+    // Whether it is `column.member` or `alias.column.member`, with a JSON column.
+    bool names_member(const syntax::Expr& expr) const {
+        if (expr.kind != syntax::Kind::column || expr.path.size() < 2) return false;
+        const std::size_t at = find_named(sources_, expr.path[0].text, &TableShape::name) != nullptr ? 1 : 0;
+        return at + 1 < expr.path.size() && find_named(json_columns_, expr.path[at].text);
+    }
+
     std::vector<TableShape> sources_;
+    std::vector<std::string> json_columns_;
     bool has_payload_ = false;
 };
 
@@ -303,7 +315,7 @@ TableShape view_shape(const CreateView& view, const record::Schema& schema) {
 }
 
 Status write_members(FlowQuery& query, const JoinedRow& row) {
-    const MemberWriter writer(row);
+    const MemberWriter writer(row, true);
     for (FlowItem& item : query.items)
         TRY(writer.write(item.value));
     for (Join& join : query.joins)
@@ -313,7 +325,8 @@ Status write_members(FlowQuery& query, const JoinedRow& row) {
 }
 
 Status write_members(CreateView& view, const JoinedRow& row) {
-    const MemberWriter writer(row);
+    // Any other view that names a member of a JSON column is planned as a row view, which reads such names itself.
+    const MemberWriter writer(row, view.joins.empty() && view.window.size > 0);
     for (Join& join : view.joins)
         TRY(writer.write(join.on));
     for (ViewKey& key : view.keys)

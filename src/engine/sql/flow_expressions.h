@@ -95,7 +95,8 @@ std::string_view grouping_function(std::string_view type, int semantics);
 bool is_mean(AggregateKind kind);
 
 // Writes `payload ->> '$.name'` for each bare name that reads a member, so a column that a source gains later cannot
-// change the flow. Errors: invalid_argument (several sources have a payload).
+// change the flow. It writes `column.name` of a JSON column the same way.
+// Errors: invalid_argument (several sources have a payload).
 Status write_members(FlowQuery& query, const JoinedRow& row);
 Status write_members(CreateView& view, const JoinedRow& row);
 
