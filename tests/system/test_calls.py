@@ -55,6 +55,39 @@ def refusal(server, statement):
     return json.loads(body)["detail"]
 
 
+def test_calls_decode_the_charset_of_an_answer():
+    answers = [('"Malmö"'.encode("latin1"), "application/json; Charset=ISO-8859-1"),
+               ("Томск".encode("cp1251"), 'text/plain; charset="windows-1251"; x=y'),
+               ("Malmö".encode(), "text/plain;charset=iso-8859-1"), (b"\xff", "text/plain; charset=utf-8")]
+
+    def answer(request):
+        body, kind = answers[request.json["n"]]
+        return 200, body, {"Content-Type": kind}
+    with scoring(answer) as (server, _):
+        server.post("payments", payments(range(4)))
+        has(server, "SELECT answer FROM scored ORDER BY input.n", ["Malmö", "Томск", "Malmö", {"base64": "/w=="}])
+
+
+def test_calls_have_answers_whose_members_flows_read_with_dots():
+    with scoring(doubled) as (server, _):
+        server.sql("CREATE STREAM high AS SELECT input.n, s.answer.score AS score FROM scored s "
+                   "WHERE answer.score >= 2")
+        server.sql("CREATE TABLE last AS SELECT input.card AS card, answer.score AS score FROM scored "
+                   "PRIMARY KEY (card)")
+        server.sql("CREATE MATERIALIZED VIEW sums AS SELECT window_start, input.card AS card, "
+                   "sum(answer.score) AS total FROM TUMBLE(scored, 1d) GROUP BY window_start, input.card")
+        server.sql("CREATE STREAM aliased AS SELECT answer.status FROM scored answer")
+        assert "no such column" in refusal(server, "CREATE STREAM bad AS SELECT status.code AS c FROM scored")
+        server.post("payments", payments(range(3), cards=2))
+        becomes(lambda: server.sql("SELECT n, score FROM high ORDER BY n"), [[1, 2], [2, 4]], "the stream")
+        server.kill()
+        server.start()
+        server.post("payments", payments([3], cards=2))
+        becomes(lambda: server.sql("SELECT card, score FROM last ORDER BY 1"), [["c0", 4], ["c1", 6]], "the table")
+        becomes(lambda: server.sql("SELECT card, total FROM sums ORDER BY 1"), [["c0", 4], ["c1", 8]], "the view")
+        has(server, "SELECT status FROM aliased", [200] * 4)
+
+
 def test_calls_keep_the_key_the_time_and_the_order_of_their_events():
     with scoring(doubled, "CONCURRENCY 4") as (server, service):
         server.sql("CREATE MATERIALIZED VIEW sums AS SELECT window_start, sum(answer ->> '$.score') AS total "

@@ -96,6 +96,28 @@ def swapped_names(t):
     assert verified(t) == ["different", 0, 0, 0, [t.own("column @.a x"), t.own("column @.a y")]]
 
 
+def reserved_names(t):
+    """A sink's table has the key _key, and applications mark soft deletions with _deleted."""
+    def has(columns, rows):
+        becomes(lambda: columns_of(t, "a"), columns, "the columns")
+        becomes(lambda: t.here("SELECT * FROM @_a ORDER BY 1"), rows, "the rows")
+    begin(t, "CREATE TABLE a (_key text PRIMARY KEY, _deleted bool, n int);"
+             "INSERT INTO a VALUES ('x', true, 1), ('y', false, 2)")
+    has(["_own_key", "_own_deleted", "n"], [["x", True, 1], ["y", False, 2]])
+    t.there("ALTER TABLE @.a ADD _offset int DEFAULT 7, ADD _headers text; ALTER TABLE @.a RENAME n TO _value;"
+            "DELETE FROM @.a WHERE _key = 'y'; INSERT INTO @.a VALUES ('z', true, 3, 8, 'h')")
+    becomes(lambda: sorted(columns_of(t, "a")),
+            ["_own_deleted", "_own_headers", "_own_key", "_own_offset", "_own_value"], "the new names")
+    t.there("ALTER TABLE @.a RENAME _deleted TO gone; ALTER TABLE @.a DROP _headers")
+    has(["_own_key", "gone", "_own_value", "_own_offset"], [["x", True, 1, 7], ["z", True, 3, 8]])
+    table_is(t, "a", "running")
+    assert verified(t) == EQUAL and table_of(t, "a", "warning") == [None]
+
+
+def test_mirror_migrations_give_reserved_names_a_prefix():
+    side_by_side(reserved_names)
+
+
 def test_mirror_migrations_give_readers_the_column_that_takes_a_name():
     side_by_side(same_type, other_type, in_one_transaction, reader_in_the_way, own_table, swapped_names)
 

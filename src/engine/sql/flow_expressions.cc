@@ -32,7 +32,8 @@ class MemberWriter {
             for (std::size_t c = source.first; c < source.first + source.count; ++c)
                 own.columns.emplace_back(row.schema().columns[c]).name = row.own_name(c);
             for (const record::Column& column : own.columns)
-                if (writes_json_columns && column.type == record::ColumnType::json) json_columns_.push_back(column.name);
+                if (writes_json_columns && column.type == record::ColumnType::json)
+                    json_columns_.push_back(column.name);
             has_payload_ = has_payload_ || own.column("payload") >= 0;
             sources_.push_back(stream_shape(source.alias, own));
         }

@@ -246,15 +246,18 @@ std::vector<std::string> warnings_of_rounding(const Parts& parts, const Definiti
     const bool is_clickhouse = kind.value() == Kind::clickhouse;
     if (!is_clickhouse && (!has_files(kind.value()) || definition.file_format() == target::FileFormat::ndjson))
         return {};
+    constexpr int clickhouse_digits_max = 76;
     std::vector<std::string> warnings;
     for (const record::Column& column : relation->schema.columns) {
         const record::DecimalType type{column.precision, column.scale};
         if (!column.is_exact() || type.scale != record::DecimalType::no_scale) continue;
-        warnings.push_back(concat("column ", column.name, " is a DECIMAL without a scale, and ",
-                                  is_clickhouse ? "ClickHouse needs" : "files need", " one, so its ",
-                                  "values are rounded to ",
-                                  is_clickhouse ? target::clickhouse_places_max : int{type.in_files().scale},
-                                  " places there. To keep more, give it a scale or make it TEXT"));
+        const int places = is_clickhouse ? target::clickhouse_places_max : int{type.in_files().scale};
+        const int digits = is_clickhouse ? clickhouse_digits_max : int{type.in_files().precision};
+        warnings.push_back(
+            concat("column ", column.name, " is a DECIMAL without a scale in ", relation->name, ", and ",
+                   is_clickhouse ? "ClickHouse needs" : "files need", " one, so its ", "values are rounded to ", places,
+                   " places there. A row with more than ", digits - places,
+                   " digits before the point is refused. To keep more, give it a scale or make it TEXT"));
     }
     return warnings;
 }

@@ -1,5 +1,6 @@
 #include "connect/worker/call.h"
 
+#include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/utf8.h"
@@ -8,10 +9,12 @@
 #include "record/json.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
+#include "record/text_encoding.h"
 #include "record/time.h"
 #include "target/values.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace weir::connect {
@@ -60,7 +63,26 @@ Result<std::string> body_of_request(const sql::CallClauses& call, const RequestV
     return body.empty() && !call.uses_get ? std::string(values.row.json) : body;
 }
 
-std::string answer_as_json(std::string body) {
+// Returns the encoding that the Content-Type names, if it is a known one.
+std::optional<record::TextEncoding> charset_of(const connection::HttpResponse& response) {
+    constexpr std::string_view parameter = "charset=";
+    for (const auto& header : response.headers) {
+        const std::size_t at =
+            header.first == "content-type" ? lower_ascii(header.second).find(parameter) : std::string::npos;
+        if (at == std::string::npos) continue;
+        std::string_view name = std::string_view(header.second).substr(at + parameter.size());
+        if (name.starts_with('"')) name.remove_prefix(1);
+        return record::parse_text_encoding(name.substr(0, name.find_first_of("\"; ")));
+    }
+    return std::nullopt;
+}
+
+std::string answer_as_json(const connection::HttpResponse& response, std::string body) {
+    // Valid UTF-8 stays as it is, because many services name ISO 8859-1 by default.
+    if (const auto charset = charset_of(response); charset && !record::is_utf8(body)) {
+        record::TextDecoder decoder(charset);
+        if (std::string decoded; decoder.decode(body, decoded) && decoder.finish(decoded)) body = std::move(decoded);
+    }
     if (body.starts_with(byte_order_mark) && record::is_utf8(body)) body.erase(0, byte_order_mark.size());
     if (body.empty()) return "null";
     if (!record::is_utf8(body)) return R"({"base64":")" + to_base64(body) + "\"}";
@@ -80,9 +102,9 @@ CallOutcome outcome_of_answer(const connection::HttpResponse& response, std::str
     const bool is_gzip = std::ranges::any_of(response.headers, [](const auto& header) {
         return header.first == "content-encoding" && header.second == "gzip";
     });
-    if (!is_gzip || body.empty()) return {answered, answer_as_json(std::move(body)), response.status};
+    if (!is_gzip || body.empty()) return {answered, answer_as_json(response, std::move(body)), response.status};
     Result<std::string> plain = record::inflate(record::Codec::gzip, body, answer_bytes_max);
-    if (plain) return {answered, answer_as_json(std::move(plain.value())), response.status};
+    if (plain) return {answered, answer_as_json(response, std::move(plain.value())), response.status};
     if (plain.error().code == Errc::too_large) return {refused, answer_too_large};
     return {failed, "the answer has Content-Encoding: gzip, but cannot be decompressed", response.status};
 }

@@ -3,6 +3,8 @@
 #include "base/ascii.h"
 #include "base/text.h"
 #include "sql/alter_columns.h"
+#include "sql/flow.h"
+#include "sql/rewrite.h"
 #include "sql/row_plan.h"
 #include "sql/tokens.h"
 
@@ -83,12 +85,16 @@ class MirrorPlanner {
     // A column of PostgreSQL, and the column of the mirror that it fills.
     struct Pair {
         const PostgresColumn& source;
+        std::string name = mirrored_name(source.name);
         const MirroredColumn* old = nullptr;  // as it was last seen
         std::string type = {};
         const record::Column* own = nullptr;
         bool has_new_type = false;
         bool is_replaced = false;  // `own` has the values of another column
         enum class Change : std::uint8_t { none, convert, add, stage } change = Change::none;
+
+        // Whether `own` still has the name that the source has given it.
+        bool has_old_name() const { return own != nullptr && old != nullptr && own->name == mirrored_name(old->name); }
     };
 
     Error misfit(const std::string& why) const {
@@ -138,8 +144,8 @@ class MirrorPlanner {
         if (heir == pairs_.end() || (heir->own != nullptr && heir->old != nullptr && heir->old->name == old.name))
             return drop_or_keep(old);
         // A MASK belongs to a path, so another column would have the values unmasked.
-        const bool is_filled = heir->own != nullptr && heir->old != nullptr && heir->own->name == heir->old->name;
-        if (is_filled && options_.retypes && own->name == old.name && !is_masked_column(mirror_, *own)) {
+        if (heir->has_old_name() && options_.retypes && own->name == mirrored_name(old.name) &&
+            !is_masked_column(mirror_, *own)) {
             names_.erase(own);
             return;
         }
@@ -158,8 +164,7 @@ class MirrorPlanner {
     // A name that was chosen here stays, and so does one whose successor is taken.
     void follow_renames() {
         for (const Pair& pair : pairs_)
-            if (options_.alters && pair.own != nullptr && pair.old != nullptr && pair.own->name == pair.old->name)
-                names_[pair.own] = pair.source.name;
+            if (options_.alters && pair.has_old_name()) names_[pair.own] = pair.name;
         // Ends: each turn but the last takes one more rename back.
         for (bool has_undone = true; std::exchange(has_undone, false);) {
             for (auto& [own, name] : names_) {
@@ -172,7 +177,7 @@ class MirrorPlanner {
 
     void take_free_column(Pair& pair, bool by_name) {
         for (const auto& [own, name] : names_) {
-            if (pair.own != nullptr || (by_name ? name : own->path[0].name) != pair.source.name || is_paired(own))
+            if (pair.own != nullptr || mirrored_name(by_name ? name : own->path[0].name) != pair.name || is_paired(own))
                 continue;
             pair.own = own;
             // A table of an earlier source may have missed a migration.
@@ -188,7 +193,7 @@ class MirrorPlanner {
         bool is_same = mirror_.primary_key.size() == now_.key.size();
         for (const std::size_t c : now_.key) {
             const Pair& key = pairs_[c];
-            names.push_back(key.source.name);
+            names.push_back(before_.empty() ? key.name : key.source.name);
             is_same = is_same && is_key(key.own);
             if (!is_key(key.own)) continue;
             // The key of an exact DECIMAL keeps all digits, whatever its type says.
@@ -238,9 +243,8 @@ class MirrorPlanner {
     Status follow_addition(Pair& pair) {
         const bool is_needed = changes_key_ && pair.source.is_key;
         const bool is_new = pair.old == nullptr || pair.old->is_staged();
-        if (is_needed && (!options_.adds || is_taken(pair.source.name)))
-            return misfit("it lacks the key column " + pair.source.name);
-        if (!options_.adds || !(is_new || is_needed) || is_taken(pair.source.name)) return {};
+        if (is_needed && (!options_.adds || is_taken(pair.name))) return misfit("it lacks the key column " + pair.name);
+        if (!options_.adds || !(is_new || is_needed) || is_taken(pair.name)) return {};
         const bool has_values = pair.source.has_missing || options_.stages_new_columns || pair.is_replaced;
         pair.change = has_values && table_.state.is_filled && !changes_key_ ? Pair::Change::stage : Pair::Change::add;
         plan_.lacks_values |= has_values;
@@ -254,7 +258,7 @@ class MirrorPlanner {
             return std::ranges::count(new_paths_, path) > 0 ||
                    std::ranges::any_of(names_, [&steps](const auto& one) { return one.first->has_path(steps); });
         };
-        std::string path = pair.source.name;
+        std::string path = pair.name;
         for (std::int32_t number = pair.source.number; is_used(path); number++)
             path = concat("column_", number);
         return new_paths_.emplace_back(std::move(path));
@@ -279,7 +283,7 @@ class MirrorPlanner {
     }
 
     void write_change(const Pair& pair, std::size_t index) {
-        const std::string name = pair.own != nullptr ? names_.at(pair.own) : pair.source.name;
+        const std::string name = pair.own != nullptr ? names_.at(pair.own) : pair.name;
         if (pair.source.is_key && changes_key_) plan_.key.push_back(name);
         if (pair.change == Pair::Change::none) return;
         if (pair.change == Pair::Change::convert) {
@@ -357,6 +361,10 @@ bool is_masked_column(const record::Stream& mirror, const record::Column& column
 
 bool is_staging_name(std::string_view column) {
     return column.starts_with(staging_prefix);
+}
+
+std::string mirrored_name(const std::string& column) {
+    return sql::is_hidden_column(column) || same_text(column, sql::deleted_column) ? "_own" + column : column;
 }
 
 Result<MigrationPlan> plan_migration(const SlotTable& table, const target::PostgresTable& now,

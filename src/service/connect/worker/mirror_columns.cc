@@ -91,7 +91,8 @@ Status switch_staged_columns(SlotTable& table) {
         const record::Column* const old = column_at(*table.stream, column.path);
         const record::Column* const filled = column_at(*table.stream, staged.path);
         if (filled == nullptr) return Error{Errc::recovering, "the mirror was altered"};
-        const std::string name = sql::quoted_name(names.emplace_back(old != nullptr ? old->name : column.name));
+        const std::string name =
+            sql::quoted_name(names.emplace_back(old != nullptr ? old->name : mirrored_name(column.name)));
         if (old != nullptr) clauses.push_back("DROP COLUMN " + name);
         clauses.push_back(concat("RENAME COLUMN ", sql::quoted_name(filled->name), " TO ", name));
     }
@@ -138,7 +139,7 @@ std::string warning_of_columns(const SlotTable& table) {
             warnings.push_back(concat("column ", column.name, " is left out, because ", mirror.name, " lacks it"));
         else if (column.is_dropped)
             warnings.push_back("column " + own->name + " was dropped in PostgreSQL, and keeps its values");
-        else if (own->name != column.name && column.path != column.name)
+        else if (own->name != mirrored_name(column.name) && column.path != mirrored_name(column.name))
             warnings.push_back(concat("column ", own->name, " is called ", column.name, " in PostgreSQL"));
     }
     for (const record::Column& own : row_columns(mirror))

@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "connect/worker/job.h"
+#include "connect/worker/migration_plan.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -52,9 +53,10 @@ FoundTable found_table(const sql::ChangeConnector& source, const target::ListedT
     found.database = table.database;
     std::vector<std::string> columns, key;
     for (const target::PostgresColumn& column : table.columns) {
-        columns.push_back(sql::quoted_name(column.name) + ' ' + target::mirrored_type(column));
+        const std::string name = sql::quoted_name(mirrored_name(column.name));
+        columns.push_back(name + ' ' + target::mirrored_type(column));
         found.first_numbers.push_back(column.number);
-        if (column.is_key) key.push_back(sql::quoted_name(column.name));
+        if (column.is_key) key.push_back(name);
     }
     found.columns = concat('(', join_with(columns, ", "), ", PRIMARY KEY (", join_with(key, ", "), "))");
     if (!table.fault.empty())

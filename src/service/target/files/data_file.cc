@@ -65,6 +65,15 @@ bool fits_field(const parquet::Field& field, Type type, const store::Value& valu
                                                 : record::parse_time_literal(value.text).has_value();
 }
 
+Error value_misfit(const std::string& column, const parquet::Field& field) {
+    const std::string limit =
+        field.type == parquet::Type::decimal
+            ? concat(", which has ", field.precision - field.scale, " digits before the point in these files")
+            : "";
+    return make_error(Errc::invalid_argument, "the value of ", column, " does not fit the column's type", limit,
+                      ". To keep such values, make the column TEXT");
+}
+
 std::int64_t time_of_cell(const store::Value& value) {
     return value.type == store::ValueType::text ? record::parse_time_literal(value.text).value_or(0) : value.integer;
 }
@@ -134,8 +143,7 @@ Status DataFiles::add(std::span<const Row> rows) {
     for (const Row& row : rows) {
         for (std::size_t c = 0; is_parquet && c < relation.columns.size(); c++) {
             if (!fits_field(fields_[c], relation.columns[c].type, row.values[c]))
-                return make_error(Errc::invalid_argument, "the value of ", relation.columns[c].name,
-                                  " does not fit the column's type");
+                return value_misfit(relation.columns[c].name, fields_[c]);
         }
     }
     if (mixes_ && !rows.empty()) open_main_day(rows);
