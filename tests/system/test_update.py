@@ -153,7 +153,7 @@ def test_update_changes_all_rows_or_none():
         assert failure(session, "UPDATE latest SET id = 1") == failure(session, "INSERT INTO latest VALUES (1)")
         assert failure(session, "UPDATE stock SET n = 0 WHERE id = 2 OR 3").startswith("42804")
         assert failure(session, 'UPDATE stock SET n = 0 WHERE "nme" <> \'x\'').startswith("42703")
-        merged = "'{}'::jsonb || '{}'"
+        merged = "ARRAY[1] || ARRAY[2]"
         for statement in "UPDATE stock", "INSERT INTO stock VALUES (1, '', 1) ON CONFLICT (id) DO UPDATE":
             assert "|| of arrays or of JSON" in failure(session, f"{statement} SET name = {merged}")
         assert json.loads(server.sql_answer("UPDATE stock SET n = 1 + nn")[2])["position"] == 25

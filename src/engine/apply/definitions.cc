@@ -12,6 +12,7 @@
 #include "base/reason.h"
 #include "sql/alter_columns.h"
 #include "sql/statement.h"
+#include "sql/tokens.h"
 
 #include <algorithm>
 #include <utility>
@@ -352,7 +353,11 @@ Status Applier::rename_stream(const log::RenameStream& rename, std::int64_t appe
         const Stream& stream = *streams_.at(define.id);
         const record::Stream& old = *stream.def;
         if (stream.flow != nullptr)
-            return make_error(Errc::conflict, old.name, " is a table or a derived stream, and those cannot be renamed");
+            return make_error(Errc::conflict, old.name,
+                              " is a table or a derived stream, and those cannot be renamed. To query it by the new "
+                              "name, use CREATE VIEW ",
+                              sql::quoted_if_needed(define.name), " AS SELECT * FROM ",
+                              sql::quoted_if_needed(old.name));
         std::string readers;
         for (const View* view : stream.views)
             readers += (readers.empty() ? "" : ", ") + view->name;

@@ -589,6 +589,10 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
     for (std::size_t c = 0; !changes_columns && c < kept; ++c) {
         const std::string& name = old.columns[c].name;
         if (now.column(name) < 0) return needs_alter("column " + name + " is missing", " DROP COLUMN");
+        if (from.query && now.column(name) != static_cast<int>(c))
+            return make_error(Errc::conflict, noun, " ", from.name, " cannot be changed this way: column ", name,
+                              " must keep its definition and position. Keep the existing columns in their order, and "
+                              "put new ones at the end of the SELECT. A plain view can show them in another order");
         if (c >= now.columns.size() || !same_column(old.columns[c], now.columns[c]))
             return needs_alter("column " + name + " must keep its definition and position; new columns go at the end",
                                " ALTER COLUMN");

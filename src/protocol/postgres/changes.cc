@@ -221,6 +221,10 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
                              rows.count == 0 && !(may_hold && is_in_block);
     if (has_changed && !savepoints_.empty())
         notify("NOTICE", "00000", command.tag + " takes effect at once, and ROLLBACK does not undo it");
+    if (command.is_keyless_table)
+        notify("NOTICE", "00000",
+               "a table without a PRIMARY KEY is a stream with RETAIN FOREVER here. It takes INSERT and DELETE, but "
+               "not UPDATE. Use ALTER STREAM and DROP STREAM for it");
     if (command.declares_timestamp)
         notify("NOTICE", "00000",
                "a timestamp column is a timestamptz here: it reads and shows times in the session's time zone");

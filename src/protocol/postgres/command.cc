@@ -582,6 +582,24 @@ std::string literal_of(const pgsql::Parameter& parameter) {
     return " " + sql::quote_string(text) + " ";
 }
 
+// pandas and polars create tables without a key. Such a table only appends rows, as a stream that never expires does.
+// Returns nothing if the statement has a key, or a clause after its columns.
+std::optional<std::string> stream_for_keyless_table(std::string_view statement) {
+    Words in(statement);
+    if (!in.take("create") || !in.take("table")) return std::nullopt;
+    const std::size_t name = in.position();
+    for (int depth = 0; !in.at_end(); in.next()) {
+        if (in.take("primary") && in.is("key")) break;
+        depth += in.is("(") ? 1 : in.is(")") ? -1 : 0;
+        if (depth != 0 || !in.is(")")) continue;
+        const std::size_t end = in.position() + 1;
+        in.next();
+        if (!in.at_end()) break;
+        return concat("CREATE STREAM ", statement.substr(name, end - name), " PARTITIONS 1 RETAIN FOREVER");
+    }
+    return std::nullopt;
+}
+
 }  // namespace
 
 std::size_t statement_size(std::string_view script) {
@@ -599,7 +617,14 @@ bool is_blank(std::string_view script) {
 }
 
 Checked<Command> parse_command(std::string_view statement) {
-    return CommandParser(statement).parse();
+    Command command = TRY(CommandParser(statement).parse());
+    if (command.tag != "CREATE TABLE" || command.has_subquery) return command;
+    if (std::optional<std::string> stream = stream_for_keyless_table(command.text)) {
+        command.text = std::move(*stream);
+        command.text_position = -1;
+        command.is_keyless_table = true;
+    }
+    return command;
 }
 
 std::vector<std::string> halves_of_insert(std::string_view statement) {

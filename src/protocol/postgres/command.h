@@ -57,6 +57,7 @@ struct Command {
     std::int64_t text_position = 0;   // -1: the client has not written `text`
     bool has_subquery = false;        // our own statement contains a query
     bool declares_timestamp = false;  // CREATE or ALTER TABLE with a column that has no time zone in PostgreSQL
+    bool is_keyless_table = false;    // CREATE TABLE without a key; `text` creates a stream instead
     bool is_destructive = false;      // a ROLLBACK would be expected to bring something back
     bool is_translated = false;       // INSERT, UPDATE, DELETE and EXPLAIN DELETE
     bool has_values = false;          // INSERT ... VALUES, whose rows can be held

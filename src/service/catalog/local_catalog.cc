@@ -2,6 +2,7 @@
 
 #include "apply/archive_objects.h"
 #include "apply/flow_plan.h"
+#include "apply/plain_view.h"
 #include "apply/registry.h"
 #include "apply/replace_view.h"
 #include "apply/restate.h"
@@ -307,11 +308,19 @@ Error takes_no_events(const ViewDefinition& view) {
     return {Errc::conflict, view.name + " is a view; send events to the stream that it reads"};
 }
 
+Status check_not_plain_view(const CatalogSnapshot& present, const std::string& name) {
+    if (!apply::find_plain_view(*present.objects, name)) return {};
+    return make_error(Errc::not_found, name,
+                      " is a plain view, which ALTER cannot change. Use CREATE OR REPLACE VIEW for a new query. To "
+                      "rename it, create it under the new name, and then drop the old one");
+}
+
 // Returns the materialized view that an ALTER names. Null: there is none, and the statement says IF EXISTS.
 Result<ViewPtr> view_to_alter(const CatalogSnapshot& present, const std::string& name, bool if_exists) {
     const ViewPtr view = present.flow(name);
     if (view != nullptr && view->kind == apply::FlowKind::view) return view;
     if (if_exists) return ViewPtr();
+    TRY(check_not_plain_view(present, name));
     return make_error(Errc::not_found, "there is no materialized view named ", name,
                       present.stream(name)
                           ? "; streams and tables cannot be rebuilt, and ALTER STREAM or ALTER TABLE changes them"
@@ -671,6 +680,7 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
     const auto stream = present->stream(as_written.name);
     if (stream == nullptr) {
         if (as_written.if_exists) return Changed{false, {}, shard_->visible()};
+        TRY(check_not_plain_view(*present, as_written.name));
         const bool is_view = present->view(as_written.name) != nullptr;
         return make_error(Errc::not_found, "there is no ", as_written.is_table ? "table" : "stream", " named ",
                           as_written.name, is_view ? "; it is a view, so use CREATE OR REPLACE MATERIALIZED VIEW" : "");
@@ -798,6 +808,7 @@ Result<Changed> LocalCatalog::alter(const sql::AlterView& statement) {
     if (!statement.new_name.empty()) TRY(sql::check_new_name(statement.new_name, Format::v6));
     TRY(wait_settled(statement.name));
     const auto present = snapshot();
+    TRY(check_not_plain_view(*present, statement.name));
     const ViewPtr view = TRY(view_to_alter(*present, statement.name, statement.if_exists));
     if (view == nullptr) return Changed{false, {}, shard_->visible()};
     if (!view->replacement.is_null())

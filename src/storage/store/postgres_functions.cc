@@ -7,16 +7,21 @@
 //   weir_escaped(bytes)                                encode(bytes, 'escape')
 //   weir_decode(text, format)                          the bytes of 'hex', 'base64' or 'escape'
 //   weir_converted(bytes, encoding)                    the text of bytes in 'utf8' or 'latin1'
+//   weir_json_concat(a, b)                             a || b of two jsonb values
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/reason.h"
 #include "base/utf8.h"
 #include "record/calendar_interval.h"
 #include "record/json.h"
+#include "record/json_string.h"
+#include "schemas/json_tree.h"
 #include "store/detail/function_table.h"
 
+#include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace weir::store::detail {
 namespace {
@@ -110,6 +115,65 @@ void convert_bytes(sqlite3_context* context, int count, sqlite3_value** argument
     give_string(context, text);
 }
 
+void append_json_node(const schemas::JsonNode& node, std::string& out) {
+    if (node.is(schemas::JsonNode::Kind::string))
+        record::append_json_string(node.text, out);
+    else
+        out += node.text;
+}
+
+// A member of `right` replaces the one of the same name in `left`, and takes its position.
+std::string merged_objects(const schemas::JsonNode& left, const schemas::JsonNode& right) {
+    std::vector<const schemas::JsonNode*> members;
+    std::map<std::string_view, std::size_t> positions;
+    for (const schemas::JsonNode* object : {&left, &right}) {
+        for (const schemas::JsonNode& member : *object) {
+            const std::size_t position = positions.try_emplace(member.name, members.size()).first->second;
+            members.resize(positions.size());
+            members[position] = &member;
+        }
+    }
+    std::string out = "{";
+    for (const schemas::JsonNode* member : members) {
+        if (out.size() > 1) out += ',';
+        record::append_json_string(member->name, out);
+        out += ':';
+        append_json_node(*member, out);
+    }
+    return out + '}';
+}
+
+// A value that is not an array counts as an array of one element.
+std::string joined_arrays(const schemas::JsonNode& left, const schemas::JsonNode& right) {
+    std::string out = "[";
+    const auto add = [&out](const schemas::JsonNode& element) {
+        if (out.size() > 1) out += ',';
+        append_json_node(element, out);
+    };
+    for (const schemas::JsonNode* side : {&left, &right}) {
+        if (!side->is(schemas::JsonNode::Kind::array)) {
+            add(*side);
+            continue;
+        }
+        for (const schemas::JsonNode& element : *side)
+            add(element);
+    }
+    return out + ']';
+}
+
+void concat_json(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    schemas::JsonTree left_tree, right_tree;
+    const auto left = left_tree.parse(argument_text(arguments[0]));
+    const auto right = right_tree.parse(argument_text(arguments[1]));
+    if (!left || !right)
+        return fail_with(context, "malformed JSON: both sides of || must be JSON", Reason::invalid_value);
+    constexpr auto object = schemas::JsonNode::Kind::object;
+    give_string(context, left.value()->is(object) && right.value()->is(object)
+                             ? merged_objects(*left.value(), *right.value())
+                             : joined_arrays(*left.value(), *right.value()));
+}
+
 }  // namespace
 
 Status register_postgres_functions(sqlite3* db) {
@@ -118,6 +182,7 @@ Status register_postgres_functions(sqlite3* db) {
         {"weir_converted", 2, convert_bytes},
         {"weir_decode", 2, decode_text},
         {"weir_escaped", 1, escape_bytes},
+        {"weir_json_concat", 2, concat_json},
         {"weir_span", 2, make_span},
         {"weir_span_months", 1, span_part<&record::Interval::months>},
         {"weir_span_rest", 1, span_part<&record::Interval::ms>},

@@ -339,6 +339,7 @@ constexpr Function all[] = {
     {"weir_interval_to_char", of(value, text), to_text, since_4},
     {"weir_join", many(3, of(text, text, value, key)), to_text, never, "", "", aggregate},
     {"weir_json_as", of(value, value), to_any, since_4},
+    {"weir_json_concat", of(document, document), to_json, never},
     {"weir_json_contains", of(document, document), to_boolean, since_4},
     {"weir_json_has", of(document, text), to_boolean, since_4},
     {"weir_json_key", of(value), to_text, since_3},

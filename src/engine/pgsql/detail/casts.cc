@@ -424,6 +424,9 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
         return text_value(text, type);
     }
     if (sql) return {*sql, type, text};
+    if (is_integer(type) && number_from<std::int64_t>(word))
+        return lack(token, Reason::invalid_value,
+                    concat("value \"", word, "\" is out of range for type ", name_of(type), ": cast it to bigint"));
     std::string message = concat("invalid input syntax for type ", name_of(type), ": \"", text.substr(0, 200), "\"");
     if (is_moment(type) || type == Type::interval) return lack(token, "22007", std::move(message));
     // n > '1.5' has a meaning, which PostgreSQL only lacks for an integer.

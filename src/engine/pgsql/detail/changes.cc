@@ -57,7 +57,9 @@ Result<Change> read_delete(std::vector<Token>& tokens, syntax::Tree& tree, std::
         tokens[end] = {syntax::TokenKind::op, tokens[end].position, ";"};
     change.query = TRY(syntax::parse_query(tree, syntax::Grammar::postgres, verb));
     if (!is_filter_of_table(*change.query) || change.query->selects[0]->where == nullptr)
-        return tree.error(verb, "DELETE needs one stream, table or view, then WHERE and a condition");
+        return tree.error(verb,
+                          "DELETE needs one stream, table or view, then WHERE and a condition. To delete everything, "
+                          "write WHERE true");
     return change;
 }
 
@@ -97,18 +99,42 @@ Status expect_end(const syntax::Tree& tree, std::size_t at) {
     return expected_in_change(tree, at, "the end of the statement");
 }
 
+// Reads the value or DEFAULT at token `at`. Returns the token that follows.
+Result<std::size_t> read_set_value(syntax::Tree& tree, std::size_t at, SetClause::Item& item) {
+    if (tree.tokens[at].is_word("default")) return at + 1;
+    item.value = TRY(syntax::parse_expression_at(tree, syntax::Grammar::postgres, at));
+    return item.value->span.last;
+}
+
+// Reads a = x, or (a, b) = [ROW] (x, y), from token `at` on. Returns the token that follows.
+Result<std::size_t> read_set_items(syntax::Tree& tree, std::size_t at, SetClause& set) {
+    const std::span<const Token> tokens = tree.tokens;
+    const std::size_t first = set.items.size();
+    const bool is_list = tokens[at].is("(");
+    do {
+        if (is_list) ++at;
+        if (!tokens[at].is_name()) return expected_in_change(tree, at, "a column");
+        set.items.push_back({at++});
+    } while (is_list && tokens[at].is(","));
+    if (is_list && !tokens[at++].is(")")) return expected_in_change(tree, at - 1, "')'");
+    if (!tokens[at++].is("=")) return expected_in_change(tree, at - 1, "'='");
+    if (!is_list) return read_set_value(tree, at, set.items.back());
+    if (tokens[at].is_word("row") || is_verb(tokens[at], "row")) ++at;
+    for (std::size_t i = first; i < set.items.size(); ++i) {
+        if (!tokens[at].is(i == first ? "(" : ",")) return expected_in_change(tree, at, "a value for each column");
+        at = TRY(read_set_value(tree, at + 1, set.items[i]));
+    }
+    if (!tokens[at].is(")")) return expected_in_change(tree, at, "')'");
+    return at + 1;
+}
+
 // Reads from SET to the end of the statement.
 Result<SetClause> read_set_clause(syntax::Tree& tree, std::size_t at) {
     const std::span<const Token> tokens = tree.tokens;
     if (!is_verb(tokens[at], "set")) return expected_in_change(tree, at, "SET");
     SetClause set;
     do {
-        if (!tokens[++at].is_name()) return expected_in_change(tree, at, "a column");
-        SetClause::Item& item = set.items.emplace_back(SetClause::Item{at});
-        if (!tokens[++at].is("=")) return expected_in_change(tree, at, "'='");
-        if (!tokens[++at].is_word("default"))
-            item.value = TRY(syntax::parse_expression_at(tree, syntax::Grammar::postgres, at));
-        at = item.value == nullptr ? at + 1 : item.value->span.last;
+        at = TRY(read_set_items(tree, at + 1, set));
     } while (tokens[at].is(","));
     if (tokens[at].is_word("where")) {
         set.condition = TRY(syntax::parse_expression_at(tree, syntax::Grammar::postgres, at + 1));

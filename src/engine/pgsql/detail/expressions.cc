@@ -68,6 +68,15 @@ std::optional<std::string> constant_in_json(const Value& element) {
     return record::is_json(out) ? std::optional(std::move(out)) : std::nullopt;
 }
 
+// A literal or parameter beside jsonb is jsonb too. A prefix such as 'id: ' stays text, where PostgreSQL refuses it.
+bool concatenates_jsonb(const Value& left, const Value& right) {
+    if (left.type == Type::jsonb) return right.type == Type::jsonb || right.type == Type::unknown;
+    if (left.type != Type::unknown || right.type != Type::jsonb) return false;
+    const std::string text = left.constant.value_or("");
+    const std::size_t first = text.find_first_not_of(" \t\r\n");
+    return left.parameter != 0 || (first != std::string::npos && (text[first] == '{' || text[first] == '['));
+}
+
 }  // namespace
 
 Value truth(const std::string& sql) {
@@ -419,8 +428,14 @@ Value Translator::binary(const Expr& expr, Values args) {
         case Op::concat:
             if (left.is_absent || right.is_absent)
                 return absent(is_array(left.type) ? left.type : is_array(right.type) ? right.type : Type::text);
+            if (concatenates_jsonb(left, right))
+                return made(fill("json(weir_json_concat($1, $2))",
+                                 {coerce(left, Type::jsonb).sql, coerce(right, Type::jsonb).sql}),
+                            Type::jsonb);
             if (is_array(left.type) || is_array(right.type) || (is_json(left.type) && category_of(right.type) != 'S'))
-                return lack(expr.token, "0A000", "|| of arrays or of JSON is not supported");
+                return lack(
+                    expr.token, "0A000",
+                    "|| of arrays or of JSON is supported only between two jsonb values: use to_jsonb() on both sides");
             if ((left.type == Type::bytea || right.type == Type::bytea) &&
                 std::ranges::all_of(
                     args, [](const Value& arg) { return arg.type == Type::bytea || arg.type == Type::unknown; }))

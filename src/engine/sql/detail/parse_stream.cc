@@ -302,6 +302,15 @@ class StreamParser {
             if (span.empty()) return cursor_.error(first, "DEFAULT () needs an expression");
             return span;
         }
+        if (first.is_one_of({"CURRENT_TIMESTAMP", "CURRENT_DATE", "LOCALTIMESTAMP"}) ||
+            (first.is_word("NOW") && cursor_.peek(1).is("(")))
+            return cursor_.error(first,
+                                 "a DEFAULT is a constant, so it cannot be the current time. Leave it out, and write "
+                                 "now() in the INSERT. A stream also has each event's arrival time in _append_time");
+        if (first.is_name() && cursor_.peek(1).is("("))
+            return cursor_.error(first,
+                                 "a DEFAULT is a constant, so it cannot generate a value for each row. Leave it out, "
+                                 "and send the value. If the call is constant, put it in parentheses");
         const std::size_t begin = cursor_.at();
         const bool is_signed = cursor_.accept_op("-") || cursor_.accept_op("+");
         const Token& value = cursor_.peek();

@@ -146,6 +146,26 @@ std::string warning_of_revealed_values(const StoredPaths& stored, const record::
                   "MATERIALIZED VIEW ... REBUILD for a view, and create any other flow again");
 }
 
+// A renamed column goes on reading the member of its old name, and a new column of that name reads it too.
+std::vector<std::string> warnings_of_shared_members(const record::Stream& stream, const sql::AlterStream& alter,
+                                                    const record::Schema& next) {
+    std::vector<std::string> warnings;
+    for (const sql::AlterStream::NewColumn& added : alter.columns) {
+        const record::ColumnPath path = sql::member_path(added.column.name);
+        if (stream.schema.column(added.column.name) >= 0 || !added.column.has_path(path.steps)) continue;
+        for (const record::Column& other : next.columns) {
+            if (other.name == added.column.name || !other.has_path(path.steps)) continue;
+            warnings.push_back(concat("column ", added.column.name, " reads ", sql::quote_string(path.text),
+                                      " as column ", other.name,
+                                      " does, so both show the same values. For a separate column, run ALTER STREAM ",
+                                      sql::quoted_if_needed(stream.name), " ALTER COLUMN ",
+                                      sql::quoted_if_needed(added.column.name), " SET FROM '$.another_member'"));
+            break;
+        }
+    }
+    return warnings;
+}
+
 }  // namespace
 
 bool is_mirror(const Run& run, const record::Stream& table) {
@@ -195,16 +215,18 @@ std::vector<std::string> warnings_of_new_paths(const Run& run, const sql::AlterS
     const auto changes_path = [](const PathChange& change) {
         return change.kind == PathChange::Kind::source || change.kind == PathChange::Kind::path;
     };
-    if (stream == nullptr || std::ranges::none_of(alter.changes, changes_path)) return {};
+    if (stream == nullptr || (alter.columns.empty() && std::ranges::none_of(alter.changes, changes_path))) return {};
     const std::optional<record::Schema> next = schema_after(*stream, alter);
     if (!next) return {};
+    std::vector<std::string> warnings;
+    if (!stream->is_table()) warnings = warnings_of_shared_members(*stream, alter, *next);
+    if (std::ranges::none_of(alter.changes, changes_path)) return warnings;
     const auto reads_it = [&stream](const auto& flow) {
         return std::ranges::count(flow.value->sources, stream->id) > 0;
     };
     const bool has_flows = stream->is_table() || std::any_of(present->views.begin(), present->views.end(), reads_it) ||
                            (run.context.connectors_of && !run.context.connectors_of(stream->id).empty());
     const StoredPaths stored(run, *stream);
-    std::vector<std::string> warnings;
     for (const record::Column& old : stream->schema.columns) {
         const int index = next->numbered(old.number);
         if (index < 0) continue;
