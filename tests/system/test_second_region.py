@@ -2,10 +2,11 @@
 import json
 import os
 import shutil
+import signal
 
 from harness import wait_live
 from kafka_port import KafkaServer
-from targets import becomes, settings
+from targets import becomes, settings, workers_of
 
 PIPELINE = """
 CREATE STREAM orders (id TEXT, shop TEXT, total DECIMAL(10, 2), ts TIMESTAMP, EVENT TIME ts DELAY 1h,
@@ -103,6 +104,26 @@ def test_a_second_region_notices_a_stream_that_was_recreated():
                 "the source")
         second.sql("RESUME SOURCE copy FROM BEGINNING")
         becomes(lambda: second.sql(numbers), [[n] for n in range(1, 8)], "the copy")
+
+
+def test_a_second_region_notices_a_stream_that_was_recreated_between_two_fetches():
+    create = "CREATE STREAM s (n INTEGER) PARTITIONS 1"
+    with KafkaServer() as first, KafkaServer(env=settings(None, other="kafka://" + first.kafka)) as second:
+        for server in first, second:
+            server.sql(create)
+        first.sql("INSERT INTO s VALUES (1)")
+        second.sql("CREATE SOURCE copy FROM other('s') INTO s")
+        becomes(lambda: second.sql("SELECT n FROM s"), [[1]], "the copy")
+        [worker] = workers_of(second.pid())
+        os.kill(worker, signal.SIGSTOP)
+        try:
+            # The first statement answers the fetch that is waiting, so no fetch finds the topic missing.
+            for statement in "INSERT INTO s VALUES (2)", "DROP STREAM s", create, "INSERT INTO s VALUES (3), (4), (5)":
+                first.sql(statement)
+        finally:
+            os.kill(worker, signal.SIGCONT)
+        becomes(lambda: second.sql("SELECT state, error LIKE '%recreated%' FROM sys.sources"), [["stopped", 1]],
+                "the source")
 
 
 def test_a_second_region_goes_on_after_a_restart_of_the_first_and_stops_after_its_restore():

@@ -3,6 +3,9 @@
 //
 // A topic that was recreated or restored can have other records at the same offsets. So the position's cursor has a
 // checksum of each partition's last copied record, which is read again at a start and after a lost connection.
+//
+// A topic can also be recreated between two fetches, and librdkafka 2.0 knows no topic ids. So while records arrive, a
+// second client reads an earlier one again. If that is unchanged, all that was fetched until then is of the same topic.
 #include "base/limits.h"
 #include "base/text.h"
 #include "connect/worker/job.h"
@@ -12,6 +15,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <span>
 #include <sstream>
 #include <string>
@@ -23,6 +27,8 @@ namespace {
 
 constexpr std::size_t topic_events_max = 5'000;
 constexpr std::int64_t partitions_every_us = 10'000'000;
+constexpr std::int64_t topic_check_every_us = 1'000'000;
+constexpr int topic_check_timeout_ms = 10'000;
 
 struct CopiedRecord {
     std::int64_t offset = 0;
@@ -96,7 +102,9 @@ class KafkaSource {
             }
             const auto last = last_copied_.find(started_);
             const bool can_compare = last != last_copied_.end() && last->second.offset >= there.first;
-            TRY(reader_->start(started_, can_compare ? std::min(last->second.offset, offsets_[at]) : offsets_[at]));
+            // Without a copied record, check_topic() needs another one from before the position.
+            const std::int64_t earlier = can_compare ? last->second.offset : std::max(offsets_[at] - 1, there.first);
+            TRY(reader_->start(started_, std::min(earlier, offsets_[at])));
         }
         TRY(reader_->check_leaders());
         job_.mark_healthy();
@@ -111,11 +119,40 @@ class KafkaSource {
 
     Status compare_with_copied(const target::TopicRecord& one) const {
         const auto last = last_copied_.find(one.partition);
-        if (last == last_copied_.end() || last->second.offset != one.offset ||
-            last->second.checksum == checksum_of_record(one))
-            return {};
+        return last == last_copied_.end() ? Status() : compare(last->second, one);
+    }
+
+    Status compare(const CopiedRecord& known, const target::TopicRecord& one) const {
+        if (one.is_end || known.offset != one.offset || known.checksum == checksum_of_record(one)) return {};
         return lost_position(one.partition, concat("the record at offset ", one.offset,
                                                    " has changed, so the topic was recreated or restored"));
+    }
+
+    // A record that retention or compaction has removed proves nothing, and is no error.
+    Status read_again(std::int32_t partition, const CopiedRecord& known) {
+        if (!checker_) checker_ = TRY(target::TopicReader::open(job_.connection, job_.definition.said.target));
+        const target::TopicReader::Offsets there = TRY(checker_->offsets(partition));
+        if (known.offset >= there.end) return lost_position(partition, "the topic is shorter than it was");
+        if (known.offset < there.first) return {};
+        TRY(checker_->start(partition, known.offset));
+        const std::vector<target::TopicRecord> found = TRY(checker_->read(topic_check_timeout_ms, 1, 1));
+        if (found.empty()) return make_error(Errc::io, "Kafka: a fetch from partition ", partition, " timed out");
+        TRY(compare(known, found.front()));
+        checker_->stop_all();
+        return {};
+    }
+
+    // Runs before `records` are stored. Those that arrive within a second of the last check wait for no new one, so the
+    // next check may stop the source after it has stored some records of a new topic.
+    Status check_topic(std::span<const target::TopicRecord> records) {
+        const auto first = std::ranges::find(records, false, &target::TopicRecord::is_end);
+        has_unchecked_ = has_unchecked_ || first != records.end();
+        if (!has_unchecked_ || job_.clock.monotonic_us() < next_check_us_) return {};
+        if (checked_) TRY(read_again(checked_->first, checked_->second));
+        if (first != records.end()) checked_ = {first->partition, {first->offset, checksum_of_record(*first)}};
+        has_unchecked_ = false;
+        next_check_us_ = job_.clock.monotonic_us() + topic_check_every_us;
+        return {};
     }
 
     Status copy_some() {
@@ -125,6 +162,7 @@ class KafkaSource {
             started_ = 0;
             return start_partitions();
         }
+        TRY(check_topic(records));
         std::vector<std::int64_t> next = offsets_;
         std::map<std::int32_t, std::vector<target::TopicRecord>> by_partition;  // of the stream
         for (target::TopicRecord& one : records) {
@@ -185,7 +223,10 @@ class KafkaSource {
     Job& job_;
     std::vector<std::int64_t>& offsets_;  // the next one of each partition
     LastCopied last_copied_;
-    std::unique_ptr<target::TopicReader> reader_;
+    std::unique_ptr<target::TopicReader> reader_, checker_;
+    std::optional<std::pair<std::int32_t, CopiedRecord>> checked_;  // what the next check reads, with its partition
+    bool has_unchecked_ = false;                                    // records have arrived since the last check
+    std::int64_t next_check_us_ = 0;
     std::int32_t started_ = 0;
     std::int32_t partitions_ = 1;  // of the stream
 };
