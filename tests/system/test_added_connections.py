@@ -61,6 +61,21 @@ def test_what_cannot_be_added_says_why_and_shows_no_secret():
         assert "connections/db is ignored" in open(server.log.name).read()
 
 
+def test_a_restore_names_the_connections_that_it_needs():
+    with Server() as server:
+        backup, restored = server.data + "/backup", server.data + "/restored"
+        for name in "chat", "hook", "unused":
+            assert add(server, server.data + "/d", name, f"http://127.0.0.1:{server.port}/sesame").returncode == 0
+        for statement in ("CREATE STREAM s (n INTEGER)", "CREATE SINK copy FROM s INTO hook",
+                          "CREATE SINK gone FROM s INTO unused", "DROP SINK gone",
+                          "CREATE ALERT busy AS SELECT n FROM s TO chat"):
+            server.sql(statement)
+        assert server.cli("backup", "create", backup).returncode == 0
+        said = server.cli("backup", "restore", backup, "--data", restored).stderr.decode()
+        assert "need these: chat (for busy), hook (for copy). " in said and "sesame" not in said, said
+        assert f"weir connection add NAME --data {restored}" in said, said
+
+
 def test_adding_a_connection_names_the_nodes_that_lack_it():
     with Cluster() as cluster:
         cluster.start()

@@ -99,6 +99,10 @@ Result<ServerChoice> Call::server() const {
     return choice;
 }
 
+bool names_server(const Call& call) {
+    return !call.command.shared.server.empty() || !call.variable("WEIR_SERVER").empty();
+}
+
 std::string Call::data_dir() const {
     return command.shared.data_dir.empty() ? variable("WEIR_NODE_DATA_DIR", "./weir-data") : command.shared.data_dir;
 }

@@ -57,6 +57,9 @@ struct Call {
     std::string data_dir() const;
 };
 
+// False: Call::server() has the default address.
+bool names_server(const Call& call);
+
 // What the action of a command gets that only asks a server.
 struct Asking {
     const Console& console;

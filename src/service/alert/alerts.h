@@ -62,6 +62,9 @@ struct Parts {
     std::function<std::uint64_t()> logged_bytes;       // what this node has written to its WAL since the start
 };
 
+// For a restore: the connection of a catalog object that is an alert, or else "".
+std::string connection_of_object(const std::string& kind, const std::vector<std::string>& body);
+
 // For plans: all alerts that users have defined.
 std::vector<statement::Declared> declared_alerts(const catalog::CatalogSnapshot& present);
 

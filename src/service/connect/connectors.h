@@ -53,6 +53,9 @@ void register_connector_metrics(const Parts& parts);
 // For DELETE: the sinks that read a relation, and the sources that fill it.
 std::vector<statement::ConnectorCopies> copies_in_connectors(catalog::Catalog& catalog, ObjectId relation);
 
+// For a restore: the connection of a catalog object that is a sink or source, or else "".
+std::string connection_of_object(const std::string& kind, const std::vector<std::string>& body);
+
 // For plans: all sinks and sources.
 std::vector<statement::Declared> declared_connectors(const catalog::CatalogSnapshot& present);
 

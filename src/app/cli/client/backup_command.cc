@@ -143,6 +143,7 @@ Result<shard::CopyManifest> restore_backup(const Console& console, const std::st
     const BackupAccess access = TRY(restore.read_access(manifest));
     manifest.point.index = TRY(restore.install(manifest, access));
     tell_backup_access(console, access);
+    tell_needed_connections(console, access, data_dir);
     return manifest;
 }
 

@@ -65,8 +65,14 @@ void name_other_nodes(const Console& console, const ServerChoice& server, const 
 }
 
 // Waits until the server has read the change, which takes it up to a second.
-Exit confirm_connection(const Console& console, const ServerChoice& server, const std::string& name,
+Exit confirm_connection(const Console& console, const std::optional<ServerChoice>& named, const std::string& name,
                         const std::optional<std::string>& wanted) {
+    if (!named) {
+        console.say("A running server applies this within a second, unless its settings have a connection named ", name,
+                    ". In a cluster, run the same command on every node. With --server, the command checks both.");
+        return Exit::ok;
+    }
+    const ServerChoice& server = *named;
     for (int look = 0; look < connection_looks; ++look) {
         const auto has = connection_on(server, name);
         if (!has) {
@@ -87,15 +93,23 @@ Exit confirm_connection(const Console& console, const ServerChoice& server, cons
                                name, ", or its log has a warning about it"));
 }
 
+// The server at the default address may have another data directory, so it is not asked.
+Result<std::optional<ServerChoice>> named_server(const Call& call) {
+    if (!names_server(call)) return std::optional<ServerChoice>();
+    return std::optional(TRY(call.server()));
+}
+
 Result<Exit> run_connection_add(const Call& call, const std::string& name) {
-    const ServerChoice server = TRY(call.server());
+    const std::optional<ServerChoice> server = TRY(named_server(call));
     const std::string file = TRY(server::added_connection_file(call.data_dir(), name));
     std::error_code ignored;
     const bool replaces = std::filesystem::exists(file, ignored);
-    if (const auto has = connection_on(server, name); !replaces && has && has.value())
-        return call.console.fail(
-            Exit::conflict, concat("the server at ", server.address.text(), " already has a connection named ", name,
-                                   "; change it in the settings, or choose another name"));
+    if (server && !replaces) {
+        if (const auto has = connection_on(*server, name); has && has.value())
+            return call.console.fail(
+                Exit::conflict, concat("the server at ", server->address.text(), " already has a connection named ",
+                                       name, "; change it in the settings, or choose another name"));
+    }
     const std::string url = read_connection_url(call.console);
     if (url.empty()) return Error{Errc::invalid_argument, "standard input has no URL"};
     const Result<connection::Connection> added = server::store_added_connection(call.data_dir(), name, url);
@@ -108,7 +122,7 @@ Result<Exit> run_connection_add(const Call& call, const std::string& name) {
 }
 
 Result<Exit> run_connection_remove(const Call& call, const std::string& name) {
-    const ServerChoice server = TRY(call.server());
+    const std::optional<ServerChoice> server = TRY(named_server(call));
     std::error_code failed;
     const std::string file = TRY(server::added_connection_file(call.data_dir(), name));
     if (!std::filesystem::remove(file, failed)) {

@@ -272,6 +272,7 @@ Status restore_history(const Console& console, archive::Reader& reader, const ar
             console.say("warning: the copy still has what was deleted at ", record::format_rfc3339(mark.time_ms),
                         ". If that was an erasure, repeat it: ", printable(mark.what));
     }
+    tell_needed_connections(console, access, data_dir);
     if (holds)
         console.say("The copy is on hold: start a server on it, check the data, and then run `weir archive resume`.");
     return {};

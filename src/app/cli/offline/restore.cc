@@ -1,9 +1,11 @@
 #include "cli/offline/restore.h"
 
+#include "alert/alerts.h"
 #include "apply/archive_objects.h"
 #include "apply/look.h"
 #include "apply/object_store.h"
 #include "cli/offline/offline.h"
+#include "connect/connectors.h"
 #include "log/entry.h"
 #include "login/stored.h"
 #include "os/clock.h"
@@ -46,13 +48,30 @@ Result<shard::CopyManifest> fetch_copy(const Console& console, os::Disk& disk, c
     return shard::download_copy(disk, {dir, concat("backup ", os::random_u64()), {}, {}, progress}, ask);
 }
 
-void BackupAccess::set(const std::string& kind, const std::string& name, bool is_present) {
+void BackupAccess::set(const std::string& kind, const std::string& name, const std::vector<std::string>* body) {
+    connections.erase({kind, name});
+    for (const auto connection_of : {connect::connection_of_object, alert::connection_of_object})
+        if (std::string used = body != nullptr ? connection_of(kind, *body) : ""; !used.empty())
+            connections[{kind, name}] = std::move(used);
     if (kind != login::key_kind && kind != login::login_kind && kind != apply::dashboard_link_kind) return;
     std::set<std::string>& names = kind == login::key_kind ? keys : kind == login::login_kind ? logins : links;
-    if (is_present)
+    if (body != nullptr)
         names.insert(name);
     else
         names.erase(name);
+}
+
+void tell_needed_connections(const Console& console, const BackupAccess& access, const std::string& data_dir) {
+    std::map<std::string, std::vector<std::string>> users;
+    for (const auto& [user, used] : access.connections)
+        users[used].push_back(user.second);
+    if (users.empty()) return;
+    std::string list;
+    for (const auto& [used, names] : users)
+        append_all(list, list.empty() ? "" : ", ", used, " (for ", join_with(names, ", "), ')');
+    console.say("Connections are not restored. The sinks, sources and alerts need these: ", printable(list),
+                ". Add each one that the settings lack with `weir connection add NAME --data ", printable(data_dir),
+                "`.");
 }
 
 Restore::Restore(os::Disk& disk, std::string data_dir, os::DirLock lock, server::Identity identity)
@@ -88,14 +107,14 @@ Result<BackupAccess> Restore::read_access(const shard::CopyManifest& copy) const
         apply::SideCopy side = TRY(apply::SideCopy::make(*disk_, files));
         const auto state = TRY(stream::open_lmdb(TRY(side.state("state")), state_map_bytes));
         for (const auto& [name, object] : TRY(apply::read_objects(*state)))
-            access.set(name.first, name.second, true);
+            access.set(name.first, name.second, &object->body);
     }
     TRY(shard::read_rest_commands(*disk_, files, [&access](std::string_view bytes) -> Status {
         const log::Entry entry = TRY(log::decode_entry(bytes));
         access.last_append_ms = std::max(access.last_append_ms, entry.append_time_ms);
         for (const log::Section& section : entry.sections) {
-            if (const auto* put = std::get_if<log::ObjectPut>(&section)) access.set(put->kind, put->name, true);
-            if (const auto* drop = std::get_if<log::ObjectDrop>(&section)) access.set(drop->kind, drop->name, false);
+            if (const auto* put = std::get_if<log::ObjectPut>(&section)) access.set(put->kind, put->name, &put->body);
+            if (const auto* drop = std::get_if<log::ObjectDrop>(&section)) access.set(drop->kind, drop->name, nullptr);
         }
         return {};
     }));

@@ -11,8 +11,10 @@
 #include "shard/copy.h"
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::cli {
@@ -37,13 +39,17 @@ class ProgressBar {
 Result<shard::CopyManifest> fetch_copy(const Console& console, os::Disk& disk, const std::string& dir,
                                        const shard::AskSender& ask);
 
-// The names of the keys, logins and dashboard links that a copy has.
+// The names of the keys, logins and dashboard links that a copy has, and of the connections that it needs.
 struct BackupAccess {
     std::set<std::string> keys, logins, links;
+    std::map<std::pair<std::string, std::string>, std::string> connections;  // by the kind and name of their user
     std::int64_t last_append_ms = 0;
 
-    void set(const std::string& kind, const std::string& name, bool is_present);
+    // `body` null: the object was dropped.
+    void set(const std::string& kind, const std::string& name, const std::vector<std::string>* body);
 };
+
+void tell_needed_connections(const Console& console, const BackupAccess& access, const std::string& data_dir);
 
 // A data directory that is being restored. Until install() has ended, no server starts on it, and the restore can be
 // run again.

@@ -163,6 +163,10 @@ Result<catalog::Changed> Alerts::try_change(const statement::Context& trial, con
     return change_alert(parts, statement, caller, trial.stopping);
 }
 
+std::string connection_of_object(const std::string& kind, const std::vector<std::string>& body) {
+    return kind == definition_kind && body.size() > 2 ? decode_definition({.text = body[2]}).said.connection : "";
+}
+
 std::vector<statement::Declared> declared_alerts(const catalog::CatalogSnapshot& present) {
     std::vector<statement::Declared> all;
     for (const Definition& definition : definitions_in(*present.objects))

@@ -69,6 +69,10 @@ std::string comparable_statement(sql::ChangeConnector said) {
 
 }  // namespace
 
+std::string connection_of_object(const std::string& kind, const std::vector<std::string>& body) {
+    return kind == definition_kind && body.size() > 2 ? decode_definition(body[2]).said.connection : "";
+}
+
 std::vector<statement::Declared> declared_connectors(const catalog::CatalogSnapshot& present) {
     std::vector<statement::Declared> all;
     for (Definition& definition : definitions_in(*present.objects)) {
