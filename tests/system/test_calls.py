@@ -88,6 +88,16 @@ def test_calls_have_answers_whose_members_flows_read_with_dots():
         has(server, "SELECT status FROM aliased", [200] * 4)
 
 
+def test_calls_drop_column_warns_that_it_stops_the_sink():
+    with scoring(doubled, None) as (server, _):
+        server.sql("ALTER STREAM payments ADD COLUMN a TEXT, ADD COLUMN b TEXT")
+        server.sql("CREATE SINK score FROM payments INTO scorer RETURNING INTO scored BODY (n, a)")
+        server.sql("ALTER STREAM payments RENAME COLUMN a TO c")
+        for column, want in ("b", []), ("c", ["sink score stops, because its requests use column c"]):
+            status, _, body = server.sql_answer(f"ALTER STREAM payments DROP COLUMN {column}")
+            assert (status, [text.split(".")[0] for text in json.loads(body).get("warnings", [])]) == (200, want), body
+
+
 def test_calls_keep_the_key_the_time_and_the_order_of_their_events():
     with scoring(doubled, "CONCURRENCY 4") as (server, service):
         server.sql("CREATE MATERIALIZED VIEW sums AS SELECT window_start, sum(answer ->> '$.score') AS total "

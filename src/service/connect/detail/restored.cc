@@ -9,13 +9,15 @@
 namespace weir::connect {
 namespace {
 
-std::string repeats_after_restore(const Definition& sink, const target::Traits& traits, std::int64_t written) {
+std::string repeats_after_restore(const Definition& sink, connection::Kind kind, std::int64_t written) {
+    const target::Traits traits = sink.traits(kind);
     if (sink.is_keyed && !traits.collects_files)
         return traits.can_verify() ? "It writes all rows again, and deletes those that the copy lacks"
                                    : "It sends all rows again, but no deletion of those that the copy lacks";
     if (traits.stores_position)
-        return "It goes on after the last row that both have. MongoDB may get its last batch again, and a target that "
-               "no longer has the sink's position gets all rows again";
+        return concat("It goes on after the last row that both have. ",
+                      kind == connection::Kind::mongodb ? "MongoDB may get its last batch again. " : "",
+                      "A target that no longer has the sink's position gets all rows again");
     return concat("It goes on after the ", people_count_of(written, "row"),
                   " that it had written at the restored moment. The copy's later rows may repeat, with new ids");
 }
@@ -46,7 +48,7 @@ Result<std::vector<std::string>> continue_after_restore(const Parts& parts, conn
     const std::int64_t written = progress.epoch == sink.epoch ? progress.position.written : 0;
     return std::vector{concat("the target of sink ", sink.said.name,
                               " may have rows that were written after the restored moment, and that the copy lacks. ",
-                              repeats_after_restore(sink, sink.traits(kind), written))};
+                              repeats_after_restore(sink, kind, written))};
 }
 
 Status detach_connectors(const Parts& parts) {

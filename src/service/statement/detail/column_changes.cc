@@ -40,6 +40,7 @@ class ColumnChangeCheck {
         for (const sql::AlterStream::ColumnChange& change : alter_.changes)
             if (change.kind == ColumnChangeKind::drop) dropped.push_back(change.name);
         TRY(check_hidden_readers(dropped));
+        warn_of_calls(dropped);
         if (present_.format < Format::v5) return std::move(warnings_);
         const auto moves_rows = [](const sql::AlterStream::ColumnChange& change) {
             return change.kind == ColumnChangeKind::type || change.kind == ColumnChangeKind::drop;
@@ -110,6 +111,26 @@ class ColumnChangeCheck {
         for (const auto& object : objects)
             append_all(names, names.empty() ? "" : ", ", object.first);
         return names;
+    }
+
+    // A sink with RETURNING INTO builds its requests from columns. A limited key must not learn the sink's name.
+    void warn_of_calls(const std::vector<std::string>& dropped) {
+        if (dropped.empty() || !run_.context.declared) return;
+        for (const Declared& declared : run_.context.declared(present_)) {
+            const Result<sql::Statement> parsed = sql::parse(declared.statement);
+            const auto* sink = parsed ? std::get_if<sql::ChangeConnector>(&parsed.value()) : nullptr;
+            if (sink == nullptr || !sql::same_word(sink->relation, stream_.name)) continue;
+            const sql::CallClauses& call = sink->call;
+            for (const std::string& name : dropped) {
+                const auto is_it = [&name](const std::string& column) { return sql::same_word(column, name); };
+                const auto has_it = [&is_it](const auto& named) { return is_it(named.first); };
+                if (is_it(call.body) || std::ranges::any_of(call.path, is_it) ||
+                    std::ranges::any_of(call.query, has_it) || std::ranges::any_of(call.members, has_it))
+                    warnings_.push_back(concat(run_.caller.streams.is_limited() ? "a sink" : "sink " + sink->name,
+                                               " stops, because its requests use column ", name,
+                                               ". Create the sink again without that column"));
+            }
+        }
     }
 
     void warn_of_defaults() {
