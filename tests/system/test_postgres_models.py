@@ -35,6 +35,9 @@ def test_postgres_models_find_primary_keys_and_definitions() -> None:
                 ("SELECT c.table_name, constraint_type, column_name FROM information_schema.table_constraints c JOIN "
                  "information_schema.key_column_usage USING (constraint_name) ORDER BY ordinal_position",
                  [("t", "PRIMARY KEY", "a"), ("t", "PRIMARY KEY", "b")]),
+                ("SELECT attname, place FROM (SELECT attname, attnum, (information_schema._pg_expandarray(indkey)).n "
+                 "AS place, information_schema._pg_expandarray(indkey) AS keys FROM pg_index JOIN pg_attribute "
+                 "ON attrelid = indrelid) k WHERE attnum = (k.keys).x ORDER BY place", [("a", 1), ("b", 2)]),
                 ("SELECT pg_get_indexdef(indexrelid) FROM pg_index", []),
                 ("SELECT unnest(ARRAY[7]), generate_subscripts(ARRAY['a', 'b'], 1)", [(7, 1), (None, 2)]),
                 ("SELECT pg_get_viewdef('p'), pg_get_viewdef('t'::regclass, true)", [("SELECT n FROM t", None)]),
@@ -42,6 +45,25 @@ def test_postgres_models_find_primary_keys_and_definitions() -> None:
                  "JOIN information_schema.views ON view_definition = definition ORDER BY 1",
                  [("m", True), ("p", False)])):
             assert rows(session, statement) == want, (statement, rows(session, statement))
+
+
+def test_postgres_models_read_a_plain_view_in_the_zone_of_the_session() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        for statement in ("CREATE STREAM s (ts TIMESTAMP)", "INSERT INTO s VALUES ('2026-03-01T02:00:00Z')",
+                          "CREATE VIEW p AS SELECT ts, ts::date AS day, extract(hour FROM ts) AS h FROM s",
+                          "CREATE VIEW q AS WITH w AS (SELECT ts::date AS day FROM p) SELECT day FROM w",
+                          "CREATE TABLE t (day DATE PRIMARY KEY)"):
+            server.sql(statement)
+        for zone, day, hour in (("'UTC'", "2026-03-01", 2), ("'America/Lima'", "2026-02-28", 21),
+                                ("-3", "2026-02-28", 23)):
+            session.execute(f"SET TIME ZONE {zone}")
+            for statement, want in (
+                    ("SELECT day::text, h::int, extract(hour FROM ts)::int FROM p", (day, hour, hour)),
+                    ("WITH m AS (SELECT ts::date AS day FROM s) SELECT q.day::text FROM q JOIN m USING (day)", (day,)),
+                    ("SELECT count(*) FROM s WHERE ts::date IN (SELECT day FROM p)", (1,))):
+                assert rows(session, statement) == [want], (zone, statement, rows(session, statement))
+        session.execute("INSERT INTO t SELECT day FROM p")
+        assert server.sql("SELECT day FROM t") == [["2026-02-28"]]
 
 
 def test_postgres_models_get_uuids_when_they_ask() -> None:

@@ -20,6 +20,11 @@
 
 namespace weir::sql {
 
+// A table of a WITH with this name selects the name of a time zone. The tables before it, which are plain views, are
+// bound in that zone. It serves the PostgreSQL port, whose translation has already applied the zone to the query
+// itself.
+inline constexpr std::string_view zone_of_views_table = "weir zone of views";
+
 // The type of a column that holds times in some rows, or numbers that are times, such as `ts + 1`: compared as a
 // TIMESTAMP is, and shown as a column without a type.
 inline constexpr std::string_view some_time = "TIMESTAMP?";

@@ -307,7 +307,8 @@ Checked<std::int64_t> Engine::count_rows(const Job& job, std::string query) {
     return sink.rows;
 }
 
-Checked<Answer> Engine::run_query(const Job& job, const std::string& text, const pgsql::Translation& translation) {
+Checked<Answer> Engine::run_query(const Job& job, const std::string& text, const pgsql::Translation& translation,
+                                  const std::string& time_zone) {
     Answer answer{translation.columns, std::make_shared<Spool>(space_, job.memory, translation.columns.size())};
     JobSink sink(job, [&](const JobSink::Row& row) {
         if (translation.signals.empty()) return answer.rows->add(row);
@@ -319,6 +320,7 @@ Checked<Answer> Engine::run_query(const Job& job, const std::string& text, const
     });
     statement::Request request = request_for(context_, job, translation.sql);
     request.logged_text = text;
+    if (time_zone != "UTC") request.time_zone = time_zone;
     for (const std::string& argument : translation.arguments)
         request.parameters.push_back({.type = store::ValueType::text, .text = argument});
     std::optional<query::TableRows> activity;

@@ -74,7 +74,8 @@ class Engine {
     // has the former name.
     std::string own_text(const Job& job, const Command& command);
     // A quick engine gives up after a second, with an empty problem.
-    Checked<Answer> run_query(const Job& job, const std::string& text, const pgsql::Translation& translation);
+    Checked<Answer> run_query(const Job& job, const std::string& text, const pgsql::Translation& translation,
+                              const std::string& time_zone);
     Checked<Answer> run_own(const Job& job, const Command& command, const OwnStatement& own);
     Checked<> check_held(const statement::HeldRows& rows) const;
     Checked<Answer> store_held(const Job& job, statement::HeldRows rows);

@@ -199,7 +199,8 @@ Checked<> Session::run_query(Portal& portal) {
         if (portals_.contains(name)) return Problem{"42P03", "cursor \"" + name + "\" already exists"};
     }
     const Job job = TRY(begin_job(portal.translation.reads_streams));
-    Checked<Answer> answered = std::exchange(engine_, nullptr)->run_query(job, command.text, portal.translation);
+    Checked<Answer> answered =
+        std::exchange(engine_, nullptr)->run_query(job, command.text, portal.translation, variables_.zone().name);
     if (!answered && answered.error().state.empty()) wanted_ = Need::turn;
     Answer answer = TRY(std::move(answered));
     began_us_.reset();

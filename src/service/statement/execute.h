@@ -59,8 +59,8 @@ struct Request {
     bool has_own_limits = false;  // the protocol limits time and rows itself, so high limits need no admin
     std::string logged_text = {};  // for the query log, if `text` is a translation of what the user wrote
     bool has_no_rows = false;      // the protocol has no place for the rows of a DELETE: they become warnings
-    // Only for INSERT and UPDATE. A TIMESTAMP column without FORMAT and ZONE reads a time without an offset in this
-    // zone.
+    // In INSERT and UPDATE, a TIMESTAMP column without FORMAT and ZONE reads a time without an offset in this zone.
+    // Plain views run in it if there is no query_zone.
     std::string time_zone = {};  // empty: UTC
     // Gets the rows, which are then not stored, and the summary counts those that would be. It stays empty if the
     // statement fails. A statement whose rows are all rejected still stores its dead letters.

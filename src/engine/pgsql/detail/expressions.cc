@@ -210,6 +210,9 @@ Value Translator::operation(const Expr& expr, Values args, Scope& scope) {
             if (!is_array(args[0].type)) return lack(expr.token, "42804", "only arrays and JSON have subscripts");
             return element(args[0],
                            fill(args[0].starts_at_zero ? "($1 + 1)" : "$1", {coerce(args[1], Type::int4).sql}));
+        case Kind::attribute:
+            if (std::optional<Value> part = expanded_attribute(expr, args[0])) return std::move(*part);
+            [[fallthrough]];
         default:
             return !args.empty() && args[0].is_absent ? absent()
                                                       : lack(expr.token, "0A000", std::string(no_rows_as_values));

@@ -273,20 +273,34 @@ Source Translator::elements_source(const Values& arrays, const std::string& alia
     return out;
 }
 
-// Tools list the columns of a key with unnest() and generate_subscripts() side by side among the results.
+constexpr std::string_view expand_array = "_pg_expandarray";
+
+// A row of _pg_expandarray() is a JSON object here, with the element `x` and its position `n`.
+// Returns nothing if the expression does not read one of those.
+std::optional<Value> Translator::expanded_attribute(const Expr& expr, const Value& row) const {
+    if (row.type != Type::jsonb || !has_word("x n", expr.text) ||
+        std::ranges::count(tree_.exprs, expand_array, &Expr::text) == 0)
+        return std::nullopt;
+    return from_json(fill("json_extract($1, '$.$2')", {row.sql, expr.text}), Type::int4);
+}
+
+// Tools list the columns of a key with unnest() and generate_subscripts() side by side among the results, or with
+// _pg_expandarray().
 // Returns nothing if the expression is not such a call.
 std::optional<Value> Translator::in_lockstep(const Expr& expr, const Values& args, Scope& scope) {
     constexpr std::string_view subscripts = "generate_subscripts";
     const bool wants_places = expr.text == subscripts && args.size() == 2 && args[1].constant == "1";
-    if (!wants_places && (expr.text != "unnest" || args.size() != 1)) return std::nullopt;
+    const bool wants_rows = expr.text == expand_array && args.size() == 1 && is_integer(element_of(args[0].type));
+    if (!wants_places && !wants_rows && (expr.text != "unnest" || args.size() != 1)) return std::nullopt;
     const Value& array = args[0];
     if (!scope.takes_rows || !is_array(array.type) || scope.returned.empty() != scope.counter.empty() ||
-        std::ranges::count(tree_.exprs, subscripts, &Expr::text) == 0)
+        (wants_rows ? array.is_absent : std::ranges::count(tree_.exprs, subscripts, &Expr::text) == 0))
         return std::nullopt;
     if (scope.counter.empty()) scope.counter = new_alias();
     const std::string length = "coalesce(json_array_length(" + array.sql + "), 0)", place = scope.counter + ".value";
     scope.lengths.push_back(made(length, Type::int4));
     scope.returned = fill("generate_series(1, max(0, $1)) AS $2", {joined(scope.lengths), scope.counter});
+    if (wants_rows) return made(fill("json_object('x', $1, 'n', $2)", {element(array, place).sql, place}), Type::jsonb);
     if (!wants_places) return element(array, place);
     return made(fill("(CASE WHEN $1 <= $2 THEN $1 - $3 END)", {place, length, array.starts_at_zero ? "1" : "0"}),
                 Type::int4);

@@ -222,6 +222,7 @@ class Translator {
     const Relation* stored_relation(const std::string& name, std::size_t token);  // null: it has failed
     std::vector<Field> fields_of(const Relation& relation, const std::string& alias) const;
     std::optional<Value> in_lockstep(const Expr& expr, const Values& args, Scope& scope);
+    std::optional<Value> expanded_attribute(const Expr& expr, const Value& row) const;
     std::string new_alias();
 
     // expressions.cc

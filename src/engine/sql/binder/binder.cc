@@ -135,6 +135,7 @@ struct Common {
     const Scope* parent = nullptr;
     Node* owner = nullptr;
     std::size_t seen = 0;  // it sees so many tables of WITHs, from the outermost on
+    std::string zone = {};
     State state = State::unbound;
     bool reads_itself = false;
 };
@@ -474,7 +475,8 @@ class Binder {
         Node& owner = *typed_.part(whole.span);
         const std::size_t outer = commons_.size();
         for (const syntax::CommonTable& table : whole.with)
-            commons_.push_back({&table, {table.name, {}, false}, parent, &owner, outer + whole.with.size()});
+            commons_.push_back(
+                {&table, {table.name, {}, false}, parent, &owner, outer + whole.with.size(), zone_of(whole, table)});
         for (std::size_t index = outer; index < outer + whole.with.size(); ++index)
             bind_common(index);
         std::vector<Outputs> branches;
@@ -522,11 +524,21 @@ class Binder {
         const std::vector<Common> inner(commons_.begin() + static_cast<std::ptrdiff_t>(common.seen), commons_.end());
         commons_.resize(common.seen);
         Outputs given;
+        const std::string readers_zone = typed_.zone();
+        typed_.set_zone(common.zone);
         Node* bound = query(*common.table->query, common.parent, given, common.table);
+        typed_.set_zone(readers_zone);
         common.owner->holes.push_back({tree_.text(common.table->query->span), bound});
         define(*common.table, given);
         commons_[index].state = Common::State::bound;
         commons_.insert(commons_.end(), inner.begin(), inner.end());
+    }
+
+    std::string zone_of(const Query& whole, const syntax::CommonTable& table) const {
+        const auto named = std::ranges::find(whole.with, zone_of_views_table, &syntax::CommonTable::name);
+        if (named == whole.with.end() || &table >= &*named || !typed_.is_query() || is_view_) return typed_.zone();
+        const auto& items = named->query->selects[0]->items;
+        return items.size() == 1 && items[0].value != nullptr ? items[0].value->text : typed_.zone();
     }
 
     Common& common_of(const syntax::CommonTable& table) { return *std::ranges::find(commons_, &table, &Common::table); }

@@ -87,6 +87,7 @@ class TypedTree {
     bool is_early() const { return semantics_ < 4; }  // early_rules.h applies
     bool is_query() const { return is_query_; }
     const std::string& zone() const { return zone_; }  // of a query; empty: UTC
+    void set_zone(std::string zone) { zone_ = std::move(zone); }
 
     // Nodes for `expr` and all below it, except in queries, FILTER and OVER. `finish` sees each, children first.
     Node* import(const syntax::Expr& expr, const std::function<void(Node&)>& finish);
@@ -139,7 +140,7 @@ class TypedTree {
     const int semantics_;
     const bool is_query_;
     const std::span<const Argument> arguments_;
-    const std::string zone_;
+    std::string zone_;
     std::deque<Node> nodes_;
     std::deque<std::string> texts_;  // of the nodes that were made
     int step_ = 1;

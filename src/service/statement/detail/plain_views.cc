@@ -2,9 +2,11 @@
 
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "base/reason.h"
 #include "cluster/shard_calls.h"
 #include "query/explain.h"
+#include "sql/rewrite.h"
 #include "sql/tokens.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/untyped_columns.h"
@@ -58,6 +60,18 @@ Result<bool> sees_view(const Run& run, const std::string& name) {
 
 const apply::CatalogKind& kind_of_plain_views() {
     return *apply::find_catalog_kind(apply::plain_view_kind_name);
+}
+
+// Returns the name of a session's zone, or "" if the views need none of their own. A session can also have an offset
+// such as +03:00. Only whole hours have a name, whose sign is the opposite one.
+std::string zone_of_views(const Request& request) {
+    const std::string& zone = request.time_zone;
+    if (!request.query_zone.empty()) return {};
+    const bool is_east = zone.starts_with('+');
+    if (!is_east && !zone.starts_with('-')) return zone;
+    const int hours = leading_number<int>(std::string_view(zone).substr(1));
+    if (!zone.ends_with(":00") || hours > (is_east ? 14 : 12)) return {};
+    return concat("Etc/GMT", is_east ? '-' : '+', hours);
 }
 
 }  // namespace
@@ -126,8 +140,12 @@ Status ExpandedQuery::write(const std::string& text) {
     for (Part& part : parts_) {
         text_ += sql::quoted_name(part.view.name) + part.view.columns + " AS NOT MATERIALIZED (";
         part.begin = text_.size();
-        text_ += part.view.sql + (has_with || &part != &parts_.back() ? "), " : ") ");
+        text_ += part.view.sql + (&part != &parts_.back() ? "), " : ")");
     }
+    if (const std::string zone = zone_of_views(run_->request); !zone.empty())
+        append_all(text_, ", ", sql::quoted_name(sql::zone_of_views_table), " AS (SELECT ", sql::quote_string(zone),
+                   ')');
+    text_ += has_with ? ", " : " ";
     added_bytes_ = text_.size() - added_at_;
     text_.append(text, added_at_);
     if (text_.size() <= limits::sql_bytes_max) return {};
