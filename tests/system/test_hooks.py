@@ -445,12 +445,23 @@ def test_hooks_each_address_behind_a_trusted_proxy_has_its_own_rate_limit():
             200,
         )
         assert (send("nonsense, 192.0.2.2:4711, 10.0.0.2", "d"), send("192.0.2.3, nonsense", "x")) == (200, 400)
+        assert send("192.0.2.3, unknown, 10.0.0.2", "e") == 200
         assert rows(server, "SELECT id, ip FROM visits WHERE length(id) = 1 ORDER BY id") == [
             ["a", "192.0.2.1"],
             ["b", "2001:db8::1"],
             ["c", "2001:db8:0:1::1"],
             ["d", "192.0.2.2"],
+            ["e", "10.0.0.2"],
         ]
+
+
+def test_hooks_a_public_key_can_send_half_of_an_emoji():
+    with Server(env=KEYS) as server:
+        rows(server, VISITS)
+        sent = ["a\ud83d", "b\ude00\ud83d\U0001f600", "c\\ud83d", "d\\\ud83d"]
+        assert beacon(server, public_key(server), json.dumps([{"id": text} for text in sent]))[1]["accepted"] == 4
+        assert rows(server, "SELECT id FROM visits ORDER BY id") == [
+            ["a\ufffd"], ["b\ufffd\ufffd\U0001f600"], ["c\\ud83d"], ["d\\\ufffd"]]
 
 
 def test_hooks_and_public_keys_reach_a_stream_of_another_shard():

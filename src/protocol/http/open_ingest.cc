@@ -47,6 +47,8 @@ Result<os::SocketAddress> sender_of(os::SocketAddress peer, const auth::HeaderFi
         for (std::string_view list = same_text(field.first, "x-forwarded-for") ? field.second : ""; !list.empty();)
             hops.push_back(trimmed(take_item(list, ',')));
     for (; !hops.empty() && std::ranges::any_of(proxies, is_proxy); hops.pop_back()) {
+        // A proxy writes this if it hides its client or does not know it (RFC 7239), so the proxy is the sender.
+        if (same_text(hops.back(), "unknown")) break;
         const auto hop = forwarded_address(hops.back());
         if (!hop) return bad_input("X-Forwarded-For has an entry that is not an IP address; nothing was stored");
         peer = *hop;

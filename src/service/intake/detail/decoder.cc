@@ -1,5 +1,6 @@
 #include "intake/detail/decoder.h"
 
+#include "base/ascii.h"
 #include "base/check.h"
 #include "base/encodings.h"
 #include "base/format.h"
@@ -144,6 +145,29 @@ Step end_without_events(Work& work, const shard::Handle& shard) {
     return Step::ended;
 }
 
+// A page that cuts a string within an emoji sends half of a surrogate pair, and never sees the rejection. That escape
+// becomes the one of U+FFFD, which has the same length.
+void replace_lone_surrogates(std::string& body) {
+    constexpr std::size_t escape_bytes = 6;
+    constexpr int high = 0x36, low = 0x37;
+    const auto half_at = [&body](std::size_t at) {
+        if (body.size() - at < escape_bytes || body.compare(at, 2, "\\u") != 0) return 0;
+        int unit = 0;
+        for (const char digit : std::string_view(body).substr(at + 2, 4)) {
+            if (hex_value(digit) < 0) return 0;
+            unit = unit << 4 | hex_value(digit);
+        }
+        return unit >> 10;
+    };
+    for (std::size_t at = body.find('\\'); at != std::string::npos; at = body.find('\\', at + 2)) {
+        const int half = half_at(at);
+        if (half == high && half_at(at + escape_bytes) == low)
+            at += escape_bytes;
+        else if (half == high || half == low)
+            body.replace(at + 2, 4, "fffd");
+    }
+}
+
 // By default, GitHub sends its JSON as a form with the single field `payload`. Any other body stays as it is.
 void unwrap_form_payload(std::string& body) {
     constexpr std::string_view field = "payload=";
@@ -177,6 +201,7 @@ Step Decoder::begin(Work& work) {
         if (work.is_large && work.body.size() > batch_bytes_max) return Step::wants_thread;
     }
     if (!work.plan.request_fields.empty() && !work.plan.is_public) unwrap_form_payload(work.body);
+    if (work.plan.is_public) replace_lone_surrogates(work.body);
     if (!work.plan.shape && work.plan.request_fields.empty() && !work.body.empty() && !looks_like_json(work.body))
         return end_with(work, {Errc::unsupported, "the body has no type, and does not begin with { or ["});
     if (work.plan.translate) return translate(work);
