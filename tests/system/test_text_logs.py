@@ -45,19 +45,24 @@ def test_text_logs_of_the_usual_layouts_get_their_time_and_level():
             assert rows == [[*want, line + "\n\tat shop.Cart.add(Cart.java:7)"], [*want, other]], (name, rows)
 
 
-def test_text_logs_keep_a_line_without_a_usable_time_at_its_arrival():
+def test_text_logs_give_a_line_without_a_usable_time_that_of_its_neighbour():
     with Server() as server:
         said = declare(server, "app", "2026-03-05 08:15:00 INFO a\n2026-03-05 09:15:00 ERROR b\n", "--multiline")
         assert "name no zone" in said, said
         server.sql("CREATE MATERIALIZED VIEW hours AS SELECT window_start, count(*) FROM TUMBLE(app, 1h) GROUP BY 1")
-        lines = ["2026-03-05 09:30:00 INFO c", "banner", "2026-13-45 08:15:00 INFO d", "2999-01-01 00:00:00 INFO e"]
+        server.sql("CREATE MATERIALIZED VIEW closed AS SELECT window_start, count(*) FROM TUMBLE(app, 1h) GROUP BY 1 "
+                   "EMIT FINAL")
+        lines = ["banner", "2026-03-05 09:30:00 INFO c", "2026-13-45 08:15:00 INFO d", "2026-03-05 10:30:00 INFO e",
+                 "2999-01-01 00:00:00 INFO f"]
         status, answer = server.post("app", "".join(json.dumps({"message": line}) + "\n" for line in lines))
         counts = {warning["code"]: warning["count"] for warning in answer["warnings"]}
-        assert (status, answer["accepted"], counts) == (200, 4, {"unreadable_time": 2, "future_time": 1}), answer
+        assert (status, answer["accepted"], counts) == (200, 5, {"unreadable_time": 2, "future_time": 1}), answer
+        server.post("app", '{"message": "alone"}')
         for _ in range(2):
-            assert server.sql("SELECT count(*) FROM app WHERE time = _append_time") == [[3]]
-            assert server.sql("SELECT * FROM hours ORDER BY 1 LIMIT 2") == [
-                ["2026-03-05T08:00:00.000Z", 1], ["2026-03-05T09:00:00.000Z", 2]]
+            assert server.sql("SELECT message FROM app WHERE time = _append_time") == [["alone"]]
+            assert server.sql("SELECT count(*) FROM closed_late") == [[0]]
+            assert server.sql("SELECT * FROM hours ORDER BY 1 LIMIT 3") == [
+                ["2026-03-05T08:00:00.000Z", 1], ["2026-03-05T09:00:00.000Z", 4], ["2026-03-05T10:00:00.000Z", 2]]
             server.kill()
             server.start()
 
@@ -75,7 +80,7 @@ def test_text_logs_say_when_their_times_are_not_used():
             assert "no time in a known layout" in said and "lack the day" not in said, said
         request = LAYOUTS["request"][0] + "\nProcessing by CartController#show\nRedirected\nCompleted 302 Found\n"
         assert "only the Started line" in declare(server, "rails", request, "--multiline")
-        assert server.sql("SELECT count(*) FROM rails WHERE time = _append_time") == [[3]]
+        assert server.sql("SELECT count(*), count(DISTINCT time) FROM rails") == [[4, 1]]
 
 
 def test_text_logs_match_works_with_alter_delete_and_derived_streams():

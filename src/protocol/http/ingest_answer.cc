@@ -44,11 +44,13 @@ void append_warnings(std::string& out, const replica::IngestOutcome& outcome,
         append_object(out,
                       {{"code", w.code}, JsonMember("count", w.count).only_if(w.count > 0), {"message", w.message}});
     warn(outcome.unreadable_times, "unreadable_time",
-         "the timestamp of these events cannot be read, so their time of arrival is used; declare the stream, with "
-         "FORMAT on its TIMESTAMP column. If they are the further lines of messages in a log, use --multiline");
+         "the timestamp of these events cannot be read, so their time of arrival is used, or in a text log the time "
+         "of a neighbouring line; declare the stream, with FORMAT on its TIMESTAMP column. If they are the further "
+         "lines of messages in a log, use --multiline");
     warn(outcome.future_times, "future_time",
-         "the timestamp of these events is in the future, so their time of arrival is used; a local time needs an "
-         "offset, or a declared stream with ZONE on its TIMESTAMP column");
+         "the timestamp of these events is in the future, so their time of arrival is used, or in a text log the time "
+         "of "
+         "a neighbouring line; a local time needs an offset, or a declared stream with ZONE on its TIMESTAMP column");
     out += ']';
 }
 

@@ -5,6 +5,7 @@
 #include "replica/admission.h"
 #include "replica/detail/admission_state.h"
 #include "replica/dry_run.h"
+#include "replica/line_times.h"
 
 #include <algorithm>
 #include <array>
@@ -116,6 +117,8 @@ void Admission::admit_events(StreamState& state, IngestRequest& request, IngestO
     for (std::size_t p = 0; p < state.partitions.size(); p++)
         first_offset[p] = state.partitions[p].next_offset;
 
+    const std::vector<std::int64_t> line_times =
+        filled_line_times(request.stream->schema, events->columns.event_time_ms);
     std::vector<Room> rooms;  // empty: it is not worth it
     if (body.size() >= reserve_bytes_min) rooms = rooms_for(state, *events);
     std::vector<dedup::Index::Found> found;
@@ -161,7 +164,8 @@ void Admission::admit_events(StreamState& state, IngestRequest& request, IngestO
                 room.records--;
                 room.bytes -= bytes;
             }
-            tail.builder.add(time_ms, key_text, body.substr(raw.offset, raw.size), {}, state.follows);
+            tail.builder.add(line_times.empty() ? time_ms : line_times[row], key_text,
+                             body.substr(raw.offset, raw.size), {}, state.follows);
             if (state.partitions.size() > 1) state.follows = static_cast<std::uint8_t>(partition + 1);
             if (state.index) {
                 tail.fingerprints.push_back(id);
@@ -425,11 +429,14 @@ Status Admission::store_batch(StreamState& state, IngestRequest& request, Ingest
         compress_last_batch(state, tail);
         tail.next_offset += count;
     } else {
+        const std::vector<std::int64_t> line_times =
+            filled_line_times(request.stream->schema, events->columns.event_time_ms);
         for (const std::uint32_t row : chosen) {
             const record::Record& sent = batch.records[events->index[row]];
             const std::size_t bytes = sent.key.size() + sent.value.size() + sent.headers.size();
             close_if_full(state, tail, bytes);
-            tail.builder.add_record(sent, time_of(events->columns.event_time_ms[row], outcome));
+            const std::int64_t time_ms = time_of(events->columns.event_time_ms[row], outcome);
+            tail.builder.add_record(sent, line_times.empty() ? time_ms : line_times[row]);
             tail.next_offset++;
             pending_->bytes += bytes + record_bytes_beside;
         }

@@ -10,6 +10,7 @@
 #include "os/poll_bell.h"
 #include "os/task_pool.h"
 #include "os/thread.h"
+#include "replica/line_times.h"
 
 #include <algorithm>
 #include <chrono>
@@ -210,8 +211,10 @@ class Intake::State {
             work->plan.stream = group.members()[0].plan.stream;
             work->plan.shape = record::BodyShape::ndjson;
             work->body = group.lines();
-            // A warning about one event's members belongs to its own sender.
+            // A warning about one event's members belongs to its own sender. So does the time of a log's line.
             if (loop_decoder_.advance(*work) == Step::decoded && !work->has_near_members &&
+                replica::filled_line_times(work->stream->schema, work->request.value().events->columns.event_time_ms)
+                    .empty() &&
                 group.take_decoded(*work->request.value().events)) {
                 const Ticket ticket(++last_ticket_);
                 groups_.emplace(ticket, std::move(group));

@@ -24,7 +24,7 @@
 // a value that is not JSON as a whole has no members.
 //
 // A column with MATCH reads a part of a member's text as if that were a string, and is absent if nothing matches. As
-// the EVENT TIME it rejects no event: one whose time is missing, unreadable or too far ahead gets its time of arrival.
+// the EVENT TIME it rejects no event: admission replaces a time that is missing, unreadable or too far ahead.
 //
 // A tombstone is a null value that arrives in a compacted stream. It passes all checks of the value's columns, has no
 // dedup key, and its event time is its record's timestamp, which the EVENT TIME column shows.

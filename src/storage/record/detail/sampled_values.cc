@@ -270,8 +270,8 @@ void add_log_fields(const Sample& sample, const MemberValues& message, SampledVa
             "declare a TIMESTAMP with a FORMAT and a MATCH as the EVENT TIME");
     if (layout.is_rails)
         proposal.notes.emplace_back(
-            "only the Started line of each request has a time, so the other lines get their time of arrival. To give "
-            "each line a time, use Logger::Formatter in Rails");
+            "only the Started line of each request has a time, so the other lines get that time, or their time of "
+            "arrival. To give each line a time, use Logger::Formatter in Rails");
 }
 
 SampledValues sample_json(const Sample& sample, std::string_view text, Proposal& proposal) {
