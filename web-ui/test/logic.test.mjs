@@ -155,6 +155,8 @@ test("what is typed into the filter is a condition, or a text to search for", as
   f("status=500 path=/a", "status = 500 AND path = '/a'");
   f("status > 1 + 2 AND path = error");
   f("path:500", "path = '500'");
+  f("path:*a*", "regexp_like(path, '(?s)^.*a.*$', 'i')"); // also in a value of several lines
+  assert.equal(filterSql("err_msg:refused", [{ name: "err_msg", type: "TEXT", sql: "err_msg" }]), "regexp_like(err_msg, 'refused', 'i')");
   f('path = "it\'s"', "path = 'it''s'");
   f("http.status >= 500", `payload ->> '$."http.status"' >= 500`);
 });

@@ -87,8 +87,8 @@ function termSql(token: Token, field: Field | undefined, op: string): string {
   const value = field.type !== "TEXT" && /^(-?\d+(\.\d+)?|true|false)$/i.test(text) ? text : literal(text);
   if (op !== ":") return `${left} ${op} ${value}`;
   if (text === "*" && !isQuoted) return `${left} IS NOT NULL`;
-  if (field.isMessage && text !== "") return matches(inside(token));
-  if (text.includes("*") && !isQuoted) return matches(`^${text.split("*").map(escaped).join(".*")}$`);
+  if ((field.isMessage || (field.type === "TEXT" && /(message|msg|exception|stack(_?trace)?)$/i.test(field.name))) && text !== "") return matches(inside(token));
+  if (text.includes("*") && !isQuoted) return matches(`(?s)^${text.split("*").map(escaped).join(".*")}$`);
   return field.type === "TEXT" && !field.isIdentity && text.toLowerCase() !== text.toUpperCase() ? matches(`^${escaped(text)}$`) : `${left} = ${value}`;
 }
 
