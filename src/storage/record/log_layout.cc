@@ -14,13 +14,14 @@ namespace {
 constexpr std::size_t log_lines_tried_max = 500, log_head_bytes = 200;
 
 constexpr auto log_times = std::to_array<std::string_view>({
-    R"(\d{4}[-/.]\d\d[-/.]\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?)",                         // most loggers
-    R"(\d\d?[-/. ](?:\d\d?|[A-Z][a-z]{2})[-/. ]\d{4}[ :]\d\d?:\d\d:\d\d(?:[.,]\d+)?)",  // Tomcat, Redis, PHP, .NET
-    R"([A-Z][a-z]{2} [A-Z][a-z]{2} +\d+ \d\d:\d\d:\d\d(?:\.\d+)? \d{4})",               // Apache's error log
-    R"(\d{4}/\d\d/\d\d - \d\d:\d\d:\d\d)",                                              // Gin
-    R"(\d\d?[-/ ][A-Z][a-z]{2}[-/ ]\d\d \d\d:\d\d:\d\d(?:[.,]\d+)?)",                   // Python, with a short year
-    R"([A-Z][a-z]{2} +\d\d?,? \d{4} \d\d?:\d\d:\d\d(?:[.,]\d+)?)",                      // java.util.logging
-    R"((?:19|20)\d{6}[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?)",                                  // a date without separators
+    R"(\d{4}[-/.]\d\d[-/.]\d\d(?:[-T_ ]|, )\d\d:\d\d:\d\d(?:[.,]\d+)?)",                         // most loggers
+    R"(\d\d?[-/. ](?:\d\d?|[A-Z][a-z]{2})[-/. ]\d{4}(?:[-_ :]|, )\d\d?:\d\d:\d\d(?:[.,]\d+)?)",  // Tomcat, PHP, .NET
+    R"([A-Z][a-z]{2} [A-Z][a-z]{2} +\d+ \d\d:\d\d:\d\d(?:\.\d+)? \d{4})",                        // Apache's error log
+    R"(\d{4}/\d\d/\d\d - \d\d:\d\d:\d\d)",                                                       // Gin
+    R"(\d\d?[-/ ][A-Z][a-z]{2}[-/ ]\d\d \d\d:\d\d:\d\d(?:[.,]\d+)?)",  // Python, with a short year
+    R"([A-Z][a-z]{2} +\d\d?,? \d{4} \d\d?:\d\d:\d\d(?:[.,]\d+)?)",     // java.util.logging
+    R"((?:19|20)\d{6}[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?)",                 // a date without separators
+    R"(\d{4}-[A-Z][a-z]{2}-\d\d \d\d:\d\d:\d\d(?:[.,]\d+)?)",          // Boost.Log
 });
 // What stands before the time: nothing, a mark such as "I, [" or "time=", a level or an address, or the name of a
 // file or a container.

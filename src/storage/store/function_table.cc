@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/utf8.h"
 #include "record/json_look_up.h"
+#include "record/written_values.h"
 
 #include <algorithm>
 #include <array>
@@ -37,6 +38,16 @@ std::string_view advice_on_commas(std::string_view value) {
     return "; replace(replace(x, '.', ''), ',', '.') reads a decimal comma behind thousands separators";
 }
 
+// Returns how to make a number of such text, or nothing if no way is known.
+std::string advice_on_number(std::string_view value) {
+    if (const std::string_view advice = advice_on_commas(value); !advice.empty()) return std::string(advice);
+    value = trimmed(unquoted(value));
+    if (record::is_written_duration(value)) return concat("; ", record::duration_advice);
+    const std::string_view format = record::number_format_for(value);
+    return format.empty() ? ""
+                          : concat("; a stream's column reads it after ALTER COLUMN x TYPE REAL FORMAT '", format, "'");
+}
+
 }  // namespace
 
 void Warnings::add(Kind kind, std::string_view value) {
@@ -62,7 +73,7 @@ void Warnings::add(Kind kind, std::string_view value) {
     constexpr std::array<std::string_view, 3> kinds = {"a number", "a time", "true or false"};
     std::string text =
         concat("text that is not ", kinds[number], " was left out as NULL, such as '", cut_utf8(value, 40), "'");
-    if (kind == Kind::number) text += advice_on_commas(value);
+    if (kind == Kind::number) text += advice_on_number(value);
     texts_.push_back(std::move(text));
 }
 

@@ -429,7 +429,7 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     }
     Outcome outcome = changed(run, run.context.catalog.alter(alter));
     if (outcome.has_changed && alter.dedup_key && before != nullptr) finish_new_key(run, *before, warnings);
-    if (outcome.has_changed && !alter.changes.empty() && !alter.is_table)
+    if (outcome.has_changed && (!alter.changes.empty() || !alter.columns.empty()) && !alter.is_table)
         for (std::string& warning : warnings_of_unread_values(run, alter, outcome.summary.value().applied_index))
             warnings.push_back(std::move(warning));
     if (outcome.summary) outcome.summary.value().warnings = std::move(warnings);

@@ -1,6 +1,8 @@
 #include "statement/detail/column_warnings.h"
 
 #include "base/utf8.h"
+#include "record/members.h"
+#include "record/written_values.h"
 #include "sql/column_paths.h"
 #include "sql/tokens.h"
 
@@ -25,6 +27,44 @@ std::string sent_value_of(const record::Column& column) {
         append_all(values, "iif(json_valid(_value), _value, NULL) ->> ", sql::quote_string(path.text), ", ");
     values.resize(values.size() - 2);
     return concat(column.further_paths.empty() ? "(" : "coalesce(", values, ")");
+}
+
+// Returns a sentence that says how a column of numbers can read `example`, or nothing.
+std::string advice_on_unread(const record::Column& column, const std::string& example) {
+    const std::string type = column.declared_type();
+    const bool has_fractions = type == "REAL" || type.starts_with("DECIMAL");
+    if (!has_fractions && column.type != record::ColumnType::integer) return {};
+    if (record::is_written_duration(example)) return concat("Make it TEXT again, and ", record::duration_advice, ". ");
+    const std::string_view format = record::number_format_for(example);
+    if (format.empty() || column.number_format != record::NumberFormat::plain) return {};
+    return concat("To read such values, write TYPE ", has_fractions ? type : "REAL", " FORMAT '", format, "'. ");
+}
+
+// A path does not lead into a string, and a JSON column keeps a string as one. Only the first events are checked.
+void warn_of_json_in_strings(const Run& run, const Request& request, const record::Stream& stream,
+                             const record::Column& column, std::vector<std::string>& warnings) {
+    if (column.source != record::ColumnSource::value) return;
+    std::string path = "$";
+    for (const record::PathStep& step : column.path) {
+        const bool is_last = &step == &column.path.back();
+        if (is_last && column.type != record::ColumnType::json) return;
+        path += step.index < 0 ? record::path_step_text(step.name) : concat("[", step.index, "]");
+        const std::string quoted = sql::quote_string(path);
+        const std::string text = concat("SELECT 1 FROM (SELECT iif(json_valid(_value), _value, NULL) AS event FROM ",
+                                        sql::quoted_if_needed(stream.name), " LIMIT 1000) WHERE json_type(event, ",
+                                        quoted, ") = 'text' AND substr(event ->> ", quoted,
+                                        ", 1, 1) IN ('{', '[') AND json_valid(event ->> ", quoted, ") LIMIT 1");
+        bool is_found = false;
+        EachRow rows([&is_found](const std::vector<store::Value>& /*row*/) { is_found = true; });
+        if (!read_rows({run.context, run.caller, request, rows}, run.context.queries, text, rows) || !is_found)
+            continue;
+        warnings.push_back(concat("stored events have a string at ", path, " whose text is JSON. ",
+                                  is_last ? "As JSON it stays a string, so ->> finds no member in column "
+                                          : "A path does not lead into a string, so these events have NULL in column ",
+                                  column.name,
+                                  ". Read the string as a TEXT column, and write x ->> 'member' in a query or a view"));
+        return;
+    }
 }
 
 }  // namespace
@@ -67,8 +107,14 @@ std::vector<std::string> warnings_of_unread_values(const Run& run, const sql::Al
             return (change.kind == Kind::type || change.kind == Kind::source || change.kind == Kind::path) &&
                    sql::same_word(change.name, column.name);
         };
+        const auto adds_it = [&column](const sql::AlterStream::NewColumn& added) {
+            return sql::same_word(added.column.name, column.name);
+        };
+        const bool is_changed = std::ranges::any_of(alter.changes, changes_it);
+        if (is_changed || std::ranges::any_of(alter.columns, adds_it))
+            warn_of_json_in_strings(run, request, *stream, column, warnings);
         const std::string sent = sent_value_of(column);
-        if (sent.empty() || std::ranges::none_of(alter.changes, changes_it)) continue;
+        if (sent.empty() || !is_changed) continue;
         const std::string events = concat(" FROM ", sql::quoted_if_needed(stream->name), " WHERE ",
                                           sql::quoted_if_needed(column.name), " IS NULL AND ", sent, " <> ''");
         std::int64_t count = 0;
@@ -83,10 +129,10 @@ std::vector<std::string> warnings_of_unread_values(const Run& run, const sql::Al
             warnings.push_back(concat("the values that column ", column.name, " cannot read were not counted (",
                                       ran.error().detail, "); to count them, run SELECT count(*)", events));
         else if (count > 0)
-            warnings.push_back(concat("column ", column.name, " cannot read ", count,
-                                      count == 1 ? " stored value" : " stored values", " as ", column.declared_type(),
-                                      ", such as '", example,
-                                      "', and is NULL there. The events have not changed: SELECT _value", events));
+            warnings.push_back(
+                concat("column ", column.name, " cannot read ", count, count == 1 ? " stored value" : " stored values",
+                       " as ", column.declared_type(), ", such as '", example, "', and is NULL there. ",
+                       advice_on_unread(column, example), "The events have not changed: SELECT _value", events));
     }
     return warnings;
 }

@@ -10,7 +10,8 @@ namespace weir::statement {
 
 // Warns of JSON columns in a key, and of UUID columns that are held as TEXT. `stream` is the one that was created.
 std::vector<std::string> warnings_of_columns(const sql::CreateStream& create, const record::Stream& stream);
-// Counts the stored values that a column cannot read after this ALTER, which was applied at `index`.
+// Counts the stored values that a column cannot read after this ALTER, which was applied at `index`. Also warns
+// of a column that looks for JSON where the events have it as a string.
 std::vector<std::string> warnings_of_unread_values(const Run& run, const sql::AlterStream& alter, LogIndex index);
 
 }  // namespace weir::statement

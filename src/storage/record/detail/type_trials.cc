@@ -11,9 +11,11 @@
 #include "record/exact_number.h"
 #include "record/json.h"
 #include "record/json_string.h"
+#include "record/json_syntax.h"
 #include "record/text_pattern.h"
 #include "record/time.h"
 #include "record/time_rule.h"
+#include "record/written_values.h"
 
 #include <algorithm>
 #include <array>
@@ -91,9 +93,27 @@ FormatFit best_format(const std::vector<std::string>& texts, const std::vector<s
                       const std::string& zone) {
     FormatFit best;
     for (const std::string& day : days) {
-        for (const char* clock :
-             {"", " %H:%M", " %H:%M:%S", " %H:%M:%S.%f", " %I:%M %p", " %I:%M:%S %p", " %I:%M%p", ", %H:%M",
-              ", %H:%M:%S", ", %I:%M %p", ", %I:%M:%S %p", " %H:%M:%S %z", " %H:%M:%S,%f", " - %H:%M:%S"}) {
+        for (const char* clock : {"",
+                                  " %H:%M",
+                                  " %H:%M:%S",
+                                  " %H:%M:%S.%f",
+                                  " %I:%M %p",
+                                  " %I:%M:%S %p",
+                                  " %I:%M%p",
+                                  ", %H:%M",
+                                  ", %H:%M:%S",
+                                  ", %H:%M:%S.%f",
+                                  ", %I:%M %p",
+                                  ", %I:%M:%S %p",
+                                  " %H:%M:%S %z",
+                                  " %H:%M:%S,%f",
+                                  " - %H:%M:%S",
+                                  "-%H:%M:%S",
+                                  "-%H:%M:%S.%f",
+                                  "-%H:%M:%S,%f",
+                                  "_%H:%M:%S",
+                                  "_%H:%M:%S.%f",
+                                  "_%H:%M:%S,%f"}) {
             const std::string format = concat(day, clock, zone.empty() ? "" : " %Z");
             const auto rule = rule_of(format, zone);
             if (!rule || !rule->read(texts[0])) continue;
@@ -105,23 +125,33 @@ FormatFit best_format(const std::vector<std::string>& texts, const std::vector<s
     return best;
 }
 
+// Says whether the text has the sign of a negative amount that only FORMAT 'money' reads: (5.00), 5,00- or a Unicode
+// minus. Without decimals, 12- may be a code.
+bool has_accounting_sign(const std::string& text) {
+    return text.ends_with(')') || text.starts_with("\xE2\x88\x92") ||
+           (text.ends_with('-') && text.find_first_of(".,") != text.npos);
+}
+
 // What a field's values look like, whatever type could read them.
 struct Shapes {
     bool has_containers = false, has_json_numbers = false, has_fractions = false, has_long_fractions = false;
     bool has_money = false, has_percent = false, has_microseconds = false;
     bool has_codes = false;  // 5E10, +4930123456 and numbers beyond 64 bits, whose spelling may matter
     bool are_booleans = true, are_digits = true;
+    bool are_documents = true;  // the fields of a table that each hold a JSON object or array
 
     void add(const std::string& value, const std::string& text, bool is_table) {
         const bool is_token = !is_table && value[0] != '"';
         has_containers = has_containers || (is_token && (value[0] == '{' || value[0] == '['));
         has_json_numbers = has_json_numbers || (is_token && (is_digit(value[0]) || value[0] == '-'));
         are_booleans = are_booleans && (is_table || is_token) && boolean_of(text).has_value();
+        are_documents =
+            are_documents && is_table && (text[0] == '{' || text[0] == '[') && is_json(text) && is_shallow_json(text);
         are_digits = are_digits && is_digits(text);
         if (text.size() > 2 * time_bytes_max || has_containers) return;
         const bool is_marked = !digits_of_formatted(text).empty();
         has_percent = has_percent || (is_marked && text.find('%') != text.npos);
-        has_money = has_money || (shows_amount(text) && text.find('%') == text.npos) || text.ends_with(')');
+        has_money = has_money || (shows_amount(text) && text.find('%') == text.npos) || has_accounting_sign(text);
         has_fractions = has_fractions || has_signed_exponent(text);
         const bool is_whole = text.find_first_of(".,") == text.npos;
         has_codes = has_codes ||
@@ -247,7 +277,7 @@ std::size_t suggested_type(const SampledField& field, const Trials& trials, bool
     const auto fits = [&](Tried type) { return trials.choices[type].rejected <= rejected_max; };
     const Shapes& shapes = trials.shapes;
     if (trials.rows == 0) return as_text;
-    if (shapes.has_containers) return as_json;
+    if (shapes.has_containers || shapes.are_documents) return as_json;
     if (shapes.are_booleans) return as_boolean;
     // A number may also be a count, a duration or an id, so its name has to speak of time.
     const bool is_numeric = !trials.has_written_times || fits(as_real);
@@ -309,7 +339,7 @@ void check_meaning(const SampledField& field, bool is_table, bool has_doubtful_c
                            "in the future. If they are in the past, write the years with four digits"));
 }
 
-// Tells of values that may mean more than their type says: times in an unknown form, and date serials.
+// Tells of values that may mean more than their type says: times in an unknown form, durations and date serials.
 void note_other_readings(const SampledField& field, const Trials& trials, bool is_table, const ProposedColumn& column,
                          std::vector<std::string>& notes) {
     static const TextPattern date(R"(^\D{0,12}(\d+[-/. ]\w+[-/. ,]+\d+.{1,3}\d:\d\d|\d+,? \d{4}\b.{0,5}\d:\d\d|)"
@@ -323,6 +353,13 @@ void note_other_readings(const SampledField& field, const Trials& trials, bool i
     if (column.chosen == as_text && first.size() <= time_bytes_max && date.find(first))
         notes.push_back(concat("column ", column.name, " is TEXT, although \"", first,
                                "\" looks like a time. To read it as one, declare a TIMESTAMP with a FORMAT"));
+    const auto long_duration = std::ranges::find_if(field.values, [is_table](const SampledField::Value& value) {
+        const std::string text = plain_text(value.text, is_table);
+        return is_written_duration(text) && leading_number<int>(text) >= 24;
+    });
+    if (column.chosen == as_text && is_written_duration(first) && long_duration != field.values.end())
+        notes.push_back(concat("column ", column.name, " is TEXT, and has values such as ",
+                               plain_text(long_duration->text, is_table), "; ", duration_advice));
     if ((column.chosen == as_integer || column.chosen == as_real) && is_recent_serial && names_time(field.label))
         notes.push_back(concat("column ", column.name, " has numbers such as ", first,
                                ". If they are a spreadsheet's dates, declare it as TIMESTAMP FORMAT 'excel'"));
@@ -407,8 +444,8 @@ TimeFormats time_formats_of(const SampledField& field, bool is_table) {
                 zone};
     }
     if (read_freely == texts.size()) return {};
-    std::vector<std::string> days{"%d-%b-%y",  "%d-%b-%Y", "%d %b %Y", "%d %b %y", "%b %d %Y",
-                                  "%b %d, %Y", "%Y/%m/%d", "%Y-%m-%d", "%d/%b/%y", "%d/%b/%Y"};
+    std::vector<std::string> days{"%d-%b-%y", "%d-%b-%Y", "%d %b %Y", "%d %b %y", "%b %d %Y", "%b %d, %Y",
+                                  "%Y/%m/%d", "%Y-%m-%d", "%d/%b/%y", "%d/%b/%Y", "%Y.%m.%d", "%Y-%b-%d"};
     if (names_time(field.label)) days.emplace_back("%Y%m%d");
     const FormatFit other = best_format(texts, days, zone);
     return other.read > read_freely ? TimeFormats{other.format, other.format, {}, {}, false, zone} : TimeFormats();
