@@ -196,3 +196,11 @@ def test_senders_rsyslog():
             stack.enter_context(rsyslog(server.port, "till", options))(range(count))
             statement = f"SELECT min(event_time), count(DISTINCT payload ->> 'message') FROM {stream}"
             wait_for(lambda: query(server, statement) == [[START, count]], f"all messages in {stream}", 60)
+
+
+def test_senders_an_action_may_have_further_members():
+    with Server() as server:
+        action = {"index": {"_index": "logs-2026.03.05", "pipeline": None}, "attempts": 0}
+        assert bulk(server, [action, {"message": "a"}, action, {"message": "b"}]) == [201, 201]
+        assert server.request("POST", "/es/logs/_bulk", '{"index":{},"delete":{}}\n{}\n', JSON)[0] == 400
+        assert query(server, "SELECT payload ->> 'message' FROM logs ORDER BY 1") == [["a"], ["b"]]

@@ -72,7 +72,13 @@ bool read_action(std::string_view line, BulkAction& action) {
         if (!value) return false;
         *wanted = *value;
     }
-    return in.take('}') && in.take('}') && in.at_end();
+    if (!in.take('}')) return false;
+    // Winston's transport puts its count of attempts beside the action. A second action would be lost, so it fails.
+    while (in.take(',')) {
+        const auto member = in.name();
+        if (!member || std::ranges::count(bulk_actions, *member) > 0 || in.skip().empty()) return false;
+    }
+    return in.take('}') && in.at_end();
 }
 
 // Writes the beginning of the event, and returns the rest of the document.
