@@ -115,6 +115,25 @@ def test_hooks_each_scheme_stores_a_delivery_once_and_refuses_changed_old_and_un
         assert SECRET not in shown and STANDARD_SECRET not in shown
 
 
+def test_hooks_sendgrid_signs_a_batch_with_a_private_key():
+    key = (
+        "MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAE6ffa+aC4w9vE/pvLHW6aA6889SCs"
+        "oSPjKI6/bp9bffHAKYLEFwKhjB94AOUYbx2MiVS++bckplMGT+EALediOw=="
+    )
+    signature = "MEYCIQDaOT6aR9M3py2Y5QgqQVIcG4zNZpd95bX5pFm4iIkW5QIhAOUowzgdRskk2BfHygVcHLkVT9lyCWEb6UVx6Pj2sRrk"
+    body = b'[{"sg_event_id":"a","event":"open"},\r\n{"sg_event_id":"b","event":"click"}]\r\n'
+
+    def send(body, seconds="1772698500", signature=signature):
+        prefix = "X-Twilio-Email-Event-Webhook-"
+        return deliver(server, "mail", body, {prefix + "Signature": signature, prefix + "Timestamp": seconds})
+
+    with Server(env=hooks_env(mail=hook_table("sendgrid", secret=key))) as server:
+        rows(server, "CREATE STREAM events (sg_event_id TEXT, event TEXT, DEDUP KEY (sg_event_id) WITHIN 1h)")
+        assert [send(body), send(body)] == [200, 200]
+        assert [send(body.strip()), send(body, "1772698501"), send(body, ""), send(body, signature="AAAA")] == [401] * 4
+        assert rows(server, "SELECT * FROM events ORDER BY 1") == [["a", "open"], ["b", "click"]]
+
+
 def test_hooks_headers_are_columns_and_an_invalid_event_is_a_dead_letter():
     hooks = {
         "gh": hook_table("github"),
@@ -229,6 +248,7 @@ def test_hooks_two_secrets_are_valid_while_one_is_replaced_and_mistakes_name_no_
             assert after_reload() == [401, 200]
         for text, secret, says in (
             ("", SECRET, "scheme must be"),
+            ('scheme = "sendgrid"', SECRET, "verification key"),
             ('scheme = "hmac"', SECRET, "needs header"),
             ('scheme = "stripe"\nhash = "sha1"', SECRET, "only the scheme hmac"),
             ('scheme = "github"', "guessable", "16 to 1,024 bytes"),

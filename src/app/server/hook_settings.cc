@@ -81,7 +81,7 @@ Result<auth::Hook> read_hook(const FileItem& table) {
     if (const Status good = sql::check_name(hook.stream); !good)
         return bad_hook("stream: " + printable(good.error().detail));
     const auto scheme = parse_enum<auth::HookScheme>(texts["scheme"]);
-    if (!scheme) return bad_hook("scheme must be standard, stripe, github, shopify or hmac");
+    if (!scheme) return bad_hook("scheme must be standard, stripe, github, shopify, sendgrid or hmac");
     hook.scheme = *scheme;
     for (const char* key : {"header", "prefix", "hash", "encoding"})
         if (hook.scheme != auth::HookScheme::hmac && texts.contains(key))

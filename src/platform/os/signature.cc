@@ -12,6 +12,7 @@
 #include <openssl/evp.h>
 #include <openssl/param_build.h>
 #include <openssl/rsa.h>
+#include <openssl/x509.h>
 #include <string>
 
 namespace weir::os {
@@ -37,6 +38,18 @@ Freed<EVP_PKEY> public_key(const char* type, OSSL_PARAM_BLD& values) {
         EVP_PKEY_fromdata(context.get(), &key, EVP_PKEY_PUBLIC_KEY, parameters.get());
     ERR_clear_error();
     return {key, EVP_PKEY_free};
+}
+
+// Null: the bytes are no public key on P-256.
+Freed<EVP_PKEY> der_p256_key(std::string_view der) {
+    const unsigned char* next = octets_of(der);
+    Freed<EVP_PKEY> key(d2i_PUBKEY(nullptr, &next, static_cast<long>(der.size())), EVP_PKEY_free);
+    std::array<char, 32> curve{};
+    if (key && (EVP_PKEY_get_group_name(key.get(), curve.data(), curve.size(), nullptr) != 1 ||
+                std::string_view(curve.data()) != "prime256v1"))
+        key.reset();
+    ERR_clear_error();
+    return key;
 }
 
 bool verifies(EVP_PKEY& key, Hash hash, bool is_pss, std::string_view message, std::string_view signature) {
@@ -82,6 +95,15 @@ bool is_signed_by_p256(std::string_view x, std::string_view y, std::string_view 
     const int length = i2d_ECDSA_SIG(pair.get(), &end);
     return length > 0 && verifies(*key, Hash::sha256, false, message,
                                   {reinterpret_cast<const char*>(der.data()), static_cast<std::size_t>(length)});
+}
+
+bool is_signed_by_der_p256(std::string_view key, std::string_view message, std::string_view signature) {
+    const Freed<EVP_PKEY> parsed = der_p256_key(key);
+    return parsed && verifies(*parsed, Hash::sha256, false, message, signature);
+}
+
+bool is_der_p256_key(std::string_view key) {
+    return der_p256_key(key) != nullptr;
 }
 
 }  // namespace weir::os

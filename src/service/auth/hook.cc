@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
+#include "os/signature.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -88,8 +89,28 @@ Result<HookSignature> read_hmac(const HmacFormat& format, const HeaderFields& fi
     return signature;
 }
 
-// Stripe's secrets have the same prefix, but are used as they are.
-std::optional<std::string> hmac_key(HookScheme scheme, std::string_view secret) {
+// The age of the timestamp is not checked, because SendGrid retries a delivery for a day.
+Result<HookSignature> read_sendgrid(const HeaderFields& fields) {
+    constexpr std::string_view time_header = "X-Twilio-Email-Event-Webhook-Timestamp";
+    HookSignature signature =
+        TRY(read_hmac({.header = "X-Twilio-Email-Event-Webhook-Signature", .is_base64 = true}, fields));
+    signature.signed_front = TRY(only_field(fields, time_header));
+    TRY(signed_seconds(signature.signed_front, time_header));
+    return signature;
+}
+
+bool is_signed_with(const Hook& hook, std::string_view key, std::string_view bytes, const HookSignature& signature) {
+    if (hook.scheme == HookScheme::sendgrid)
+        return std::ranges::any_of(signature.digests,
+                                   [&](const std::string& der) { return os::is_signed_by_der_p256(key, bytes, der); });
+    const std::string right = os::hmac_of(hook.format.hash, key, bytes);
+    return std::ranges::any_of(signature.digests,
+                               [&right](const std::string& digest) { return os::same_secret(digest, right); });
+}
+
+// Stripe's secrets have the prefix of Standard Webhooks, but are used as they are.
+std::optional<std::string> key_of_secret(HookScheme scheme, std::string_view secret) {
+    if (scheme == HookScheme::sendgrid) return bytes_of_base64(secret);
     if (scheme != HookScheme::standard || !secret.starts_with(standard_secret_prefix)) return std::string(secret);
     return bytes_of_base64(secret.substr(standard_secret_prefix.size()));
 }
@@ -97,7 +118,10 @@ std::optional<std::string> hmac_key(HookScheme scheme, std::string_view secret) 
 }  // namespace
 
 Status check_hook_secret(HookScheme scheme, std::string_view secret) {
-    const std::optional<std::string> key = hmac_key(scheme, secret);
+    const std::optional<std::string> key = key_of_secret(scheme, secret);
+    if (scheme == HookScheme::sendgrid && !(key && os::is_der_p256_key(*key)))
+        return Error{Errc::invalid_argument,
+                     "the scheme sendgrid needs the webhook's verification key, which is one line of base64"};
     if (!key) return Error{Errc::invalid_argument, "the secret begins with whsec_, but the rest is not base64"};
     if (key->size() >= hook_secret_bytes_min && key->size() <= hook_secret_bytes_max) return {};
     return Error{Errc::invalid_argument, "the secret must have 16 to 1,024 bytes, so that nobody can guess it"};
@@ -113,6 +137,8 @@ Result<HookSignature> read_signature(const Hook& hook, const HeaderFields& field
             return read_hmac({.header = "X-Hub-Signature-256", .prefix = "sha256="}, fields);
         case HookScheme::shopify:
             return read_hmac({.header = "X-Shopify-Hmac-Sha256", .is_base64 = true}, fields);
+        case HookScheme::sendgrid:
+            return read_sendgrid(fields);
         case HookScheme::hmac:
             break;
     }
@@ -124,11 +150,8 @@ HookVerdict verify_signature(const Hook& hook, const HookSignature& signature, s
     const std::string joined = signature.signed_front.empty() ? std::string() : concat(signature.signed_front, body);
     const std::string_view signed_bytes = joined.empty() ? body : std::string_view(joined);
     for (std::size_t i = 0; i < hook.secrets.size(); ++i) {
-        const std::string key = hmac_key(hook.scheme, hook.secrets[i]).value_or("");
-        if (key.empty()) continue;
-        const std::string right = os::hmac_of(hook.format.hash, key, signed_bytes);
-        const auto is_right = [&right](const std::string& digest) { return os::same_secret(digest, right); };
-        if (std::ranges::none_of(signature.digests, is_right)) continue;
+        const std::string key = key_of_secret(hook.scheme, hook.secrets[i]).value_or("");
+        if (key.empty() || !is_signed_with(hook, key, signed_bytes, signature)) continue;
         if (signature.timestamp_s >= 0 && std::abs(now_ms / 1000 - signature.timestamp_s) > hook_tolerance_s)
             return HookVerdict::expired;
         return i == 0 ? HookVerdict::first_secret : HookVerdict::second_secret;

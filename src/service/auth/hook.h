@@ -1,13 +1,15 @@
-// A hook takes another service's webhooks, which have an HMAC of their body in the place of an API key.
+// A hook takes another service's webhooks, which have a signature of their body instead of an API key.
 //
 //   scheme     signature                                           signed bytes
 //   standard   webhook-signature: v1,BASE64 v1,BASE64 ...          webhook-id "." webhook-timestamp "." body
 //   stripe     Stripe-Signature: t=SECONDS,v1=HEX,v1=HEX ...       SECONDS "." body
 //   github     X-Hub-Signature-256: sha256=HEX                     body
 //   shopify    X-Shopify-Hmac-Sha256: BASE64                       body
+//   sendgrid   X-Twilio-Email-Event-Webhook-Signature: BASE64      X-Twilio-Email-Event-Webhook-Timestamp body
 //   hmac       as the settings say                                 body
 //
-// `standard` is Standard Webhooks 1.0. Its headers may also begin with svix-. Pure functions; any thread.
+// `standard` is Standard Webhooks 1.0. Its headers may also begin with svix-. `sendgrid` is ECDSA, and its secret
+// is a public key. The others are HMACs. Pure functions; any thread.
 #pragma once
 
 #include "auth/meter.h"
@@ -27,9 +29,9 @@ namespace weir::auth {
 inline constexpr std::size_t hooks_max = 100;
 inline constexpr std::int64_t hook_tolerance_s = 300;  // between a signed timestamp and the node's clock
 
-enum class HookScheme : std::uint8_t { standard, stripe, github, shopify, hmac };
+enum class HookScheme : std::uint8_t { standard, stripe, github, shopify, hmac, sendgrid };
 constexpr auto enum_names(HookScheme /*unused*/) {
-    return std::array{"standard", "stripe", "github", "shopify", "hmac"};
+    return std::array{"standard", "stripe", "github", "shopify", "hmac", "sendgrid"};
 }
 
 // How a signature of the body alone is sent.
@@ -60,7 +62,7 @@ struct HookSignature {
     std::string id = {};                    // of the delivery, if it is signed
     std::string signed_front = {};          // the signed bytes before the body
     std::vector<std::string> digests = {};  // one of them must be right
-    std::int64_t timestamp_s = -1;          // -1: the scheme has none
+    std::int64_t timestamp_s = -1;          // -1: the scheme has none that must be recent
 };
 // Errors: unauthorised (a header is missing, malformed or repeated).
 Result<HookSignature> read_signature(const Hook& hook, const HeaderFields& fields);
