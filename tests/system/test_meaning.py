@@ -176,6 +176,16 @@ def test_alter_says_how_many_stored_values_the_new_type_cannot_read():
         assert "3 stored values" in warnings_of(server, "ALTER STREAM s ALTER COLUMN n SET FROM '$.amount'")
 
 
+def test_add_column_warns_of_stored_values_that_do_not_fit():
+    with Server() as server:
+        server.sql("CREATE STREAM s (id TEXT)")
+        send(server, "s", '{"n":1,"load":3}', '{"n":"","load":0.5}', '{"n":null}')
+        assert warnings_of(server, "ALTER STREAM s ADD COLUMN n INTEGER") == ""
+        assert "such as '0.5' as INTEGER" in warnings_of(server, "ALTER STREAM s ADD COLUMN load INTEGER")
+        assert warnings_of(server, "ALTER STREAM s ALTER COLUMN load TYPE REAL") == ""
+        assert server.sql("SELECT sum(load) FROM s") == [[3.5]]
+
+
 def test_the_advice_for_a_number_with_a_comma_gives_that_number():
     with Server() as server:
         for text, numbers in [("0,25", [0.25]), ("-12,5", [-12.5]), ("1.234,56", [1234.56]), ("1,234.5", [1234.5]),

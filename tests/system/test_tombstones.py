@@ -171,3 +171,20 @@ def test_tombstones_from_topic_says_why_it_is_refused():
                                ("TABLE x (key_bytes BLOB, value_bytes BLOB PRIMARY KEY) FROM TOPIC t", "is key_bytes")):
             status, _, answer = server.sql_answer("CREATE " + statement)
             assert status in (400, 404) and why in answer.decode(), (statement, status, answer)
+
+
+def test_tombstones_a_table_from_a_topic_warns_of_records_without_a_key():
+    def warnings(statement):
+        return " ".join(json.loads(server.sql_answer(statement)[2]).get("warnings", []))
+
+    with KafkaServer() as server:
+        server.sql("CREATE STREAM t " + TOPIC.format(1))
+        assert warnings("CREATE TABLE early FROM TOPIC t") == warnings("SELECT * FROM early") == ""
+        assert produce(server.kafka, "t", batch([(None, b'{"id":7,"n":1}'), (None, b'{"id":7,"n":2}')])) == (0, 0)
+        becomes(lambda: "leaves out 2 records without a key" in warnings("SELECT * FROM early"), True, "the warning")
+        assert "leaves out 2 records without a key" in warnings("CREATE TABLE later FROM TOPIC t")
+        assert b"AS SELECT" in server.sql_answer("CREATE TABLE by_id FROM TOPIC t PRIMARY KEY (id)")[2]
+        server.sql("CREATE TABLE by_id AS SELECT payload ->> 'id' AS id, payload ->> 'n' AS n FROM t PRIMARY KEY (id)")
+        becomes(lambda: server.sql("SELECT * FROM by_id"), [[7, 2]], "the table")
+        assert produce(server.kafka, "t", batch([(b"a", b"{}")])) == (0, 2)
+        becomes(lambda: warnings("SELECT * FROM early WHERE key = 'b'"), "", "a table with rows")

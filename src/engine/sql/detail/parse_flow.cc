@@ -346,6 +346,11 @@ Result<FlowQuery> parse_from_topic(Cursor& cursor, const CreateStream& stream) {
     query.semantics = 4;
     query.stream_position = cursor.position();
     query.stream = TRY(parse_source_name(cursor, "a stream after FROM TOPIC"));
+    if (cursor.sees({"PRIMARY", "KEY"}))
+        return cursor.error(cursor.peek(),
+                            concat("FROM TOPIC uses the key of each record. For a key from the value, write CREATE "
+                                   "TABLE ... AS SELECT ... FROM ",
+                                   quoted_if_needed(query.stream), " PRIMARY KEY (...)"));
     const auto add = [&query](std::string_view name, std::string sql) {
         query.items.push_back({std::string(name), name.empty(), {std::move(sql)}, query.stream_position});
     };

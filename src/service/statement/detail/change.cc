@@ -9,6 +9,7 @@
 #include "statement/detail/column_changes.h"
 #include "statement/detail/column_warnings.h"
 #include "statement/detail/id_changes.h"
+#include "statement/detail/keyless_records.h"
 #include "statement/detail/path_changes.h"
 #include "statement/detail/pipeline.h"
 #include "statement/detail/plain_views.h"
@@ -308,6 +309,7 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     if (const record::StreamPtr made = catalog.snapshot()->stream(create.name); made != nullptr && outcome.has_changed)
         std::ranges::move(warnings_of_columns(create, *made), std::back_inserter(outcome.summary.value().warnings));
     if (as_written.query) warn_if_stopped(run, create.name, outcome);
+    if (as_written.query && as_written.query->is_from_topic) warn_of_keyless_records(run, create.name, outcome);
     if (!as_written.query || as_written.query->is_from_topic) return outcome;
     if (!create.query->joins.empty()) warn_of_join_keys(run, create.name, outcome);
     if (const record::StreamPtr source = present->stream(create.query->stream);
@@ -434,6 +436,7 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
             warnings.push_back(std::move(warning));
     if (outcome.summary) outcome.summary.value().warnings = std::move(warnings);
     warn_of_stored_members(run, alter, outcome);
+    warn_of_misfit_values(run, alter, outcome);
     return outcome;
 }
 

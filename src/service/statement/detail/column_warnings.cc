@@ -137,4 +137,33 @@ std::vector<std::string> warnings_of_unread_values(const Run& run, const sql::Al
     return warnings;
 }
 
+void warn_of_misfit_values(const Run& run, const sql::AlterStream& alter, Outcome& outcome) {
+    const record::StreamPtr stream = run.context.catalog.snapshot()->stream(alter.name);
+    if (!outcome.summary || !outcome.has_changed || alter.is_table || stream == nullptr) return;
+    Request request = run.request;
+    request.parameters.clear();
+    request.on_read = nullptr;
+    request.min_index = {{run.context.catalog.home().id(), outcome.summary.value().applied_index}};
+    for (const sql::AlterStream::NewColumn& added : alter.columns) {
+        const int index = stream->schema.column(added.column.name);
+        if (index < 0) continue;
+        const record::Column& column = stream->schema.columns[static_cast<std::size_t>(index)];
+        const std::string sent = sent_value_of(column), name = sql::quoted_if_needed(column.name);
+        if (sent.empty() || column.type == record::ColumnType::json) continue;
+        const std::string sample =
+            concat("SELECT ", name, " AS got, ", sent, " AS sent FROM ", sql::quoted_name(stream->name));
+        const std::string text = concat("SELECT CAST(sent AS TEXT) FROM (SELECT * FROM (", sample,
+                                        " LIMIT 2000) UNION ALL SELECT * FROM (", sample,
+                                        " WHERE _append_time > ago('1h') LIMIT 2000)) "
+                                        "WHERE got IS NULL AND sent <> '' LIMIT 1");
+        EachRow rows([&](const std::vector<store::Value>& row) {
+            outcome.summary.value().warnings.push_back(
+                concat("column ", column.name, " cannot read stored values such as '", cut_utf8(row.at(0).text, 40),
+                       "' as ", column.declared_type(), ", and is NULL there. To read them, use ALTER STREAM ",
+                       sql::quoted_if_needed(stream->name), " ALTER COLUMN ", name, " TYPE with another type"));
+        });
+        if (!read_rows({run.context, run.caller, request, rows}, run.context.own_queries, text, rows)) return;
+    }
+}
+
 }  // namespace weir::statement

@@ -13,5 +13,8 @@ std::vector<std::string> warnings_of_columns(const sql::CreateStream& create, co
 // Counts the stored values that a column cannot read after this ALTER, which was applied at `index`. Also warns
 // of a column that looks for JSON where the events have it as a string.
 std::vector<std::string> warnings_of_unread_values(const Run& run, const sql::AlterStream& alter, LogIndex index);
+// After ADD COLUMN: warns of stored values that a new column cannot read. It samples the first and the recent events,
+// so that the statement stays quick on a large stream.
+void warn_of_misfit_values(const Run& run, const sql::AlterStream& alter, Outcome& outcome);
 
 }  // namespace weir::statement

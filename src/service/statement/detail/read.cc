@@ -2,6 +2,7 @@
 #include "cluster/shard_calls.h"
 #include "query/sent_rows.h"
 #include "query/tables.h"
+#include "statement/detail/keyless_records.h"
 #include "statement/detail/plain_views.h"
 #include "statement/detail/query_health.h"
 #include "statement/detail/run.h"
@@ -136,6 +137,7 @@ Outcome perform(const Run& asked, const sql::Select&) {
     auto summary = read_rows(run, pool, run.request.text, sink);
     const bool is_cancelled = listed.is_cancelled();
     const Status ended = listed.end(summary ? Status() : Status(summary.error()));
+    if (ended && summary) warn_of_empty_topic_tables(run, summary.value());
     if (ended) return {std::move(summary)};
     const bool is_by_cancel = is_cancelled && ended.error().code == Errc::cancelled;
     return {ended.error(), is_by_cancel ? Cause::cancel_query : Cause::statement};
