@@ -102,16 +102,18 @@ void warn_of_near_members(Work& work, const record::DecodedEvents& events, const
     if (stream.schema.lenient) return;  // nobody chose its columns
     const std::vector<record::NearMember> near = record::near_members(stream.schema, events, work.json());
     if (near.empty()) return;
-    std::string message;
+    // Unlike SET FROM, ADD FROM works while flows read the column, and hides no stored value.
+    const char* const clause = catalog.snapshot()->format >= Format::v6 ? " ADD FROM " : " SET FROM ";
+    std::string message, changes;
     for (std::size_t i = 0; i < std::min(near.size(), named_max); ++i) {
         const record::Column& column = stream.schema.columns[near[i].column];
         append_all(message, i == 0 ? "" : "; ", "column ", column.name, " reads ", column.path_text,
                    ", but an event has ", near[i].path);
+        append_all(changes, i == 0 ? "" : ",", " ALTER COLUMN ", sql::quoted_if_needed(column.name), clause,
+                   sql::quote_string(near[i].path));
     }
-    const bool adds_path = near[0].is_column_name && catalog.snapshot()->format >= Format::v6;
-    append_all(message, ". Correct the sender, or run ALTER STREAM ", sql::quoted_if_needed(stream.name),
-               " ALTER COLUMN ", sql::quoted_if_needed(stream.schema.columns[near[0].column].name),
-               adds_path ? " ADD FROM " : " SET FROM ", sql::quote_string(near[0].path));
+    append_all(message, ". Correct the sender, or run ALTER ", stream.is_table() ? "TABLE " : "STREAM ",
+               sql::quoted_if_needed(stream.name), changes);
     work.warnings.push_back({"near_member", std::move(message)});
     work.has_near_members = true;
 }

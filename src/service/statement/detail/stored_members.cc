@@ -35,12 +35,13 @@ void warn_of_stored_members(const Run& run, const sql::AlterStream& alter, Outco
             .text = text, .arrived_us = run.context.clock.monotonic_us(), .committed = run.request.committed};
         if (!read_rows({run.context, run.caller, request, rows}, run.context.own_queries, text, rows)) break;
     }
+    const char* const clause = run.context.catalog.snapshot()->format >= Format::v6 ? " ADD FROM " : " SET FROM ";
     for (const auto& [index, path] : paths) {
         const record::Column& column = schema.columns[index];
         outcome.summary.value().warnings.push_back(concat(
             "column ", column.name, " reads ", column.path_text, ", but stored events have ", path,
             ", so it is NULL for them. To read that member, run ALTER STREAM ", sql::quoted_if_needed(stream->name),
-            " ALTER COLUMN ", sql::quoted_if_needed(column.name), " SET FROM ", sql::quote_string(path)));
+            " ALTER COLUMN ", sql::quoted_if_needed(column.name), clause, sql::quote_string(path)));
     }
 }
 
