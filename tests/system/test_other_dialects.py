@@ -26,15 +26,21 @@ def test_other_dialects_are_refused_with_a_way_out() -> None:
                 ("CREATE TABLE t (n INTEGER PRIMARY KEY, car TEXT REFERENCES cars)", "no foreign keys"),
                 ("CREATE TABLE t (car TEXT PRIMARY KEY, FOREIGN KEY (car) REFERENCES cars)", "no foreign keys"),
                 ("CREATE STREAM t (car TEXT, CONSTRAINT c FOREIGN KEY (car) REFERENCES cars)", "no foreign keys"),
-                (f"{VIEW} WITH (timescaledb.continuous) {TOTALS}", "no WITH options"),
-                (f"{VIEW} (a, b) {TOTALS}", "name each one with AS"),
-                (f"{VIEW} {TOTALS} WITH NO DATA", "leave out WITH DATA"),
-                (pairs + "WITHIN 1 HOUR ON a.car = b.car", "b.ts BETWEEN"),
+                (f"{VIEW} WITH (timescaledb.continuous, timescaledb.materialized_only) {TOTALS}", "leave it out"),
+                (f"{VIEW} WITH (fillfactor = 70) {TOTALS}", "leave it out"),
+                (f"{VIEW} (a, b, c) {TOTALS}", "more names"),
+                (f"{VIEW} (a) AS SELECT * FROM cars", "instead of *"),
+                (f"{VIEW} (car) AS SELECT sum(km) FROM trips GROUP BY car", "name of its source"),
+                (f"{VIEW} {TOTALS} WITH DATA WITH DATA", "only once"),
+                (f"{VIEW} {TOTALS} WITH NO DATA", "leave out WITH NO DATA"),
+                (pairs + "WITHIN 1 HOUR GRACE PERIOD 1 HOUR ON a.car = b.car LATENESS 1m", "leave one out"),
+                (pairs.replace("JOIN", "LEFT JOIN") + "WITHIN 1 HOUR ON a.car = b.car", "needs LATENESS"),
+                (pairs.replace("trips b", "cars b") + "WITHIN 1 HOUR ON a.car = b.car", "leave WITHIN out"),
                 (VIEW + " AS SELECT count(*) AS n FROM trips a JOIN trips b WITHIN (1 HOUR, 0 SECONDS) "
-                 "ON a.car = b.car", "b.ts BETWEEN"),
+                 "ON a.car = b.car", "CREATE STREAM"),
                 (counts + "TUMBLE(ts, INTERVAL '1' MINUTE)", "FROM TUMBLE(stream, 1m)"),
                 (counts + "hop(INTERVAL '5 seconds', INTERVAL '15 seconds')", "FROM HOP(stream, 15m, 5m)"),
-                (earlier.format("ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING"), "leave it out")]:
+                (earlier.format("ROWS BETWEEN 1 PRECEDING AND 1 FOLLOWING") + " SEMANTICS 5", "leave it out")]:
             assert advice in refusal(server, statement), statement
         ranked = VIEW + " AS SELECT car, {} OVER (ORDER BY seats) AS n FROM cars"
         assert "in a query" in refusal(server, ranked.format("ntile(2)"))

@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/reason.h"
 #include "sql/alter_columns.h"
+#include "sql/join_interval.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
 #include "store/expression.h"
@@ -749,26 +750,28 @@ Status check_decimal_sources(int semantics, const std::vector<sql::ColumnRead>& 
 
 Result<sql::CreateStream> settle_flow(const sql::CreateStream& statement, const sql::CreateStream* present,
                                       const sql::FindStream& find, Format in_force) {
-    const int needed = statement.query->semantics, said = statement.query->is_semantics_implied ? 0 : needed;
+    sql::CreateStream flow = statement;
+    if (flow.query) TRY(sql::name_event_times(*flow.query, find));
+    const int needed = flow.query->semantics, said = flow.query->is_semantics_implied ? 0 : needed;
     if (needed >= 4) TRY(sql::require_semantics(in_force, needed));
-    if (said != 0 && !statement.query->is_from_topic)  // that only copies
-        TRY(check_decimal_sources(said, TRY(sql::flow_reads(*statement.query, find)), find));
-    if (statement.query->is_from_topic) {
-        sql::CreateStream table = TRY(settled_as(said, statement, present, find));
+    if (said != 0 && !flow.query->is_from_topic)  // that only copies
+        TRY(check_decimal_sources(said, TRY(sql::flow_reads(*flow.query, find)), find));
+    if (flow.query->is_from_topic) {
+        sql::CreateStream table = TRY(settled_as(said, flow, present, find));
         if (!is_record_part(table.query->items.back()))
             TRY(require_format(in_force, Format::v6, "a new column of a table FROM TOPIC"));
         return table;
     }
-    if (said != 0) return settled_as(said, statement, present, find);
+    if (said != 0) return settled_as(said, flow, present, find);
     const int newest = std::max(sql::newest_semantics(in_force), 3);
     const int before = present != nullptr && present->query ? std::max(present->query->semantics, 3) : newest;
     if (before < newest && before >= needed) {  // a statement that has not changed keeps its rules
-        auto same = settled_as(before, statement, present, find);
+        auto same = settled_as(before, flow, present, find);
         if (same && sql::query_text(*same.value().query) == sql::query_text(*present->query)) return same;
     }
-    auto settled = settled_as(newest, statement, present, find);
+    auto settled = settled_as(newest, flow, present, find);
     if (settled || newest >= 4) return settled;
-    auto later = settled_as(4, statement, present, find);
+    auto later = settled_as(4, flow, present, find);
     if (later) TRY(require_format(in_force, Format::v4, "a function or an operator of this statement"));
     return later;
 }

@@ -7,7 +7,7 @@ set(sql_sources
     definition_text.cc difference.cc same_definition.cc same_sql.cc
     rows/conditions.cc rows/from.cc rows/joins.cc rows/key_joins.cc rows/ranges.cc rows/subqueries.cc
     rows/planner.cc rows/select.cc rows/event_groups.cc rows/expiry.cc group_keys.cc
-    alter_view.cc detail/parse_alter_view.cc detail/parse_saved.cc
+    alter_view.cc detail/foreign_view.cc detail/parse_alter_view.cc detail/parse_saved.cc
     rows/groups.cc rows/query.cc rows/ranks.cc rows/sources.cc
     rows/clock.cc rows/costs.cc rows/elements.cc rows/rollups.cc rows/unions.cc rows/windows.cc
     places.cc joined_row.cc detail/parse_flow.cc rewrite.cc detail/first_rows.cc detail/from_columns.cc detail/restructure.cc detail/scan_terms.cc detail/any_order.cc detail/join_keys.cc detail/lookups.cc detail/query_names.cc detail/subqueries.cc pushdown.cc result_key.cc script.cc stream_scope.cc topic.cc)

@@ -1,5 +1,7 @@
 #include "sql/join_interval.h"
 
+#include "record/time.h"
+#include "sql/detail/edits.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
 
@@ -9,6 +11,8 @@ namespace weir::sql {
 namespace {
 
 using syntax::Op;
+
+constexpr std::string_view left_time_placeholder = "(left event time)", right_time_placeholder = "(right event time)";
 
 // So many times each of the two event times, plus a constant.
 struct TimeSum {
@@ -97,6 +101,44 @@ void JoinInterval::narrow(const JoinInterval& other) {
 std::optional<JoinInterval> join_interval(std::string_view condition, const JoinTimes& times) {
     const auto parsed = syntax::read_expression(condition, syntax::Grammar::weir);
     return parsed ? IntervalReader(parsed.value().tree, times).of(*parsed.value().root) : std::nullopt;
+}
+
+std::string within_condition(std::int64_t before_ms, std::int64_t after_ms) {
+    const auto bound = [](std::string_view sign, std::int64_t ms) {
+        return concat(quoted_name(left_time_placeholder), ms == 0 ? "" : concat(sign, record::format_duration(ms)));
+    };
+    return concat(quoted_name(right_time_placeholder), " BETWEEN ", bound(" - ", before_ms), " AND ",
+                  bound(" + ", after_ms));
+}
+
+Status name_event_times(FlowQuery& query, const FindStream& find) {
+    for (Join& join : query.joins) {
+        const auto parsed = syntax::read_expression(join.on.sql, syntax::Grammar::weir);
+        if (!parsed) continue;
+        const syntax::Tree& tree = parsed.value().tree;
+        std::vector<Edit> edits;
+        for (const syntax::Expr& expr : tree.exprs) {
+            if (expr.path.size() != 1) continue;
+            const bool is_left = expr.path[0].text == left_time_placeholder;
+            if (!is_left && expr.path[0].text != right_time_placeholder) continue;
+            const std::string& name = is_left ? query.stream : join.name;
+            const std::string& alias = is_left ? query.alias : join.alias;
+            const record::StreamPtr source = find(name);
+            if (source == nullptr) return {};  // the planner reports that
+            const int time = source->is_table() ? -1 : source->schema.time_column();
+            if (time < 0)
+                return error_at(is_left ? query.stream_position : join.position,
+                                concat("WITHIN compares the event times of two streams, and ", name,
+                                       source->is_table() ? " is not a stream: leave WITHIN out"
+                                                          : " has no TIMESTAMP column as its EVENT TIME"));
+            edits.push_back(
+                replacing(tree, expr.span,
+                          concat(quoted_if_needed(alias.empty() ? name : alias), ".",
+                                 quoted_if_needed(source->schema.columns[static_cast<std::size_t>(time)].name))));
+        }
+        if (!edits.empty()) join.on = apply_edits(join.on, edits);
+    }
+    return {};
 }
 
 }  // namespace weir::sql

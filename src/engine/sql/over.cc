@@ -13,7 +13,7 @@ namespace weir::sql {
 namespace {
 
 // Empty: a flow can compute it.
-std::string_view over_fault(const syntax::Expr& call) {
+std::string_view over_fault(const syntax::Expr& call, int semantics) {
     const syntax::Window& over = *call.over;
     const auto nests = [](const syntax::Expr* part) { return contains(*part, &syntax::Expr::over); };
     if (std::ranges::any_of(parts_of(call), nests))
@@ -27,10 +27,12 @@ std::string_view over_fault(const syntax::Expr& call) {
     if (over.order_by.size() != 1 || over.order_by[0].is_descending)
         return "OVER in a derived stream needs ORDER BY the event time alone, ascending. For a total or a ranking that "
                "later events change, use CREATE MATERIALIZED VIEW";
+    const bool ignores_frame = call.is_call("lag") || call.is_call("lead") || call.is_call("row_number");
+    if (ignores_frame && semantics >= 7) return {};
     const bool looks_ahead = !over.bounds.empty() && over.bounds[0].words.ends_with("FOLLOWING");
     if (over.unit == "GROUPS" || !over.exclude.empty() || looks_ahead ||
         (over.bounds.size() > 1 && over.bounds[1].words != "CURRENT ROW"))
-        return call.is_call("lag") || call.is_call("row_number")
+        return ignores_frame
                    ? "the frame must end at the current row. This function does not use the frame, so leave it out"
                    : "the frame must end at the current row: write ROWS 9 PRECEDING or RANGE 5m PRECEDING";
     return {};
@@ -62,7 +64,7 @@ std::string over_column(std::size_t call) {
     return concat("(over ", call + 1, ")");
 }
 
-Result<Placed> take_over_calls(const Placed& expression, std::vector<OverCall>& calls) {
+Result<Placed> take_over_calls(const Placed& expression, std::vector<OverCall>& calls, int semantics) {
     const auto parsed = syntax::read_expression(expression.sql, syntax::Grammar::weir);
     if (!parsed || parsed.value().tree.windows.empty()) return expression;
     const syntax::Tree& tree = parsed.value().tree;
@@ -71,7 +73,7 @@ Result<Placed> take_over_calls(const Placed& expression, std::vector<OverCall>& 
     for (const syntax::Expr& expr : tree.exprs) {
         if (expr.over == nullptr) continue;
         const std::int64_t position = origin_of(expression.places, static_cast<std::int64_t>(tree.begin(expr.span)));
-        if (const std::string_view why = over_fault(expr); !why.empty())
+        if (const std::string_view why = over_fault(expr, semantics); !why.empty())
             return error_at(position, std::string(why), Errc::unsupported);
         OverCall call = over_call(cursor, expr, expression.places);
         call.position = position;

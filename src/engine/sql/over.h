@@ -28,6 +28,6 @@ std::string over_column(std::size_t call);
 
 // The expression with such a column for each call with OVER. Calls that `calls` lacks are appended.
 // Errors: unsupported with a position (a frame or an order that events cannot follow).
-Result<Placed> take_over_calls(const Placed& expression, std::vector<OverCall>& calls);
+Result<Placed> take_over_calls(const Placed& expression, std::vector<OverCall>& calls, int semantics);
 
 }  // namespace weir::sql

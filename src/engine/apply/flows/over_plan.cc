@@ -180,7 +180,7 @@ Result<std::optional<stream::OverPlan>> plan_over(sql::FlowQuery& query, sql::Jo
                                                   sql::FlowExpressions& expressions) {
     std::vector<sql::OverCall> calls;
     for (sql::FlowItem& item : query.items)
-        if (!item.is_star) item.value = TRY(sql::take_over_calls(item.value, calls));
+        if (!item.is_star) item.value = TRY(sql::take_over_calls(item.value, calls, expressions.semantics()));
     if (calls.empty()) return std::optional<stream::OverPlan>();
     if (!query.joins.empty()) {
         return Error{Errc::unsupported, "a derived stream with OVER joins nothing: join in another derived stream", 0,

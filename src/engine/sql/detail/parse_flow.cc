@@ -4,6 +4,7 @@
 #include "sql/detail/edits.h"
 #include "sql/detail/parsers.h"
 #include "sql/detail/view_aggregates.h"
+#include "sql/join_interval.h"
 #include "syntax/parser.h"
 
 #include <array>
@@ -65,8 +66,33 @@ Result<bool> parse_arrival(Cursor& cursor) {
     return true;
 }
 
+// What WITHIN says about a derived stream's LATENESS.
+struct JoinLateness {
+    std::optional<std::int64_t> grace_ms, default_ms;
+};
+
+// ksqlDB's WITHIN length or WITHIN (before, after), and GRACE PERIOD. Returns the condition that it stands for.
+// `lateness` is null outside of a derived stream.
+Result<std::string> parse_within(Cursor& cursor, const Join& join, JoinLateness* lateness) {
+    constexpr std::int64_t default_grace_ms = 86'400'000;  // ksqlDB's
+    if (lateness == nullptr)
+        return cursor.unsupported(
+            "WITHIN joins two streams, which needs a derived stream: join them in CREATE STREAM ... AS SELECT, and "
+            "read that");
+    cursor.next();
+    const bool has_both = cursor.accept_op("(");
+    const std::int64_t before_ms = TRY(parse_fixed_length(cursor, "WITHIN"));
+    if (has_both) TRY(cursor.expect_op(",", "the first length of WITHIN"));
+    const std::int64_t after_ms = has_both ? TRY(parse_fixed_length(cursor, "WITHIN")) : before_ms;
+    if (has_both) TRY(cursor.expect_op(")", "the lengths of WITHIN"));
+    if (cursor.accept({"GRACE", "PERIOD"})) lateness->grace_ms = TRY(parse_fixed_length(cursor, "GRACE PERIOD"));
+    // A LEFT JOIN would hold back its events without a partner for that long, so its author must choose.
+    if (join.kind == Join::Kind::inner) lateness->default_ms = default_grace_ms;
+    return within_condition(before_ms, after_ms);
+}
+
 // False: no join stands here.
-Result<bool> parse_join(Cursor& cursor, Join& join) {
+Result<bool> parse_join(Cursor& cursor, Join& join, JoinLateness* lateness) {
     const Token& where = cursor.peek();
     if (cursor.sees_any({"RIGHT", "FULL", "NATURAL"}))
         return cursor.unsupported(upper_ascii(where.text) + " JOIN is not supported: use JOIN or LEFT JOIN with ON");
@@ -104,15 +130,30 @@ Result<bool> parse_join(Cursor& cursor, Join& join) {
     if (join.alias.empty()) join.alias = join.name;
     if (join.kind == Join::Kind::each) return true;
     if (cursor.sees({"USING"})) return cursor.unsupported("USING is not supported: write ON a.x = b.x");
-    if (cursor.sees({"WITHIN"}))
-        return cursor.unsupported(
-            "a join has no WITHIN: compare the event times in ON, as in ON b.id = a.id AND b.ts BETWEEN a.ts - 1h AND "
-            "a.ts + 1h. In CREATE STREAM, also end the statement with a clause such as LATENESS 10m");
+    const std::string interval = cursor.sees({"WITHIN"}) ? TRY(parse_within(cursor, join, lateness)) : "";
     TRY(cursor.expect({"ON"}));
     const syntax::Expr* on = TRY(cursor.tree("the condition after ON"));
     TRY(refuse_aggregates(cursor, *on));
     join.on = cursor.placed(on->span);
+    if (interval.empty()) return true;
+    const std::size_t end = join.on.sql.size();
+    const bool has_or = on->kind == syntax::Kind::any_of;
+    std::vector<Edit> edits{{Edit::Order::opens, 0, 0, has_or ? "(" : ""},
+                            {Edit::Order::closes, end, end, concat(has_or ? ")" : "", " AND ", interval)}};
+    join.on = apply_edits(join.on, edits);
     return true;
+}
+
+Status parse_all_joins(Cursor& cursor, const std::string& stream, std::string& alias, std::vector<Join>& joins,
+                       JoinLateness* lateness) {
+    alias = TRY(parse_alias(cursor));
+    for (Join join; TRY(parse_join(cursor, join, lateness)); join = {}) {
+        if (same_word(join.alias, alias.empty() ? stream : alias) || find_named(joins, join.alias, &Join::alias))
+            return error_at(join.position, "two sources are called " + join.alias + ": give one an alias");
+        if (joins.size() == joins_max) return error_at(join.position, "a statement has at most 8 joins");
+        joins.push_back(join);
+    }
+    return {};
 }
 
 class FlowParser {
@@ -139,6 +180,9 @@ class FlowParser {
             said_.push_back(word);
             TRY(clause());
         }
+        if (lateness_.grace_ms && query_.lateness_ms)
+            return error_at(query_.lateness_position, "GRACE PERIOD and LATENESS mean the same: leave one out");
+        if (!query_.lateness_ms) query_.lateness_ms = lateness_.grace_ms ? lateness_.grace_ms : lateness_.default_ms;
         TRY(cursor_.settle_semantics(query_.semantics, query_.is_semantics_implied));
         return std::move(query_);
     }
@@ -159,7 +203,7 @@ class FlowParser {
         if (cursor_.peek(1).is("(")) return refuse("a window", "use CREATE MATERIALIZED VIEW");
         into.stream_position = cursor_.position();
         into.stream = TRY(parse_source_name(cursor_, "a stream after FROM"));
-        TRY(parse_joins(cursor_, into.stream, into.alias, into.joins));
+        TRY(parse_all_joins(cursor_, into.stream, into.alias, into.joins, is_table_ ? nullptr : &lateness_));
         if (cursor_.accept({"WHERE"})) into.where = TRY(expression("the condition after WHERE"));
         for (bool more = cursor_.accept({"WINDOW"}); more; more = cursor_.accept_op(","))
             TRY(window(into));
@@ -256,6 +300,7 @@ class FlowParser {
 
     Status clause() {
         const Token& where = cursor_.peek();
+        if (cursor_.accept({"EMIT", "CHANGES"})) return {};  // as every such flow does
         if (!is_table_ && cursor_.sees_any({"PRIMARY", "DELETE"}))
             return refuse("PRIMARY KEY or DELETE WHEN", "use CREATE TABLE");
         if (cursor_.accept({"PRIMARY", "KEY"})) {
@@ -279,7 +324,7 @@ class FlowParser {
             query_.semantics = TRY(cursor_.semantics(3));
             if (query_.semantics >= 4) query_.printed = TRY(parse_printed(cursor_));
         } else if (cursor_.sees_any({"GROUP", "HAVING", "EMIT"})) {
-            return refuse("GROUP BY, HAVING or EMIT", "use CREATE MATERIALIZED VIEW");
+            return refuse("GROUP BY, HAVING or EMIT FINAL", "use CREATE MATERIALIZED VIEW");
         } else if (cursor_.sees_any({"ORDER", "LIMIT"})) {
             return refuse("ORDER BY or LIMIT", "use CREATE MATERIALIZED VIEW");
         } else if (cursor_.sees({"UNION"})) {
@@ -297,6 +342,7 @@ class FlowParser {
     Cursor& cursor_;
     const bool is_table_;
     FlowQuery query_;
+    JoinLateness lateness_;
     std::int64_t over_position_ = -1;     // of the last OVER
     std::vector<std::string_view> said_;  // the first words of the clauses so far
 };
@@ -304,14 +350,7 @@ class FlowParser {
 }  // namespace
 
 Status parse_joins(Cursor& cursor, const std::string& stream, std::string& alias, std::vector<Join>& joins) {
-    alias = TRY(parse_alias(cursor));
-    for (Join join; TRY(parse_join(cursor, join)); join = {}) {
-        if (same_word(join.alias, alias.empty() ? stream : alias) || find_named(joins, join.alias, &Join::alias))
-            return error_at(join.position, "two sources are called " + join.alias + ": give one an alias");
-        if (joins.size() == joins_max) return error_at(join.position, "a statement has at most 8 joins");
-        joins.push_back(join);
-    }
-    return {};
+    return parse_all_joins(cursor, stream, alias, joins, nullptr);
 }
 
 Result<std::vector<Printed>> parse_printed(Cursor& cursor) {

@@ -289,12 +289,6 @@ class ViewParser {
     Result<CreateView> parse(bool or_replace) {
         view_.or_replace = or_replace;
         std::tie(view_.name, view_.if_not_exists) = TRY(parse_new_name(cursor_, "VIEW", or_replace));
-        if (cursor_.sees({"WITH"}) && cursor_.peek(1).is("("))
-            return cursor_.unsupported(
-                "a materialized view has no WITH options: leave them out. It is always updated as events arrive");
-        if (cursor_.peek().is("("))
-            return cursor_.unsupported(
-                "a materialized view has no list of columns: name each one with AS in its SELECT");
         TRY(cursor_.expect({"AS"}));
         const std::size_t first = cursor_.at();
         CreateView named = view_;
@@ -517,9 +511,6 @@ class ViewParser {
         if (cursor_.sees({"HAVING"})) return cursor_.error("HAVING must come after GROUP BY");
         if (cursor_.sees({"LIMIT"}))
             return cursor_.unsupported("a view with this clause cannot have LIMIT: create it without, and read that");
-        if (cursor_.sees({"WITH", "DATA"}) || cursor_.sees({"WITH", "NO", "DATA"}))
-            return cursor_.unsupported(
-                "leave out WITH DATA and WITH NO DATA: a new view reads the stored events in the background");
         if (cursor_.sees({"LATE", "TO"}))
             return cursor_.unsupported("LATE TO is not built yet: late rows are in " + view_.name + "_late");
         if (cursor_.sees({"ZONE"})) return cursor_.error("ZONE must come right after the window, before OFFSET");
@@ -741,7 +732,12 @@ class ViewParser {
 
 }  // namespace
 
+std::size_t view_query_end(const Cursor& cursor, std::size_t first) {
+    return bounds_of(cursor, first).end;
+}
+
 Result<CreateView> parse_create_view(Cursor& cursor, bool or_replace) {
+    if (std::optional<CreateView> foreign = TRY(parse_foreign_view(cursor, or_replace))) return std::move(*foreign);
     const std::size_t first = cursor.at();
     ViewParser parser(cursor, true);
     Result<CreateView> view = parser.parse(or_replace);

@@ -245,6 +245,14 @@ Status parse_source(Cursor& cursor, CreateView& view) {
                     Errc::unsupported);
 }
 
+Result<std::int64_t> parse_fixed_length(Cursor& cursor, std::string_view after) {
+    const Token& where = cursor.peek();
+    const std::optional<WindowLength> spelled = TRY(spelled_length(cursor));
+    if (!spelled) return cursor.duration(after);
+    if (spelled->in_months) return cursor.error(where, "months differ in length: write this in days, such as 30d");
+    return spelled->value;
+}
+
 Status parse_offset(Cursor& cursor, ViewWindow& window) {
     if (window.kind == WindowKind::none) return cursor.error("OFFSET needs a window, such as TUMBLE(stream, 1h)");
     TRY(refuse_for_sessions(cursor, window, "OFFSET"));

@@ -6,6 +6,7 @@
 #include "sql/statement.h"
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -77,6 +78,9 @@ Status check_topic_clauses(const CreateStream& stream);
 
 // parse_view.cc. The cursor stands behind VIEW.
 Result<CreateView> parse_create_view(Cursor& cursor, bool or_replace);
+std::size_t view_query_end(const Cursor& cursor, std::size_t first);  // the token behind a query that begins there
+// foreign_view.cc. The cursor stands behind VIEW. Nothing: the statement has no such clause, and the cursor stays.
+Result<std::optional<CreateView>> parse_foreign_view(Cursor& cursor, bool or_replace);
 // parse_alter_view.cc. The cursor stands behind ALTER, or behind REVISION.
 Result<Statement> parse_alter_view(Cursor& cursor);
 Status parse_view_history(Cursor& cursor, CreateView& view);
@@ -85,6 +89,7 @@ std::string view_history_text(const CreateView& view);  // " REVISION ...", or n
 Status parse_source(Cursor& cursor, CreateView& view);
 // The cursor stands at OFFSET, which may also be one of the clauses at the end.
 Status parse_offset(Cursor& cursor, ViewWindow& window);
+Result<std::int64_t> parse_fixed_length(Cursor& cursor, std::string_view after);  // 1h, 1 HOUR or INTERVAL '1 hour'
 
 // parse_having.cc
 struct HavingNames {
