@@ -109,7 +109,7 @@ def test_widening_is_refused_whole_where_results_would_change():
             assert any(part.startswith(name + " ") and why in part for part in said.split("; ")), (name, said)
         assert "same FROM" in said and "fine" not in said, said
         assert repr(server.sql("SELECT total FROM fine")) == "[[3]]"
-        assert "same FROM" in refusal(server, "ALTER STREAM s ALTER d TYPE DECIMAL(12, 3)")
+        assert "same FROM" in refusal(server, "ALTER STREAM s ALTER d TYPE DECIMAL(12, 1)")
         assert "of their own" in refusal(server, "ALTER STREAM s ALTER d TYPE DECIMAL(12, 2), RENAME g TO h")
 
 

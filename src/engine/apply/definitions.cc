@@ -433,7 +433,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
         record_change(root->id, define.name, define.author);
         return drop_view(replaced->replacement->id);
     }
-    const bool alters = create.or_replace && create.revision > 0;  // ADD or DROP COLUMN
+    const bool alters = create.or_replace && create.revision > 0;  // ADD or DROP COLUMN, or kept buckets
     const bool reads_events = alters ? TRY(flows_->date_new_columns(replaced, create, append_ms)) : !create.from_now;
     if (alters) plan = TRY(plan_flow(*root, create, flows_->find_by_name()));
     TRY(replaced != nullptr ? flows_->check_replaceable(*replaced, create, plan) : flows_->check_count());
@@ -441,7 +441,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     auto view = std::make_unique<View>();
     if (replaced != nullptr && create.keeps_history)
         view->history.kept_before_ms = TRY(flows_->kept_before_ms(*replaced, create));
-    if (alters) view->history.kept_before_ms = replaced->history.kept_before_ms;
+    if (alters && !create.keeps_history) view->history.kept_before_ms = replaced->history.kept_before_ms;
     if (start != nullptr) view->history.kept_before_ms = flows_->saved_before_ms(create, plan, *start);
     view->id = define.id;
     view->stream = root->id;
@@ -498,8 +498,9 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
 // here too.
 Status Applier::finish_replacement(View& view) {
     View& old = *view.replaces;
-    const Status carried =
-        view.plan.revision > 0 ? flows_->check_carried(old, TRY(flows_->plan_again(view))) : Status();
+    const Status carried = view.plan.revision > 0
+                               ? flows_->check_carried(old, TRY(flows_->plan_again(view)), Flows::keeps_buckets(view))
+                               : Status();
     const Result<std::vector<log::Restated>> readers =
         view.stopped() ? Error{Errc::conflict, view.state.text()}
         : !carried     ? carried.error()

@@ -4,9 +4,11 @@
 #include "apply/flow_plan.h"
 #include "base/ascii.h"
 #include "base/text.h"
+#include "sql/alter_view.h"
 #include "sql/definition_text.h"
 #include "sql/row_plan.h"
 #include "sql/same_definition.h"
+#include "sql/same_sql.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -242,15 +244,43 @@ Status check_rollup(const ViewDefinition& reader, const ViewDefinition& old, con
                       sql::source_text(before), ", with the same GROUP BY");
 }
 
+Error cannot_keep(const std::string& view, const auto&... why) {
+    return make_error(Errc::conflict, "KEEP HISTORY cannot keep the rows of ", view, ": ", why...);
+}
+
+// A bucket never closes, so the new view goes on with the old one's state, and must count into it in the same way.
+Status check_same_buckets(const ViewDefinition& old, const sql::CreateView& before, const sql::CreateView& next) {
+    if (old.state.is_stopped())
+        return cannot_keep(old.name, "it has stopped, so its buckets may lack events. Use FROM RETAINED");
+    if (before.from_now || before.emit_every_ms > 0 || next.emit_every_ms > 0)
+        return cannot_keep(old.name,
+                           "with FROM NOW or EVERY, it needs TUMBLE. Use ALTER MATERIALIZED VIEW to change "
+                           "columns, or use FROM RETAINED");
+    const bool has_same_joins = (before.joins.empty() && next.joins.empty()) ||
+                                sql::joins_text(before.alias, before.joins) == sql::joins_text(next.alias, next.joins);
+    if (!has_same_windows(before, next) || !same_text(before.stream, next.stream) || !has_same_joins ||
+        !sql::has_same_group_terms(before, next) || !sql::is_same_expression(before.having_sql, next.having_sql))
+        return cannot_keep(old.name, "the new view must have the same FROM, GROUP BY and HAVING. Or use FROM RETAINED");
+    for (const sql::ViewItem& item : next.items) {
+        const sql::ViewItem* const named = sql::find_named(before.items, item.name, &sql::ViewItem::name);
+        if (named != nullptr && !sql::has_same_expression(before, *named, next, item))
+            return cannot_keep(old.name, "the column ", item.name,
+                               " has another expression, which cannot add late events to the old values. Keep the "
+                               "column, and give the new expression another name");
+    }
+    return {};
+}
+
 Status check_same_windows(const ViewDefinition& old, const sql::CreateView& next, const record::Stream& next_columns,
                           Format in_force) {
-    const auto refusal = [&old](const auto&... why) {
-        return make_error(Errc::conflict, "KEEP HISTORY cannot keep the rows of ", old.name, ": ", why...);
-    };
+    const auto refusal = [&old](const auto&... why) { return cannot_keep(old.name, why...); };
     const sql::CreateView before = TRY(sql::stored_view(old.statement));
+    if (next.revision > 0) return check_same_buckets(old, before, next);
     const sql::WindowKind kind = before.window.kind;
     if (before.is_row_view || (kind != sql::WindowKind::tumble && kind != sql::WindowKind::hop))
-        return refusal("it needs a view that groups a stream by TUMBLE or HOP. Leave it out, or use FROM RETAINED",
+        return refusal("it needs a view that groups a stream by TUMBLE or HOP",
+                       in_force < Format::v6 ? "" : ", or by time_bucket() of its EVENT TIME",
+                       ". Leave it out, or use FROM RETAINED",
                        before.is_row_view || in_force < Format::v6
                            ? ""
                            : ". To add a column and keep all rows, use ALTER MATERIALIZED VIEW ... ADD COLUMN");
@@ -290,6 +320,20 @@ std::vector<int> kept_view_columns(const sql::CreateView& old, const sql::Create
         kept.push_back(same == nullptr ? -1 : static_cast<int>(same - old.items.data()));
     }
     return kept;
+}
+
+bool groups_by_buckets(const Definitions& present, const sql::CreateView& view) {
+    const record::StreamPtr stream = present.stream(view.stream);
+    return present.format >= Format::v6 && stream != nullptr && sql::event_bucket_key(view, stream->schema);
+}
+
+Result<sql::CreateView> with_kept_buckets(const ViewDefinition& old, const sql::CreateView& next, bool says_semantics) {
+    const sql::CreateView before = TRY(sql::stored_view(old.statement));
+    TRY(check_same_buckets(old, before, next));
+    if (says_semantics && next.semantics != before.semantics)
+        return cannot_keep(old.name, "its buckets were computed with SEMANTICS ", before.semantics,
+                           ". Leave SEMANTICS out, or use FROM RETAINED");
+    return sql::as_revision(before, next);
 }
 
 bool has_same_steps(const FlowPlan& before, const FlowPlan& after) {

@@ -33,4 +33,10 @@ bool has_same_steps(const FlowPlan& before, const FlowPlan& after);
 // Returns the conflict of a flow that is to read one of its own readers.
 Error reads_in_circle(std::string_view flow, std::string_view source);
 
+// Whether KEEP HISTORY and ADD COLUMN treat the view's buckets of event time as they treat windows.
+bool groups_by_buckets(const Definitions& present, const sql::CreateView& view);
+// Returns the definition for the log, where KEEP HISTORY replaces such a view (flows/view_columns.cc).
+// Errors: conflict, invalid_argument.
+Result<sql::CreateView> with_kept_buckets(const ViewDefinition& old, const sql::CreateView& next, bool says_semantics);
+
 }  // namespace weir::apply

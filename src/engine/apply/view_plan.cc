@@ -132,7 +132,11 @@ class RowPlanner {
   public:
     RowPlanner(const record::Schema& schema, const sql::CreateView& statement, const stream::AggregationPlan& plan,
                std::vector<SlotType> types, sql::FlowExpressions& expressions)
-        : schema_(schema), plan_(plan), types_(std::move(types)), expressions_(expressions) {
+        : schema_(schema),
+          plan_(plan),
+          types_(std::move(types)),
+          expressions_(expressions),
+          bucket_(statement.revision > 0 ? sql::event_bucket_key(statement, schema) : std::nullopt) {
         if (statement.semantics >= 4) slots_ = sql::slot_shape(statement, schema, expressions);
     }
 
@@ -149,9 +153,10 @@ class RowPlanner {
         return is_mean_time(slot) ? "bucket(" + value + ", '1ms')" : value;
     }
 
-    // Returns the condition that a row's window starts no earlier than this. Empty: no row needs one.
+    // Returns the condition that a row's window or bucket starts no earlier than this. Empty: no row needs one.
     std::string whole_windows(std::optional<std::int64_t> since_ms) const {
         using Kind = stream::GroupTerm::Kind;
+        if (since_ms && bucket_) return concat(term(*bucket_), " >= ", *since_ms);
         for (std::size_t slot = 0; since_ms && slot < plan_.keys.size(); ++slot)
             if (const Kind kind = plan_.keys[slot].kind; kind != Kind::input)
                 return concat(term(slot),
@@ -196,6 +201,7 @@ class RowPlanner {
     const stream::AggregationPlan& plan_;
     const std::vector<SlotType> types_;
     sql::FlowExpressions& expressions_;
+    const std::optional<std::size_t> bucket_;  // the slot of the key that rounds the event time
     sql::TableShape slots_;
 };
 

@@ -18,11 +18,29 @@ namespace {
 // The columns of one source that get a wider type, by their names.
 struct WidenedSource {
     record::StreamPtr def;
-    std::vector<std::string> decimals = {}, reals = {};
+    std::vector<std::string> decimals = {};   // they only get more digits
+    std::vector<std::string> converted = {};  // they become REAL, or get more places
+    std::vector<std::string> rescaled = {};   // those of `converted` that get more places
 
-    void add(const record::Column& old) { (old.is_exact() ? decimals : reals).push_back(old.name); }
-    bool is_empty() const { return decimals.empty() && reals.empty(); }
+    void add(const record::Column& old, const record::Column& now) {
+        const bool has_more_places = sql::has_more_places(old, now);
+        (old.is_exact() && !has_more_places ? decimals : converted).push_back(old.name);
+        if (has_more_places) rescaled.push_back(old.name);
+    }
+    bool is_empty() const { return decimals.empty() && converted.empty(); }
 };
+
+bool holds_more(const record::Column& from, const record::Column& to) {
+    return sql::is_wider(from, to) || sql::has_more_places(from, to);
+}
+
+// A DECIMAL's scale is part of the SQL only where it pads the digits, and '1.50' is another text than '1.5000'.
+bool has_same_sql(const FlowPlan& before, const FlowPlan& after) {
+    return std::ranges::all_of(before.printed, [&after](const sql::Printed& old) {
+        const auto now = std::ranges::find(after.printed, old.written, &sql::Printed::written);
+        return sql::is_row_view_note(old) || (now != after.printed.end() && now->sql == old.sql);
+    });
+}
 
 Error cannot_follow(const auto&... why) {
     return make_error(Errc::conflict, why...);
@@ -75,35 +93,41 @@ class Widening {
         if (std::ranges::none_of(flow->sources, [this](ObjectId one) { return sources_.contains(one); }))
             return std::optional<WidenedFlow>();
         WidenedFlow widened{flow, {}, TRY(plan_of(*flow, flow->statement, before_)), {}, {}};
-        bool reads_decimals = false;
+        bool reads_decimals = false, reads_rescaled = false;
         for (const sql::ColumnRead& read : TRY(reads_of(*flow, before_))) {
             const record::StreamPtr table = before_(read.table);
             const auto source = table == nullptr ? sources_.end() : sources_.find(table->id);
             if (source == sources_.end()) continue;
-            widened.reads_reals = widened.reads_reals || std::ranges::count(source->second.reals, read.column) > 0;
+            widened.reads_new_values =
+                widened.reads_new_values || std::ranges::count(source->second.converted, read.column) > 0;
             reads_decimals = reads_decimals || std::ranges::count(source->second.decimals, read.column) > 0;
+            reads_rescaled = reads_rescaled || std::ranges::count(source->second.rescaled, read.column) > 0;
         }
         // A stream's flow has a copy of all columns of the views that it joins.
-        const auto has_reals = [this](const record::StreamPtr& one) {
-            return sources_.contains(one->id) && !sources_.at(one->id).reals.empty();
+        const auto has_converted = [this](const record::StreamPtr& one) {
+            return sources_.contains(one->id) && !sources_.at(one->id).converted.empty();
         };
-        widened.copies_reals =
-            widened.before.rows ? widened.reads_reals : std::ranges::any_of(widened.before.followed, has_reals);
-        if (!widened.reads_reals && !widened.copies_reals && !reads_decimals) return std::optional<WidenedFlow>();
+        widened.copies_new_values = widened.before.rows ? widened.reads_new_values
+                                                        : std::ranges::any_of(widened.before.followed, has_converted);
+        if (!widened.reads_new_values && !widened.copies_new_values && !reads_decimals)
+            return std::optional<WidenedFlow>();
         if (flow->state.is_building() || !flow->replacement.is_null())
             return make_error(Errc::building, flow->name, " is being built: send the statement again when it is live");
         if (!flow->state.is_live()) return cannot_follow("it has ", flow->state.text());
-        if (widened.reads_reals && widened.before.events_wait())
-            return cannot_follow("its events wait for a join or for OVER, with their integers");
-        if (widened.reads_reals && widened.before.rows && !widened.before.inputs.empty())
-            return cannot_follow("it keeps the integers of a stream's events, because it does more than group them");
+        if (widened.reads_new_values && widened.before.events_wait())
+            return cannot_follow("its events wait for a join or for OVER, with values of the old type");
+        if (widened.reads_new_values && widened.before.rows && !widened.before.inputs.empty())
+            return cannot_follow("it keeps the values of a stream's events, because it does more than group them");
         const auto has_own_past = [](const sql::RowStep& step) {
             return step.rollup || step.kind == sql::RowStep::Kind::clock;
         };
-        if (widened.reads_reals && widened.before.rows && std::ranges::any_of(widened.before.rows->steps, has_own_past))
+        if (widened.reads_new_values && widened.before.rows &&
+            std::ranges::any_of(widened.before.rows->steps, has_own_past))
             return cannot_follow("with KEEP or now(), its rows do not follow from those that it reads alone");
         widened.statement = TRY(text_of_(*flow, after_));
         widened.after = TRY(plan_of(*flow, widened.statement, after_));
+        if (reads_rescaled && !has_same_sql(widened.before, widened.after))
+            return cannot_follow("it uses the DECIMAL as text, which would get more places");
         TRY(widen_own_columns(widened));
         return std::optional(std::move(widened));
     }
@@ -128,10 +152,10 @@ class Widening {
         for (std::size_t c = 0; c < old->schema.columns.size(); ++c) {
             const record::Column &from = old->schema.columns[c], &to = source.def->schema.columns[c];
             if (from.stored_type() == to.stored_type()) continue;
-            if (!sql::is_wider(from, to)) return other_type("its column " + from.name, from, to);
+            if (!holds_more(from, to)) return other_type("its column " + from.name, from, to);
             if (!from.is_exact() && std::ranges::count(old->primary_key, static_cast<int>(c)) > 0)
                 return cannot_follow("it uses the integer as a key");
-            source.add(from);
+            source.add(from, to);
         }
         if (!source.is_empty()) add_source(std::move(source));
         return {};
@@ -158,7 +182,7 @@ Result<record::Schema> fresh_columns(sql::CreateStream flow, const sql::FindStre
 void widen_copied_columns(record::Schema& own, const record::Schema& before, const record::Schema& after) {
     for (const record::Column& old : before.columns) {
         const int now = after.numbered(old.number);
-        if (now < 0 || !sql::is_wider(old, after.columns[static_cast<std::size_t>(now)])) continue;
+        if (now < 0 || !holds_more(old, after.columns[static_cast<std::size_t>(now)])) continue;
         for (record::Column& column : own.columns) {
             const bool is_copy = column.path == old.path && column.source == old.source && column.header == old.header;
             if (is_copy && column.stored_type() == old.stored_type())
@@ -205,7 +229,8 @@ Result<std::vector<WidenedFlow>> widened_flows(const Definitions& present, const
     WidenedSource root{to};
     const std::vector<sql::ColumnFate> fates = sql::column_fates(from.schema, to->schema, present.format);
     for (std::size_t c = 0; c < fates.size(); ++c)
-        if (fates[c].is_widened) root.add(from.schema.columns[c]);
+        if (fates[c].is_widened)
+            root.add(from.schema.columns[c], to->schema.columns[static_cast<std::size_t>(fates[c].index)]);
     if (root.is_empty()) return flows;
     Widening widening(present, text_of);
     widening.add_source(std::move(root));
@@ -246,7 +271,7 @@ Status widen_columns(sql::CreateStream& flow, const sql::FindStream& before, con
             // After OR REPLACE a column may hold more than its expression gives.
             if (from.stored_type() == to.stored_type() || column.is_untyped || column.stored_type() == to.stored_type())
                 continue;
-            if (sql::is_wider(column, to))
+            if (sql::is_wider(column, to) || (sql::has_more_places(from, to) && sql::has_more_places(column, to)))
                 types::copy_type(column, to);
             else if (!column.is_exact() || !to.is_exact())
                 return other_type("its column " + column.name, column, to);
@@ -268,7 +293,7 @@ Status check_same_results(const FlowPlan& before, const FlowPlan& after) {
             return cannot_follow("it uses the integer ", use);
         if (old.type == now->type) continue;
         const record::Column from = sql::column_of_type({}, old.type), to = sql::column_of_type({}, now->type);
-        if (!sql::is_wider(from, to) && !from.is_untyped) return other_type("one of its expressions", from, to);
+        if (!holds_more(from, to) && !from.is_untyped) return other_type("one of its expressions", from, to);
         if (!from.is_exact()) retyped.insert(old.sql);
     }
     if (before.rows && after.rows) return check_same_steps(*before.rows, *after.rows);

@@ -19,8 +19,9 @@ struct WidenedFlow {
     std::string statement;
     FlowPlan before, after;
     record::StreamPtr as_source;  // as other flows read it afterwards
-    bool reads_reals = false;     // an INTEGER that it reads becomes REAL. More digits of a DECIMAL change no value
-    bool copies_reals = false;    // so does one of the rows that it keeps of tables or views
+    // An INTEGER that it reads becomes REAL, or a DECIMAL gets more places. More digits alone change no value.
+    bool reads_new_values = false;
+    bool copies_new_values = false;  // the same for the rows that it keeps of tables or views
 };
 
 // Returns all columns that a stored flow reads. Errors: those of the parser.

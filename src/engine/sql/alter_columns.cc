@@ -100,7 +100,7 @@ bool holds_all_values(const record::Column& from, const record::Column& to) {
     using record::ColumnType;
     if (from.stored_type() == to.stored_type()) return true;
     if (to.declared_type() == "TEXT") return from.type != ColumnType::json && from.type != ColumnType::blob;
-    return is_wider(from, to);
+    return is_wider(from, to) || has_more_places(from, to);
 }
 
 // Returns why a table cannot have the change. Empty: it can.
@@ -109,7 +109,7 @@ std::string table_change_fault(const record::Column& column, const AlterStream::
     if (change.kind == ChangeKind::type && !migrates && !holds_all_values(column, change.to.column))
         return concat("column ", column.name, " is ", column.declared_type(),
                       ", and a table's column can only become TEXT, REAL for INTEGER, or a DECIMAL with more digits "
-                      "and the same scale. For another type, add a column and send the rows again");
+                      "or more places. For another type, add a column and send the rows again");
     if (change.kind == ChangeKind::source)
         return "the rows of a table are not read from their events again: use ADD FROM, or add a column with that FROM";
     if (change.kind == ChangeKind::nullable && column.stated_check().starts_with("_deleted IS TRUE OR "))
@@ -128,8 +128,9 @@ bool reads_stored_alike(const record::Column& a, record::Column b) {
     return reads_alike(a, b) && a.rounds() == b.rounds();
 }
 
-bool only_widens(record::Column a, const record::Column& b) {
-    if (!is_wider(a, b)) return false;
+bool only_widens(record::Column a, const record::Column& b, Format in_force) {
+    if (!is_wider(a, b) && (in_force < Format::v6 || !has_more_places(a, b))) return false;
+    a.scale = b.scale;
     a.type = b.type;
     a.precision = b.precision;
     return reads_stored_alike(a, b);
@@ -217,6 +218,11 @@ bool is_wider(const record::Column& from, const record::Column& to) {
     if (from.is_exact() && to.is_exact())
         return from.precision != 0 && from.scale == to.scale && to.precision > from.precision;
     return from.declared_type() == "INTEGER" && to.declared_type() == "REAL";
+}
+
+bool has_more_places(const record::Column& from, const record::Column& to) {
+    // DecimalType::no_scale is above all others.
+    return from.is_exact() && to.is_exact() && to.scale > from.scale && (from.precision != 0 || to.precision == 0);
 }
 
 std::string integer_use(const Printed& before, const Printed& after) {
@@ -434,9 +440,10 @@ std::vector<ColumnFate> column_fates(const record::Schema& from, const record::S
         const auto now = in_force >= Format::v5 ? std::ranges::find(to.columns, column.number, &record::Column::number)
                                                 : std::ranges::find(to.columns, column.name, &record::Column::name);
         const bool is_dropped = now == to.columns.end();
-        const bool is_widened = !is_dropped && in_force >= Format::v5 && only_widens(column, *now);
+        const bool is_widened = !is_dropped && in_force >= Format::v5 && only_widens(column, *now, in_force);
         fates.push_back({is_dropped ? -1 : static_cast<int>(now - to.columns.begin()),
-                         is_dropped || (is_widened ? !column.is_exact() : !reads_stored_alike(column, *now)),
+                         is_dropped || (is_widened ? !column.is_exact() || has_more_places(column, *now)
+                                                   : !reads_stored_alike(column, *now)),
                          is_widened});
     }
     return fates;

@@ -20,6 +20,8 @@ constexpr std::size_t earlier_defaults_max = 16;  // of one column
 
 // Whether the other type is REAL for INTEGER, or an exact DECIMAL with more digits and the same scale.
 bool is_wider(const record::Column& from, const record::Column& to);
+// Whether the other type is an exact DECIMAL that keeps more places. Stored events may then give other values.
+bool has_more_places(const record::Column& from, const record::Column& to);
 // Returns how an expression needs a column that is INTEGER only in `before`, such as "in a division". Empty: it gives
 // the same number either way.
 std::string integer_use(const Printed& before, const Printed& after);
@@ -30,7 +32,7 @@ bool has_new_dedup_key(const record::Schema& from, const record::Schema& to);
 struct ColumnFate {
     int index = -1;           // in the new definition; -1: it was dropped
     bool is_changed = false;  // it was dropped, or stored events now give it other values
-    bool is_widened = false;  // it has only got a wider type. Of those, only REAL gives other values
+    bool is_widened = false;  // it has only got a wider type. Of those, REAL and more places give other values
 };
 // Returns one for each column of `from`. Before format 5 a column is known by its name, so a renamed one was dropped.
 std::vector<ColumnFate> column_fates(const record::Schema& from, const record::Schema& to, Format in_force);

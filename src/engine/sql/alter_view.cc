@@ -313,6 +313,55 @@ Result<CreateView> altered(CreateView view, const AlterView& alter, bool has_all
     return parsed_again(next);
 }
 
+std::optional<std::size_t> event_bucket_key(const CreateView& view, const record::Schema& stream) {
+    // Where a record with a bad time is kept, its event time is not the value of the column.
+    if (view.is_row_view || view.window.kind != WindowKind::none || stream.time_column() < 0 || stream.lenient ||
+        stream.keeps_all())
+        return std::nullopt;
+    const std::string& time = stream.columns[static_cast<std::size_t>(stream.time_column())].name;
+    for (std::size_t k = 0; k < view.keys.size(); ++k) {
+        const auto key = read_expression(view.keys[k].sql, syntax::Grammar::weir);
+        if (!key) continue;
+        const syntax::Expr& call = key.value().root->bare();
+        const bool has_size_first = call.is_call("time_bucket") || call.is_call("date_trunc");
+        if ((!has_size_first && !call.is_call("bucket")) || call.args.size() < 2) continue;
+        const auto& path = call.args[has_size_first ? 1 : 0]->bare().path;
+        const bool is_own = path.size() == 1 || (path.size() == 2 && same_word(path[0].text, view.alias));
+        if (is_own && same_word(path.back().text, time)) return k;
+    }
+    return std::nullopt;
+}
+
+Result<CreateView> as_revision(const CreateView& old, const CreateView& next) {
+    CreateView view = without_history(next);
+    view.semantics = old.semantics;
+    view.printed.clear();
+    view = TRY(parsed_again(view));
+    view.revision = old.revision + 1;
+    std::vector<std::string> added;
+    for (const ViewItem& item : view.items) {
+        const auto is_equal = [&](const ViewItem& one) { return has_same_expression(old, one, view, item); };
+        const ViewItem* before = find_named(old.items, item.name, &ViewItem::name);
+        if (const auto equal = std::ranges::find_if(old.items, is_equal); before == nullptr && equal != old.items.end())
+            before = &*equal;
+        if (before == nullptr) {
+            added.push_back(item.name);
+            continue;
+        }
+        ViewColumnHistory history = history_of(old, before->name);
+        history.first_name = history_of(old, item.name).first_name;
+        history.name = item.name;
+        set_history(view, std::move(history));
+    }
+    date_new_columns(view, old, added, true);
+    separate_first_names(view);
+    view = TRY(parsed_again(view));
+    view.or_replace = view.keeps_history = true;
+    view.rebuilds = next.rebuilds;
+    view.sent = next.sent;
+    return view;
+}
+
 std::vector<AlterView> column_alterations(const CreateView& stored, const CreateView& wanted) {
     AlterView renames{stored.name}, adds = renames, drops = renames;
     if (stored.is_row_view) {

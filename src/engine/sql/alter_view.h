@@ -4,6 +4,8 @@
 #include "base/result.h"
 #include "sql/statement.h"
 
+#include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +26,13 @@ bool keeps_state_in_alter(const CreateView& view);
 // `has_all_state`: each of its rows has a group in its state, so a new column can read the aggregates that are there.
 // Errors: invalid_argument, unsupported.
 Result<CreateView> altered(CreateView view, const AlterView& alter, bool has_all_state = false);
+
+// Returns the GROUP BY term that rounds the event time down, in a view that groups a stream without windows. No event
+// of such a bucket is older than its start, so a bucket that starts after all removed events has all of its own.
+std::optional<std::size_t> event_bucket_key(const CreateView& view, const record::Schema& stream);
+// Returns `next` as a revision of the stored `old`, so that it can get the state of the aggregates that both have.
+// `printed` still has to be planned again. Errors: invalid_argument.
+Result<CreateView> as_revision(const CreateView& old, const CreateView& next);
 
 // Returns statements that rename, add and drop columns, in the order in which they must run. They are only proposals:
 // the caller has to check that the result is `wanted`. A row view only gets renames.

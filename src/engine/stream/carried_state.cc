@@ -90,15 +90,19 @@ class StateCarrier {
         }
     }
 
-    Status run(const OnRow& on_row) {
-        TRY(put_in_drafts(drafts_, [this](StateChanges& changes) {
-            return walk_state(drafts_, next_.prefix + 'g', [&](std::string&& key) { return clear(key, changes); });
+    Status run(const IsCarried& is_carried, const OnRow& on_row) {
+        TRY(put_in_drafts(drafts_, [&](StateChanges& changes) {
+            return walk_state(drafts_, next_.prefix + 'g', [&](std::string&& key) {
+                return is_carried(std::string_view(key).substr(next_.prefix.size() + 1)) ? clear(key, changes)
+                                                                                         : Status();
+            });
         }));
         const OnGone ignore = [](std::string_view) { return Status(); };
         next_.compiled.row_writer->begin(on_row, ignore);
-        TRY(put_in_drafts(drafts_, [this](StateChanges& changes) {
+        TRY(put_in_drafts(drafts_, [&](StateChanges& changes) {
             return walk_state(drafts_, old_.prefix + 'g', [&](std::string&& key) {
-                return carry(std::string_view(key).substr(old_.prefix.size() + 1), changes);
+                const std::string_view group = std::string_view(key).substr(old_.prefix.size() + 1);
+                return is_carried(group) ? carry(group, changes) : Status();
             });
         }));
         TRY(next_.compiled.row_writer->flush());
@@ -215,9 +219,9 @@ class StateCarrier {
 }  // namespace
 
 Status carry_state(const StoredAggregation& old, const StoredAggregation& next, StateDrafts& drafts,
-                   const OnRow& on_row) {
+                   const IsCarried& is_carried, const OnRow& on_row) {
     CarriedSide from = TRY(CarriedSide::open(old, drafts));
-    return StateCarrier(std::move(from), TRY(CarriedSide::open(next, drafts)), drafts).run(on_row);
+    return StateCarrier(std::move(from), TRY(CarriedSide::open(next, drafts)), drafts).run(is_carried, on_row);
 }
 
 }  // namespace weir::stream

@@ -9,7 +9,9 @@
 #include "stream/state_drafts.h"
 #include "stream/widened_state.h"
 
+#include <functional>
 #include <string>
+#include <string_view>
 
 namespace weir::stream {
 
@@ -18,10 +20,13 @@ struct StoredAggregation {
     std::string prefix;
 };
 
+// Says by a group's key whether it gets the old view's state. Otherwise it stays as it was built.
+using IsCarried = std::function<bool(std::string_view key)>;
+
 // The two plans have the same groups, and no sessions. Both operators must have written their rows, and have put their
-// state in the drafts. `on_row` gets the row of each group that passes HAVING, also if it is not due yet.
+// state in the drafts. `on_row` gets the row of each carried group that passes HAVING, also if it is not due yet.
 // Cost: all state. Errors: corrupt, io, disk_full, and those of `on_row`.
 Status carry_state(const StoredAggregation& old, const StoredAggregation& next, StateDrafts& drafts,
-                   const OnRow& on_row);
+                   const IsCarried& is_carried, const OnRow& on_row);
 
 }  // namespace weir::stream

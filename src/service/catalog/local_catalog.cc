@@ -613,6 +613,11 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
                               "meaning: choose another name and add FROM '$.",
                               name, "'");
     }
+    for (const record::Column& column : next.schema.columns) {
+        const int old = stream.is_table() ? stream.schema.numbered(column.number) : -1;
+        if (old >= 0 && sql::has_more_places(stream.schema.columns[static_cast<std::size_t>(old)], column))
+            TRY(require_format(snapshot()->format, Format::v6, "more places for a DECIMAL of a table"));
+    }
     const bool has_new_key = sql::has_new_dedup_key(stream.schema, next.schema);
     const std::string mark = mark_of_retention(*snapshot(), stream, next);
     const std::string statement = sql::definition(std::move(next));
@@ -756,7 +761,13 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
             TRY(apply::check_decimal_sources(sent.semantics, TRY(sql::flow_reads(as_written, streams_of(*present))),
                                              streams_of(*present)));
         TRY(settle_view(*present, *stream, statement, sent.semantics != 0));
-        if (replaced) sql::keep_first_names(statement, *replaced);
+        if (replaced && statement.keeps_history && apply::groups_by_buckets(*present, *replaced)) {
+            statement = TRY(apply::with_kept_buckets(*present->views.find(statement.name)->value, statement,
+                                                     sent.semantics != 0 && !sent.is_semantics_implied));
+            TRY(settle_view(*present, *stream, statement, true));
+        } else if (replaced) {
+            sql::keep_first_names(statement, *replaced);
+        }
         const std::uint64_t epoch = TRY(claim({{}, statement.name, apply::NameType::view},
                                               present->views.find(statement.name) != nullptr, statement.if_not_exists));
         auto changed = create_object({log::ObjectKind::view, statement.name, sql::canonical(statement), epoch},
@@ -778,7 +789,10 @@ Result<Changed> LocalCatalog::rebuild(const sql::RebuildView& statement) {
         return make_error(Errc::conflict, view->name,
                           " was created FROM NOW, and a rebuild would also count earlier events. If that is "
                           "intended, use CREATE OR REPLACE MATERIALIZED VIEW without FROM NOW");
-    sql::keep_first_names(again, sql::CreateView(again));
+    if (statement.keeps_history && apply::groups_by_buckets(*snapshot(), again))
+        ++again.revision;  // see apply::with_kept_buckets()
+    else
+        sql::keep_first_names(again, sql::CreateView(again));
     again.or_replace = again.rebuilds = true;
     again.from_retained = statement.from_retained;
     again.keeps_history = statement.keeps_history;

@@ -13,6 +13,7 @@
 #include "sql/alter_columns.h"
 #include "sql/column_paths.h"
 #include "sql/reads.h"
+#include "sql/tokens.h"
 
 #include <algorithm>
 #include <utility>
@@ -74,6 +75,25 @@ std::string other_use(const sql::RowPlan& before, const sql::RowPlan& after, Obj
                 (old.used[c] ? fates[column].is_changed && !fates[column].is_widened : now.used[c]))
                 return old.source->schema.columns[column].name;
         }
+    }
+    return {};
+}
+
+// Returns what to do instead of a change of a stream that its flows cannot follow. Empty: there is nothing.
+std::string advice_that_keeps_flows(const record::Schema& old, const record::Schema& now, const Fates& fates,
+                                    Format in_force) {
+    for (std::size_t c = 0; c < old.columns.size(); ++c) {
+        if (fates[c].index < 0) continue;
+        const record::Column &from = old.columns[c], &to = now.columns[static_cast<std::size_t>(fates[c].index)];
+        if (from.stored_type() != to.stored_type())
+            return ". Or add a column of the new type with the same FROM, and replace what is in the way with a flow "
+                   "that reads that column";
+        if (in_force >= Format::v6 && from.source == record::ColumnSource::value && to.source == from.source &&
+            !sql::keeps_paths(from, to))
+            return concat(". To lose nothing, use ALTER COLUMN ", sql::quoted_if_needed(from.name), " ADD FROM ",
+                          sql::source_text(to),
+                          ", which is read where an event has no value at the old path. If events have both, add a "
+                          "column with the new FROM, and add it to a view with ALTER MATERIALIZED VIEW");
     }
     return {};
 }
@@ -168,19 +188,14 @@ Status Applier::Flows::check_readers(const Alteration& change) const {
         if (!column.empty()) obstacles.push_back(concat(reader->name, " orders its rows by the column ", column));
     }
     if (obstacles.empty()) return {};
-    bool changes_type = false;
-    for (std::size_t c = 0; c < old.columns.size() && !change.def->is_table(); ++c)
-        if (const int index = change.fates[c].index; index >= 0)
-            changes_type |= old.columns[c].stored_type() != now.columns[static_cast<std::size_t>(index)].stored_type();
+    const std::string advice =
+        change.def->is_table() ? "" : advice_that_keeps_flows(old, now, change.fates, self_.format());
     const bool has_lost_events =
         !change.def->is_table() &&
         std::ranges::any_of(change.stream.partitions, [](const auto& log) { return log->start_offset() > 0; });
     return make_error(Errc::conflict, join_with(obstacles, "; "), ". Drop ", obstacles.size() == 1 ? "it" : "them",
                       " first, and create ", obstacles.size() == 1 ? "it" : "them", " again afterwards",
-                      has_lost_events ? ". That loses the results of the events that RETAIN has removed" : "",
-                      changes_type ? ". Or add a column of the new type with the same FROM, and replace what is in the "
-                                     "way with a flow that reads that column"
-                                   : "");
+                      has_lost_events ? ". That loses the results of the events that RETAIN has removed" : "", advice);
 }
 
 // Checks that the entry's readers are still as its proposer saw them, and that their new texts fit.

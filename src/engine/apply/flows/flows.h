@@ -121,7 +121,8 @@ class Applier::Flows {
     // For ADD and DROP COLUMN: notes in `create` from when on its new columns are whole. Returns whether they need a
     // build. `old` is null if no view has the name.
     Result<bool> date_new_columns(const View* old, sql::CreateView& create, std::int64_t append_ms);
-    Status check_carried(const View& old, const FlowPlan& next) const;
+    Status check_carried(const View& old, const FlowPlan& next, bool may_change_where) const;
+    static bool keeps_buckets(const View& replacement);
     Result<FlowPlan> plan_again(const View& view) const;  // as a start would
     Status rename(const log::RenameView& rename);
     FindPast find_past() const;
@@ -182,8 +183,9 @@ class Applier::Flows {
     Status check_input_kept(const View& old, const Stream& input, const sql::CreateView& create) const;
     Status check_events_kept(const View& old, const sql::CreateView& create, const FlowPlan& plan) const;
     Status keep_flushed_windows(const View& old, View& next);
-    // Writes the rows of a seed that are before a key, or all. `kept`: see kept_view_columns().
-    Status copy_rows(View& next, const std::string& old_rows, const std::string& before, const std::vector<int>& kept);
+    // Writes the rows of a seed whose keys pass `is_kept`. `kept`: see kept_view_columns().
+    Status copy_rows(View& next, const std::string& old_rows, const std::function<bool(std::string_view)>& is_kept,
+                     const std::vector<int>& kept);
     Status keep_history(View& next, const std::string& old_rows, const std::vector<int>& kept);
     Status move_reader(View& reader, View& old, View& next, const std::string& old_rows, const std::string& next_rows);
     Status store_sources(View& reader, bool has_new_source);
@@ -205,7 +207,8 @@ class Applier::Flows {
     static Status check_idle(const View& view);
     static std::int64_t first_whole_window_ms(const View& old, const std::vector<InputChange>& changes);
     Status carry_columns(View& old, View& next, const std::string& old_rows);
-    Status carry_rows(const View& old, View& next, const std::string& old_rows, const std::vector<int>& kept);
+    Status carry_rows(const View& old, View& next, const std::string& old_rows,
+                      const std::function<bool(std::string_view)>& is_kept, const std::vector<int>& kept);
     Status check_renamed_readers(const View& view, const sql::Renaming& renaming,
                                  const std::vector<log::Restated>& restated) const;
     Status move_name(View& view, const std::string& name, const log::RenameView& rename);

@@ -63,6 +63,11 @@ class KeptRow {
     std::vector<std::string> scratch_;
 };
 
+bool can_keep_history(const Definitions& present, const sql::CreateView& view) {
+    const sql::WindowKind window = view.is_row_view ? sql::WindowKind::none : view.window.kind;
+    return window == sql::WindowKind::tumble || window == sql::WindowKind::hop || groups_by_buckets(present, view);
+}
+
 }  // namespace
 
 // What was removed before format 5 is not recorded. It arrived before the oldest event that is left, and its time was
@@ -111,8 +116,7 @@ Status Applier::Flows::check_input_kept(const View& old, const Stream& input, co
     const std::string recomputes = concat(create.rebuilds ? "REBUILD" : "OR REPLACE", " recomputes the rows of view ",
                                           old.name, " from the events, and ");
     const bool is_fifth = self_.format() >= Format::v5;
-    const sql::WindowKind window = create.is_row_view ? sql::WindowKind::none : create.window.kind;
-    const bool may_keep = is_fifth && (window == sql::WindowKind::tumble || window == sql::WindowKind::hop);
+    const bool may_keep = is_fifth && can_keep_history(self_.present_, create);
     for (std::size_t p = 0; p < input.partitions.size(); p++) {
         const log::PartitionLog& log = *input.partitions[p];
         // Version 0.3 does not refuse it, and every node must decide alike.
@@ -145,11 +149,10 @@ Status Applier::Flows::check_events_kept(const View& old, const sql::CreateView&
     for (const record::StreamPtr& input : plan.inputs)
         TRY(check_input_kept(old, *self_.streams_.at(input->id), create));
     if (self_.format() < Format::v6 || create.from_retained) return {};
-    const sql::WindowKind window = create.is_row_view ? sql::WindowKind::none : create.window.kind;
+    const bool can_keep = can_keep_history(self_.present_, create);
     for (const InputChange& change :
          missed_events(self_.present_, *self_.present_.flow(old.name), create, find_past())) {
-        const bool may_keep = (window == sql::WindowKind::tumble || window == sql::WindowKind::hop) &&
-                              change.kind != InputChange::Kind::compacted;
+        const bool may_keep = can_keep && change.kind != InputChange::Kind::compacted;
         if (may_keep && create.keeps_history) continue;
         return make_error(Errc::conflict, create.rebuilds ? "REBUILD" : "OR REPLACE", " recomputes the rows of view ",
                           old.name, ", and ", change.text(),
@@ -173,7 +176,8 @@ Status Applier::Flows::check_replaceable(const View& old, const sql::CreateView&
             " has removed, and a new view cannot read those: rows would be lost. Add FROM RETAINED if you "
             "no longer need them");
     }
-    TRY(create.revision > 0 ? check_carried(old, plan) : check_events_kept(old, create, plan));
+    if (create.revision > 0) TRY(check_carried(old, plan, create.keeps_history));
+    if (create.revision == 0 || create.keeps_history) TRY(check_events_kept(old, create, plan));
     // How far a build is differs between replicas. No other one can begin, because check_followed() refuses that.
     for (const View* reader : old.readers) {
         if (reader->build)
@@ -194,6 +198,8 @@ Result<std::int64_t> Applier::Flows::kept_before_ms(const View& old, const sql::
             if (const record::StreamPtr stream = self_.present_.stream(change.name))
                 removed_ms = std::max(removed_ms, self_.streams_.at(stream->id)->highest_removed_ms());
     }
+    // Buckets stay open, so they need not be final. This is never INT64_MIN, which would mean ALTER.
+    if (create.revision > 0) return std::min(removed_ms, INT64_MAX - 1) + 1;
     if (removed_ms == INT64_MIN) return kept_ms;
     const stream::Windows& windows = old.plan.aggregation.windows;
     const std::int64_t last_ms = windows.last_start_ms(removed_ms), next_ms = windows.next_start_ms(last_ms);
@@ -281,15 +287,16 @@ Status Applier::Flows::keep_history(View& next, const std::string& old_rows, con
     TRY(self_.database_->run(concat("DELETE FROM ", view_table(next.id), " WHERE _k < ?1"),
                              store::Value::of_blob(before)));
     TRY(self_.database_->exec(concat("DELETE FROM _removed_rows WHERE view = ", next.id.packed())));
-    return copy_rows(next, old_rows, before, kept);
+    return copy_rows(
+        next, old_rows, [&before](std::string_view key) { return key < before; }, kept);
 }
 
-Status Applier::Flows::copy_rows(View& next, const std::string& old_rows, const std::string& before,
-                                 const std::vector<int>& kept) {
+Status Applier::Flows::copy_rows(View& next, const std::string& old_rows,
+                                 const std::function<bool(std::string_view)>& is_kept, const std::vector<int>& kept) {
     KeptRow rows(next.plan, kept);
     const auto built = TRY(self_.database_->prepare(concat("SELECT * FROM ", view_table(next.id), " WHERE _k = ?1")));
     return read_seed(old_rows, [&](std::string_view key, const std::vector<store::Value>& row) -> Status {
-        if (!before.empty() && key >= before) return {};
+        if (!is_kept(key)) return {};
         built->reset();
         built->bind(1, store::Value::of_blob(key));
         rows.take_built(TRY(built->step()) ? built.get() : nullptr);

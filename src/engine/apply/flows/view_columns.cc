@@ -3,6 +3,9 @@
 // ADD and DROP COLUMN are a replacement (replace.cc) whose definition has the next revision. It is built only to
 // compute the new aggregates. When it takes the name, it gets the old view's state and rows for everything else. A new
 // name changes only definitions.
+//
+// KEEP HISTORY in a view that groups by buckets of event time is such a replacement too, because old buckets must still
+// count late events. It gets the old state and rows only for the buckets that start before its `kept_before_ms`.
 #include "apply/detail/view_database.h"
 #include "apply/flows/flows.h"
 #include "apply/replace_view.h"
@@ -13,6 +16,7 @@
 #include "sql/reads.h"
 #include "store/database.h"
 #include "stream/carried_state.h"
+#include "stream/row_key.h"
 
 #include <algorithm>
 #include <utility>
@@ -24,7 +28,21 @@ Error view_was_changed(const std::string& name) {
     return make_error(Errc::conflict, name, " was changed at the same time: send the statement again");
 }
 
+// Returns the test for the key of a group whose bucket starts before `ms`. `part`: the bucket's place in the key.
+stream::IsCarried starts_before(std::size_t part, std::int64_t ms) {
+    return [part, ms](std::string_view key) {
+        std::vector<store::Value> values;
+        std::vector<std::string> scratch;
+        return !stream::row_key_values(key, values, scratch) || values.size() <= part ||
+               values[part].type != store::ValueType::integer || values[part].integer < ms;
+    };
+}
+
 }  // namespace
+
+bool Applier::Flows::keeps_buckets(const View& replacement) {
+    return replacement.history.has_kept_rows() && replacement.plan.aggregation.windows.is_all_time();
+}
 
 Past Applier::Flows::past_of(ObjectId id) const {
     Past past;
@@ -49,7 +67,7 @@ Status Applier::Flows::check_idle(const View& view) {
     return {};
 }
 
-// Returns the start of the first window that the changes do not concern. INT64_MIN: they concern none.
+// Returns the time from which windows or buckets start that the changes do not concern. INT64_MIN: they concern none.
 std::int64_t Applier::Flows::first_whole_window_ms(const View& old, const std::vector<InputChange>& changes) {
     const Stream& input = *old.inputs.at(0);
     std::int64_t highest_ms = INT64_MIN;
@@ -59,6 +77,7 @@ std::int64_t Applier::Flows::first_whole_window_ms(const View& old, const std::v
             highest_ms = std::max(highest_ms, input.highest_time_until_ms(change.until_ms));
     }
     const stream::Windows& windows = old.plan.aggregation.windows;
+    if (windows.is_all_time()) return highest_ms == INT64_MIN ? INT64_MIN : std::min(highest_ms, INT64_MAX - 1) + 1;
     return std::max(old.history.kept_before_ms,
                     highest_ms == INT64_MIN ? INT64_MIN : windows.next_start_ms(windows.last_start_ms(highest_ms)));
 }
@@ -71,8 +90,8 @@ Result<bool> Applier::Flows::date_new_columns(const View* old, sql::CreateView& 
         if (column.revision == create.revision) added.push_back(&column);
     const std::vector<InputChange> changes =
         input_changes(self_.present_, *self_.present_.flow(old->name), find_past());
-    if (added.empty() || changes.empty()) return !added.empty();
-    const bool has_windows = !old->plan.aggregation.windows.is_all_time();
+    if (added.empty() || changes.empty()) return !added.empty() || create.keeps_history;
+    const bool has_windows = !old->plan.aggregation.windows.is_all_time() || groups_by_buckets(self_.present_, create);
     if (!has_windows && !create.allows_partial)
         return make_error(Errc::conflict, "the new column ", added[0]->name,
                           " cannot be computed for the earlier events of ", old->name, ", because ", changes[0].text(),
@@ -89,7 +108,7 @@ Result<FlowPlan> Applier::Flows::plan_again(const View& view) const {
 }
 
 // Each aggregate that is not new must find its state, or it would silently begin again.
-Status Applier::Flows::check_carried(const View& old, const FlowPlan& next) const {
+Status Applier::Flows::check_carried(const View& old, const FlowPlan& next, bool may_change_where) const {
     if (old.stopped())
         return make_error(Errc::conflict, old.name, " has stopped, so its columns cannot be changed: use CREATE OR ",
                           "REPLACE MATERIALIZED VIEW");
@@ -103,7 +122,7 @@ Status Applier::Flows::check_carried(const View& old, const FlowPlan& next) cons
         return keys;
     };
     if (std::ranges::all_of(after.aggregates, has_state) && inputs_of(before.keys) == inputs_of(after.keys) &&
-        before.where_sql == after.where_sql)
+        (may_change_where || before.where_sql == after.where_sql))
         return {};
     return make_error(Errc::conflict, old.name,
                       " was changed at the same time, or it keeps rules of an earlier version that this one would not "
@@ -123,9 +142,16 @@ Status Applier::Flows::carry_columns(View& old, View& next, const std::string& o
     }
     const FlowPlan before = TRY(plan_again(old));
     FlowPlan after = TRY(plan_again(next));
-    const std::vector<int> kept =
-        kept_view_columns(TRY(sql::stored_view(old.statement)), TRY(sql::stored_view(next.statement)), self_.format());
-    if (self_.writes_rows()) TRY(carry_rows(old, next, old_rows, kept));
+    const sql::CreateView create = TRY(sql::stored_view(next.statement));
+    const std::vector<int> kept = kept_view_columns(TRY(sql::stored_view(old.statement)), create, self_.format());
+    stream::IsCarried is_carried = [](std::string_view) { return true; };
+    if (keeps_buckets(next)) {
+        const std::optional<std::size_t> bucket = sql::event_bucket_key(create, next.inputs.at(0)->def->schema);
+        const std::int64_t before_ms = std::exchange(next.history.kept_before_ms, INT64_MIN);  // it closes no window
+        if (bucket) is_carried = starts_before(*bucket, before_ms);
+        self_.tell_view(next);
+    }
+    if (self_.writes_rows()) TRY(carry_rows(old, next, old_rows, is_carried, kept));
 
     // A new column may read old aggregates, or have no group in the build. So open groups give it its value.
     std::string sets;
@@ -142,7 +168,7 @@ Status Applier::Flows::carry_columns(View& old, View& next, const std::string& o
     };
     TRY(stream::carry_state({{before.joins.schema, before.view.aggregation}, object_key('o', old.id)},
                             {{after.joins.schema, after.view.aggregation}, object_key('o', next.id)}, self_.drafts_,
-                            on_row));
+                            is_carried, on_row));
     next.first_ms = old.first_ms;
     next.history.counts = old.history.counts;
     next.rows_removed_before_ms = INT64_MIN;
@@ -153,21 +179,26 @@ Status Applier::Flows::carry_columns(View& old, View& next, const std::string& o
     return {};
 }
 
-// The new view gets exactly the rows of the old one. Its new columns keep what the build has computed for them.
+// Of the kept groups, the new view gets exactly the old rows. Their new columns keep what the build has computed.
 Status Applier::Flows::carry_rows(const View& old, View& next, const std::string& old_rows,
-                                  const std::vector<int>& kept) {
+                                  const std::function<bool(std::string_view)>& is_kept, const std::vector<int>& kept) {
     ViewDatabase& database = *self_.database_;
     const std::string table = view_table(next.id);
     const auto copy_rows_of = [&](std::string_view name, std::string_view columns) {
         return concat("; DELETE FROM ", name, " WHERE view = ", next.id.packed(), "; INSERT INTO ", name, " SELECT ",
                       next.id.packed(), ", ", columns, " FROM ", name, " WHERE view = ", old.id.packed());
     };
-    TRY(database.exec(concat("DELETE FROM ", table, " WHERE _k NOT IN (SELECT _k FROM ", old_rows, "); DELETE FROM ",
-                             late_table(next.id), "; INSERT INTO ", late_table(next.id), " SELECT * FROM ",
-                             late_table(old.id), copy_rows_of("_windows", "window_start, window_end, groups"),
+    const auto built =
+        TRY(database.prepare(concat("SELECT _k FROM ", table, " WHERE _k NOT IN (SELECT _k FROM ", old_rows, ")")));
+    const auto erase = TRY(database.prepare(concat("DELETE FROM ", table, " WHERE _k = ?1")));
+    while (TRY(built->step()))
+        if (const std::string key(built->column(0).text); is_kept(key)) TRY(erase->run(store::Value::of_blob(key)));
+    TRY(database.exec(concat("DELETE FROM ", late_table(next.id), "; INSERT INTO ", late_table(next.id),
+                             " SELECT * FROM ", late_table(old.id),
+                             copy_rows_of("_windows", "window_start, window_end, groups"),
                              copy_rows_of("_removed_rows", "last_key"), copy_rows_of("_erased_rows", "0"),
                              copy_rows_of("_overflows", "results"))));
-    return copy_rows(next, old_rows, {}, kept);
+    return copy_rows(next, old_rows, is_kept, kept);
 }
 
 // ---- New names

@@ -2,7 +2,8 @@
 //
 // More digits of a DECIMAL change only definitions. A flow that reads an INTEGER that becomes REAL writes its state to
 // the drafts, has it converted there, and is opened again as after a restart. What it keeps of tables and views follows
-// from their rows, so that part is erased and seeded again.
+// from their rows, so that part is erased and seeded again. More places of a DECIMAL take the same path, but need no
+// conversion, because a held DECIMAL does not depend on its type's scale.
 #include "apply/flows/flows.h"
 #include "apply/tables.h"
 #include "stream/widened_state.h"
@@ -41,7 +42,7 @@ Result<std::vector<WidenedFlow>> Applier::Flows::plan_widening(const Stream& str
 Status Applier::Flows::begin_widening(std::vector<WidenedFlow> flows) {
     widened_ = std::move(flows);
     for (const WidenedFlow& widened : widened_) {
-        if (!widened.reads_reals && !widened.copies_reals) continue;
+        if (!widened.reads_new_values && !widened.copies_new_values) continue;
         View& view = *self_.views_.at(widened.flow->id);
         TRY(self_.write_dirty_rows(view));
         if (!self_.writes_rows()) continue;
@@ -51,7 +52,7 @@ Status Applier::Flows::begin_widening(std::vector<WidenedFlow> flows) {
     for (const WidenedFlow& widened : widened_) {
         View& view = *self_.views_.at(widened.flow->id);
         for (View* source : view.followed)
-            if (widened.copies_reals) std::erase(source->readers, &view);
+            if (widened.copies_new_values) std::erase(source->readers, &view);
     }
     return {};
 }
@@ -72,7 +73,7 @@ Status Applier::Flows::finish_widening() {
 Status Applier::Flows::widen(WidenedFlow& widened) {
     View& view = *self_.views_.at(widened.flow->id);
     const record::StreamPtr before = view.as_table;
-    if (widened.reads_reals || widened.copies_reals) TRY(open_again(view, widened));
+    if (widened.reads_new_values || widened.copies_new_values) TRY(open_again(view, widened));
     view.statement = widened.statement;
     view.changed = view.touched = true;
     if (view.output != nullptr) {
@@ -86,7 +87,7 @@ Status Applier::Flows::widen(WidenedFlow& widened) {
         });
         self_.tell_view(view);
     }
-    return widened.copies_reals ? seed(view) : Status();
+    return widened.copies_new_values ? seed(view) : Status();
 }
 
 Status Applier::Flows::put_in_drafts(View& view) {
@@ -111,7 +112,7 @@ Status Applier::Flows::open_in_place(View& view, FlowPlan plan) {
 
 Status Applier::Flows::open_again(View& view, WidenedFlow& widened) {
     TRY(put_in_drafts(view));
-    if (widened.copies_reals) TRY(erase_follower(view));
+    if (widened.copies_new_values) TRY(erase_follower(view));
     if (view.op) {
         TRY(stream::widen_state({widened.before.joins.schema, widened.before.view.aggregation},
                                 {widened.after.joins.schema, widened.after.view.aggregation}, self_.drafts_,
@@ -119,8 +120,8 @@ Status Applier::Flows::open_again(View& view, WidenedFlow& widened) {
     }
     TRY(open_in_place(view, std::move(widened.after)));
     // `weir doctor` would compute other bytes from the events, and other sums of integers beyond 53 bits.
-    view.history.was_replaced = view.history.was_replaced || (widened.reads_reals && !view.rows);
-    view.has_one_delay = view.has_one_delay && !widened.reads_reals;
+    view.history.was_replaced = view.history.was_replaced || (widened.reads_new_values && !view.rows);
+    view.has_one_delay = view.has_one_delay && !widened.reads_new_values;
     return {};
 }
 

@@ -69,11 +69,14 @@ class ColumnNamer {
             return error_at(names_[0].position, "with a list of columns, the SELECT must list its values instead of *",
                             Errc::unsupported);
         if (names_.size() > select_.items.size())
-            return error_at(names_[select_.items.size()].position,
-                            concat("this list has more names than the SELECT has columns: it has ", select_.items.size()));
+            return error_at(
+                names_[select_.items.size()].position,
+                concat("this list has more names than the SELECT has columns: it has ", select_.items.size()));
         for (std::size_t c = 0; c < names_.size(); ++c) {
             const syntax::Item& item = select_.items[c];
-            const std::size_t last = item.span.last + (!item.alias ? 0 : tree_.tokens[item.span.last].is_word("AS") ? 2 : 1);
+            const std::size_t last = item.span.last + (!item.alias                                  ? 0
+                                                       : tree_.tokens[item.span.last].is_word("AS") ? 2
+                                                                                                    : 1);
             edits.push_back({Edit::Order::names, tree_.end(item.span), tree_.tokens[last - 1].end(),
                              " AS " + quoted_if_needed(names_[c].name)});
         }
@@ -102,8 +105,9 @@ class ColumnNamer {
         if (meant != nullptr)
             edits.push_back(replacing(tree_, term.span, concat(meant - select_.items.data() + 1)));
         else if (find_named(names_, name, &NameAt::name) != nullptr)
-            return tree_.error(term.token, concat(name, " is also in the view's list of columns: write it with the "
-                                                        "name of its source, or write the number of the column"));
+            return tree_.error(term.token, concat(name,
+                                                  " is also in the view's list of columns: write it with the "
+                                                  "name of its source, or write the number of the column"));
         return {};
     }
 

@@ -102,13 +102,16 @@ inline Status check_column_types(Job& job, const target::Traits& traits, const D
         if (written == type && columns[c].new_type.empty()) continue;
         const record::Column now = sql::column_of_type(name, type);
         const bool is_wider = sql::is_wider(sql::column_of_type(name, written), now);
+        // A target with typed columns would round the values to its old scale.
+        const bool would_round = job.format >= Format::v6 && traits.widens_decimals &&
+                                 sql::has_more_places(sql::column_of_type(name, written), now);
         if (!columns[c].new_type.empty()) {
-            columns[c].is_widened = !is_resumed && (is_wider || !is_view);
+            columns[c].is_widened = !is_resumed && (is_wider || would_round || !is_view);
             written = earlier->second;  // until the target has followed
             continue;
         }
         columns[c].is_widened = is_wider && (now.is_exact() ? traits.widens_decimals : traits.widens_integers);
-        if (is_view && !is_wider)
+        if (is_view && !is_wider && !would_round)
             written = type;
         else if (!columns[c].is_widened)
             return make_error(Errc::unsupported, "column ", name, " has changed from ", written, " to ", type,

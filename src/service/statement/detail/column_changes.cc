@@ -227,6 +227,14 @@ class ColumnChangeCheck {
         later->schema = next_;
         const auto readers = apply::restated_readers(present_, stream_, later);
         if (!readers || readers.value().empty()) return {};  // the catalog says why they cannot follow
+        for (std::size_t c = 0; c < fates.size() && !stream_.is_table(); ++c) {
+            const record::Column& old = stream_.schema.columns[c];
+            if (fates[c].is_widened && fates[c].is_changed && old.rounds())
+                warnings_.push_back(concat("flows keep the values of ", old.name, " that they have read as ",
+                                           old.declared_type(),
+                                           ", but a query now gets more places from stored events that have them. "
+                                           "ALTER MATERIALIZED VIEW ... REBUILD reads those events again"));
+        }
         for (const log::Restated& reader : readers.value()) {
             if (reader.flow.is_null()) continue;
             const std::string sinks = names_of(ask_for_warning(sinks_of(reader.name)));

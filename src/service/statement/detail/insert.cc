@@ -459,7 +459,8 @@ class Inserter {
         rejected_ += outcome.rejected;
         // After a dry run, storing the rows gives these warnings.
         for (const std::string& warning : outcome.warnings)
-            if (!is_dry_run && std::ranges::count(summary_.warnings, warning) == 0) summary_.warnings.push_back(warning);
+            if (!is_dry_run && std::ranges::count(summary_.warnings, warning) == 0)
+                summary_.warnings.push_back(warning);
         summary_.applied_index = std::max(summary_.applied_index, outcome.applied_index);
         if (first_rejection_.empty() && !outcome.errors.empty()) {
             first_rejection_ = outcome.errors[0].message;

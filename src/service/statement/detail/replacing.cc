@@ -1,5 +1,6 @@
 #include "statement/detail/replacing.h"
 
+#include "apply/replace_view.h"
 #include "base/ascii.h"
 #include "record/time.h"
 #include "record/time_rule.h"
@@ -244,11 +245,12 @@ Warnings partial_column_warnings(const Run& run, const sql::AlterView& alter) {
         const std::optional<std::int64_t> since_ms =
             stored ? sql::history_of(stored.value(), added.name).since_ms : std::nullopt;
         if (!since_ms) continue;
-        warnings.push_back(concat("the column ", added.name,
-                                  stored.value().window.kind == sql::WindowKind::none
-                                      ? " counts only the events that have arrived since "
-                                      : " is NULL in the windows that start before ",
-                                  record::format_rfc3339(*since_ms)));
+        warnings.push_back(concat(
+            "the column ", added.name,
+            apply::groups_by_buckets(*present, stored.value())    ? " is NULL in the buckets that start before "
+            : stored.value().window.kind == sql::WindowKind::none ? " counts only the events that have arrived since "
+                                                                  : " is NULL in the windows that start before ",
+            record::format_rfc3339(*since_ms)));
     }
     return warnings;
 }
