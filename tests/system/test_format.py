@@ -35,6 +35,22 @@ def save_query(server: Server, name: str) -> None:
     assert server.request("PUT", f"/v1/queries/{name}", json.dumps({"sql": f"SELECT '{name}'"}))[0] == 200
 
 
+def test_format_is_not_blamed_for_a_statement_that_arrives_while_the_node_starts() -> None:
+    class Starting(Server):
+        def is_up(self, log: str) -> bool:
+            return "Metrics" in log
+
+    with Starting() as server:
+        while (answer := server.sql_answer("CREATE TABLE prices (id TEXT PRIMARY KEY, p DECIMAL(9, 2))"))[0] != 200:
+            assert answer[0] == 503 and "still applying" in str(answer), answer
+        server.sql("INSERT INTO prices VALUES ('a', 1.5)")
+        assert "DECIMAL" in str(server.sql("DESCRIBE prices"))
+        server.kill()
+        server.start()
+        while (answer := server.sql_answer("ALTER TABLE prices ADD COLUMN note TEXT"))[0] != 200:
+            assert answer[0] == 503 and "still applying" in str(answer), answer
+
+
 def test_format_of_a_single_node_is_raised_at_its_start_unless_it_is_held() -> None:
     with tempfile.TemporaryDirectory(prefix="weir-test-") as data:
         with Server(data, env={HOLD: "true"}) as held:

@@ -70,11 +70,14 @@ std::optional<Outcome> check_role(const Run& run, const sql::Statement& statemen
     return std::nullopt;
 }
 
-// With old names, a scope check could pass a statement about another key's view, or answer IF EXISTS wrongly.
+// A node that is starting has an old catalog and an old data format, so it would validate a change wrongly.
+// With old names, a scope check could also pass a statement about another key's view, or answer IF EXISTS wrongly.
 Status check_names_current(const Run& run, const sql::Statement& statement) {
     const bool is_cancel = std::holds_alternative<sql::CancelQuery>(statement);
-    if (!run.caller.streams.is_limited() || is_cancel || sql::is_read(statement)) return {};
-    TRY(check_ready(run.context));
+    if (is_cancel || sql::is_read(statement)) return {};
+    if (const shard::Handle& home = run.context.catalog.home(); !home.ready()) return home.not_ready();
+    if (!run.caller.streams.is_limited()) return {};
+    run.context.catalog.home().expect_reads();
     // A node with a full disk cannot catch up, and a DROP is how space is freed.
     if (catch_up_with_leader(run.context).is_current() || run.context.catalog.home().disk_full()) return {};
     return Error{Errc::recovering,
