@@ -94,6 +94,33 @@ def test_hostile_connections_leave_the_log_its_files_where_few_may_be_open():
         assert server.sql("SELECT sum(events) FROM sys.streams WHERE name LIKE 's%'") == [[40]]
 
 
+def test_hostile_leaked_connections_are_logged_and_make_room_for_health_checks() -> None:
+    raise_open_files(1024)
+    with Server(open_files=400, env={"WEIR_POSTGRES_LISTEN": "127.0.0.1:0", "WEIR_CA": "ca.pem"}) as server:
+        def log():
+            return open(server.log.name).read()
+
+        def is_ready():
+            try:
+                with socket.create_connection(("127.0.0.1", server.port), timeout=60) as probe:
+                    probe.sendall(b"GET /readyz HTTP/1.0\r\n\r\n")
+                    return b" 200 " in probe.recv(100)
+            except ConnectionError:
+                return False
+
+        assert "unknown variable WEIR_CA" not in log()
+        postgres = int(log().split("PostgreSQL 127.0.0.1:")[1].split()[0])
+        leaked = [socket.create_connection(("127.0.0.1", port)) for port in (server.port, postgres) for _ in range(250)]
+        try:
+            for port in "http", "postgres":
+                wait_for(lambda: f"too_many_connections port={port}" in log(), "the warning")
+            wait_for(is_ready, "room for a health check", 30)
+            assert log().count("too_many_connections") == 2
+        finally:
+            for connection in leaked:
+                connection.close()
+
+
 def test_hostile_a_start_with_too_few_files_says_so():
     process = subprocess.run(["sh", "-c", 'ulimit -n 48; exec "$0" serve --http 127.0.0.1:0 --data /dev/null/d', harness.WEIR], capture_output=True, text=True, timeout=60)
     assert process.returncode == 1 and "may have 48 files open and needs 64" in process.stderr, process

@@ -26,7 +26,7 @@ constexpr std::size_t value_shown_bytes_max = 100;
 constexpr std::uint64_t large_requests_bytes = 320 * limits::mib;  // measured: six bodies of 54 MB at once
 
 // WEIR_ names that are no settings: of the client commands, and of the file itself.
-constexpr std::array<std::string_view, 4> other_variables{"WEIR_SERVER", "WEIR_API_KEY", "WEIR_API_KEY_FILE",
+constexpr std::array<std::string_view, 5> other_variables{"WEIR_SERVER", "WEIR_CA", "WEIR_API_KEY", "WEIR_API_KEY_FILE",
                                                           "WEIR_CONFIG"};
 
 std::string shown(std::string_view value) {

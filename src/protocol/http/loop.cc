@@ -7,6 +7,7 @@
 #include "http/detail/body_pace.h"
 #include "http/live/ws_handshake.h"
 #include "http/serving/token_check.h"
+#include "obs/log.h"
 #include "os/clock.h"
 #include "os/priority.h"
 #include "tls/session.h"
@@ -32,6 +33,8 @@ constexpr std::int64_t short_stall_us_max = 5'000'000;       // an unread answer
 constexpr std::int64_t live_stall_us_max = 120'000'000;      // a tail: a pager may stand still for a while
 constexpr std::uint64_t stopped_queries_ms = 1000;           // for answers to say that their queries were stopped
 constexpr std::int64_t idle_us_max = 75'000'000;             // between requests
+constexpr std::int64_t crowded_idle_us_max = 5'000'000;  // between requests, close to the connection limit
+constexpr std::int64_t limit_warning_every_us = 60'000'000;
 constexpr std::size_t answer_bytes_kept = 16 * limits::mib;  // by the allocator, when they have left
 constexpr std::int64_t return_every_us = 2'000'000;          // where there is little room
 constexpr unsigned vanished_ms_max = 120'000;  // a peer that acknowledges nothing that long is gone: no FIN ever comes
@@ -165,10 +168,26 @@ Connection* Loop::add_guest(Guest& guest) {
     return &c;
 }
 
+std::size_t Loop::connection_limit() const {
+    return std::min(options_.connections_max, rules_->tls ? tls_connections_max : SIZE_MAX);
+}
+
+// Close to the limit, idle connections make room, so that a client that leaks them cannot lock out health checks.
+std::int64_t Loop::idle_limit_us() const {
+    return connections_.size() * 10 > connection_limit() * 9 ? crowded_idle_us_max : idle_us_max;
+}
+
 void Loop::on_accept(net::Connection& link) {
     Connection& c = add_connection(link);
-    if (connections_.size() > std::min(options_.connections_max, rules_->tls ? tls_connections_max : SIZE_MAX)) {
+    if (connections_.size() > connection_limit()) {
         metrics_.refused(Refusal::connections);
+        if (const std::int64_t now_us = parts_.clock.monotonic_us(); now_us >= next_limit_warning_us_) {
+            next_limit_warning_us_ = now_us + limit_warning_every_us;
+            obs::log(obs::Level::warning, "too_many_connections",
+                     {{"port", "http"},
+                      {"limit", std::to_string(connection_limit())},
+                      {"peer", link.peer().host_port().text()}});
+        }
         return close(c);
     }
     if (rules_->tls) c.state = ConnectionState::handshake;
@@ -375,7 +394,7 @@ void Loop::check_deadlines(Connection& c, std::int64_t now_us) {
     }
     switch (c.state) {
         case ConnectionState::idle:
-            if (since <= idle_us_max) return;
+            if (since <= idle_limit_us()) return;
             metrics_.refused(Refusal::idle_time);
             return close(c);
         case ConnectionState::head: {

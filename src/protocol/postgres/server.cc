@@ -3,6 +3,7 @@
 #include "auth/activity.h"
 #include "catalog/catalog.h"
 #include "net/loop.h"
+#include "obs/log.h"
 #include "os/clock.h"
 #include "os/snapshot.h"
 #include "os/task_pool.h"
@@ -26,6 +27,7 @@ constexpr std::size_t query_threads = 4, quick_threads = 2, session_threads = 2;
 constexpr std::size_t free_buffer_bytes = 128 << 10;  // a connection pays for more out of Commons::memory
 constexpr std::size_t read_ahead_bytes = 16 << 10;    // while a session is at work, so that its end is noticed
 constexpr std::int64_t login_us_max = 60'000'000, stall_us_max = 600'000'000;
+constexpr std::int64_t limit_warning_every_us = 60'000'000;
 
 struct Client {
     explicit Client(Budget& memory) : buffers(memory) {}
@@ -75,11 +77,13 @@ class Port final : public Server, private net::Protocol {
     }
     ~Port() override { stop(0); }
 
+    std::size_t connection_limit() const { return options_.files_max / 5 * 4; }
+
     Status listen() {
         Result<net::Bound> bound = net::bind_port(options_.listener.address.value_or(os::HostPort()), false);
         if (!bound) return make_error(bound.error().code, "postgres.listen: ", bound.error().detail);
         address_ = bound.value().address;
-        loop_ = TRY(net::Loop::open({options_.files_max / 5 * 4, options_.certificate}, *this, clock_));
+        loop_ = TRY(net::Loop::open({connection_limit(), options_.certificate}, *this, clock_));
         loop_->serve(std::move(bound).value(), {});
         return {};
     }
@@ -135,8 +139,15 @@ class Port final : public Server, private net::Protocol {
     }
 
     void on_progress(net::Connection& connection) override { step(clients_.at(connection.id())); }
-    void on_refused(net::Connection& /*connection*/, net::Refusal /*reason*/, const std::string& /*why*/) override {
+    void on_refused(net::Connection& connection, net::Refusal reason, const std::string& /*why*/) override {
         refused_.add();
+        const std::int64_t now_us = clock_.monotonic_us();
+        if (reason != net::Refusal::connections || now_us < next_limit_warning_us_) return;
+        next_limit_warning_us_ = now_us + limit_warning_every_us;
+        obs::log(obs::Level::warning, "too_many_connections",
+                 {{"port", "postgres"},
+                  {"limit", std::to_string(connection_limit())},
+                  {"peer", connection.peer().host_port().text()}});
     }
 
     void on_closed(net::Connection& connection) override {
@@ -398,6 +409,7 @@ class Port final : public Server, private net::Protocol {
     Backends backends_;
     // Behind a load balancer, a client may cancel on another node, where its pid must not be another session's.
     const std::uint64_t first_pid_ = os::random_u64() % 1'000'000'000;
+    std::int64_t next_limit_warning_us_ = 0;
     obs::Counter refused_;
     obs::Gauge session_count_, spool_bytes_;
     os::HostPort address_;

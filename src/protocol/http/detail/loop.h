@@ -193,6 +193,8 @@ class Loop final : private net::Protocol {
     void repay_memory();  // after many answers have waited
     void linger(Connection& c);
     void check_deadlines(Connection& c, std::int64_t now_us);
+    std::size_t connection_limit() const;
+    std::int64_t idle_limit_us() const;
     std::int64_t stall_us_max(const Connection& c, std::int64_t now_us) const;
 
     // Requests
@@ -279,6 +281,7 @@ class Loop final : private net::Protocol {
     std::int64_t answers_short_us_ = 0;  // until then who holds some must be quick: lately one found no room
     std::int64_t tails_short_us_ = 0;    // likewise, who follows something and has more than this on its way
     std::size_t tails_short_holders_ = 0;
+    std::int64_t next_limit_warning_us_ = 0;
     std::int64_t next_return_us_ = 0;  // of memory to the system, while there is little room
     bool owes_memory_ = false;         // many have waited: their memory goes back to the system when they are gone
     struct Unapplied {
