@@ -204,7 +204,9 @@ Status Node::open_directory(Opening& opening) {
     } else if (!opening.identity.cluster_id.empty()) {
         return make_error(Errc::conflict, settings.data_dir,
                           " belongs to a cluster: start this node with its --node-id and --cluster. To "
-                          "make a single node of it, run `weir backup create` and restore that backup");
+                          "make a single node of it, run `weir backup create` and restore that backup. If the other "
+                          "nodes are lost for good, keep the whole list in --cluster, and run "
+                          "`weir node force-reconfigure` first");
     }
     self_ = {.name = settings.node_id,
              .address = {},

@@ -26,13 +26,13 @@ namespace {
 
 using intake::Account;
 
-constexpr std::uint64_t tick_ms = 500;                       // one coarse timer for all connections
-constexpr std::int64_t head_us_max = 10'000'000;             // a request's head, from its first byte
-constexpr std::int64_t write_stall_us_max = 30'000'000;      // an answer that nobody reads
-constexpr std::int64_t short_stall_us_max = 5'000'000;       // an unread answer, while memory is short
-constexpr std::int64_t live_stall_us_max = 120'000'000;      // a tail: a pager may stand still for a while
-constexpr std::uint64_t stopped_queries_ms = 1000;           // for answers to say that their queries were stopped
-constexpr std::int64_t idle_us_max = 75'000'000;             // between requests
+constexpr std::uint64_t tick_ms = 500;                   // one coarse timer for all connections
+constexpr std::int64_t head_us_max = 10'000'000;         // a request's head, from its first byte
+constexpr std::int64_t write_stall_us_max = 30'000'000;  // an answer that nobody reads
+constexpr std::int64_t short_stall_us_max = 5'000'000;   // an unread answer, while memory is short
+constexpr std::int64_t live_stall_us_max = 120'000'000;  // a tail: a pager may stand still for a while
+constexpr std::uint64_t stopped_queries_ms = 1000;       // for answers to say that their queries were stopped
+constexpr std::int64_t idle_us_max = 75'000'000;         // between requests
 constexpr std::int64_t crowded_idle_us_max = 5'000'000;  // between requests, close to the connection limit
 constexpr std::int64_t limit_warning_every_us = 60'000'000;
 constexpr std::size_t answer_bytes_kept = 16 * limits::mib;  // by the allocator, when they have left

@@ -18,7 +18,8 @@ namespace {
 constexpr std::int64_t client_connect_ms = 5'000;
 constexpr std::size_t refused_bytes_max = limits::mib;
 constexpr std::size_t whole_answer_bytes_max = 1024 * limits::mib;
-constexpr const char* answer_lost = "the connection was lost, or the answer took too long; the server's log may say why";
+constexpr const char* answer_lost =
+    "the connection was lost, or the answer took too long; the server's log may say why";
 
 bool looks_like_json(std::string_view body) {
     const std::size_t first = body.find_first_not_of(" \t\r\n");
