@@ -158,6 +158,26 @@ def test_clickhouse_fills_an_existing_table_and_refuses_what_does_not_fit():
         assert house.sql("SELECT count() FROM e WHERE kind = 'c'") == [[1]]
 
 
+def test_clickhouse_gets_maps_arrays_and_the_defaults_of_their_columns():
+    with ClickHouse() as house, serving(house) as server:
+        house.sql("CREATE TABLE e (n UInt8, labels Map(LowCardinality(String), String) DEFAULT map('a', 'b'), "
+                  "sizes Map(UInt16, Array(Nullable(UInt8))), times Array(DateTime64(3, 'Asia/Tokyo')), "
+                  "kinds Array(Enum8('a' = 1, 'b' = 2)), level Enum8('low' = 1, 'high' = 2) DEFAULT 'high', "
+                  "seen Array(UInt8) DEFAULT [n]) ENGINE = MergeTree ORDER BY n")
+        run(server, "CREATE STREAM s (n INTEGER, labels JSON, sizes JSON, times JSON, kinds JSON, level TEXT, "
+            "seen JSON)")
+        good = {"n": 1, "labels": {"é'": "x\n", "port": 80, "on": True, "deep": [1]}, "sizes": {"7": [255, None]},
+                "times": ["1970-01-01T01:00:01+01:00", 1_700_000_000], "kinds": ["b"], "level": "low", "seen": []}
+        bad = [{"sizes": {"7": [256]}}, {"sizes": {"x": []}}, {"labels": [1]}, {"labels": 5}, {"kinds": ["c"]}]
+        server.post("s", "".join(json.dumps(event) + "\n" for event in [good, *bad, {"n": 2}]))
+        run(server, "CREATE SINK a FROM s INTO out('e') EVERY 10ms")
+        becomes(lambda: server.sql("SELECT written, dead_letters, error FROM sys.sinks"), [[2, len(bad), None]], "rows")
+        assert house.sql("SELECT labels, sizes, arrayMap(t -> toUInt32(t), times), kinds, level FROM e ORDER BY n") == [
+            [{"é'": "x\n", "port": "80", "on": "true", "deep": "[1]"}, {"7": [255, None]}, [1, 1_700_000_000], ["b"],
+             "low"], [{"a": "b"}, {}, [], [], "high"]]
+        sink_says(server, "warning", "the DEFAULT of seen is not a constant")
+
+
 def test_clickhouse_is_verified_and_a_pass_repairs_it():
     with ClickHouse() as house, serving(house) as server:
         run(server, STREAM + " PARTITIONS 1", "CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)",

@@ -50,10 +50,22 @@ TEST_CASE("a ClickHouse time is cut to its precision, and refused outside of its
     CHECK(in_clickhouse("DateTime64(9)", "2263-01-01T00:00:00Z") == "refused");
 }
 
-TEST_CASE("ClickHouse gets a UUID in halves, and an array with single quotes") {
+TEST_CASE("ClickHouse gets a UUID in halves") {
     CHECK(in_clickhouse("UUID", "00010203-0405-0607-0809-0a0b0c0d0e0f") == "07060504030201000f0e0d0c0b0a0908");
     CHECK(in_clickhouse("UUID", "none") == "refused");
-    CHECK(in_clickhouse("Array(String)", R"(["a'\"\u0041"])", Type::json) == "09" + to_hex(R"(['a\'"A'])"));
+}
+
+TEST_CASE("the elements of a ClickHouse collection are checked as any other value") {
+    const auto encoded = [](std::string_view type, std::string_view json) {
+        std::string out;
+        return append_clickhouse_json(out, {&json, 1}, ClickHouseType::named(type)) ? to_hex(out) : "refused";
+    };
+    CHECK(encoded("Array(Nullable(UInt8))", "[7, null]") == "020000000000000000010700");
+    CHECK(encoded("Map(String, String)", R"({"\u0041": 1})") == "010000000000000001410131");
+    CHECK(encoded("Array(UInt8)", "[300]") == "refused");
+    CHECK(encoded("Array(UInt8)", "{}") == "refused");
+    CHECK(ClickHouseType::named("Map(Enum8('a), ' = 1, 'b' = 2), Array(LowCardinality(String)))").sent_name ==
+          "Map(String, Array(String))");
 }
 
 }  // namespace weir::target

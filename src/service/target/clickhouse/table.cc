@@ -30,7 +30,7 @@ constexpr const char* dedup_setting = "non_replicated_deduplication_window = 100
 
 // A row of system.columns.
 struct PresentColumn {
-    std::string name, type, default_kind;
+    std::string name, type, default_kind, default_expression;
     bool is_in_key = false;
 };
 
@@ -71,6 +71,7 @@ class TableOpener {
         if (is_keyed_) TRY(check_replacing(facts[1], facts[2]));
         if (!is_keyed_) check_deduplication(facts[1], facts[2], facts[4]);
         TRY(ask_for_ranges_and_blanks());
+        TRY(ask_for_defaults());
         return std::move(table_);
     }
 
@@ -91,12 +92,12 @@ class TableOpener {
 
     Status read_columns() {
         const std::vector<std::string> cells = TRY(client_.texts(
-            "SELECT name, type, toString(default_kind), toString(is_in_sorting_key OR is_in_partition_key) FROM "
-            "system.columns" +
+            "SELECT name, type, toString(default_kind), default_expression, "
+            "toString(is_in_sorting_key OR is_in_partition_key) FROM system.columns" +
             place_ + " ORDER BY position"));
         present_.clear();
-        for (std::size_t at = 0; at + 3 < cells.size(); at += 4)
-            present_.push_back({cells[at], cells[at + 1], cells[at + 2], cells[at + 3] == "1"});
+        for (std::size_t at = 0; at + 4 < cells.size(); at += 5)
+            present_.push_back({cells[at], cells[at + 1], cells[at + 2], cells[at + 3], cells[at + 4] == "1"});
         return {};
     }
 
@@ -199,7 +200,7 @@ class TableOpener {
                                              join_with(left_out, ", "),
                                              ", so these values are left out. Add the columns and use RESUME SINK"));
         for (const ClickHouseField& field : table_.fields)
-            if (field.type.is_converted() && field.type.is_nullable)
+            if (field.type.hides_bad_values())
                 table_.warnings.push_back(concat("ClickHouse converts the values of ", field.name,
                                                  ", and may store NULL if one does not fit. To have such rows "
                                                  "refused, remove Nullable from its type"));
@@ -258,9 +259,43 @@ class TableOpener {
         if (cells.size() != 2 + table_.fields.size()) return Error{Errc::io, "ClickHouse's answer is incomplete"};
         for (std::size_t f = 0; f < table_.fields.size(); f++) {
             ClickHouseField& field = table_.fields[f];
-            field.type.has_all_years = cells[field.type.kind == ClickHouseType::Kind::date ? 0 : 1].starts_with("9999");
+            set_years(field.type, cells[0].starts_with("9999"), cells[1].starts_with("9999"));
             field.blank.assign(field.type.bytes, '\0');
-            if (field.type.bytes == 0) append_clickhouse_string(field.blank, cells[2 + f]);
+            if (field.type.is_collection())
+                field.blank = "null";
+            else if (field.type.bytes == 0)
+                append_clickhouse_string(field.blank, cells[2 + f]);
+        }
+        return {};
+    }
+
+    static void set_years(ClickHouseType& type, bool has_all_dates, bool has_all_times) {
+        type.has_all_years = type.kind == ClickHouseType::Kind::date ? has_all_dates : has_all_times;
+        for (ClickHouseType& part : type.parts)
+            set_years(part, has_all_dates, has_all_times);
+    }
+
+    // These columns cannot be sent as Nullable, so the sink sends the value of their DEFAULT in place of a NULL.
+    Status ask_for_defaults() {
+        for (ClickHouseField& field : table_.fields) {
+            const bool is_collection = field.type.is_collection();
+            if (!field.has_default || field.type.is_nullable || !(is_collection || field.type.is_converted())) continue;
+            const PresentColumn& column = *find(field.name);
+            const std::string value = concat("CAST((", column.default_expression, "), ", clickhouse_text(column.type), ')');
+            // The query fails if the expression reads another column.
+            const auto cells = client_.texts(concat("SELECT CAST(", is_collection ? "toJSONString(" : "toString(", value,
+                                                    ") AS String) WHERE isConstant(", value, ')'));
+            if (!cells) TRY(client_.texts("SELECT ''"));  // an outage says nothing about the expression
+            if (!cells || cells.value().size() != 1) {
+                table_.warnings.push_back(concat("the DEFAULT of ", field.name,
+                                                 " is not a constant, so NULL becomes the default of its type. To "
+                                                 "always use that expression, make the column MATERIALIZED"));
+            } else if (is_collection) {
+                field.blank = cells.value().front();
+            } else {
+                field.blank.clear();
+                append_clickhouse_string(field.blank, cells.value().front());
+            }
         }
         return {};
     }

@@ -26,7 +26,7 @@ struct ClickHouseField {
     std::size_t column = 0;  // of the relation
     bool has_default = false;
     bool is_in_key = false;  // the table is sorted or partitioned by it
-    std::string blank = {};  // the bytes that stand under a NULL
+    std::string blank = {};  // the bytes that stand under a NULL; for a collection, JSON
 };
 
 struct ClickHouseTable {

@@ -1,19 +1,20 @@
 #include "target/clickhouse/types.h"
 
 #include "base/encodings.h"
-#include "base/json.h"
+#include "base/json_cursor.h"
 #include "base/number_text.h"
+#include "base/text.h"
 #include "base/varint.h"
 #include "base/wire.h"
 #include "record/exact_number.h"
 #include "record/subtypes.h"
-#include "target/clickhouse/client.h"
 #include "target/values.h"
 
 #include <algorithm>
 #include <array>
 #include <bit>
 #include <cmath>
+#include <initializer_list>
 #include <limits>
 #include <optional>
 
@@ -148,34 +149,76 @@ bool append_uuid(std::string& out, std::string_view text) {
     return true;
 }
 
-// ClickHouse reads an Array or a Map as it would JSON, except that strings have single quotes.
-std::string collection_literal(std::string_view json) {
-    std::string literal;
-    for (std::size_t at = 0; at < json.size(); at++) {
-        if (json[at] != '"') {
-            literal += json[at];
-            continue;
-        }
-        const std::size_t from = at++;
-        while (at < json.size() && json[at] != '"')
-            at += json[at] == '\\' ? 2U : 1U;
-        const Json text = json_or_null<Json>(json.substr(from, at + 1 - from));
-        if (!text.is_string()) return std::string(json);
-        literal += clickhouse_text(text.get_ref<const std::string&>());
-    }
-    return literal;
-}
-
-void append_as_string(std::string& out, Type from, const store::Value& value, const ClickHouseType& to) {
-    if (to.kind == ClickHouseKind::collection && from == Type::json && value.type == ValueType::text)
-        return append_clickhouse_string(out, collection_literal(value.text));
+void append_as_string(std::string& out, Type from, const store::Value& value) {
     if (!value.is_number()) return append_clickhouse_string(out, value.text);
     std::string text;
     append_plain(text, from, value);
     append_clickhouse_string(out, text);
 }
 
+// Returns the place of the comma between a Map's two types. Parentheses and an Enum's names can also have commas.
+std::size_t comma_between_types(std::string_view types) {
+    int depth = 0;
+    bool is_quoted = false;
+    for (std::size_t at = 0; at < types.size(); at++) {
+        const char c = types[at];
+        if (c == '\\') at++;
+        if (c == '\'') is_quoted = !is_quoted;
+        if (is_quoted) continue;
+        if (c == ',' && depth == 0) return at;
+        if (c == '(') depth++;
+        if (c == ')') depth--;
+    }
+    return std::string_view::npos;
+}
+
+ClickHouseType collection_type(std::string_view name, std::initializer_list<std::string_view> parts) {
+    ClickHouseType type;
+    type.kind = ClickHouseKind::collection;
+    std::vector<std::string> names;
+    for (const std::string_view part_name : parts) {
+        const ClickHouseType& part = type.parts.emplace_back(ClickHouseType::named(part_name));
+        names.push_back(part.is_nullable ? concat("Nullable(", part.sent_name, ')') : part.sent_name);
+    }
+    type.sent_name = concat(name, '(', join_with(names, ", "), ')');
+    return type;
+}
+
+using JsonTexts = std::vector<std::string_view>;
+
+// Adds an array's elements to one list, or an object's names and values to two. False: it has another shape.
+bool split_json(std::string_view json, std::vector<JsonTexts>& parts) {
+    if (json == "null") return true;
+    const bool is_map = parts.size() == 2;
+    const char last = is_map ? '}' : ']';
+    JsonCursor in(json);
+    if (!in.take(is_map ? '{' : '[')) return false;
+    for (bool has_more = in.peek() != last; has_more; has_more = in.take(',')) {
+        if (is_map && (parts.front().emplace_back(in.skip()).empty() || !in.take(':'))) return false;
+        if (parts.back().emplace_back(in.skip()).empty()) return false;
+    }
+    return in.take(last) && in.at_end();
+}
+
+// A number stays text, so that it keeps all its digits.
+bool append_json_element(std::string& out, std::string_view json, const ClickHouseType& to) {
+    if (json == "null") {
+        out.append(std::max<std::size_t>(to.bytes, 1), '\0');  // zero, or an empty String
+        return true;
+    }
+    JsonCursor in(json);
+    const std::optional<std::string_view> text = in.peek() == '"' ? in.text() : json;
+    if (!text) return false;
+    const bool is_bit = to.kind == ClickHouseKind::boolean && (json == "0" || json == "1");
+    return append_clickhouse_value(out, Type::text,
+                                   is_bit ? store::Value::of(std::int64_t{json == "1" ? 1 : 0}) : store::Value::of(*text), to);
+}
+
 }  // namespace
+
+bool ClickHouseType::hides_bad_values() const {
+    return (is_converted() && is_nullable) || std::ranges::any_of(parts, &ClickHouseType::hides_bad_values);
+}
 
 ClickHouseType ClickHouseType::named(std::string_view name) {
     ClickHouseType type;
@@ -210,7 +253,11 @@ ClickHouseType ClickHouseType::named(std::string_view name) {
         const int digits = type.precision;
         return as(Kind::decimal, digits <= 9 ? 4 : digits <= 18 ? 8 : digits <= 38 ? 16 : 32);
     }
-    if (name.starts_with("Array(") || name.starts_with("Map(")) type.kind = Kind::collection;
+    if (unwrap_type(name, "Array")) return collection_type("Array", {name});
+    if (unwrap_type(name, "Map")) {
+        const std::size_t comma = comma_between_types(name);
+        if (comma < name.size() - 2) return collection_type("Map", {name.substr(0, comma), name.substr(comma + 2)});
+    }
     return type;
 }
 
@@ -233,6 +280,23 @@ void append_clickhouse_string(std::string& out, std::string_view text) {
     out += text;
 }
 
+// A column of collections has the end of each row, and then a column for each part.
+bool append_clickhouse_json(std::string& out, std::span<const std::string_view> rows, const ClickHouseType& to) {
+    if (!to.is_collection()) {
+        for (std::size_t r = 0; to.is_nullable && r < rows.size(); r++)
+            out += static_cast<char>(rows[r] == "null");
+        return std::ranges::all_of(rows, [&](std::string_view json) { return append_json_element(out, json, to); });
+    }
+    std::vector<JsonTexts> parts(to.parts.size());
+    for (const std::string_view json : rows) {
+        if (!split_json(json, parts)) return false;
+        WireWriter(out).u64(parts.front().size());
+    }
+    for (std::size_t p = 0; p < parts.size(); p++)
+        if (!append_clickhouse_json(out, parts[p], to.parts[p])) return false;
+    return true;
+}
+
 bool append_clickhouse_value(std::string& out, Type from, const store::Value& value, const ClickHouseType& to) {
     switch (to.kind) {
         case ClickHouseKind::integer:
@@ -247,12 +311,13 @@ bool append_clickhouse_value(std::string& out, Type from, const store::Value& va
             return append_date_or_time(out, microseconds_of_value(from, value), to);
         case ClickHouseKind::uuid:
             return append_uuid(out, value.text);
-        case ClickHouseKind::string:
         case ClickHouseKind::collection:
+            return false;
+        case ClickHouseKind::string:
         case ClickHouseKind::other:
             break;
     }
-    append_as_string(out, from, value, to);
+    append_as_string(out, from, value);
     return true;
 }
 

@@ -9,13 +9,15 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::target {
 
 struct ClickHouseType {
-    // A value of the last two kinds is sent as a String, which ClickHouse converts.
+    // A collection is an Array or a Map. A value of the last kind is sent as a String, which ClickHouse converts.
     enum class Kind : std::uint8_t { integer, real, boolean, decimal, date, time, uuid, string, collection, other };
 
     // `name` as system.columns has it.
@@ -28,15 +30,22 @@ struct ClickHouseType {
     bool is_signed = true;
     int precision = 0, scale = 0;  // of a decimal. A time has a scale too
     bool has_all_years = false;    // of Date32 and DateTime64; older servers have only 1900 to 2299
+    std::vector<ClickHouseType> parts;  // an Array's element, or a Map's key and value
 
-    bool is_converted() const { return kind == Kind::collection || kind == Kind::other; }
+    bool is_converted() const { return kind == Kind::other; }
+    bool is_collection() const { return kind == Kind::collection; }
+    // ClickHouse stores NULL if it cannot convert a value to a Nullable type.
+    bool hides_bad_values() const;
 };
 
 // The type that a table of the sink's own gets, as system.columns spells it.
 std::string clickhouse_type_of(const Column& column);
 
-// Appends a value that is not NULL. False: it does not fit, and `out` may have a part of it.
+// Appends a value that is neither NULL nor a collection. False: it does not fit, and `out` may have a part of it.
 bool append_clickhouse_value(std::string& out, Type from, const store::Value& value, const ClickHouseType& to);
+// Appends a whole column in the format Native, from one JSON text for each row. Null is an empty collection. False: a
+// value does not fit.
+bool append_clickhouse_json(std::string& out, std::span<const std::string_view> rows, const ClickHouseType& to);
 void append_clickhouse_string(std::string& out, std::string_view text);
 
 }  // namespace weir::target

@@ -140,7 +140,7 @@ class ClickHouseTarget final : public Target {
     void choose_compared_fields() {
         compared_ = all_fields();
         std::erase_if(compared_, [](const ClickHouseField* field) {
-            return field->source != Source::column || field->type.is_converted() ||
+            return field->source != Source::column || field->type.is_converted() || field->type.is_collection() ||
                    (field->has_default && !field->type.is_nullable);
         });
     }
@@ -212,7 +212,10 @@ class ClickHouseTarget final : public Target {
         const Type from = field.source == Source::column ? sink_.relation.columns[field.column].type
                           : field.source == Source::time ? Type::timestamp
                                                          : Type::integer;
-        if (append_clickhouse_value(out, from, value, field.type)) return {};
+        return append_clickhouse_value(out, from, value, field.type) ? Status() : misfit(field);
+    }
+
+    static Error misfit(const ClickHouseField& field) {
         return make_error(Errc::invalid_argument, "the value of ", field.name, " does not fit the column's type, ",
                           field.type.sent_name);
     }
@@ -221,21 +224,25 @@ class ClickHouseTarget final : public Target {
     Status append_column(std::string& out, const ClickHouseField& field, std::span<const Row> rows) const {
         // ClickHouse would convert an empty String in place of a NULL, which most types refuse.
         const bool may_be_null =
-            field.source == Source::column && (field.type.is_nullable || !field.type.is_converted());
+            field.source == Source::column && !field.type.is_collection() && (field.type.is_nullable || !field.type.is_converted());
         append_clickhouse_string(out, field.name);
         append_clickhouse_string(out,
                                  may_be_null ? concat("Nullable(", field.type.sent_name, ')') : field.type.sent_name);
         const std::size_t nulls_at = out.size();
         if (may_be_null) out.append(rows.size(), '\0');
+        std::vector<std::string_view> collections;
         for (std::size_t r = 0; r < rows.size(); r++) {
             const store::Value value = value_of(field, rows[r]);
             if (value.type == store::ValueType::null && may_be_null) out[nulls_at + r] = 1;
             // Two keys would become one row.
             if (value.type == store::ValueType::null && is_keyed() && field.is_in_key && !field.type.is_nullable)
                 return make_error(Errc::invalid_argument, "the key column ", field.name, " cannot hold NULL");
-            TRY(append_value(out, field, value));
+            if (field.type.is_collection())
+                collections.push_back(value.type == store::ValueType::null ? std::string_view(field.blank) : value.text);
+            else
+                TRY(append_value(out, field, value));
         }
-        return {};
+        return collections.empty() || append_clickhouse_json(out, collections, field.type) ? Status() : misfit(field);
     }
 
     std::string key_expression() const {
