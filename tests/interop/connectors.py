@@ -289,6 +289,30 @@ def test_mongodb_takes_upserts_and_is_verified():
         assert verify(server, "counts") == three_differences(0, -1, 1)
 
 
+def test_mongodb_replaces_documents_by_their_object_ids():
+    with Mongo() as mongo, Server(env=settings(None, db=mongo.url)) as server:
+        def documents(name):
+            return {row["_id"]: row["n"] for row in mongo.database[name].find()}
+
+        oid, old, new = module("bson").ObjectId, "0a" * 12, "0b" * 12
+        mongo.database.theirs.insert_one({"_id": oid(old), "n": 0})
+        server.sql("CREATE STREAM s (id TEXT, wrapped JSON, n INTEGER)")
+        for name, key in ("theirs", "id"), ("texts", "id"), ("wrapped", "wrapped"):
+            server.sql(f"CREATE SINK {name} FROM s INTO db('{name}') KEY ({key})")
+        server.post("s", json.dumps({"id": old, "wrapped": {"$oid": old}, "n": 1}))
+        server.post("s", json.dumps({"id": "x", "wrapped": {"$oid": "0c" * 12}, "n": 2}))
+        becomes(lambda: documents("theirs"), {oid(old): 1, "x": 2}, "the existing document")
+        becomes(lambda: documents("texts"), {old: 1, "x": 2}, "a new collection")
+        server.kill()
+        mongo.database.theirs.delete_one({"_id": oid(old)})
+        mongo.database.texts.update_one({"_id": oid(old)}, {"$set": {"n": 0}}, upsert=True)
+        server.start()
+        server.post("s", json.dumps({"id": new, "wrapped": {"$oid": new}, "n": 3}))
+        becomes(lambda: [documents("theirs").get(oid(new)), documents("texts").get(new)], [3, 3], "the first choice")
+        becomes(lambda: documents("wrapped"), {oid(old): 1, oid("0c" * 12): 2, oid(new): 3}, "extended JSON")
+        assert verify(server, "wrapped") == {}
+
+
 def test_mongodb_deletes_the_document_of_a_tombstone():
     with Mongo() as mongo, KafkaServer(env=settings(None, db=mongo.url)) as server:
         def documents(**query):

@@ -9,7 +9,9 @@
 // their order, so it ends with the same documents.
 //
 // A time series collection has no unique index. There, events that may have been written are looked up first.
+#include "base/encodings.h"
 #include "base/json.h"
+#include "base/json_cursor.h"
 #include "os/clock.h"
 #include "record/json_syntax.h"
 #include "record/members.h"
@@ -204,6 +206,19 @@ void add_scalar(Bson& out, std::string_view name, Type type, const store::Value&
         out.integer(name, value.integer);
 }
 
+// Returns the twelve bytes of a key such as {"$oid": "..."}, or with `takes_digits` of its 24 hex digits alone. Capitals
+// are left as text, because two keys must not become one.
+std::optional<std::string> object_id_of(Type type, std::string_view key, bool takes_digits) {
+    JsonCursor in(key);
+    std::string digits(takes_digits ? key : "");
+    if (type == Type::json && in.take('{') && in.name() == "$oid") {
+        digits = in.text().value_or("");
+        if (!in.take('}')) return std::nullopt;
+    }
+    if (digits.size() != 24 || digits.find_first_not_of("0123456789abcdef") != std::string::npos) return std::nullopt;
+    return from_hex(digits);
+}
+
 class MongoTarget final : public Target {
   public:
     explicit MongoTarget(const Sink& sink) : sink_(sink), run_(static_cast<std::int64_t>(sink.run)) {}
@@ -214,14 +229,17 @@ class MongoTarget final : public Target {
         if (sink_.relation.kind == Relation::Kind::events) is_time_series_ = TRY(is_time_series());
         if (is_time_series_ && has_key())
             return Error{Errc::unsupported, "KEY cannot replace the documents of a time series collection"};
+        has_object_ids_ = TRY(infer_object_ids());
         Bson claim = command("findAndModify", "weir_sinks");
         claim.boolean("upsert", true).object("query").text("_id", sink_.id);
         add_not_newer(claim).end();
-        claim.object("update").object("$set").text("sink", sink_.name);
+        claim.object("update").object("$setOnInsert").boolean("object_ids", has_object_ids_).end();
+        claim.object("$set").text("sink", sink_.name);
         claim.integer("_weir.log", sink_.log).integer("_weir.run", run_);
         const nlohmann::json reply = TRY(server_.run(claim));
         const auto before = reply.find("value");
         if (before == reply.end() || !before->is_object()) return std::optional<Position>();
+        has_object_ids_ = before->value("object_ids", nlohmann::json()) == true;
         if (sink_.relation.kind == Relation::Kind::keyed || sink_.deletes_on_tombstone)
             marks_until_us_ = clock_.monotonic_us() + mongo_marks_us;
         const auto position = before->find("position");
@@ -318,16 +336,31 @@ class MongoTarget final : public Target {
     // `query` has an open object of conditions.
     Result<bool> finds(Bson& query) { return TRY(server_.run(query)).value("n", nlohmann::json()) != 0; }
 
+    Result<bool> has_run_before() {
+        Bson own;
+        return finds(own.text("count", "weir_sinks").object("query").text("_id", sink_.id));
+    }
+
+    // Whether keys of 24 hex digits name ObjectIds. The first run decides, so that a key always names one document.
+    Result<bool> infer_object_ids() {
+        const Relation& relation = sink_.relation;
+        if (sink_.created_in < Format::v6 || relation.key.size() != 1) return false;
+        if (relation.columns[relation.key[0]].type != Type::text || TRY(has_run_before())) return false;
+        Bson ids, texts;
+        ids.text("count", sink_.target).integer("limit", 1).object("query").object("_id").text("$type", "objectId");
+        texts.text("count", sink_.target).integer("limit", 1).object("query").object("_id");
+        return TRY(finds(ids)) && !TRY(finds(texts.text("$regex", "^[0-9a-f]{24}$")));
+    }
+
     // Only before the sink's first run.
     Status check_owner() {
-        Bson own, foreign;
-        own.text("count", "weir_sinks").object("query").text("_id", sink_.id);
+        Bson foreign;
         foreign.text("count", sink_.target)
             .integer("limit", 1)
             .object("query")
             .object("_weir")
             .boolean("$exists", false);
-        if (TRY(finds(own)) || !TRY(finds(foreign))) return {};
+        if (TRY(has_run_before()) || !TRY(finds(foreign))) return {};
         return has_foreign_rows(sink_, "replace or delete those that have one of its keys");
     }
 
@@ -483,10 +516,17 @@ class MongoTarget final : public Target {
             if (relation.kind == Relation::Kind::events && row.values[c].type == store::ValueType::null)
                 return make_error(Errc::invalid_argument, "the key column ", relation.columns[c].name, " is NULL");
         }
-        if (relation.key.size() == 1)
-            add_scalar(out, "_id", relation.columns[relation.key[0]].type, row.values[relation.key[0]]);
-        else
+        if (relation.key.size() != 1) {
             out.text("_id", has_key() ? std::string(row.key.value_or("")) : id_of(row));
+            return {};
+        }
+        const Type type = relation.columns[relation.key[0]].type;
+        const store::Value& key = row.values[relation.key[0]];
+        const bool may_be_id = sink_.created_in >= Format::v6 && key.type == store::ValueType::text;
+        if (const auto id = may_be_id ? object_id_of(type, key.text, has_object_ids_) : std::nullopt)
+            out.object_id("_id", *id);
+        else
+            add_scalar(out, "_id", type, key);
         return {};
     }
 
@@ -531,6 +571,7 @@ class MongoTarget final : public Target {
     std::int64_t kept_before_ms_ = INT64_MAX;
     std::string swept_pass_;
     bool is_time_series_ = false;
+    bool has_object_ids_ = false;  // see infer_object_ids()
     // So many of the next events may be in the collection. At first, that is the last batch of the run before.
     std::size_t rows_in_doubt_ = Traits().rows_max;
 };
