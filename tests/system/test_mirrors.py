@@ -169,13 +169,32 @@ def partitions(t):
         t.agrees()
 
 
+def json_nulls(t):
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, doc jsonb, kept jsonb); INSERT INTO @ VALUES (1, NULL, 'null')")
+    t.here("CREATE TABLE @ (id INTEGER PRIMARY KEY, doc JSON, kept TEXT)")
+    t.begin()
+    assert t.source("warning") == [None]
+    t.there("INSERT INTO @ VALUES (2, 'null', NULL)")
+    becomes(lambda: t.source("warning"),
+            ["column doc has NULL where PostgreSQL has a JSON null. To keep those, drop it here and add it as TEXT"],
+            "a warning")
+    t.here("ALTER TABLE @ DROP COLUMN doc")
+    t.here("ALTER TABLE @ ADD COLUMN doc TEXT")
+    becomes(lambda: t.here("SELECT doc, kept FROM @ ORDER BY id"), [[None, "null"], ["null", None]], "the texts")
+    becomes(lambda: t.source("warning"), [None], "no warning")
+
+
+def test_a_mirror_warns_of_a_json_null_and_keeps_it_as_text():
+    side_by_side(json_nulls)
+
+
 def new_columns(t):
     t.there("CREATE TABLE @ (id int PRIMARY KEY, twice int GENERATED ALWAYS AS (id * 2) STORED);"
             "INSERT INTO @ VALUES (1), (2)")
     t.here("CREATE TABLE @ (id INTEGER PRIMARY KEY, tier TEXT)")
     t.begin()
     assert t.source("warning") == ["column tier gets no values from PostgreSQL; "
-                                   "column twice is left out, because it is generated"]
+                                   "column twice is left out, because it is generated. Compute it in a view"]
     t.there("ALTER TABLE @ ADD COLUMN tier text DEFAULT 'gold', ADD COLUMN more int DEFAULT 7")
     t.agrees("SELECT id, tier FROM @ ORDER BY id")
     t.there("ALTER TABLE @ ALTER COLUMN tier TYPE text USING upper(tier)")

@@ -106,10 +106,15 @@ bool holds_all_values(const record::Column& from, const record::Column& to) {
 // Returns why a table cannot have the change. Empty: it can.
 std::string table_change_fault(const record::Column& column, const AlterStream::ColumnChange& change, bool migrates) {
     if (column.name == deleted_column) return "_deleted marks a row's deletion, and cannot be changed";
-    if (change.kind == ChangeKind::type && !migrates && !holds_all_values(column, change.to.column))
+    if (change.kind == ChangeKind::type && !migrates && !holds_all_values(column, change.to.column)) {
+        const bool is_fixed = column.type == record::ColumnType::json || column.type == record::ColumnType::blob;
         return concat("column ", column.name, " is ", column.declared_type(),
-                      ", and a table's column can only become TEXT, REAL for INTEGER, or a DECIMAL with more digits "
-                      "or more places. For another type, add a column and send the rows again");
+                      is_fixed
+                          ? ", and a table's column of that type cannot get another"
+                          : ", and a table's column can only become TEXT, REAL for INTEGER, or a DECIMAL with more "
+                            "digits or more places",
+                      ". For another type, add a column and send the rows again");
+    }
     if (change.kind == ChangeKind::source)
         return "the rows of a table are not read from their events again: use ADD FROM, or add a column with that FROM";
     if (change.kind == ChangeKind::nullable && column.stated_check().starts_with("_deleted IS TRUE OR "))

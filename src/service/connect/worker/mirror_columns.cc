@@ -141,6 +141,10 @@ std::string warning_of_columns(const SlotTable& table) {
             warnings.push_back("column " + own->name + " was dropped in PostgreSQL, and keeps its values");
         else if (own->name != mirrored_name(column.name) && column.path != mirrored_name(column.name))
             warnings.push_back(concat("column ", own->name, " is called ", column.name, " in PostgreSQL"));
+        if (own != nullptr && own->type == record::ColumnType::json && table.json_nulls.contains(column.path))
+            warnings.push_back(
+                concat("column ", own->name,
+                       " has NULL where PostgreSQL has a JSON null. To keep those, drop it here and add it as TEXT"));
     }
     for (const record::Column& own : row_columns(mirror))
         if (std::ranges::count(columns, own.path[0].name, &MirroredColumn::path) == 0 && !is_staging_name(own.name))

@@ -106,6 +106,8 @@ void MirrorRows::read(const target::PostgresRow& row, const Cells& cells, Member
         const int at = cells[source_columns_[f]];
         target::PostgresCell cell = at < 0 ? target::PostgresCell() : row[static_cast<std::size_t>(at)];
         if (fields_[f].trims) cell.text = cell.text.substr(0, cell.text.find_last_not_of(' ') + 1);
+        if (cell.text == "null" && fields_[f].type.kind == target::PostgresType::Kind::json)
+            table_.json_nulls.insert(table_.state.columns[source_columns_[f]].path);
         if (fields_[f].is_time && cell.text.ends_with(" BC"))  // the decoder would take that for a zone
             members[f] = fields_[f].label + R"("-infinity")";
         else if (cell.state == State::text)

@@ -109,6 +109,7 @@ Status SlotSource::inspect(Listing& listing) {
                                           : matching.empty()          ? nullptr
                                                                       : matching[0];
         const Status inspected = inspect_table(table, listed, listing);
+        if (table.is_ready && !table.at.json_nulls.empty()) set_warning(table);
         // The error of a copy stays until that copy gets on.
         const bool copies = table.is_ready && table.at.state.state == MirrorState::copying;
         if (!inspected || !copies) TRY(absorb(table, inspected));
@@ -131,6 +132,7 @@ void SlotSource::forget(Table& table) {
     set_idle(table, MirrorState::skipped, "");
     table.at.state = {};
     table.at.stream = nullptr;
+    table.at.json_nulls.clear();
 }
 
 // Whether a stopped table gets another try without a RESUME, because it has changed in PostgreSQL.
@@ -374,7 +376,7 @@ void SlotSource::set_warning(Table& table) const {
     const target::PostgresTable& source = table.at.source;
     std::vector<std::string> warnings{table.events ? table.events->warning() : warning_of_columns(table.at)};
     for (const std::string& name : source.generated)
-        warnings.push_back("column " + name + " is left out, because it is generated");
+        warnings.push_back("column " + name + " is left out, because it is generated. Compute it in a view");
     if (!source.children.empty())
         warnings.push_back("the rows of the tables that inherit from it are left out: " +
                            join_with(source.children, ", "));

@@ -13,6 +13,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,6 +35,7 @@ struct SlotTable {
     record::StreamPtr stream = {};      // the mirror, or the stream that gets the changes
     target::PostgresTable source = {};  // as of the last inspection
     std::vector<StagedColumn> staged = {};
+    std::set<std::string> json_nulls = {};  // paths of the columns in which this run has read a JSON null
 
     // Only SlotStore uses these.
     SourceTable saved = {};

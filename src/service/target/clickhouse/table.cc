@@ -91,10 +91,10 @@ class TableOpener {
     }
 
     Status read_columns() {
-        const std::vector<std::string> cells = TRY(client_.texts(
-            "SELECT name, type, toString(default_kind), default_expression, "
-            "toString(is_in_sorting_key OR is_in_partition_key) FROM system.columns" +
-            place_ + " ORDER BY position"));
+        const std::vector<std::string> cells =
+            TRY(client_.texts("SELECT name, type, toString(default_kind), default_expression, "
+                              "toString(is_in_sorting_key OR is_in_partition_key) FROM system.columns" +
+                              place_ + " ORDER BY position"));
         present_.clear();
         for (std::size_t at = 0; at + 4 < cells.size(); at += 5)
             present_.push_back({cells[at], cells[at + 1], cells[at + 2], cells[at + 3], cells[at + 4] == "1"});
@@ -281,10 +281,11 @@ class TableOpener {
             const bool is_collection = field.type.is_collection();
             if (!field.has_default || field.type.is_nullable || !(is_collection || field.type.is_converted())) continue;
             const PresentColumn& column = *find(field.name);
-            const std::string value = concat("CAST((", column.default_expression, "), ", clickhouse_text(column.type), ')');
+            const std::string value =
+                concat("CAST((", column.default_expression, "), ", clickhouse_text(column.type), ')');
             // The query fails if the expression reads another column.
-            const auto cells = client_.texts(concat("SELECT CAST(", is_collection ? "toJSONString(" : "toString(", value,
-                                                    ") AS String) WHERE isConstant(", value, ')'));
+            const auto cells = client_.texts(concat("SELECT CAST(", is_collection ? "toJSONString(" : "toString(",
+                                                    value, ") AS String) WHERE isConstant(", value, ')'));
             if (!cells) TRY(client_.texts("SELECT ''"));  // an outage says nothing about the expression
             if (!cells || cells.value().size() != 1) {
                 table_.warnings.push_back(concat("the DEFAULT of ", field.name,

@@ -210,8 +210,8 @@ bool append_json_element(std::string& out, std::string_view json, const ClickHou
     const std::optional<std::string_view> text = in.peek() == '"' ? in.text() : json;
     if (!text) return false;
     const bool is_bit = to.kind == ClickHouseKind::boolean && (json == "0" || json == "1");
-    return append_clickhouse_value(out, Type::text,
-                                   is_bit ? store::Value::of(std::int64_t{json == "1" ? 1 : 0}) : store::Value::of(*text), to);
+    return append_clickhouse_value(
+        out, Type::text, is_bit ? store::Value::of(std::int64_t{json == "1" ? 1 : 0}) : store::Value::of(*text), to);
 }
 
 }  // namespace

@@ -28,8 +28,8 @@ struct ClickHouseType {
     bool is_nullable = false;
     std::size_t bytes = 0;  // of a value; 0: its length comes first
     bool is_signed = true;
-    int precision = 0, scale = 0;  // of a decimal. A time has a scale too
-    bool has_all_years = false;    // of Date32 and DateTime64; older servers have only 1900 to 2299
+    int precision = 0, scale = 0;       // of a decimal. A time has a scale too
+    bool has_all_years = false;         // of Date32 and DateTime64; older servers have only 1900 to 2299
     std::vector<ClickHouseType> parts;  // an Array's element, or a Map's key and value
 
     bool is_converted() const { return kind == Kind::other; }

@@ -58,7 +58,9 @@ class Bson {
     Bson& text(std::string_view name, std::string_view value) {
         return element(0x02, name).length(value.size() + 1).raw(value).raw(bytes_of('\0'));
     }
-    Bson& object_id(std::string_view name, std::string_view twelve_bytes) { return element(0x07, name).raw(twelve_bytes); }
+    Bson& object_id(std::string_view name, std::string_view twelve_bytes) {
+        return element(0x07, name).raw(twelve_bytes);
+    }
     Bson& binary(std::string_view name, std::string_view value) {
         return element(0x05, name).length(value.size()).raw(bytes_of('\0')).raw(value);
     }

@@ -223,8 +223,8 @@ class ClickHouseTarget final : public Target {
     // Its name and type, a byte for each row that says whether it is NULL, and the values.
     Status append_column(std::string& out, const ClickHouseField& field, std::span<const Row> rows) const {
         // ClickHouse would convert an empty String in place of a NULL, which most types refuse.
-        const bool may_be_null =
-            field.source == Source::column && !field.type.is_collection() && (field.type.is_nullable || !field.type.is_converted());
+        const bool may_be_null = field.source == Source::column && !field.type.is_collection() &&
+                                 (field.type.is_nullable || !field.type.is_converted());
         append_clickhouse_string(out, field.name);
         append_clickhouse_string(out,
                                  may_be_null ? concat("Nullable(", field.type.sent_name, ')') : field.type.sent_name);
@@ -238,7 +238,8 @@ class ClickHouseTarget final : public Target {
             if (value.type == store::ValueType::null && is_keyed() && field.is_in_key && !field.type.is_nullable)
                 return make_error(Errc::invalid_argument, "the key column ", field.name, " cannot hold NULL");
             if (field.type.is_collection())
-                collections.push_back(value.type == store::ValueType::null ? std::string_view(field.blank) : value.text);
+                collections.push_back(value.type == store::ValueType::null ? std::string_view(field.blank)
+                                                                           : value.text);
             else
                 TRY(append_value(out, field, value));
         }

@@ -206,8 +206,8 @@ void add_scalar(Bson& out, std::string_view name, Type type, const store::Value&
         out.integer(name, value.integer);
 }
 
-// Returns the twelve bytes of a key such as {"$oid": "..."}, or with `takes_digits` of its 24 hex digits alone. Capitals
-// are left as text, because two keys must not become one.
+// Returns the twelve bytes of a key such as {"$oid": "..."}, or with `takes_digits` of its 24 hex digits alone.
+// Capitals are left as text, because two keys must not become one.
 std::optional<std::string> object_id_of(Type type, std::string_view key, bool takes_digits) {
     JsonCursor in(key);
     std::string digits(takes_digits ? key : "");
