@@ -72,6 +72,7 @@ NEW_STATEMENTS = [
     "ALTER STREAM {}prices ADD COLUMN day DATE FORMAT '%d/%m/%Y'",
     "CREATE STREAM {}later AS SELECT to_timestamp(price) AS due FROM {}prices EVENT TIME due",
     "UPDATE {}rates SET rate = rate + 1",
+    "CREATE STREAM {}stamped (n INTEGER, at TIMESTAMP DEFAULT now())",
     "ALTER STREAM {}prices ADD COLUMN initial TEXT FROM '$.note' MATCH '^(.)'",
     "ALTER STREAM {}prices ADD COLUMN owner INTEGER FROM KEY '$.id'",
     "CREATE TABLE {}mirrored (id INTEGER PRIMARY KEY) FOLLOW MIGRATIONS ON",

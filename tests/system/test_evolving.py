@@ -294,7 +294,7 @@ def test_evolving_a_table_changes_under_its_readers():
                             ("ALTER c SET FROM '$.e'", "add a column"), ("RENAME TO u", "cannot be renamed")):
             assert why in refusal(server, "ALTER TABLE t " + change), change
         assert "ALTER TABLE" in refusal(server, "ALTER STREAM t ADD e TEXT", 400)
-        assert "ALTER STREAM" in refusal(server, "ALTER TABLE s ADD e TEXT", 404)
+        assert "it is a stream" in refusal(server, "ALTER TABLE s FOLLOW MIGRATIONS ON", 404)
         server.sql("ALTER TABLE t ADD label TEXT FROM '$.other'")
         server.sql("CREATE MATERIALIZED VIEW fresh AS SELECT c, count(*) AS n FROM t GROUP BY c")
         settled(server)

@@ -172,7 +172,7 @@ def test_postgres_returning_gives_what_the_columns_read() -> None:
         session.execute(many)
         with session.transaction(force_rollback=True):
             assert session.execute(many + ", (251) RETURNING n").fetchall() == [(251,)]
-        for rest, want in (("VALUES (300) RETURNING n + 1", "0A000"), ("SELECT 0 RETURNING n", "23514"),
+        for rest, want in (("VALUES (300) RETURNING (SELECT 1)", "0A000"), ("SELECT 0 RETURNING n", "23514"),
                            ("VALUES (300) RETURNING m", "42703"), ("VALUES (0) RETURNING n", "23514")):
             assert failure(session, "INSERT INTO s (n) " + rest).startswith(want), rest
         assert numbers(server) == list(range(1, 251))

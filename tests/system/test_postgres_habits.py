@@ -1,4 +1,6 @@
 """Statements that PostgreSQL's users send to create, change and rename things."""
+from kafka_port import KafkaServer
+from test_kafka_produce import batch, new_producer, produce
 from test_postgres_changes import failure
 from test_postgres_models import notices_of
 from test_postgres_port import PostgresServer, connect, state
@@ -54,12 +56,15 @@ def test_postgres_habits_name_a_way_out() -> None:
                           "CREATE VIEW p AS SELECT a FROM s", "CREATE TABLE t (id INTEGER PRIMARY KEY)"):
             session.execute(statement)
         for statement, advice in (
-                ("ALTER VIEW p RENAME TO q", "p is a plain view"),
-                ("ALTER VIEW IF EXISTS p RENAME TO q", "p is a plain view"),
+                ("ALTER VIEW IF EXISTS p RENAME COLUMN a TO b", "p is a plain view"),
                 ("ALTER TABLE p RENAME TO q", "p is a plain view"),
                 ("ALTER TABLE t RENAME TO u", "CREATE VIEW u AS SELECT * FROM t"),
                 ("CREATE OR REPLACE STREAM d AS SELECT a, b, c FROM s", "at the end of the SELECT"),
-                ("ALTER TABLE t ADD COLUMN at TIMESTAMP DEFAULT now()", "now() in the INSERT"),
+                ("ALTER TABLE t ADD COLUMN at TEXT DEFAULT now()", "needs a TIMESTAMP"),
+                ("CREATE TABLE u (at TIMESTAMP DEFAULT now() PRIMARY KEY)", "Send the value"),
+                ("CREATE UNIQUE INDEX ON t (id)", "PRIMARY KEY"),
+                ("TRUNCATE s", "DELETE FROM s WHERE true"),
+                ("DROP TABLE s", "use DROP STREAM"),
                 ("ALTER TABLE t ADD COLUMN u UUID DEFAULT gen_random_uuid()", "send the value"),
                 ("DELETE FROM s", "WHERE true"),
                 ("SELECT '5000000000' > 0", "cast it to bigint")):
@@ -69,3 +74,93 @@ def test_postgres_habits_name_a_way_out() -> None:
         session.execute("ALTER STREAM s ALTER COLUMN b SET FROM '$.b2'")
         session.execute("INSERT INTO s (label, b) VALUES ('old', 'new')")
         assert rows(session, "SELECT label, b FROM s") == [("old", "new")]
+
+
+def test_postgres_habits_change_and_drop_a_table_without_a_key() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute("CREATE TABLE frame (n BIGINT, a TEXT, b TEXT); INSERT INTO frame VALUES (1, NULL, 'b')")
+        assert "no effect" in notices_of(session, 'CREATE INDEX ix_frame_n ON public.frame ("n")')
+        assert state(session, "CREATE INDEX ON absent (n)") == "42P01"
+        for change in "ADD c BIGINT DEFAULT 7", "RENAME COLUMN n TO m", "DROP COLUMN b", "ALTER a SET DEFAULT 'x'":
+            session.execute("ALTER TABLE frame " + change)
+        session.execute("INSERT INTO frame (m) VALUES (2)")
+        assert rows(session, "SELECT * FROM frame") == [(1, None, 7), (2, "x", 7)]
+        session.execute("CREATE TABLE keyed (m BIGINT PRIMARY KEY); INSERT INTO keyed VALUES (1), (2)")
+        for name in "frame", "keyed":
+            assert session.execute(f"DELETE FROM {name} -- all").statusmessage == "DELETE 2"
+            session.execute(f"INSERT INTO {name} (m) VALUES (3)")
+            assert session.execute(f"TRUNCATE TABLE {name} RESTART IDENTITY CASCADE;").statusmessage == "TRUNCATE TABLE"
+            assert rows(session, f"SELECT m FROM {name}") == []
+        session.execute("CREATE STREAM events (n BIGINT) PARTITIONS 1 RETAIN FOREVER; INSERT INTO events VALUES (1)")
+        session.execute("CREATE STREAM copy AS SELECT * FROM frame")
+        assert "use DROP STREAM" in failure(session, "DROP TABLE copy")
+        session.execute("DROP STREAM copy")
+        for name in "frame", "events":
+            session.execute(f"DROP TABLE IF EXISTS {name}")
+        assert state(session, "SELECT * FROM frame") == "42P01"
+        assert rows(session, "SELECT n FROM events") == [(1,)]
+
+
+def test_postgres_habits_default_to_now() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER, "
+                        "at TIMESTAMP(6) NOT NULL DEFAULT CURRENT_TIMESTAMP)")
+        [(before,)] = rows(session, "SELECT now()")
+        [(first,)] = rows(session, "INSERT INTO t (id, n) VALUES (1, 0) RETURNING at")
+        session.execute("UPDATE t SET n = 1")
+        session.execute("INSERT INTO t (id, n) VALUES (1, 5) ON CONFLICT (id) DO UPDATE SET n = t.n + excluded.n")
+        assert first >= before and rows(session, "SELECT n, at FROM t") == [(6, first)]
+        session.execute("INSERT INTO t VALUES (2, 0, '2020-01-01')")
+        [(reset,)] = rows(session, "UPDATE t SET at = DEFAULT WHERE id = 2 RETURNING at")
+        assert reset >= first and rows(session, "SELECT at FROM t WHERE id = 2") == [(reset,)]
+        session.execute("CREATE STREAM s (n INTEGER, at TIMESTAMP DEFAULT (now())) PARTITIONS 1")
+        body = b'[{ }, {"at": null , "n": 2}, {"n": 3, "x": {"at": 1}}, {"at": "2020-01-01T00:00:00Z"}]'
+        for _ in range(2):
+            status = server.request("POST", "/v1/streams/s/events", body,
+                                    {"Content-Type": "application/json", "Idempotency-Key": "once"})[0]
+            assert status == 200, status
+        assert [at >= before for at, in rows(session, "SELECT at FROM s")] == [True, True, True, False]
+        for name in "s", "t":
+            session.execute(f"ALTER TABLE {name} ADD COLUMN added TIMESTAMP NOT NULL DEFAULT now()")
+            [(added,)] = rows(session, f"SELECT DISTINCT added FROM {name}")
+            assert added >= reset
+        stored = [server.sql(f"SELECT * FROM {name}") for name in "st"]
+        server.kill()
+        server.start()
+        assert [server.sql(f"SELECT * FROM {name}") for name in "st"] == stored
+
+
+def test_postgres_habits_default_to_now_for_kafka_producers() -> None:
+    with KafkaServer() as server:
+        server.sql("CREATE STREAM s (n INTEGER, at TIMESTAMP NOT NULL DEFAULT now()) PARTITIONS 1")
+        records = batch([(b"k", b'{"n": 1}'), (None, b'{"n": 2, "at": "2020-01-01"}')],
+                        (new_producer(server.kafka)[1], 0, 0))
+        assert produce(server.kafka, "s", records)[0] == produce(server.kafka, "s", records)[0] == 0
+        assert server.sql("SELECT n, iif(at > ago('1d'), 'now', 'own') FROM s") == [[1, "now"], [2, "own"]]
+
+
+def test_postgres_habits_return_expressions() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute("CREATE TABLE t (id INTEGER PRIMARY KEY, price NUMERIC(8, 2), j JSONB)")
+        assert rows(session, """INSERT INTO t VALUES (2, 0.1, '{"a": "x"}'), (1, 2, NULL)
+                                RETURNING t.id, (price * 3)::text, j ->> 'a' AS a, true;""") == [
+            (2, "0.30", "x", True), (1, "6.00", None, True)]
+        changed = session.execute("UPDATE t u SET j = NULL WHERE id = %s RETURNING u.id + %s", [2, 40])
+        assert changed.fetchall() == [(42,)]
+        assert state(session, "DELETE FROM t WHERE id = 1 RETURNING absent + 1") == "42703"
+        assert rows(session, "DELETE FROM t WHERE id = 1 RETURNING -id") == [(-1,)]
+        assert rows(session, "DELETE FROM t WHERE id = 1 RETURNING -id") == []
+
+
+def test_postgres_habits_rename_under_plain_views() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        for statement in ("CREATE STREAM s (s INTEGER)", "INSERT INTO s VALUES (4)",
+                          "CREATE VIEW p (n) AS SELECT s.s FROM s", "CREATE VIEW a AS SELECT n + x.s AS m FROM p, s x",
+                          "CREATE VIEW hidden AS WITH t AS (SELECT 1 AS s) SELECT s FROM s"):
+            session.execute(statement)
+        said = server.sql_answer("ALTER STREAM s RENAME TO t")[2]
+        assert b"now read t: p, a" in said and b"(hidden) could not follow" in said, said
+        assert state(session, "ALTER VIEW p RENAME TO t") is not None
+        session.execute("ALTER VIEW p RENAME TO q")
+        assert rows(session, "SELECT n, m FROM q, a") == [(4, 8)]
+        assert state(session, "SELECT * FROM p") == "42P01"

@@ -2,6 +2,7 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/reason.h"
+#include "record/now_default.h"
 #include "record/stream.h"
 #include "record/time.h"
 #include "record/time_rule.h"
@@ -49,8 +50,9 @@ class AlterParser {
             return cursor_.error(where, "RENAME TO and SWAP WITH need a statement of their own");
         if (where.is_word("MODIFY")) return cursor_.unsupported(where, "MODIFY: write ALTER COLUMN name TYPE ...");
         if (where.is_one_of({"ALTER", "RENAME", "DROP"})) {
-            const AlterStream::ColumnChange& change = alter_.changes.emplace_back(TRY(parse_column_change(cursor_)));
+            AlterStream::ColumnChange& change = alter_.changes.emplace_back(TRY(parse_column_change(cursor_)));
             const bool is_default = change.kind == AlterStream::ColumnChange::Kind::default_value;
+            change.from_now |= is_default && alter_.is_table;  // ALTER TABLE never changes stored values this way
             return is_default ? cursor_.once(where, "the DEFAULT of " + lower_ascii(change.name)) : Status();
         }
         (void)cursor_.accept({"SET"});
@@ -335,6 +337,7 @@ Status check_format_6_parts(const record::Column& column, Format in_force) {
     if (column.source == record::ColumnSource::match) TRY(require_format(in_force, Format::v6, "MATCH"));
     if (column.source == record::ColumnSource::key && !column.header.empty())
         TRY(require_format(in_force, Format::v6, "FROM KEY with a path"));
+    if (record::has_now_default(column)) TRY(require_format(in_force, Format::v6, "DEFAULT now()"));
     return column.default_keeps_null ? require_format(in_force, Format::v6, "IF ABSENT") : Status();
 }
 
@@ -402,6 +405,8 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
     if (statement.schema.keeps_all()) TRY(require_format(in_force, Format::v3, "ON ERROR KEEP"));
     if (!statement.schema.subject.empty()) TRY(require_format(in_force, Format::v3, "SCHEMA"));
     if (!statement.schema.topic_configs.empty()) TRY(require_format(in_force, Format::v3, "WITH (...)"));
+    if (statement.schema.topic_configs.contains(keyless_table_config))
+        TRY(require_format(in_force, Format::v6, "a table without a key"));
     if (statement.schema.topic_configs.contains(explicit_defaults_config))
         TRY(require_format(in_force, Format::v6, "the topic config explicit.defaults"));
     for (const auto& [name, value] : statement.schema.topic_configs)
@@ -414,6 +419,8 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
 Status settle_stream(AlterStream& statement, Format in_force) {
     if (std::ranges::count(statement.configs, explicit_defaults_config, &ConfigChange::name) > 0)
         TRY(require_format(in_force, Format::v6, "the topic config explicit.defaults"));
+    if (std::ranges::count(statement.configs, keyless_table_config, &ConfigChange::name) > 0)
+        TRY(require_format(in_force, Format::v6, "a table without a key"));
     statement.keeps_numbers = in_force >= Format::v5;
     if (statement.is_table) TRY(require_format(in_force, Format::v5, "ALTER TABLE"));
     if (statement.follows_migrations) TRY(require_format(in_force, Format::v6, "FOLLOW MIGRATIONS"));

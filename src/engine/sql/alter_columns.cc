@@ -11,6 +11,7 @@
 #include "base/reason.h"
 #include "base/text.h"
 #include "record/exact_number.h"
+#include "record/now_default.h"
 #include "record/time_rule.h"
 #include "sql/column_paths.h"
 #include "sql/detail/parsers.h"
@@ -311,6 +312,7 @@ Result<AlterStream::ColumnChange> parse_column_change(Cursor& cursor) {
         change.kind = TRY(parse_change_kind(cursor));
         if (has_value) change.to = TRY(parse_column_part(cursor, change.kind, change.name));
         change.from_now = change.kind == ChangeKind::default_value && cursor.accept({"FROM", "NOW"});
+        change.from_now |= record::has_now_default(change.to.column);  // stored events cannot get it
     } else if (!cursor.accept({"CASCADE"})) {  // some tools always send it, so it must not drop a flow
         (void)cursor.accept({"RESTRICT"});
     }

@@ -73,8 +73,10 @@ constexpr std::array<KnownConfig, 36> known_configs = {{
 
 constexpr KnownConfig explicit_defaults{explicit_defaults_config, ConfigType::list, "", 0,
                                         "message.timestamp.after.max.ms,retention.bytes,retention.ms"};
+constexpr KnownConfig keyless_table{keyless_table_config, ConfigType::boolean, "false"};
 
 const KnownConfig* find_config(std::string_view name) {
+    if (name == keyless_table.name) return &keyless_table;
     if (name == explicit_defaults.name) return &explicit_defaults;
     const auto* found = std::ranges::find(known_configs, name, &KnownConfig::name);
     return found == known_configs.end() ? nullptr : found;
@@ -211,6 +213,10 @@ std::vector<TopicConfig> topic_configs(const record::Stream& stream) {
         configs.push_back({known.name, std::move(value), known.default_value, known.type, is_default});
     }
     return configs;
+}
+
+bool is_keyless_table(const record::Schema& schema) {
+    return same_word(schema.topic_config(keyless_table_config), "true");
 }
 
 bool only_compacts(const record::Schema& schema) {

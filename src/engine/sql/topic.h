@@ -23,6 +23,11 @@ namespace weir::sql {
 std::string create_topic_sql(std::string_view name, std::int32_t partitions, std::span<const ConfigChange> configs);
 std::string alter_topic_sql(std::string_view name, std::span<const ConfigChange> changes);  // `changes` not empty
 
+// Marks a stream that CREATE TABLE without a key has made, so that DROP TABLE and TRUNCATE can spare all other streams.
+// It needs format 6, and is not shown to Kafka's clients.
+inline constexpr std::string_view keyless_table_config = "keyless.table";
+bool is_keyless_table(const record::Schema& schema);
+
 // A clause cannot say whether its default value was set. This config of our own lists those of the three for which it
 // was, so that a client reads back what it has set. It needs format 6, and is not shown to Kafka's clients.
 inline constexpr std::string_view explicit_defaults_config = "explicit.defaults";

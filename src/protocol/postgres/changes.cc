@@ -105,6 +105,7 @@ Checked<pgsql::Translation> Session::translate_change(const Prepared& prepared,
         text = engine_->own_text(job, command);
     } else if (command.is_translated) {
         const Job job = TRY(begin_job());
+        if (command.deletes_all) TRY(engine_->check_deletes_all(job, command));
         translation = TRY(engine_->translate(job, command, dialect_session(), parameters));
         if (!translation.error) return translation;
         if (translation.error->state == "54000" && command.has_only_values())
@@ -153,9 +154,21 @@ Checked<std::optional<pgsql::Translation>> Session::translate_in_parts(Command c
     return first;
 }
 
+Checked<pgsql::Translation> Session::translate_returning(const Command& command,
+                                                         std::span<const pgsql::Parameter> parameters) {
+    const Job job = TRY(begin_job());
+    const Command query{.kind = Command::Kind::query, .text = command.returning_query, .table = command.table};
+    pgsql::Translation translation = TRY(engine_->translate(job, query, dialect_session(), parameters));
+    if (translation.error) return Problem{translation.error->state, "in RETURNING: " + translation.error->message};
+    if (!translation.signals.empty() || !translation.settings.empty())
+        return Problem{"0A000", "RETURNING cannot call a function that changes a session"};
+    return translation;
+}
+
 Checked<> Session::describe_parameters(Prepared& prepared) {
     std::vector<pgsql::Type>& types = prepared.parameters;
-    types.resize(std::max(types.size(), count_parameters(prepared.command.text)));
+    types.resize(std::max(
+        {types.size(), count_parameters(prepared.command.text), count_parameters(prepared.command.returning_query)}));
     std::vector<pgsql::Parameter> parameters;
     for (pgsql::Type& type : types) {
         if (type == type_named_unknown) type = pgsql::Type::unknown;
@@ -166,6 +179,14 @@ Checked<> Session::describe_parameters(Prepared& prepared) {
     std::vector<std::string> further;
     if (std::ranges::count(prepared.is_open, true) > 0 && variables_.value("weir.text_parameters") == "off")
         learned = TRY(translate_change(prepared, parameters, further)).parameters;
+    if (!prepared.command.returning_query.empty()) {
+        // A parameter is text in the part that does not use it.
+        learned.resize(types.size(), pgsql::Type::text);
+        pgsql::Translation computed = TRY(translate_returning(prepared.command, parameters));
+        for (std::size_t i = 0; i < std::min(learned.size(), computed.parameters.size()); ++i)
+            if (learned[i] == pgsql::Type::text) learned[i] = computed.parameters[i];
+        prepared.columns = std::move(computed.columns);
+    }
     for (std::size_t i = 0; i < types.size(); ++i)
         if (prepared.is_open[i]) types[i] = i < learned.size() ? learned[i] : pgsql::Type::text;
     return {};
@@ -183,14 +204,16 @@ Checked<> Session::check_may_change(const Command& command, bool has_constant_qu
     if (command.is_destructive && !can_hold && !savepoints_.empty())
         return Problem{"25001", concat(command.is_insert() ? "INSERT from a query" : verb,
                                        " cannot run inside a transaction block, because ROLLBACK could not undo it; "
-                                       "switch autocommit on")};
+                                       "switch autocommit on. For pandas and polars, pass create_engine(url, "
+                                       "isolation_level=\"AUTOCOMMIT\")")};
     return {};
 }
 
 Checked<> Session::run_own(Portal& portal, std::string& tag) {
     const Command& command = portal.prepared->command;
     TRY(check_may_change(command, !portal.translation.error && !portal.translation.reads_streams));
-    const bool is_quick = tag == "SHOW" || tag == "CANCEL" || command.has_only_values();
+    const bool is_quick =
+        tag == "SHOW" || tag == "CANCEL" || (command.has_only_values() && command.returning_query.empty());
     const Job job = TRY(begin_job(!is_quick));
     Engine& engine = *std::exchange(engine_, nullptr);
     for (const std::string& notice : portal.translation.notices)
@@ -224,7 +247,7 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     if (command.is_keyless_table)
         notify("NOTICE", "00000",
                "a table without a PRIMARY KEY is a stream with RETAIN FOREVER here. It takes INSERT and DELETE, but "
-               "not UPDATE. Use ALTER STREAM and DROP STREAM for it");
+               "not UPDATE");
     if (command.declares_timestamp)
         notify("NOTICE", "00000",
                "a timestamp column is a timestamptz here: it reads and shows times in the session's time zone");
@@ -235,14 +258,26 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     for (std::string& warning : answer.warnings)
         notify("NOTICE", "00000", std::move(warning));
     if (has_changed) note_done(command.is_insert() ? "INSERT" : tag, answer.changed);
-    if (command.is_returning())
+    if (!command.returning_query.empty())
+        portal.rows = TRY(engine.run_returning(job, command, portal.computed, std::exchange(rows.returned, {})));
+    else if (command.is_returning())
         portal.rows = TRY(spooled(commons_.space, memory_, portal.returning.size(), std::exchange(rows.returned, {})));
     if (rows.count > 0) answer.changed = TRY(hold(engine, job, std::move(rows))).value_or(answer.changed);
-    if (command.changes_rows()) tag += concat(' ', answer.changed);
+    if (command.changes_rows()) tag = command.is_truncate ? "TRUNCATE TABLE" : concat(tag, ' ', answer.changed);
     if (command.kind != Command::Kind::own_read) return {};
     if (portal.columns && !have_same_types(*portal.columns, answer.columns)) return changed_columns();
     portal.columns = std::move(answer.columns);
     portal.rows = std::move(answer.rows);
+    return {};
+}
+
+Checked<> Session::run_index(const Command& command) {
+    if (!command.table.empty()) {
+        const Job job = TRY(begin_job());
+        TRY(engine_->relation(job, command.table));
+        began_us_.reset();
+    }
+    notify("NOTICE", "00000", command.tag + " has no effect, because Weirhouse has no secondary indexes");
     return {};
 }
 

@@ -6,6 +6,7 @@
 #include "base/utf8.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
+#include "sql/topic.h"
 
 #include <algorithm>
 #include <initializer_list>
@@ -148,7 +149,7 @@ class CommandParser {
         if (in_.at_end()) return Command();
         if (in_.is_any({"select", "with", "values", "table", "("}))
             return Command{.kind = Kind::query, .tag = "SELECT", .text = std::string(text_)};
-        if (in_.is_any({"merge", "truncate"})) return not_for_writing();
+        if (in_.is("merge")) return in_.here("0A000", "MERGE is not supported: use INSERT ... ON CONFLICT DO UPDATE");
         if (in_.is_any({"listen", "notify", "prepare", "execute", "grant", "revoke", "vacuum", "analyze", "lock", "do",
                         "call", "comment", "refresh", "checkpoint", "cluster", "reindex"}))
             return in_.here("0A000", upper_ascii(Words(in_).next()) + " is not supported");
@@ -175,6 +176,8 @@ class CommandParser {
         if (verb == "deallocate") return named(Kind::deallocate, true, "prepare");
         if (verb == "unlisten") return named(Kind::nothing, true);
         if (verb == "copy") return copy();
+        if (verb == "truncate") return truncate();
+        if ((verb == "create" || verb == "drop") && in_.is_any({"index", "unique"})) return index(verb == "create");
         if (verb != "discard") return own(verb);
         if (!in_.is_any({"all", "plans", "sequences", "temp", "temporary"})) return in_.unexpected();
         command_.kind = in_.is("all") ? Kind::discard : Kind::nothing;
@@ -182,9 +185,42 @@ class CommandParser {
         return {};
     }
 
-    Problem not_for_writing() const {
-        if (in_.is("truncate")) return in_.here("0A000", "TRUNCATE is not supported: use DELETE FROM name WHERE true");
-        return in_.here("0A000", "MERGE is not supported: use INSERT ... ON CONFLICT DO UPDATE");
+    // There are no sequences and no foreign keys, so its options change nothing.
+    Checked<> truncate() {
+        in_.take("table");
+        in_.take("only");
+        const std::size_t begin = in_.position();
+        command_.table = TRY(table_name());
+        command_.text = concat("DELETE FROM ", text_.substr(begin, in_.position() - begin), "\nWHERE true");
+        if (in_.is(",")) return in_.here("0A000", "TRUNCATE takes one table: send a statement for each");
+        if (in_.take_any({"restart", "continue"})) TRY(in_.expect("identity"));
+        in_.take_any({"cascade", "restrict"});
+        command_.kind = Kind::own_change;
+        command_.tag = "DELETE";
+        command_.text_position = -1;
+        command_.is_truncate = command_.deletes_all = command_.is_destructive = command_.is_translated = true;
+        return {};
+    }
+
+    Checked<> index(bool creates) {
+        if (creates && in_.is("unique"))
+            return in_.here("0A000",
+                            "a UNIQUE index is not supported: make its columns the table's PRIMARY KEY, or leave "
+                            "UNIQUE out");
+        TRY(in_.expect("index"));
+        command_.kind = Kind::index;
+        command_.tag += " INDEX";
+        if (creates) {
+            while (!in_.at_end() && !in_.is("on"))
+                in_.next();
+            TRY(in_.expect("on"));
+            in_.take("only");
+            command_.table = TRY(table_name());
+        }
+        if (in_.at_end()) return in_.unexpected();
+        while (!in_.at_end())
+            in_.next();
+        return {};
     }
 
     Checked<> own(const std::string& verb) {
@@ -218,7 +254,10 @@ class CommandParser {
         if (command_.changes_rows() && (verb == "update" || in_.take(verb == "insert" ? "into" : "from"))) {
             if (verb == "update") in_.take("only");
             if (Checked<std::string> table = table_name()) command_.table = std::move(table.value());
+            command_.deletes_all = verb == "delete" && (in_.at_end() || in_.is("returning"));
         }
+        const std::size_t table_end = in_.position();
+        const std::string alias = alias_of_table();
         for (int depth = 0; !in_.at_end(); in_.next()) {
             if (command_.changes_rows() && depth == 0 && in_.is("returning")) break;
             command_.has_conflict_clause |= verb == "insert" && depth == 0 && in_.is("conflict");
@@ -230,7 +269,17 @@ class CommandParser {
             has_query |= depth == 0 && in_.is_any({"select", "table", "union", "except", "intersect"});
         }
         command_.has_values = verb == "insert" && has_values && !has_query;
-        return in_.at_end() ? Checked<>() : returning();
+        if (!in_.at_end()) TRY(returning(alias));
+        if (command_.deletes_all) command_.text = concat(text_.substr(0, table_end), "\nWHERE true");
+        return {};
+    }
+
+    // Returns what a change of rows calls its table, whose name has just been read.
+    std::string alias_of_table() const {
+        Words words = in_;
+        const bool has_as = words.take("as"), is_name = words.is_name();
+        std::string name = words.next();
+        return is_name && (has_as || words.is_any({"set", "where"})) ? name : command_.table;
     }
 
     // Returns whether the next words are the type TIMESTAMP, and not TIMESTAMP WITH TIME ZONE or a column of that name.
@@ -285,21 +334,36 @@ class CommandParser {
         return name;
     }
 
-    Checked<> returning() {
+    Checked<> returning(const std::string& alias) {
         command_.text = text_.substr(0, in_.position());
+        in_.next();
+        if (in_.at_end()) return in_.unexpected();
+        const Words first = in_;
+        if (returned_columns()) return {};
+        for (in_ = first; !in_.at_end(); in_.next())
+            if (in_.is_any({"select", "table"}))
+                return in_.here("0A000", "RETURNING cannot have a subquery: send it as a statement of its own");
+        command_.items = {Command::Item()};
+        command_.returning_query = concat("SELECT ", text_.substr(first.position(), in_.position() - first.position()),
+                                          "\nFROM ", returned_table, " AS ", sql::quoted_name(alias));
+        return {};
+    }
+
+    // False: the list has more than columns and *.
+    bool returned_columns() {
         do {
-            in_.next();
-            if (in_.at_end()) return in_.unexpected();
-            Problem refused = in_.here("0A000", "RETURNING supports only columns and *, not expressions");
+            if (in_.is_any({"true", "false", "null", "not", "current_timestamp", "current_date", "current_user"}))
+                return false;
             Command::Item& item = command_.items.emplace_back();
             do {
-                if (!in_.is("*") && !in_.is_name()) return refused;
+                if (!in_.is("*") && !in_.is_name()) return false;
                 item.name = in_.take("*") ? "" : in_.next();
             } while (!item.name.empty() && in_.take("."));
-            if (!item.name.empty() && (in_.take("as") || in_.is_name())) item.alias = TRY(in_.name());
-            if (!in_.at_end() && !in_.is(",")) return refused;
-        } while (!in_.at_end());
-        return {};
+            if (item.name.empty() || !(in_.take("as") || in_.is_name())) continue;
+            if (!in_.is_name()) return false;
+            item.alias = in_.next();
+        } while (in_.take(","));
+        return in_.at_end();
     }
 
     Checked<> named(Kind kind, bool may_be_all, std::string_view optional_word = {}) {
@@ -595,7 +659,8 @@ std::optional<std::string> stream_for_keyless_table(std::string_view statement) 
         const std::size_t end = in.position() + 1;
         in.next();
         if (!in.at_end()) break;
-        return concat("CREATE STREAM ", statement.substr(name, end - name), " PARTITIONS 1 RETAIN FOREVER");
+        return concat("CREATE STREAM ", statement.substr(name, end - name), " PARTITIONS 1 RETAIN FOREVER WITH (",
+                      sql::quote_string(sql::keyless_table_config), " = 'true')");
     }
     return std::nullopt;
 }

@@ -19,6 +19,9 @@ namespace weir::postgres {
 
 inline constexpr std::int64_t all_rows = INT64_MAX;
 
+// The rows that a statement has changed, for Command::returning_query.
+inline constexpr std::string_view returned_table = "sys.returned_rows";
+
 struct CopyOptions {
     enum class Format : std::uint8_t { text, csv, binary } format = Format::text;
     bool has_header = false, matches_header = false, quotes_all = false;
@@ -48,6 +51,7 @@ struct Command {
         show,
         discard,
         deallocate,
+        index,    // CREATE or DROP INDEX, which change no result
         nothing,  // accepted, and there is nothing to do
     } kind = Kind::empty;
     std::string tag = {};                            // of CommandComplete, without a count
@@ -58,9 +62,11 @@ struct Command {
     bool has_subquery = false;        // our own statement contains a query
     bool declares_timestamp = false;  // CREATE or ALTER TABLE with a column that has no time zone in PostgreSQL
     bool is_keyless_table = false;    // CREATE TABLE without a key; `text` creates a stream instead
-    bool is_destructive = false;      // a ROLLBACK would be expected to bring something back
-    bool is_translated = false;       // INSERT, UPDATE, DELETE and EXPLAIN DELETE
-    bool has_values = false;          // INSERT ... VALUES, whose rows can be held
+    bool deletes_all = false;         // TRUNCATE, or DELETE without WHERE; `text` says WHERE true
+    bool is_truncate = false;
+    bool is_destructive = false;  // a ROLLBACK would be expected to bring something back
+    bool is_translated = false;   // INSERT, UPDATE, DELETE and EXPLAIN DELETE
+    bool has_values = false;      // INSERT ... VALUES, whose rows can be held
     bool has_conflict_clause = false;
     std::optional<CopyOptions> copy = std::nullopt;
 
@@ -70,6 +76,8 @@ struct Command {
     };
     std::string table = {};        // of INSERT, UPDATE, DELETE and COPY FROM
     std::vector<Item> items = {};  // the columns of RETURNING, which `text` leaves out, or those of COPY FROM
+    // If RETURNING has expressions: a query that computes them from returned_table. `items` is then all columns.
+    std::string returning_query = {};
 
     // Of SET and BEGIN. No value: the default. SET without any is RESET ALL.
     std::vector<std::pair<std::string, std::optional<std::string>>> variables = {};

@@ -2,11 +2,14 @@
 
 #include "base/reason.h"
 #include "pgsql/reasons.h"
+#include "query/row_source.h"
 #include "sql/script.h"
 #include "sql/tokens.h"
+#include "sql/topic.h"
 #include "statement/execute.h"
 #include "statement/held_rows.h"
 #include "statement/other_shards.h"
+#include "statement/packed_values.h"
 
 #include <algorithm>
 #include <functional>
@@ -257,11 +260,14 @@ Checked<pgsql::Translation> Engine::translate(const Job& job, const Command& com
     std::optional<Problem> undescribed;
     session.describe = [&](std::string_view name) -> std::optional<pgsql::Relation> {
         if (is_hidden && is_hidden(name)) return std::nullopt;
+        if (name == returned_table && !command.table.empty()) {
+            const pgsql::Relation* changed = sql::find_named(listed(), command.table, &pgsql::Relation::name);
+            if (changed != nullptr) return pgsql::Relation{std::string(name), changed->columns};
+        }
         if (const pgsql::Relation* known = sql::find_named(listed(), name, &pgsql::Relation::name)) return *known;
-        auto relation = describe_relation(context_, job, name);
-        if (relation) return std::move(relation.value());
-        if (!relation.error().state.starts_with("42") || relation.error().state == "42501")
-            undescribed = relation.error();
+        auto other = describe_relation(context_, job, name);
+        if (other) return std::move(other.value());
+        if (!other.error().state.starts_with("42") || other.error().state == "42501") undescribed = other.error();
         return std::nullopt;
     };
     session.has_member = [&](std::string_view stream, std::string_view member) {
@@ -359,6 +365,43 @@ Checked<Answer> Engine::run_own(const Job& job, const Command& command, const Ow
     answer.changed = sink.rows;
     if (answer.rows) TRY(answer.rows->end_block());
     return answer;
+}
+
+Checked<std::shared_ptr<Spool>> Engine::run_returning(const Job& job, const Command& command,
+                                                      const pgsql::Translation& translation, std::string_view values) {
+    query::TableRows changed{std::string(returned_table), {}, {}};
+    JobSink described(job, [](const JobSink::Row&) { return Checked<>(); });
+    described.on_columns = [&changed](const JobSink::Columns& columns) {
+        for (const query::QueryColumn& column : columns)
+            changed.columns.emplace_back(column.name, column.type);
+    };
+    TRY(look_up(context_, job, "SELECT * FROM " + sql::quoted_name(command.table) + " LIMIT 0", described));
+    for (WireReader in(values); in.ok() && !in.at_end() && !changed.columns.empty();)
+        for (query::OwnedValue& value : changed.rows.emplace_back(changed.columns.size()))
+            value = query::own(statement::unpack_value(in));
+    auto rows = std::make_shared<Spool>(space_, job.memory, translation.columns.size());
+    JobSink sink(job, [&rows](const JobSink::Row& row) { return rows->add(row); });
+    statement::Request request = request_for(context_, job, translation.sql);
+    for (const std::string& argument : translation.arguments)
+        request.parameters.push_back({.type = store::ValueType::text, .text = argument});
+    request.table = &changed;
+    request.stays_here = true;
+    request.logged_text = command.returning_query;
+    TRY(run_request(context_, job, request, sink, true));
+    if (sink.rows != std::ssize(changed.rows))
+        return Problem{"42803", "RETURNING must give one row for each changed row"};
+    TRY(rows->end_block());
+    return rows;
+}
+
+Checked<> Engine::check_deletes_all(const Job& job, const Command& command) {
+    const pgsql::Relation target = TRY(relation(job, command.table));
+    const record::StreamPtr stream = context_.catalog.snapshot()->stream(target.name);
+    if (stream && !stream->is_derived && (stream->is_table() || sql::is_keyless_table(stream->schema))) return {};
+    return Problem{"42809",
+                   concat(command.is_truncate ? "TRUNCATE" : "DELETE without WHERE", " is only for tables",
+                          context_.shards != nullptr ? " of this node's shard" : "", ". To delete everything in ",
+                          target.name, ", write DELETE FROM ", sql::quoted_if_needed(target.name), " WHERE true")};
 }
 
 Checked<> Engine::check_held(const statement::HeldRows& rows) const {

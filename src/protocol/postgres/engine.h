@@ -77,6 +77,11 @@ class Engine {
     Checked<Answer> run_query(const Job& job, const std::string& text, const pgsql::Translation& translation,
                               const std::string& time_zone);
     Checked<Answer> run_own(const Job& job, const Command& command, const OwnStatement& own);
+    // Computes Command::returning_query over `values`, which has all columns of the changed rows (packed_values.h).
+    Checked<std::shared_ptr<Spool>> run_returning(const Job& job, const Command& command,
+                                                  const pgsql::Translation& translation, std::string_view values);
+    // Refuses Command::deletes_all for anything but a table. Earlier versions did so, and scripts may rely on that.
+    Checked<> check_deletes_all(const Job& job, const Command& command);
     Checked<> check_held(const statement::HeldRows& rows) const;
     Checked<Answer> store_held(const Job& job, statement::HeldRows rows);
 

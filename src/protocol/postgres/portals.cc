@@ -78,7 +78,7 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
                                                         std::span<const pgsql::Parameter> parameters) {
     const Command& command = prepared->command;
     show_activity(&command);
-    pgsql::Translation translation;
+    pgsql::Translation translation, computed;
     std::optional<Columns> columns = prepared->columns;
     std::vector<std::string> returning, further_parts;
     if (command.has_query()) {
@@ -89,15 +89,19 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
         translation = TRY(translate_change(*prepared, parameters, further_parts));
         if (command.is_returning()) {
             Columns now = TRY(columns_of_items(command, returning));
+            if (!command.returning_query.empty()) {
+                computed = TRY(translate_returning(command, parameters));
+                now = computed.columns;
+            }
             if (columns && !have_same_types(*columns, now)) return changed_columns();
             columns = std::move(now);
         }
     } else if (!columns) {
         columns = TRY(columns_without_query(command));
     }
-    if (translation.parameters.size() > parameters.size())
-        return Problem{"42P02", concat("there is no parameter $", translation.parameters.size())};
-    std::size_t sql_bytes = translation.sql.size();
+    const std::size_t needed = std::max(translation.parameters.size(), computed.parameters.size());
+    if (needed > parameters.size()) return Problem{"42P02", concat("there is no parameter $", needed)};
+    std::size_t sql_bytes = translation.sql.size() + computed.sql.size();
     for (const std::string& part : further_parts)
         sql_bytes += part.size();
     Share share = TRY(reserve(sizeof(Portal) + sql_bytes + (columns ? columns->size() * 160 : 0)));
@@ -107,6 +111,7 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
                                            .further_parts = std::move(further_parts),
                                            .columns = std::move(columns),
                                            .returning = std::move(returning),
+                                           .computed = std::move(computed),
                                            .number = ++last_number_});
 }
 
@@ -155,6 +160,8 @@ Checked<> Session::run(Portal& portal, std::string& tag) {
         case Verb::own_read:
         case Verb::own_change:
             return run_own(portal, tag);
+        case Verb::index:
+            return run_index(command);
         case Verb::fetch:
         case Verb::move:
             return run_fetch(portal);

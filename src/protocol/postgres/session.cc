@@ -189,7 +189,7 @@ Checked<> Session::on_parse(const Message& message) {
         if (command.kind == Command::Kind::query) prepared->columns = std::move(translation.columns);
     } else if (command.kind == Command::Kind::own_change) {
         TRY(describe_parameters(*prepared));
-        if (std::vector<std::string> names; command.is_returning())
+        if (std::vector<std::string> names; command.is_returning() && command.returning_query.empty())
             prepared->columns = TRY(columns_of_items(command, names));
     } else if (command.kind != Command::Kind::fetch) {
         prepared->columns = TRY(columns_without_query(command));

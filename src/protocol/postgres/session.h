@@ -91,6 +91,7 @@ class Session {
         std::vector<std::string> further_parts = {};  // of a long INSERT, after the one in `translation`
         std::optional<std::vector<pgsql::Column>> columns = std::nullopt;
         std::vector<std::string> returning = {};  // the stream's names of those columns
+        pgsql::Translation computed = {};         // of Command::returning_query
         std::vector<bool> binary = {};
         std::shared_ptr<Spool> rows = nullptr;  // those of a FETCH are its cursor's
         std::int64_t rows_left = all_rows;
@@ -172,10 +173,13 @@ class Session {
     Checked<std::optional<pgsql::Translation>> translate_in_parts(Command command,
                                                                   std::span<const pgsql::Parameter> parameters,
                                                                   std::vector<std::string>& further);
+    Checked<pgsql::Translation> translate_returning(const Command& command,
+                                                    std::span<const pgsql::Parameter> parameters);
     Checked<> describe_parameters(Prepared& prepared);
     // `has_constant_query`: the query of an INSERT may read no stream, table or view.
     Checked<> check_may_change(const Command& command, bool has_constant_query = true) const;
     Checked<> run_own(Portal& portal, std::string& tag);
+    Checked<> run_index(const Command& command);
     // Returns how many were stored, if that has happened at once and they were the only ones.
     Checked<std::optional<std::int64_t>> hold(Engine& engine, const Job& job, statement::HeldRows rows);
     Checked<> store_held();  // calls begin_job() if there are rows

@@ -21,13 +21,16 @@
 #include "os/clock.h"
 #include "record/exact_number.h"
 #include "record/json.h"
+#include "record/now_default.h"
 #include "record/subtypes.h"
 #include "record/time.h"
+#include "record/time_rule.h"
 #include "sql/alter_columns.h"
 #include "sql/alter_view.h"
 #include "sql/row_plan.h"
 #include "sql/settle_stream.h"
 #include "sql/tokens.h"
+#include "sql/topic.h"
 #include "store/expression.h"
 
 #include <algorithm>
@@ -60,7 +63,7 @@ Status check_default(const sql::CreateStream& statement, std::size_t c) {
     record::Schema alone;
     alone.columns = {statement.schema.columns[c]};
     record::Column& column = alone.columns[0];
-    if (column.default_sql.empty()) return {};
+    if (column.default_sql.empty() || record::has_now_default(column)) return {};
     column.path = {record::PathStep{"absent", -1}};  // FROM '$' is in every event
     column.source = record::ColumnSource::value;
     const auto check = store::compile_checks(alone);
@@ -219,8 +222,27 @@ void unquote_default(record::Column& column) {
     if (!trimmed(inside).empty() && record::default_fault(type, inside).empty()) column.default_sql = std::move(inside);
 }
 
-// A DEFAULT is a constant: it is evaluated here, once, and the log has its value. So no version of anything reads it
-// otherwise later. Errors: invalid_argument, forbidden and too_large, with the place in the statement.
+// Returns why a column cannot have DEFAULT now(). Empty: it can.
+std::string_view now_default_fault(const sql::CreateStream& statement, std::size_t c) {
+    const record::Column& column = statement.schema.columns[c];
+    if (statement.query) return {};  // it has copied the column, and takes no events
+    if (column.written_type() != record::ColumnType::timestamp ||
+        (column.time_rule && !column.time_rule->format().empty()))
+        return "now() needs a TIMESTAMP column without FORMAT";
+    if (column.source != record::ColumnSource::value || column.path.size() != 1 || column.path[0].index >= 0 ||
+        !column.further_paths.empty())
+        return "now() is written into the event, so the column must read one top-level member";
+    if (std::ranges::count(statement.primary_key, static_cast<int>(c)) > 0 ||
+        std::ranges::count(statement.schema.dedup_key, static_cast<int>(c)) > 0)
+        return "now() cannot be part of a key, because rows that arrive together get the same time. Send the value";
+    if (statement.schema.lenient)
+        return "now() is written into the event, but an undeclared stream finds duplicates by their bytes. Read "
+               "_append_time instead";
+    return {};
+}
+
+// Any other DEFAULT is a constant: it is evaluated here, once, and the log has its value. So no version of anything
+// reads it otherwise later. Errors: invalid_argument, forbidden and too_large, with the place in the statement.
 Status settle_defaults(sql::CreateStream& statement) {
     for (std::size_t i = 0; i < statement.schema.columns.size(); ++i) {
         record::Column& column = statement.schema.columns[i];
@@ -230,6 +252,11 @@ Status settle_defaults(sql::CreateStream& statement) {
             return Error{code, concat("DEFAULT of column ", column.name, ": ", why), 0,
                          is_placed ? sql::origin_of(statement.default_places[i], position) : -1};
         };
+        if (record::has_now_default(column)) {
+            if (const std::string_view why = now_default_fault(statement, i); !why.empty())
+                return wrong(Errc::invalid_argument, std::string(why));
+            continue;
+        }
         // As a REAL, a number could lose digits.
         if (const auto number = column.is_exact() ? number_in(column.default_sql) : std::nullopt) {
             column.default_sql = number->digits();
@@ -268,6 +295,7 @@ Status settle_earlier_defaults(sql::CreateStream& statement) {
         std::vector<record::EarlierDefault>& all = column.earlier_defaults;
         if (!all.empty() && all.back().end_offsets.empty() && all.back().sql == column.default_sql) all.pop_back();
         for (record::EarlierDefault& earlier : all) {
+            if (earlier.sql == record::now_default) continue;  // those events have their value
             sql::CreateStream then;
             then.schema.columns = {column};
             then.schema.columns[0].default_sql = earlier.sql;
@@ -311,8 +339,8 @@ Error takes_no_events(const ViewDefinition& view) {
 Status check_not_plain_view(const CatalogSnapshot& present, const std::string& name) {
     if (!apply::find_plain_view(*present.objects, name)) return {};
     return make_error(Errc::not_found, name,
-                      " is a plain view, which ALTER cannot change. Use CREATE OR REPLACE VIEW for a new query. To "
-                      "rename it, create it under the new name, and then drop the old one");
+                      " is a plain view, which this statement cannot change. Use CREATE OR REPLACE VIEW for a new "
+                      "query, or ALTER VIEW ... RENAME TO for a new name");
 }
 
 // Returns the materialized view that an ALTER names. Null: there is none, and the statement says IF EXISTS.
@@ -604,7 +632,11 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
                                        bool ids_from_now, const sql::AlterStream::Migration* migration) {
     // Without such a column SQLite reads these as something else, and so do the views and CHECKs that are there.
     constexpr std::array<std::string_view, 5> known = {"true", "false", "rowid", "oid", "_rowid_"};
-    for (const record::Column& column : next.schema.columns) {
+    const std::int64_t now_ms = std::max(shard_->append_clock_ms(), os::RealClock().wall_ms());
+    for (record::Column& column : next.schema.columns) {
+        // Stored events get the time at which the column was added, as in PostgreSQL.
+        if (record::has_now_default(column) && column.number > stream.schema.last_number && !next.query)
+            column.earlier_defaults = {{sql::quote_string(record::format_rfc3339(now_ms))}};
         const std::string& name = column.name;
         if (stream.schema.column(name) >= 0) continue;
         if (std::ranges::any_of(known, [&](std::string_view word) { return sql::same_word(name, word); }))
@@ -690,9 +722,9 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
         return make_error(Errc::not_found, "there is no ", as_written.is_table ? "table" : "stream", " named ",
                           as_written.name, is_view ? "; it is a view, so use CREATE OR REPLACE MATERIALIZED VIEW" : "");
     }
-    if (as_written.is_table && !stream->is_table())
+    if (as_written.follows_migrations && !stream->is_table())
         return make_error(Errc::not_found, "there is no table named ", stream->name,
-                          "; it is a stream, so use ALTER STREAM");
+                          "; it is a stream, and FOLLOW MIGRATIONS is only for mirrors");
     if (as_written.compacts) return change(log::Compact{stream->id});
     if (!as_written.new_name.empty()) return rename(*stream, as_written);
     auto next = TRY(sql::altered(TRY(stream_of(*stream)), as_written));
@@ -893,7 +925,9 @@ Result<Changed> LocalCatalog::drop(const sql::DropObject& statement) {
     const std::string wanted = statement.is_view ? "view" : statement.is_table ? "table" : "stream";
     const std::string is = stream ? (stream->is_table() ? "table" : "stream") : view ? "view" : "";
     const char* const word = is == "view" ? "MATERIALIZED VIEW " : is == "table" ? "TABLE " : "STREAM ";
-    if (is != wanted) {
+    const bool drops_keyless_table =
+        statement.is_table && stream && !stream->is_derived && sql::is_keyless_table(stream->schema);
+    if (is != wanted && !drops_keyless_table) {
         if (statement.if_exists) return Changed{false, {}, shard_->visible()};
         return make_error(Errc::not_found, "there is no ", wanted, " named ", statement.name,
                           is.empty() ? "" : concat("; it is a ", is, ", so use DROP ", word, statement.name));

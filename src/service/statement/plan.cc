@@ -6,6 +6,7 @@
 #include "catalog/stars.h"
 #include "catalog/trial.h"
 #include "cluster/shard_calls.h"
+#include "record/now_default.h"
 #include "sql/alter_view.h"
 #include "sql/difference.h"
 #include "sql/same_sql.h"
@@ -56,7 +57,8 @@ struct Goal {
 // A stored DEFAULT is the value of what was written. A DECIMAL could lose digits on the way.
 sql::CreateStream with_default_values(sql::CreateStream create) {
     for (record::Column& column : create.schema.columns) {
-        if (column.default_sql.empty() || column.loses_digits() || column.is_exact()) continue;
+        if (column.default_sql.empty() || column.loses_digits() || column.is_exact() || record::has_now_default(column))
+            continue;
         if (const auto value = store::constant_literal(column.default_sql))
             column.default_sql = value.value() == "NULL" ? "" : value.value();
     }

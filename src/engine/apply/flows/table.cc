@@ -8,6 +8,7 @@
 #include "base/reason.h"
 #include "base/wire.h"
 #include "record/json.h"
+#include "record/now_default.h"
 #include "sql/flow.h"
 
 #include <algorithm>
@@ -132,6 +133,8 @@ class RowConverter {
             column.path = {{concat('c', c)}};
             column.further_paths.clear();
             if (old >= 0) column.default_sql.clear();
+            if (record::has_now_default(column) && !column.earlier_defaults.empty())
+                column.default_sql = column.earlier_defaults.front().sql;  // the time of ADD COLUMN
             column.earlier_defaults.clear();
             read_.columns.push_back(std::move(column));
         }

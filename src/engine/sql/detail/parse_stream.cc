@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "base/reason.h"
 #include "record/exact_number.h"
+#include "record/now_default.h"
 #include "record/path.h"
 #include "record/stream.h"
 #include "record/text_pattern.h"
@@ -247,8 +248,10 @@ class StreamParser {
     }
 
     Result<Places> default_of(record::Column& column) {
-        const TokenSpan span = TRY(default_value());
-        column.default_sql = cursor_.text(span);
+        const std::size_t begin = cursor_.at();
+        const bool is_now = accept_now();
+        const TokenSpan span = is_now ? TokenSpan{begin, cursor_.at()} : TRY(default_value());
+        column.default_sql = is_now ? std::string(record::now_default) : cursor_.text(span);
         column.default_keeps_null = cursor_.accept({"IF", "ABSENT"});
         if (column.default_keeps_null && column.default_sql == "NULL") column.default_sql.clear();
         return cursor_.places(span);
@@ -294,6 +297,23 @@ class StreamParser {
         return cursor_.filled_string(concat("text after ", word, ", such as ", example));
     }
 
+    // Takes any of PostgreSQL's spellings of the current time, also in parentheses.
+    bool accept_now() {
+        const std::size_t begin = cursor_.at();
+        const bool is_enclosed = cursor_.accept_op("(");
+        const bool is_keyword = cursor_.sees_any({"CURRENT_TIMESTAMP", "LOCALTIMESTAMP"});
+        if (is_keyword ||
+            cursor_.sees_any({"NOW", "TRANSACTION_TIMESTAMP", "STATEMENT_TIMESTAMP", "CLOCK_TIMESTAMP"})) {
+            cursor_.next();
+            const bool is_call = cursor_.accept_op("(");
+            if (is_call && is_keyword && cursor_.peek().kind == TokenKind::number) cursor_.next();
+            if ((is_call ? cursor_.accept_op(")") : is_keyword) && (!is_enclosed || cursor_.accept_op(")")))
+                return true;
+        }
+        cursor_.back_to(begin);
+        return false;
+    }
+
     // A literal with or without a sign, or an expression in parentheses, as in SQLite.
     Result<TokenSpan> default_value() {
         const Token& first = cursor_.peek();
@@ -302,14 +322,9 @@ class StreamParser {
             if (span.empty()) return cursor_.error(first, "DEFAULT () needs an expression");
             return span;
         }
-        if (first.is_one_of({"CURRENT_TIMESTAMP", "CURRENT_DATE", "LOCALTIMESTAMP"}) ||
-            (first.is_word("NOW") && cursor_.peek(1).is("(")))
+        if (first.is_word("CURRENT_DATE") || (first.is_name() && cursor_.peek(1).is("(")))
             return cursor_.error(first,
-                                 "a DEFAULT is a constant, so it cannot be the current time. Leave it out, and write "
-                                 "now() in the INSERT. A stream also has each event's arrival time in _append_time");
-        if (first.is_name() && cursor_.peek(1).is("("))
-            return cursor_.error(first,
-                                 "a DEFAULT is a constant, so it cannot generate a value for each row. Leave it out, "
+                                 "a DEFAULT is a constant or now(), so it cannot generate other values. Leave it out, "
                                  "and send the value. If the call is constant, put it in parentheses");
         const std::size_t begin = cursor_.at();
         const bool is_signed = cursor_.accept_op("-") || cursor_.accept_op("+");

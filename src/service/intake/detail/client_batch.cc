@@ -6,6 +6,7 @@
 #include "log/transactions.h"
 #include "obs/log.h"
 #include "record/batch.h"
+#include "record/now_default.h"
 #include "record/registered_schemas.h"
 #include "record/time.h"
 #include "sql/topic.h"
@@ -74,6 +75,25 @@ Result<std::string> with_deletions(const record::BatchHeader& sent, record::Reco
     return finish_rewritten_batch(builder, sent);
 }
 
+Result<std::string> batch_with_now_defaults(const record::Schema& schema, const record::BatchHeader& sent,
+                                            record::RecordIterator& records, std::int64_t now_ms) {
+    constexpr std::size_t id_bytes = 5;  // of a registered schema
+    record::BatchBuilder builder;
+    std::string value;
+    records.rewind();
+    for (record::Record one; TRY(records.next(one));) {
+        if (one.has_value) {
+            value = one.value.substr(0, schema.registered && record::has_schema_id(one.value) ? id_bytes : 0);
+            const std::size_t room = inflated_bytes_max - std::min(inflated_bytes_max, builder.bytes());
+            value += TRY(record::with_now_defaults(schema, record::BodyShape::json, one.value.substr(value.size()),
+                                                   now_ms, room));
+            one.value = value;
+        }
+        builder.add_record(one, one.timestamp_ms);
+    }
+    return finish_rewritten_batch(builder, sent);
+}
+
 }  // namespace
 
 // Kafka's protocol cannot warn a producer, so the server's log says it. A decoder says each thing once.
@@ -114,7 +134,7 @@ Step Decoder::decode_batch(Work& work) {
     const bool is_released = work.plan.transaction && work.plan.transaction->is_released();
     work.is_copied = work.is_copied || is_released;
     if (const std::size_t limit = sql::max_message_bytes(schema);
-        work.body.size() > limit && !work.is_copied && !work.is_masked && !work.has_deletions)
+        work.body.size() > limit && !work.is_copied && !work.is_masked && !work.has_deletions && !work.has_now_defaults)
         return refuse_size(work, "the batch has", limit, " bytes (max.message.bytes)");
     const auto read = record::read_batch(work.body);
     if (!read) return refuse_records(work, read.error().detail);
@@ -163,6 +183,18 @@ Step Decoder::decode_batch(Work& work) {
         if (!rewritten) return end_with(work, rewritten.error());
         work.body = std::move(rewritten).value();
         work.has_deletions = true;
+        work.was_staged = is_staged;
+        return decode_batch(work);
+    }
+    if (record::has_now_defaults(schema) && !work.has_now_defaults && !is_released) {
+        if (bytes_max_ < inflated_bytes_max) return Step::wants_thread;
+        if (schema.registered && !schema.registered->takes_plain_json())
+            return refuse_records(work, "a column has DEFAULT now(), which cannot be written into Avro or Protobuf");
+        auto timed =
+            batch_with_now_defaults(schema, view.header, batch->reader, now_ms(parts_.catalog.shard_of(*work.stream)));
+        if (!timed) return end_with(work, timed.error());
+        work.body = std::move(timed).value();
+        work.has_now_defaults = true;
         work.was_staged = is_staged;
         return decode_batch(work);
     }

@@ -11,6 +11,7 @@
 #include "intake/detail/request_member.h"
 #include "record/csv.h"
 #include "record/members.h"
+#include "record/now_default.h"
 #include "record/registered_schemas.h"
 #include "replica/dry_run.h"
 #include "sql/tokens.h"
@@ -83,6 +84,28 @@ Result<FirstEvent> look_at_first_rows(const Table& table, std::string_view body,
     const Status read = read_table(table, body, false, reader);
     if (!read && read.error().code != Errc::too_large) return read.error();
     return look_at_first_event(record::BodyShape::ndjson, std::move(lines).text(), stream);
+}
+
+// Puts `lines` in the place of Work::json(). The bytes of unreadable records follow the lines, so they move.
+void replace_lines(Work& work, std::string lines) {
+    if (work.translated) {
+        const std::size_t old_end = std::exchange(work.translated->lines_bytes, lines.size());
+        for (record::Rejection& rejection : work.translated->unreadable)
+            rejection.raw.offset = static_cast<std::uint32_t>(rejection.raw.offset - old_end + lines.size());
+        lines.append(work.body, old_end);
+    }
+    lines.reserve(lines.size() + record::JsonDecoder::padding_bytes);
+    work.body = std::move(lines);
+    work.held_bytes = work.body.capacity();
+}
+
+// A retry gets another time, so an Idempotency-Key compares the body without it. Errors: too_large.
+Status add_now_defaults(Work& work, record::FingerprintKey hash_key, std::int64_t now_ms, std::size_t bytes_max) {
+    std::string lines = TRY(record::with_now_defaults(work.stream->schema, work.shape, work.json(), now_ms, bytes_max));
+    if (!std::exchange(work.has_now_defaults, true) && !work.plan.key.empty())
+        work.body_print = record::fingerprint(hash_key, work.body);
+    replace_lines(work, std::move(lines));
+    return {};
 }
 
 void add_unreadable(Work& work, record::DecodedEvents& events) {
@@ -328,16 +351,7 @@ Status Decoder::add_request_member(Work& work) const {
     const std::size_t unreadable = work.translated ? work.translated->unreadable.size() : 0;
     if (work.plan.is_public && made.events + unreadable > public_events_max)
         return Error{Errc::too_large, "too many events in one request; nothing was stored"};
-    if (work.translated) {
-        // The bytes of unreadable records follow the lines, which have grown.
-        const std::size_t old_end = std::exchange(work.translated->lines_bytes, made.bytes.size());
-        for (record::Rejection& rejection : work.translated->unreadable)
-            rejection.raw.offset = static_cast<std::uint32_t>(rejection.raw.offset - old_end + made.bytes.size());
-        made.bytes.append(work.body, old_end);
-        made.bytes.reserve(made.bytes.size() + record::JsonDecoder::padding_bytes);
-    }
-    work.body = std::move(made.bytes);
-    work.held_bytes = work.body.capacity();
+    replace_lines(work, std::move(made.bytes));
     work.has_request_member = true;
     return {};
 }
@@ -428,6 +442,11 @@ Step Decoder::decode(Work& work) {
         if (bytes_max_ <= loop_body_bytes_max && work.body.size() > masked_on_loop_bytes_max) return Step::wants_thread;
         if (Status masked = mask(work, shard); !masked) return end_with(work, std::move(masked).error());
     }
+    if (record::has_now_defaults(stream.schema) && work.refused == record::Reject::none) {
+        const std::size_t most = std::min(bytes_max_, limits::body_bytes_max);
+        if (Status added = add_now_defaults(work, shard.fingerprint_key(), now_ms(shard), most); !added)
+            return most < limits::body_bytes_max ? Step::wants_thread : end_with(work, std::move(added).error());
+    }
     const auto check = checks_of(work.stream);
     // CREATE STREAM accepted it, so this is not the sender's fault.
     if (!check)
@@ -505,7 +524,7 @@ Step Decoder::make_request(Work& work, record::EventsPtr events, shard::Handle& 
 // A key is valid for one stream and one principal, so nobody can read another's responses by guessing keys.
 std::unique_ptr<replica::RequestKey> Decoder::key_of(Work& work, shard::Handle& shard) const {
     const record::FingerprintKey hash_key = shard.fingerprint_key();
-    work.body_print = record::fingerprint(hash_key, work.body);
+    if (!work.has_now_defaults) work.body_print = record::fingerprint(hash_key, work.body);
     std::string scope;
     WireWriter out(scope);
     out.u64(work.stream->id.packed());

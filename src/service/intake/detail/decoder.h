@@ -46,9 +46,10 @@ struct Work {
     bool has_waited_for_schemas = false;
     bool has_request_member = false;
     bool is_masked = false;
-    bool has_deletions = false;  // its null values were rewritten as deletions of rows
-    bool was_staged = false;     // its batch was transactional before it was rewritten
-    bool is_copied = false;      // decode_copied_batch(), or a batch that a transaction releases
+    bool has_now_defaults = false;  // `body` has been rewritten for DEFAULT now()
+    bool has_deletions = false;     // its null values were rewritten as deletions of rows
+    bool was_staged = false;        // its batch was transactional before it was rewritten
+    bool is_copied = false;         // decode_copied_batch(), or a batch that a transaction releases
     std::optional<replica::IngestRequest> request;
     replica::IngestOutcome outcome;
 

@@ -18,6 +18,7 @@
 #include "statement/detail/run.h"
 #include "statement/detail/stored_members.h"
 #include "statement/detail/untyped_columns.h"
+#include "statement/detail/view_renames.h"
 #include "statement/freshness.h"
 #include "statement/other_shards.h"
 #include "statement/schemas.h"
@@ -384,6 +385,7 @@ Outcome perform(const Run& run, const sql::RebuildView& as_written) {
 }
 
 Outcome perform(const Run& run, const sql::AlterView& as_written) {
+    if (auto renamed = rename_plain_view(run, as_written)) return std::move(*renamed);
     sql::AlterView alter = as_written;
     if (auto absent = check_visible(run, "materialized view", alter.name, alter.if_exists)) return std::move(*absent);
     if (auto refused = check_dependents(run, alter.name, "changing ")) return std::move(*refused);
@@ -396,10 +398,10 @@ Outcome perform(const Run& run, const sql::AlterView& as_written) {
     } else if (!alter.new_name.empty()) {
         if (auto refused = check_new_name(run, alter.new_name, true)) return std::move(*refused);
         TRY(check_unused(run, alter.name));
-        warnings = rename_warnings(run, alter.name, alter.new_name);
     }
     Outcome outcome = changed(run, run.context.catalog.alter(alter));
     if (outcome.has_changed) outcome.summary.value().warnings = std::move(warnings).value();
+    if (!alter.new_name.empty()) follow_rename(run, alter.name, alter.new_name, outcome);
     return outcome;
 }
 
@@ -408,6 +410,8 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     sql::AlterStream alter = as_written;
     if (auto absent = check_visible(run, alter.is_table ? "table" : "stream", alter.name, alter.if_exists))
         return std::move(*absent);
+    if (const record::StreamPtr named = run.context.catalog.snapshot()->stream(alter.name))
+        alter.is_table = alter.is_table && named->is_table();  // on a stream, ALTER TABLE means ALTER STREAM
     TRY(sql::settle_stream(alter, run.context.catalog.snapshot()->format));
     TRY(check_subject(run, alter.subject.value_or("")));
     if (const record::StreamPtr stream = run.context.catalog.snapshot()->stream(alter.name);
@@ -423,7 +427,7 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     Result<std::vector<std::string>> checked = check_column_changes(run, alter);
     if (!checked) return {checked.error(), checked.error().code == Errc::forbidden ? Cause::access : Cause::statement};
     std::ranges::move(checked.value(), std::back_inserter(warnings));
-    if (!alter.new_name.empty()) warnings = rename_warnings(run, alter);
+    if (alter.is_swap) warnings = swap_warnings(run, alter);
     const record::StreamPtr before = run.context.catalog.snapshot()->stream(alter.name);
     if (alter.dedup_key) {
         if (auto refused = check_dependents(run, alter.name, "changing the DEDUP KEY of ")) return std::move(*refused);
@@ -437,6 +441,7 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     if (outcome.summary) outcome.summary.value().warnings = std::move(warnings);
     warn_of_stored_members(run, alter, outcome);
     warn_of_misfit_values(run, alter, outcome);
+    if (!alter.new_name.empty() && !alter.is_swap) follow_rename(run, alter.name, alter.new_name, outcome);
     return outcome;
 }
 

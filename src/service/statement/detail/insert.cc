@@ -12,6 +12,7 @@
 #include "cluster/directory.h"
 #include "query/row_source.h"
 #include "record/batch.h"
+#include "record/now_default.h"
 #include "record/rejection_reason.h"
 #include "sql/on_conflict.h"
 #include "sql/reads.h"
@@ -321,6 +322,10 @@ class Inserter {
         });
         TRY(read_own_query(events, rows));
         warn_of_positions(rows.described);
+        // RETURNING and ON CONFLICT must see the times that will be stored.
+        if (is_one_batch && record::has_now_defaults(stream_->schema))
+            lines = TRY(record::with_now_defaults(stream_->schema, record::BodyShape::ndjson, lines,
+                                                  run_.context.clock.wall_ms(), HeldRows::bytes_max));
         if (is_upsert && waiting > 1) TRY(check_upsert_keys(run_.context, stream_, lines));
         return lines;
     }

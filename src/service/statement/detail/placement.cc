@@ -127,10 +127,9 @@ class ChangePlacer {
     Result<ShardId> operator()(const sql::CreatePlainView&) const { return cluster::first_shard; }
     Result<ShardId> operator()(const sql::ChangeSaved&) const { return cluster::first_shard; }
     Result<ShardId> operator()(const sql::DropObject& drop) const {
-        if (!drop.is_view || names_.find(drop.name)) return for_name(drop.name);
-        TRY(Status(refreshed_));
-        return cluster::first_shard;  // it may be a plain view
+        return drop.is_view ? for_view(drop.name) : for_name(drop.name);
     }
+    Result<ShardId> operator()(const sql::AlterView& alter) const { return for_view(alter.name); }
     Result<ShardId> operator()(const sql::DeleteRows& deletion) const {
         if (const auto found = names_.find_table(deletion.name)) return found->shard;
         return for_absent();
@@ -171,6 +170,11 @@ class ChangePlacer {
     Result<ShardId> for_absent() const {
         TRY(Status(refreshed_));
         return shards_.own();
+    }
+    Result<ShardId> for_view(const std::string& name) const {
+        if (names_.find(name)) return for_name(name);
+        TRY(Status(refreshed_));
+        return cluster::first_shard;  // it may be a plain view
     }
     Result<ShardId> for_name(const std::string& name) const {
         if (const auto found = names_.find(name)) return found->shard;

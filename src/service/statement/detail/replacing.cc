@@ -124,7 +124,7 @@ void warn_of_columns(const record::Stream& target, const std::string& source, co
                               sql::quoted_if_needed(target.name)));
 }
 
-Warnings swap_warnings(const Run& run, const record::Stream& first, const record::Stream& second) {
+Warnings warnings_of_swap(const Run& run, const record::Stream& first, const record::Stream& second) {
     Warnings warnings;
     const bool is_first_used = may_have_events(run, first), is_second_used = may_have_events(run, second);
     // Senders use the name of the stream that has events.
@@ -209,15 +209,11 @@ Warnings replaced_view_warnings(const Run& run, const std::string& name) {
                    "rows written again, create a sink with another target")};
 }
 
-Warnings rename_warnings(const Run& run, const sql::AlterStream& alter) {
+Warnings swap_warnings(const Run& run, const sql::AlterStream& alter) {
     const auto present = run.context.catalog.snapshot();
     const record::StreamPtr stream = present->stream(alter.name);
-    if (stream == nullptr || present->format < Format::v4) return {};
-    if (alter.is_swap) {
-        const record::StreamPtr other = present->stream(present->declared_name(alter.new_name));
-        return other == nullptr ? Warnings() : swap_warnings(run, *stream, *other);
-    }
-    return rename_warnings(run, stream->name, alter.new_name);
+    const record::StreamPtr other = present->stream(present->declared_name(alter.new_name));
+    return stream == nullptr || other == nullptr ? Warnings() : warnings_of_swap(run, *stream, *other);
 }
 
 Warnings rename_warnings(const Run& run, const std::string& name, const std::string& new_name) {
@@ -229,8 +225,9 @@ Warnings rename_warnings(const Run& run, const std::string& name, const std::str
     const std::optional<std::string> all = listed_by(run, without_scope(run.caller), text);
     if (all == "") return {};
     const std::string seen = (run.caller.streams.is_limited() ? listed_by(run, run.caller, text) : all).value_or("");
-    return {concat("plain views go by names, so those over ", name, seen.empty() ? "" : " (" + seen + ")",
-                   " now fail, and later read whatever gets that name. Use CREATE OR REPLACE VIEW to make them "
+    return {concat("some plain views over ", name, seen.empty() ? "" : " (" + seen + ")",
+                   " could not follow. They now fail, and later read whatever gets that name. Use CREATE OR REPLACE "
+                   "VIEW to make them "
                    "read ",
                    new_name)};
 }

@@ -15,7 +15,8 @@ namespace weir::statement {
 std::vector<std::string> copy_warnings(const Run& run, const record::Stream& target, const std::string& source,
                                        const std::vector<query::QueryColumn>& shown);
 
-std::vector<std::string> rename_warnings(const Run& run, const sql::AlterStream& alter);
+std::vector<std::string> swap_warnings(const Run& run, const sql::AlterStream& alter);
+// This one is asked afterwards, and names the plain views that still read the old name.
 std::vector<std::string> rename_warnings(const Run& run, const std::string& name, const std::string& new_name);
 
 std::vector<std::string> replaced_view_warnings(const Run& run, const std::string& name);

@@ -9,6 +9,7 @@
 #include "query/row_source.h"
 #include "record/json_look_up.h"
 #include "record/json_syntax.h"
+#include "record/now_default.h"
 #include "sql/column_paths.h"
 #include "sql/flow.h"
 #include "sql/tokens.h"
@@ -106,6 +107,9 @@ class TableEditor {
         TRY(read(events, false));
         if (has_held_rows_) TRY(read(events, true));
         TRY(add_unmatched());
+        if (record::has_now_defaults(table_.schema))  // for SET column = DEFAULT
+            out_.rows.lines = TRY(record::with_now_defaults(table_.schema, record::BodyShape::ndjson, out_.rows.lines,
+                                                            run_.context.clock.wall_ms(), HeldRows::bytes_max));
         const DecodedRows stored = TRY(decode_rows(run_.context, out_.table, out_.rows.lines));
         if (stored.rejection) return *stored.rejection;
         if (stored.rows.size() != intended_.size()) return Error{Errc::corrupt, "the new rows could not be read back"};

@@ -40,10 +40,12 @@ Error not_a_table(const Run& run, const TableEdit& edit, const std::string& name
         return Error{Errc::unsupported,
                      "DELETE has RETURNING only for the rows of a declared table, and without CASCADE or FORGET IDS: "
                      "run a SELECT with the same condition first"};
-    return with_reason(Reason::needs_autocommit,
-                       {Errc::invalid_argument,
-                        "DELETE cannot run inside a transaction block, because ROLLBACK could not undo it; switch "
-                        "autocommit on. Only the rows of a declared table can wait for COMMIT"});
+    return with_reason(
+        Reason::needs_autocommit,
+        {Errc::invalid_argument,
+         "DELETE cannot run inside a transaction block, because ROLLBACK could not undo it; switch "
+         "autocommit on. Only the rows of a table with a PRIMARY KEY can wait for COMMIT. For pandas, pass "
+         "create_engine(url, isolation_level=\"AUTOCOMMIT\")"});
 }
 
 Result<record::StreamPtr> edited_table(const Run& run, const TableEdit& edit) {
