@@ -77,6 +77,8 @@ NEW_STATEMENTS = [
     "ALTER STREAM {}prices ADD COLUMN owner INTEGER FROM KEY '$.id'",
     "CREATE TABLE {}mirrored (id INTEGER PRIMARY KEY) FOLLOW MIGRATIONS ON",
     "CREATE MATERIALIZED VIEW {}either AS SELECT ok FROM {}sums UNION SELECT ok FROM {}sums",
+    "CREATE MATERIALIZED VIEW {}dearest AS SELECT ok, max_by(id, price) AS top FROM {}typed GROUP BY ok",
+    "CREATE STREAM {}shifts AS SELECT time_bucket('1d', ts, INTERVAL '6 hours') AS shift FROM {}typed",
     "ALTER MATERIALIZED VIEW {}sums ADD COLUMN largest AS max(n)",
     "ALTER MATERIALIZED VIEW {}hops RENAME COLUMN part TO quarter",
     "ALTER STREAM {}prices ALTER COLUMN price ADD FROM '$.cost'",

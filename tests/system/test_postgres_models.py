@@ -103,6 +103,8 @@ def test_postgres_models_are_told_how_bytes_and_times_are_read() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         assert "is a timestamptz" in notices_of(session, "CREATE TABLE t (id int PRIMARY KEY, b bytea, at timestamp)")
         assert "timestamptz" not in notices_of(session, "ALTER TABLE t ADD COLUMN later timestamp(3) with time zone")
+        assert "keeps milliseconds" in notices_of(session, "CREATE STREAM spans (began timestamptz)")
+        assert "keeps milliseconds" not in notices_of(session, "ALTER STREAM spans ADD COLUMN ended timestamptz(6)")
         assert "base64" in notices_of(session, "INSERT INTO t (id, b) VALUES (1, 'abcd')")
         assert notices_of(session, r"INSERT INTO t (id, b) VALUES (2, 'a b!'), (3, 'abcd'::bytea), (4, 'a\000')") == ""
         with session.cursor().copy("COPY t (id, b) FROM STDIN") as copy:

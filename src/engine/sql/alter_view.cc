@@ -323,7 +323,8 @@ std::optional<std::size_t> event_bucket_key(const CreateView& view, const record
         const auto key = read_expression(view.keys[k].sql, syntax::Grammar::weir);
         if (!key) continue;
         const syntax::Expr& call = key.value().root->bare();
-        const bool has_size_first = call.is_call("time_bucket") || call.is_call("date_trunc");
+        const bool has_size_first =
+            call.is_call("time_bucket") || call.is_call("date_trunc") || call.is_call("date_bin");
         if ((!has_size_first && !call.is_call("bucket")) || call.args.size() < 2) continue;
         const auto& path = call.args[has_size_first ? 1 : 0]->bare().path;
         const bool is_own = path.size() == 1 || (path.size() == 2 && same_word(path[0].text, view.alias));

@@ -251,6 +251,9 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     if (command.declares_timestamp)
         notify("NOTICE", "00000",
                "a timestamp column is a timestamptz here: it reads and shows times in the session's time zone");
+    if (command.loses_microseconds)
+        notify("NOTICE", "00000",
+               "a timestamp column keeps milliseconds here. For microseconds, declare it TIMESTAMP(6)");
     if (command.has_subquery && !command.is_translated) {
         for (std::string& notice : dialect_notices(command, zone))
             notify("NOTICE", "00000", std::move(notice));

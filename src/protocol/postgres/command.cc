@@ -264,6 +264,9 @@ class CommandParser {
             command_.has_subquery |= in_.is("select") || (verb == "insert" && in_.is("table"));
             if (command_.tag.ends_with(" TABLE") && !command_.has_subquery && is_at_plain_timestamp())
                 command_.declares_timestamp = true;
+            if ((command_.tag.ends_with(" TABLE") || command_.tag.ends_with(" STREAM")) && !command_.has_subquery &&
+                is_at_timestamp_without_precision())
+                command_.loses_microseconds = true;
             depth += in_.is("(") ? 1 : in_.is(")") ? -1 : 0;
             has_values |= depth == 0 && in_.is("values");
             has_query |= depth == 0 && in_.is_any({"select", "table", "union", "except", "intersect"});
@@ -272,6 +275,14 @@ class CommandParser {
         if (!in_.at_end()) TRY(returning(alias));
         if (command_.deletes_all) command_.text = concat(text_.substr(0, table_end), "\nWHERE true");
         return {};
+    }
+
+    // In PostgreSQL, such a type has microseconds. A stream's plain TIMESTAMP is our own spelling.
+    bool is_at_timestamp_without_precision() const {
+        Words ahead = in_;
+        if (ahead.take("timestamptz")) return !ahead.is("(");
+        if (!ahead.take("timestamp") || ahead.is("(")) return false;
+        return ahead.is_any({"with", "without"}) || (command_.tag.ends_with(" TABLE") && is_at_plain_timestamp());
     }
 
     // Returns what a change of rows calls its table, whose name has just been read.

@@ -61,6 +61,7 @@ struct Command {
     std::int64_t text_position = 0;   // -1: the client has not written `text`
     bool has_subquery = false;        // our own statement contains a query
     bool declares_timestamp = false;  // CREATE or ALTER TABLE with a column that has no time zone in PostgreSQL
+    bool loses_microseconds = false;  // it declares a column that has microseconds only in PostgreSQL
     bool is_keyless_table = false;    // CREATE TABLE without a key; `text` creates a stream instead
     bool deletes_all = false;         // TRUNCATE, or DELETE without WHERE; `text` says WHERE true
     bool is_truncate = false;

@@ -68,10 +68,13 @@ class FateFinder {
                 ". Use CREATE OR REPLACE MATERIALIZED VIEW if that is intended");
         }
         if (changes.empty()) return fate;
+        const record::StreamPtr source = present_.source(stored.stream);
+        const bool has_buckets = source != nullptr && sql::event_bucket_key(stored, source->schema);
         if (lacks_events(*view, stored, alter))
             append_all(fate.notice, ". A new column ",
-                       stored.window.kind == sql::WindowKind::none ? "counts only the events from now on"
-                                                                   : "is NULL in the older windows",
+                       stored.window.kind != sql::WindowKind::none ? "is NULL in the older windows"
+                       : has_buckets                               ? "is NULL in the older buckets"
+                                                                   : "counts only the events from now on",
                        ", because ", reasons_text(changes));
         for (const sql::AlterView::Dropped& dropped : alter.dropped) {
             fate.kind = FateKind::lost;

@@ -30,7 +30,9 @@ constexpr auto join_words =
     std::to_array<std::string_view>({"cross", "full", "inner", "left", "natural", "outer", "right"});
 constexpr auto frame_units = std::to_array<std::string_view>({"rows", "range", "groups"});
 
-constexpr std::array<std::array<std::string_view, 3>, 3> missing_clauses = {{
+constexpr std::array<std::array<std::string_view, 3>, 5> missing_clauses = {{
+    {"sample", "by", "time_bucket('1h', ts) as a column, and GROUP BY it"},
+    {"latest", "on", "SELECT DISTINCT ON (key) ... ORDER BY key, ts DESC"},
     {"fetch", "first", "LIMIT n"},
     {"similar", "to", "x ~ 'pattern', or LIKE"},
     {"grouping", "sets", "ROLLUP (a, b), or one query for each set, joined by UNION ALL"},
@@ -182,7 +184,8 @@ class Parser {
     }
     void expected(std::string_view what, Reason reason = Reason::syntax_error) {
         for (const auto& [first, second, instead] : missing_clauses) {
-            for (const std::size_t at : {at_, at_ - 1})  // the first word may have passed as a name
+            // The first word may have passed as a name, and ON ts as the condition of a join.
+            for (const std::size_t at : {at_, at_ - 1, sees("PARTITION") ? at_ - 3 : at_})
                 if (at < tree_.tokens.size() - 1 && reads(tree_.tokens[at], first) &&
                     reads(tree_.tokens[at + 1], second))
                     fail(at, concat("this clause is not supported: write ", instead), Reason::unsupported_syntax);

@@ -75,7 +75,8 @@ constexpr Alias alias_rows[] = {
 constexpr Alias missing_rows[] = {
     {"formatdatetime date_format toyyyymm", 0, "strftime('%Y-%m-%d %H:%M', ts)"},
     {"parsedatetimebesteffort make_date", 0, "CAST(x AS DATE) or CAST(x AS TIMESTAMP)"},
-    {"date_bin tostartofweek", 0, "bucket(ts, '15m'), or bucket(ts, '1w') for weeks from Monday"},
+    {"tostartofweek", 0, "bucket(ts, '1w') for weeks from Monday"},
+    {"date_bin", 0, "date_bin('15 minutes', ts, TIMESTAMP '2024-01-01') with a constant origin, or bucket(ts, '15m')"},
     {"age", 0, "a - b, which is milliseconds, or date_diff('day', b, a)"},
     {"date_add date_sub dateadd adddays subtractdays", 0, "ts + INTERVAL '1 day'"},
     {"any", 0, "x IN (a, b) or x IN (SELECT ...), or min(x) for one value of a group"},
@@ -84,6 +85,16 @@ constexpr Alias missing_rows[] = {
     {"unnest jsonb_array_elements json_array_elements arrayjoin", 0, "FROM s, json_each(payload->'$.items')"},
     {"regexp_matches", 0, "FROM s, json_each(regexp_extract_all(text, pattern)) for a row for each match"},
     {"json_build_object jsonb_build_object", 0, "json_object('name', value)"},
+};
+
+// PostgreSQL lacks these too, and the advice also holds on its port.
+constexpr Alias extension_rows[] = {
+    {"earliest", 0, "first(x, ts)"},
+    {"latest", 0, "last(x, ts)"},
+    {"time_bucket_gapfill", 0,
+     "a query that LEFT JOINs the buckets to generate_series(start, stop, INTERVAL '5 minutes')"},
+    {"locf", 0, "last_value(x) IGNORE NULLS OVER (ORDER BY ts) in a query"},
+    {"now64", 0, "now()"},
 };
 
 const Alias* find_in(std::span<const Alias> rows, std::string_view name, std::size_t arguments) {
@@ -150,6 +161,11 @@ const Alias* find_alias(std::string_view name, std::size_t arguments) {
 
 std::string_view instead_of(std::string_view name) {
     const Alias* row = find_in(missing_rows, name, 0);
+    return row == nullptr ? instead_of_extension(name) : row->form;
+}
+
+std::string_view instead_of_extension(std::string_view name) {
+    const Alias* row = find_in(extension_rows, name, 0);
     return row == nullptr ? "" : row->form;
 }
 

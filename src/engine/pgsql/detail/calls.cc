@@ -201,6 +201,13 @@ std::optional<std::string> formatted_time(std::string_view text, std::string_vie
     return out;
 }
 
+// Whether the third argument of time_bucket() is a time, and not a zone or an offset.
+bool is_origin(const Value& argument) {
+    const std::string text = argument.constant.value_or("");
+    return is_moment(argument.type) ||
+           (argument.type == Type::unknown && text.size() >= 10 && is_digit(text[0]) && text[4] == '-');
+}
+
 // Whether a format has TZ or OF outside of quotes.
 bool asks_for_zone(std::string_view format) {
     bool is_quoted = false;
@@ -215,6 +222,15 @@ bool asks_for_zone(std::string_view format) {
 
 Value Translator::call(const Expr& expr, Values args, Scope& scope) {
     const std::string& name = expr.text;
+    if (name == "time_bucket" && args.size() == 4) {
+        // The name of the third argument says its type.
+        constexpr std::pair<std::string_view, Type> parameters[] = {
+            {"timezone", Type::text}, {"offset", Type::interval}, {"origin", Type::timestamptz}};
+        const auto* known =
+            std::ranges::find(parameters, args[2].argument_name, &std::pair<std::string_view, Type>::first);
+        if (known != std::end(parameters))
+            args = {args[0], args[1], is_moment(args[3].type) ? args[3] : coerce(args[3], known->second)};
+    }
     if (const auto named = std::ranges::find_if(args, [](const Value& arg) { return !arg.argument_name.empty(); });
         named != args.end() && name != "make_interval")
         return lack(named->token, "0A000", "named arguments are not supported for " + name + "()");
@@ -240,7 +256,10 @@ Value Translator::call(const Expr& expr, Values args, Scope& scope) {
     if (args.size() == 1 && type_named(name) != Type::unknown) return convert(args[0], type_named(name));
     for (Value& arg : args)
         arg.sql = name_of(arg.type);
-    return lack(expr.token, "42883", concat("function ", name, "(", joined(args), ") does not exist"));
+    const std::string_view instead = types::instead_of_extension(name);
+    return lack(
+        expr.token, "42883",
+        concat("function ", name, "(", joined(args), ") does not exist", instead.empty() ? "" : ": write ", instead));
 }
 
 std::string Translator::printed_call(std::string_view form, const Expr& expr, const Values& args, Scope& scope) {
@@ -367,10 +386,21 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
                 Type::timestamptz);
         return made(utc(fill("date_trunc($1, $2)", {unit.sql, shown}), zone), Type::timestamptz);
     }
-    if ((name == "date_bin" && args.size() == 3) || (name == "time_bucket" && args.size() == 2)) {
+    if ((name == "date_bin" && args.size() == 3) || (name == "time_bucket" && args.size() <= 3)) {
         const Type type = args[1].type == Type::timestamp ? Type::timestamp : Type::timestamptz;
         const Value stride = coerce(args[0], Type::interval), time = coerce(args[1], type);
-        if (name == "time_bucket") return made(fill("bucket($1, $2)", {time.sql, stride.sql}), type);
+        if (args.size() == 2) return made(fill("bucket($1, $2)", {time.sql, stride.sql}), type);
+        const bool has_origin = name == "date_bin" || is_origin(args[2]);
+        if (!has_origin && args[2].type != Type::interval && !has_months(args[2]))
+            return made(fill("bucket($1, $2, $3)",
+                             {coerce(args[1], Type::timestamptz).sql, stride.sql, coerce(args[2], Type::text).sql}),
+                        Type::timestamptz);
+        if (!has_origin) {
+            const Value offset = coerce(args[2], Type::interval);
+            if (has_months(offset)) return lack(offset.token, "0A000", "an offset of months is not supported");
+            return made(fill("(bucket($1 - $3, $2) + $3)", {time.sql, stride.sql, offset.sql}), type);
+        }
+        if (has_months(stride)) return lack(stride.token, "0A000", "with an origin, the size cannot be months");
         const Value origin = coerce(args[2], type);
         const std::int64_t stride_ms =
             record::parse_interval(stride.constant.value_or("")).value_or(record::Interval()).ms;
@@ -381,7 +411,7 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
                 : 1;
         if (stride_ms > 0 && 86'400'000 % stride_ms == 0 && origin_ms % stride_ms == 0)
             return made(fill("bucket($1, $2)", {time.sql, stride.sql}), type);
-        return made(fill("($1 - ((epoch_ms($1) - epoch_ms($2)) % $3 + $3) % $3 * INTERVAL '1 ms')",
+        return made(fill("(bucket($1, '1ms') - ((epoch_ms($1) - epoch_ms($2)) % $3 + $3) % $3 * INTERVAL '1 ms')",
                          {time.sql, origin.sql, "CAST(" + stride.sql + " AS INTEGER)"}),
                     type);
     }

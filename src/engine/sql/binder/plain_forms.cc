@@ -184,7 +184,7 @@ class PlainCall {
 
 // Which argument is the size of bucket() and its relatives, or that of ago().
 std::optional<std::size_t> size_argument(const Node& call) {
-    if (call.calls({"ago", "time_bucket", "date_trunc", "datetrunc"})) return 0;
+    if (call.calls({"ago", "time_bucket", "date_bin", "date_trunc", "datetrunc"})) return 0;
     return call.calls({"bucket", "tostartofinterval"}) ? std::optional<std::size_t>(1) : std::nullopt;
 }
 
@@ -207,6 +207,17 @@ bool write_size(TypedTree& typed, const Node& call, Node& size, std::optional<re
                         concat("expected a duration as text, such as '15m', '1h' or '7d'",
                                call.text == "ago" ? "" : ". To group plain numbers, write floor(x / 500.0) * 500"));
     return true;
+}
+
+// Returns the text of a constant time, which may be written as a cast.
+std::optional<std::string> constant_time(const Node& node) {
+    const bool is_cast =
+        node.kind == Kind::cast && types::type_named(node.written->type->word) != types::Type::interval;
+    const std::optional<std::string> text = plain_literal(is_cast ? *node.args[0] : node);
+    if (!text) return std::nullopt;
+    return record::parse_time(*text) || record::parse_time(*text + " 00:00:00") || record::parse_time(*text + ":00")
+               ? text
+               : std::nullopt;
 }
 
 // What is known of a node that has been made plain. An interval is still a count of its unit then, because months are
@@ -521,6 +532,8 @@ class PlainForms {
 
     Plain call(Node& node) {
         const std::optional<std::size_t> sized = size_argument(node);
+        const bool may_shift = node.calls({"time_bucket", "date_bin"}) && node.args.size() == 3;
+        const std::optional<std::string> origin = may_shift ? constant_time(*node.args[2]) : std::nullopt;
         for (std::size_t i = 0; i < node.args.size(); ++i) {
             const Plain plain = lower(*node.args[i]);
             if (node.text == "generate_series" && plain.constant && plain.constant->months != 0) {
@@ -528,12 +541,45 @@ class PlainForms {
                 TypedTree::replace(*node.args[i], *typed_.leaf(Kind::string, node, step));
                 continue;
             }
+            if (may_shift && i == 2 && (origin || plain.counts != Counts::nothing)) {
+                shifted_bucket(node, origin, plain.constant);
+                return {};
+            }
             if (sized != i || !write_size(typed_, node, *node.args[i], plain.constant)) settle(*node.args[i], plain);
         }
         for (Node* key : node.keys)
             finish(*key);
         if (node.written != nullptr) PlainCall(typed_, node).run();
         return {};
+    }
+
+    // Buckets that start at an origin, or are moved by an offset. The size and the time are plain already.
+    void shifted_bucket(Node& node, const std::optional<std::string>& origin, std::optional<record::Interval> offset) {
+        if (typed_.semantics() < 7) return typed_.fail_near(node, "this needs SEMANTICS 7");
+        const Nodes args = node.args;
+        if (origin) {
+            const std::int64_t size_ms = record::parse_duration_ms(plain_literal(*args[0]).value_or("")).value_or(0);
+            if (size_ms <= 0) return typed_.fail_near(node, "with an origin, the size must be constant and not months");
+            const std::string start = "weir_timestamp(" + quote_string(*origin) + ")";
+            become(node,
+                   concat(start, " + weir_interval(CAST(floor((epoch_ms($1) - epoch_ms(", start, ")) / ", size_ms,
+                          ".0) AS INTEGER) * ", size_ms, ")"),
+                   {args[1]});
+        } else {
+            if (node.text == "date_bin") return typed_.fail_near(node, "the origin must be a constant time");
+            if (!offset || offset->months != 0)
+                return typed_.fail_near(node, "the offset must be constant and not months, such as INTERVAL '6 hours'");
+            typed_.number_parameters();
+            const std::string shift = concat("weir_interval(", offset->ms, ")");
+            // Days start at the same local time, also when the clock changes.
+            const auto size = record::parse_interval(plain_literal(*args[0]).value_or(""));
+            const bool is_local = !typed_.zone().empty() && size && is_whole_days(*size);
+            const std::string zone = ", " + quote_string(typed_.zone()) + ")";
+            const std::string time = is_local ? "weir_local(weir_timestamp($2)" + zone : "weir_timestamp($2)";
+            const std::string start = concat("bucket(", time, " - ", shift, ", $1) + ", shift);
+            become(node, is_local ? concat("weir_utc(", start, zone) : start, {args[0], args[1]});
+        }
+        ++node.parentheses;
     }
 
     TypedTree& typed_;

@@ -67,8 +67,12 @@ class HavingResolver {
             (expr.args.size() > 1 && expr.kind == syntax::Kind::call &&
              cursor_.token(expr.args.back()->span.first - 1).is_word("FOR")))
             cursor_.require_fourth_format();
-        for (const syntax::Expr* part : parts_of(expr))
-            TRY(visit(*part));
+        for (const syntax::Expr* part : parts_of(expr)) {
+            Status visited = visit(*part);
+            if (visited) continue;
+            TRY(check_function_exists(cursor_, expr));
+            return visited;
+        }
         return {};
     }
 

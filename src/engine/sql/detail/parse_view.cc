@@ -333,10 +333,7 @@ class ViewParser {
         };
         if (std::ranges::any_of(view_.items, is_ordered) || std::ranges::any_of(view_.inner_aggregates, is_ordered))
             cursor_.require_fifth_format();
-        const auto has_order_as_argument = [](const syntax::Expr& call) {
-            return (call.is_call("first") || call.is_call("last")) && call.args.size() == 2;
-        };
-        if (std::ranges::any_of(cursor_.parsed_expressions()->exprs, has_order_as_argument))
+        if (std::ranges::any_of(cursor_.parsed_expressions()->exprs, is_seventh_spelling))
             cursor_.require_sixth_format();
         TRY(cursor_.settle_semantics(view_.semantics, view_.is_semantics_implied));
         if (const std::string_view feature = third_feature(view_);

@@ -129,8 +129,12 @@ Status RowScope::visit(const syntax::Expr& expr, bool sees_aliases, std::vector<
                                    "not inside another one: compute it in a subquery");
     }
     TRY(refuse_aggregate(cursor_, expr));
-    for (const syntax::Expr* part : parts_of(expr))
-        TRY(visit(*part, sees_aliases, edits));
+    for (const syntax::Expr* part : parts_of(expr)) {
+        Status visited = visit(*part, sees_aliases, edits);
+        if (visited) continue;
+        if (ungrouped) TRY(check_function_exists(cursor_, expr));
+        return visited;
+    }
     return {};
 }
 

@@ -1,6 +1,7 @@
 #include "sql/detail/view_aggregates.h"
 
 #include "base/number_text.h"
+#include "types/functions.h"
 #include "types/words.h"
 
 #include <algorithm>
@@ -11,7 +12,7 @@ namespace weir::sql {
 namespace {
 
 // The first name of a kind is the canonical one.
-constexpr std::array<std::pair<std::string_view, AggregateKind>, 22> aggregates = {{
+constexpr std::array<std::pair<std::string_view, AggregateKind>, 26> aggregates = {{
     {"count", AggregateKind::count},
     {"sum", AggregateKind::sum},
     {"min", AggregateKind::min},
@@ -34,10 +35,16 @@ constexpr std::array<std::pair<std::string_view, AggregateKind>, 22> aggregates 
     {"percentile_disc", AggregateKind::percentile_disc},
     {"quantile_disc", AggregateKind::percentile_disc},
     {"quantile", AggregateKind::percentile_disc},
+    {"argmax", AggregateKind::arg_max},
+    {"max_by", AggregateKind::arg_max},
+    {"argmin", AggregateKind::arg_min},
+    {"min_by", AggregateKind::arg_min},
 }};
 // Aggregates of SQLite and of the dialect's plan that views do not have yet.
 constexpr std::string_view other_aggregates =
     "group_concat string_agg json_group_array json_group_object array_agg mode corr";
+// The binder rewrites these, so no table of functions has them.
+constexpr std::string_view rewritten_functions = "convert_from date_bin grouping substring";
 // Those that a view has under another name.
 constexpr auto other_spellings = std::to_array<std::pair<std::string_view, std::string_view>>({
     {"uniq uniqexact approx_count_distinct", "count(DISTINCT x)"},
@@ -48,8 +55,6 @@ constexpr auto other_spellings = std::to_array<std::pair<std::string_view, std::
     {"total", "coalesce(sum(x), 0.0)"},
     {"bool_and", "min(condition)"},
     {"bool_or", "max(condition)"},
-    {"argmax max_by", "arg_max(x, y)"},
-    {"argmin min_by", "arg_min(x, y)"},
 });
 
 bool is_bare_call(const Cursor& cursor, const syntax::Expr& expr) {
@@ -203,6 +208,22 @@ Status refuse_aggregate(const Cursor& cursor, const syntax::Expr& call) {
             call.text + "() is an aggregate: it cannot be used in GROUP BY, in FILTER or inside another aggregate");
     }
     return {};
+}
+
+bool is_seventh_spelling(const syntax::Expr& call) {
+    if (call.kind != syntax::Kind::call || call.args.size() != 2) return false;
+    return types::has_word("first last argmax max_by argmin min_by", call.text);
+}
+
+Status check_function_exists(const Cursor& cursor, const syntax::Expr& call) {
+    const std::string& name = call.text;
+    if (!is_bare_call(cursor, call) || types::find_function(name, call.args.size()) != nullptr ||
+        types::find_alias(name, call.args.size()) != nullptr || types::has_word(rewritten_functions, name))
+        return {};
+    const std::string_view instead = types::instead_of(name);
+    return cursor.error(call.token, concat("there is no function ", name.substr(0, 60), "(): ",
+                                           instead.empty() ? concat("the aggregates of a view are ", aggregate_names)
+                                                           : concat("write ", instead)));
 }
 
 Status refuse_aggregates(const Cursor& cursor, const syntax::Expr& expr) {

@@ -84,6 +84,7 @@ Result<RowViewPlanner::AggregateInputs> RowViewPlanner::plan_aggregate(RowScope&
     const AggregateKind kind = made.kind = known->kind;
     made.quantile = known->quantile;
     if (kind == count_star) return AggregateInputs();
+    if (is_seventh_spelling(call)) TRY(require_seventh(call.token, call.text + "() with two arguments"));
     const Expr& argument = call.is_within_group ? *call.order_by[0].value : *call.args[0];
     TypedTerm value = TRY(term_of(scope, argument, kind == count_distinct ? Role::distinct : Role::value));
     if (kind == count_distinct) value = by_value(value);
