@@ -121,6 +121,7 @@ def test_keys_by_command_outlast_a_restart_and_old_secrets_stay_dead():
         assert server.request("DELETE", "/login", None, ended)[0] == 200
         brief = add("brief", "--role", "reader", "--expires", "1s")
         wait_for(lambda: status_for(server, bearer(brief)) == 401, "the key expires")
+        assert b"the API key brief expired at" in server.request("GET", "/v1/streams", None, bearer(brief))[2]
 
         callers = [bearer(new), kept, bearer(old), old_login, ended, bearer(brief), {}]
         assert [status_for(server, one) for one in callers] == [200] * 2 + [401] * 5

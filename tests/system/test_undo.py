@@ -341,6 +341,19 @@ def test_undo_a_delete_skips_keys_that_were_written_since():
         assert server.sql("SELECT _value FROM latest ORDER BY _offset") == [["4"], ["5"], ["2"]]
 
 
+def test_undo_brings_back_a_plain_view():
+    with Vault() as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        run(server, "CREATE STREAM s (n INTEGER)", "CREATE VIEW doubled (d) AS SELECT 2 * n FROM s")
+        send(server, "s", ['{"n":4}'])
+        moment = ":".join(json.loads(server.sql_answer("SELECT 1")[2])["applied_index"].split(":")[:2])
+        run(server, "DROP VIEW doubled")
+        assert "DROP of a plain view" in vault.undo(server, "doubled", code=5)[0]
+        for options in (["--dry-run"], [], ["--as", "second"]):
+            vault.undo(server, "doubled", "--to", moment, *options)
+        assert server.sql("SELECT d FROM doubled") == server.sql("SELECT d FROM second") == [[8]]
+
+
 def test_undo_stops_before_it_loses_or_revives_anything():
     with Vault() as vault, Server(env=vault.env) as server:
         wait_for_state(server, "running")

@@ -242,7 +242,9 @@ struct SettingSources {
 
     // A pipe gives its bytes once, and may block its reader for ever.
     Result<server::LoadedSettings> read_again() const {
-        for (const std::string& file : {path, server::variable_of(environment, "WEIR_AUTH_KEYS_FILE")}) {
+        for (const std::string& file : {path, server::variable_of(environment, "WEIR_AUTH_KEYS_FILE"),
+                                        server::variable_of(environment, "WEIR_CONNECTIONS_FILE"),
+                                        server::variable_of(environment, "WEIR_HOOKS_FILE")}) {
             std::error_code ignored;
             const auto facts = std::filesystem::status(file, ignored);
             if (file == "-" || (std::filesystem::exists(facts) && !std::filesystem::is_regular_file(facts)))

@@ -15,6 +15,7 @@
 #include "os/service_manager.h"
 #include "os/signals.h"
 #include "record/time.h"
+#include "server/data_directory.h"
 #include "server/node.h"
 
 #include <algorithm>
@@ -94,6 +95,8 @@ std::string full_disk(const Error& error, const std::string& data_dir) {
 std::string why_not_started(const Error& error, const server::Settings& settings) {
     if (error.code == Errc::disk_full) return full_disk(error, settings.data_dir);
     if (error.code == Errc::corrupt && error.reason != Reason::has_advice) return error.detail + try_doctor(settings);
+    if (error.code == Errc::io && error.os_errno != EADDRINUSE)
+        return error.detail + server::permission_advice(settings.data_dir);
     const std::string holder = error.os_errno == EADDRINUSE ? port_holder(settings.http_listen) : "";
     if (holder.empty()) return error.detail;
     const std::string port = settings.http_listen.substr(settings.http_listen.rfind(':') + 1);

@@ -15,6 +15,8 @@
 #include "os/heap.h"
 #include "os/priority.h"
 #include "os/process.h"
+#include "record/time.h"
+#include "server/data_directory.h"
 #include "server/first_key.h"
 #include "server/health_table.h"
 #include "server/identity.h"
@@ -71,12 +73,23 @@ std::unique_ptr<query::Compactor> start_compactor(const shard::LocalShard& shard
     return compactor;
 }
 
-alert::Reloadable alert_settings(const Settings& settings) {
+alert::Reloadable alert_settings(const Settings& settings, const login::InForce& keys) {
     const Settings::Alerts& said = settings.alerts;
     alert::Reloadable now{
         {said.to, said.every_ms, said.lag_ms, said.silent_after_ms}, settings.connections, settings.door.label};
     if (settings.door.tls) now.certificate_expires_ms = settings.door.tls->certificate().valid_until_ms;
+    for (const login::Listed& one : keys.listed)
+        if (one.origin == "catalog" && one.expires_at_ms != 0)
+            now.expiring_keys.push_back({one.key.name, one.created_at_ms, one.expires_at_ms});
     return now;
+}
+
+auth::ExpiredKeys expired_keys_of(const login::InForce& keys) {
+    auth::ExpiredKeys expired;
+    for (const login::Listed& one : keys.listed)
+        if (one.state == login::KeyState::expired)
+            expired.push_back({one.key.name, one.key.sha256, record::format_rfc3339(one.expires_at_ms)});
+    return expired;
 }
 
 // No client can connect to 0.0.0.0, so the status shows this host instead. "": it shows the address as it is.
@@ -169,6 +182,7 @@ Status Node::open_directory(Opening& opening) {
     disk_ = os::make_real_disk([this](const Error& error) {
         if (shard_) shard_->suspect(error);
     });
+    TRY(check_new_directory(settings.data_dir));
     TRY(disk_->make_dirs(settings.data_dir));
     lock_ = std::make_unique<os::DirLock>(TRY(os::DirLock::take(settings.data_dir)));
     TRY(restore_identity(*disk_, settings.data_dir));
@@ -482,6 +496,7 @@ void Node::change_access(const login::InForce& now) {
     for (const auth::ApiKey& key : keys_)
         if (!auth::is_still_valid(key.name, keys_, now.keys)) queries_->log().disown(key.name);
     keys_ = now.keys;
+    activity_->set_expired_keys(expired_keys_of(now));
     http::AccessRules rules = allowing_host(loaded->settings.door, shown_host_);
     rules.keys = now.keys;
     rules.logins = now.logins;
@@ -496,7 +511,7 @@ Status Node::serve() {
     const cluster::ReadState state = [this] { return cluster_state(); };
     alerts_ = std::make_shared<alert::Alerts>(
         alert::Parts{*statements_, *alert_queries_, *shard_, feed_, *metrics_, *disk_, self_.name, state,
-                     [this] { return alert_settings(settings_.now()->settings); },
+                     [this] { return alert_settings(settings_.now()->settings, *keyring_->now()); },
                      connect::connector_tables(connector_parts()), [this] { return shard_->logged_bytes(); }});
     register_cluster_metrics(*metrics_, self_.name, state);
     register_cluster_events(*metrics_, *shard_, shards());

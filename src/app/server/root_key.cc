@@ -36,6 +36,8 @@ Result<std::string> read_private_file(const std::string& path, std::size_t bytes
     if (is_private) got = ::read(fd, bytes.data(), bytes.size());
     ::close(fd);
     if (!is_file) return wrong(path, "is not a file");
+    if (!is_private && (facts.st_mode & S_IWUSR) == 0)  // the mode of a container's secret, where chmod fails
+        return wrong(path, "is open to others: chmod 400 it, or mount the secret with mode 0400 or 0440");
     if (!is_private)
         return wrong(path, (facts.st_mode & S_IROTH) != 0 ? "can be read by others: chmod 600 it"
                                                           : "is open to others: chmod 600 it");

@@ -36,7 +36,8 @@ std::string shown(std::string_view value) {
 
 // Where a secret's value may stand in a file of its own, as containers are given them; "" of other settings.
 std::string file_variable(const SettingRecord& record) {
-    return record.type == SettingType::keys ? environment_name(record) + "_FILE" : std::string();
+    const bool has_secrets = record.type == SettingType::keys || record.type == SettingType::connections;
+    return has_secrets ? environment_name(record) + "_FILE" : std::string();
 }
 
 // `meant`: "" where nothing is like it. Ignored, such a variable would leave a node open that its owner believes to
@@ -176,7 +177,8 @@ class Loader {
             add(by_file + ": " + printable(text.error().detail));
             return nullptr;
         }
-        if (!names_a_key(text.value(), by_file + ": " + printable(file->second))) return nullptr;
+        if (record.type == SettingType::keys && !names_a_key(text.value(), by_file + ": " + printable(file->second)))
+            return nullptr;
         return &*from_files_.insert_or_assign(by_file, std::move(text).value()).first;
     }
 

@@ -131,7 +131,8 @@ Problem no_hook_problem() {
 
 Problem no_public_key_problem() {
     return problem_of({Errc::unauthorised,
-                       "this route needs ?key= with a public key that this server knows; `weir key add NAME --role "
+                       "this route needs ?key= with a public key that this server knows and that has not expired; "
+                       "`weir key add NAME --role "
                        "public` makes one. Never put another kind of key in a URL"});
 }
 

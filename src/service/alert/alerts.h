@@ -39,12 +39,18 @@ struct Settings {
     std::int64_t silent_after_ms = 600'000;
 };
 
-// What a reload can change.
+struct ExpiringKey {
+    std::string name;
+    std::int64_t created_at_ms = 0, expires_at_ms = 0;
+};
+
+// What a reload, or a change of the stored keys, can change.
 struct Reloadable {
     Settings settings;
     std::shared_ptr<const connection::Connections> connections;
     std::string label = {};  // tells installations apart in a message's text
     std::optional<std::int64_t> certificate_expires_ms = std::nullopt;
+    std::vector<ExpiringKey> expiring_keys = {};
 };
 
 // All of them outlive the alerts.

@@ -9,16 +9,26 @@
 #include "base/activity.h"
 #include "base/clock.h"
 #include "obs/audit_buffer.h"
+#include "os/snapshot.h"
 
 #include <atomic>
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 namespace weir::auth {
+
+// A stored key that has expired. It is kept only to explain a refusal.
+struct ExpiredKey {
+    std::string name;
+    os::Digest sha256{};
+    std::string since;  // as RFC 3339
+};
+using ExpiredKeys = std::vector<ExpiredKey>;
 
 class Activity {
   public:
@@ -46,6 +56,9 @@ class Activity {
     bool awaits_keys() const { return awaits_keys_; }
     void set_awaits_keys(bool on) { awaits_keys_ = on; }
 
+    std::shared_ptr<const ExpiredKeys> expired_keys() const { return expired_keys_.get(); }
+    void set_expired_keys(ExpiredKeys keys) { expired_keys_.set(std::make_shared<const ExpiredKeys>(std::move(keys))); }
+
     // For the writer. `store` waits briefly until the changes so far are in the log; set it before any door opens.
     void set_store(std::function<void()> store) { store_ = std::move(store); }
     std::vector<AuditRow> take_audit(bool with_sums) { return audit_.take(with_sums); }
@@ -64,6 +77,7 @@ class Activity {
     std::atomic<Named*> first_{nullptr};
     obs::AuditBuffer audit_;
     std::atomic<bool> audits_reads_{false}, awaits_keys_{false};
+    os::Snapshot<ExpiredKeys> expired_keys_{std::make_shared<const ExpiredKeys>()};
     std::function<void()> store_;
 };
 

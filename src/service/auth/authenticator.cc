@@ -20,6 +20,15 @@ std::string limit_text(const Caller& caller) {
     return concat("; this key (", caller.name, ") is limited to the streams ", caller.streams.text(", "));
 }
 
+std::optional<ExpiredKey> find_expired(const Activity& activity, os::Sha256& sha256, std::string_view secret) {
+    const auto expired = activity.expired_keys();
+    if (expired->empty() || secret.size() > key_bytes_max) return std::nullopt;
+    const os::Digest digest = sha256.of(secret);
+    for (const ExpiredKey& key : *expired)
+        if (os::same_digest(digest, key.sha256)) return key;
+    return std::nullopt;
+}
+
 }  // namespace
 
 Authenticator::Authenticator(std::vector<ApiKey> keys, obs::Metrics& metrics, Clock& clock, Activity* shared)
@@ -58,6 +67,11 @@ Status Authenticator::identify(std::string_view secret, std::string_view what, C
     caller.streams = caller.groups = {};
     if (!has_keys()) return {};
     TRY(check_loaded());
+    if (const auto expired = find_expired(activity_, sha256_, secret)) {
+        const std::string why = concat("the API key ", expired->name, " expired at ", expired->since);
+        note(Failure::wrong_key, {caller.peer, expired->name}, what, why);
+        return Error{Errc::unauthorised, why + "; an admin can make a new one with `weir key add`"};
+    }
     note(Failure::wrong_key, caller, what);
     if (secret.starts_with(token_prefix))
         return Error{Errc::unauthorised,

@@ -140,7 +140,7 @@ Result<std::string> ScramExchange::answer_final(Authenticator& keys, std::string
     const bool is_proved = os::same_secret(os::hash_of(hash_, client_key), used.stored_key);
     if (key == nullptr || !known || !is_proved) {
         keys.note(Failure::wrong_key, {caller.peer, key == nullptr ? "" : key->name}, what_,
-                  key == nullptr ? "no key has the user's name"
+                  key == nullptr ? "no key has the user's name, or that key has expired"
                   : known        ? "the password is wrong"
                                  : "the key has no SCRAM verifier; add a new key, or see `weir key scram`");
         return Error{Errc::unauthorised, "wrong user or password"};

@@ -95,6 +95,21 @@ TEST_CASE("another SQLite alerts, but not a node that does not report its versio
     CHECK(beside("3.46.1").starts_with("Node n2 has SQLite 3.46.1, and n1 has 3.40.1"));
 }
 
+TEST_CASE("a long-lived key alerts in the week before and after its expiry") {
+    const auto on_day = [](std::int64_t today, std::int64_t last_day) {
+        constexpr std::int64_t ms_per_day = 86'400'000;
+        Health health;
+        health.now_ms = today * ms_per_day;
+        health.reloadable.expiring_keys = {{"shop", 0, last_day * ms_per_day}};
+        return verdict("sys.key_expiry", health);
+    };
+    CHECK(on_day(82, 90) == "ok");
+    CHECK(on_day(84, 90).starts_with("The API key shop expires at 1970-04-01"));
+    CHECK(on_day(91, 90).starts_with("The API key shop expired at"));
+    CHECK(on_day(98, 90) == "ok");
+    CHECK(on_day(6, 7) == "ok");
+}
+
 TEST_CASE("dead letters need a count and a share, and a whole minute to compare with") {
     const auto dead = [](std::int64_t checks, std::int64_t received, std::int64_t rejected) {
         return verdict("sys.dead_letters", stream_history(checks, [=](std::int64_t i) {

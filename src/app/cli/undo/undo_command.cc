@@ -1,5 +1,6 @@
 // `weir archive undo`: finds the moment before a DROP or a DELETE, opens a copy of it in a temporary folder
 // (apply/past_shard.h), and brings the object or its events into the running cluster.
+#include "apply/plain_view.h"
 #include "apply/tables.h"
 #include "base/ascii.h"
 #include "cli/offline/archive_command.h"
@@ -11,6 +12,7 @@
 #include "record/time.h"
 #include "shard/new_log.h"
 #include "sql/statement.h"
+#include "sql/tokens.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -207,10 +209,13 @@ class UndoCommand {
             }
         }
         if (source_.to.empty() && !last)
-            return make_error(Errc::not_found, "the archive has no DROP or DELETE of ", options_.object,
-                              ": look at `weir archive ls`, and name a moment with --to. A flow that CASCADE has "
-                              "dropped comes back with the object that the DROP named. To see a table as it was before "
-                              "an UPDATE, use --to with --as");
+            return make_error(
+                Errc::not_found, "the archive lists no DROP or DELETE of ", options_.object,
+                ": look at `weir archive ls`, and name a moment with --to. It does not list the DROP of a "
+                "plain view, so name a time before it. For a saved query, an alert or a connector, read "
+                "the definition in a copy from `weir archive restore --to`. A flow that CASCADE has "
+                "dropped comes back with the object that the DROP named. To see a table as it was before "
+                "an UPDATE, use --to with --as");
         if (last) point.index = last->index;
         const archive::Base base = TRY(reader.base_before(*history, point));
         FetchedMoment fetched{TRY(fetch(folder, reader.sender_of(*history, base))), {}, history->end()};
@@ -264,11 +269,25 @@ class UndoCommand {
                               undo.live.shard.value, ':', previous->index.value, '.');
     }
 
+    Status bring_back_plain_view(Undoing& undo, const apply::PlainView& view) const {
+        const std::string& new_name = options_.as.empty() ? view.name : options_.as;
+        const std::string create = concat("CREATE VIEW ", sql::quoted_if_needed(new_name),
+                                          view.columns.empty() ? "" : " ", view.columns, " AS ", view.sql);
+        undo.lines.push_back({new_name, apply::NameType::view, -1, {create}});
+        undo.risks.clear();  // they are about events, and a plain view stores none
+        if (options_.is_dry_run) return {};
+        return server_.select(create, [](const std::vector<Cell>&) { return Status(); });
+    }
+
     Status bring_back(Undoing& undo) const {
+        if (const auto view = apply::find_plain_view(*undo.past.definitions().objects, options_.object))
+            return bring_back_plain_view(undo, *view);
         const record::StreamPtr object = undo.past.definitions().source(options_.object);
         if (object == nullptr)
-            return make_error(Errc::not_found, "shard ", undo.live.shard.value,
-                              " had no stream, table or materialized view named ", options_.object, " at that moment");
+            return make_error(Errc::not_found, "shard ", undo.live.shard.value, " had no stream, table or view named ",
+                              options_.object,
+                              " at that moment. For a saved query, an alert or a connector, read the definition in a "
+                              "copy from `weir archive restore --to`");
         const LiveShard::Object* now = options_.as.empty() ? undo.live.find(object->id) : nullptr;
         if (now != nullptr) return undo_delete(undo, *object, *now);
         now = undo.live.find(name());
@@ -334,7 +353,7 @@ void declare_undo(Command& archive, ArchiveOptions& options) {
         archive.add("undo", "bring a dropped object or deleted events back into a running server", Effect::write);
     auto& own = undo.keep<UndoOptions>();
     undo.optional("NAME", &options.connection, "connection of the archive");
-    undo.option("--object", &own.object, "NAME", "the stream, table or materialized view");
+    undo.option("--object", &own.object, "NAME", "the stream, table or view");
     undo.option("--to", &options.to, "POINT", "a time or an index; default: before its last DROP or DELETE");
     undo.option("--as", &own.as, "NAME", "restore it under this name, without its flows");
     undo.option("--retain", &own.retain, "TIME", "make a shorter RETAIN this long");

@@ -22,6 +22,7 @@ constexpr double full_within_ms = 4 * 3'600'000;
 constexpr double full_by_others_within_ms = 20 * 60'000;
 constexpr double stored_per_logged_max = 20;  // segments, dedup ids, views and derived streams together
 constexpr std::int64_t certificate_within_ms = 7 * std::int64_t{86'400'000};
+constexpr std::int64_t key_expiry_within_ms = 7 * std::int64_t{86'400'000};
 constexpr std::int64_t bad_events_min = 10;  // and one in a hundred
 constexpr std::int64_t hot_factor = 4;       // times the average of the other partitions, and one event a millisecond
 constexpr double retain_used_max = 0.5;
@@ -129,6 +130,20 @@ Findings check_certificate(const Health& health, const State&) {
     return Found{{health.node, concat("The TLS certificate of ", health.node, " is only valid until ",
                                       record::format_rfc3339(*expires_ms),
                                       ". Renew the files of tls.cert_file and tls.key_file; no restart is needed.")}};
+}
+
+// A short-lived key is meant to end. The alert outlasts the key, so that the expiry does not look like a recovery.
+Findings check_key_expiry(const Health& health, const State&) {
+    Found found;
+    for (const ExpiringKey& key : health.reloadable.expiring_keys) {
+        const std::int64_t left_ms = key.expires_at_ms - health.now_ms;
+        if (key.expires_at_ms - key.created_at_ms <= 2 * key_expiry_within_ms) continue;
+        if (left_ms > key_expiry_within_ms || left_ms < -key_expiry_within_ms) continue;
+        found.push_back({key.name, concat("The API key ", key.name, left_ms > 0 ? " expires at " : " expired at ",
+                                          record::format_rfc3339(key.expires_at_ms),
+                                          ". Give its clients a new key, and then run `weir key rm ", key.name, "`.")});
+    }
+    return found;
 }
 
 Findings check_query_lag(const Health& health, const State&) {
@@ -356,6 +371,7 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.archive_failing", "Uploads to the archive fail or lag", Subject::server, check_archive},
     BuiltIn{"sys.disk_space", "A disk will be full", Subject::own_node, check_disk},
     BuiltIn{"sys.certificate", "A certificate expires", Subject::own_node, check_certificate},
+    BuiltIn{"sys.key_expiry", "An API key expires", Subject::server, check_key_expiry},
     BuiltIn{"sys.query_lag", "Views and queries lag behind ingest", Subject::own_node, check_query_lag},
     BuiltIn{"sys.stream_silent", "A stream went silent", Subject::relation, check_silence},
     BuiltIn{"sys.dead_letters", "Dead letters rise", Subject::relation, check_dead_letters},

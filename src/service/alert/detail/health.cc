@@ -208,6 +208,7 @@ void read_node_health(const Parts& parts, Health& health) {
     health.now_ms = clock.wall_ms();
     health.node = parts.node;
     health.reloadable = parts.reloadable();
+    if (parts.own_shard.id() != ShardId()) health.reloadable.expiring_keys.clear();  // shard 0 reports them
     health.cluster = parts.cluster();
     health.leaderless = leaderless_shards(parts.statements.shards);
     if (const auto free_bytes = parts.disk.free_bytes(parts.own_shard.data_dir())) {
