@@ -115,7 +115,7 @@ class SqliteReader final : public Reader {
         for (const auto& limit : statement_limits)
             sqlite3_limit(db, limit.id, limit.value);
         TRY(register_functions(db, &clock_));
-        TRY(detail::register_text_functions(db, present_semantics));
+        TRY(detail::register_text_functions(db, Semantics::seventh));
         TRY(detail::register_third_semantics(db, &warnings_, false));
         TRY(detail::register_fourth_semantics(db, &warnings_));
         TRY(detail::register_fifth_semantics(db, &warnings_));

@@ -31,12 +31,12 @@ std::vector<std::string_view> characters_of(std::string_view text) {
     return out;
 }
 
-template <bool left, bool right>
+template <bool left, bool right, bool finds_nul = false>
 void trim(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
     std::string_view text = argument_text(arguments[0]);
-    const std::vector<std::string_view> characters =
-        characters_of(count == 1 ? " " : before_nul(argument_text(arguments[1])));
+    const std::string_view listed = count == 1 ? " " : argument_text(arguments[1]);
+    const std::vector<std::string_view> characters = characters_of(finds_nul ? listed : before_nul(listed));
     const auto is_cut = [&](std::string_view c) { return std::ranges::binary_search(characters, c); };
     while (left && !text.empty()) {
         const std::size_t end = skip_characters(text, 0, 1);
@@ -68,10 +68,11 @@ void find_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
     sqlite3_result_int64(context, number);
 }
 
+template <bool finds_nul>
 void replace_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(2, arguments)) return;
     const std::string_view text = argument_text(arguments[0]), part = argument_text(arguments[1]);
-    if (part.empty() || part[0] == '\0') {
+    if (part.empty() || (!finds_nul && part[0] == '\0')) {
         (void)sqlite3_value_text(arguments[0]);  // of a blob it makes a text
         return sqlite3_result_value(context, arguments[0]);
     }
@@ -177,7 +178,7 @@ void match_pattern(sqlite3_context* context, int count, sqlite3_value** argument
 Status register_text_functions(sqlite3* db, Semantics semantics) {
     constexpr auto trim_both = trim<true, true>, trim_left = trim<true, false>, trim_right = trim<false, true>;
     constexpr ScalarFunction text_functions[] = {
-        {"instr", 2, find_text}, {"replace", 3, replace_text}, {"trim", 1, trim_both},   {"trim", 2, trim_both},
+        {"instr", 2, find_text}, {"replace", 3, replace_text<false>}, {"trim", 1, trim_both},   {"trim", 2, trim_both},
         {"ltrim", 1, trim_left}, {"ltrim", 2, trim_left},      {"rtrim", 1, trim_right}, {"rtrim", 2, trim_right}};
     constexpr ScalarFunction first_functions[] = {{"like", 2, match_pattern<PatternKind::like, true>},
                                                   {"like", 3, match_pattern<PatternKind::like, true>},
@@ -191,7 +192,13 @@ Status register_text_functions(sqlite3* db, Semantics semantics) {
                                                        {"substr", 3, cut_text},
                                                        {"substring", 2, cut_text},
                                                        {"substring", 3, cut_text}};
+    // The binder calls these from SEMANTICS 7 on.
+    constexpr ScalarFunction nul_functions[] = {{"weir_replace", 3, replace_text<true>},
+                                                {"weir_trim", 2, trim<true, true, true>},
+                                                {"weir_ltrim", 2, trim<true, false, true>},
+                                                {"weir_rtrim", 2, trim<false, true, true>}};
     TRY(register_scalars(db, text_functions));
+    if (semantics >= Semantics::seventh) TRY(register_scalars(db, nul_functions));
     if (semantics == Semantics::first) return register_scalars(db, first_functions);
     TRY(register_scalars(db, whole_text_functions));
     constexpr ScalarFunction unicode_functions[] = {{"like", 2, match_pattern<PatternKind::unicode_like, false>},

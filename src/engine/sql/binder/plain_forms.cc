@@ -30,6 +30,22 @@ class PlainCall {
         : typed_(typed), call_(call), written_(*call.written), name_(call.text), args_(call.args) {}
 
     void run() {
+        rewrite();
+        if (typed_.semantics() >= 7) allow_nul();
+    }
+
+  private:
+    // SQLite's replace() and trim() ignore a NUL character in what they look for. A string literal cannot have one.
+    void allow_nul() {
+        const Nodes args = call_.args;
+        if (call_.calls({"chr"}) && args.size() == 1 && args[0]->kind == Kind::number && args[0]->text == "0")
+            return become(*typed_.call("char", call_, args));
+        const bool searches =
+            args.size() == 3 ? call_.calls({"replace"}) : args.size() == 2 && call_.calls({"trim", "ltrim", "rtrim"});
+        if (searches && args[1]->kind != Kind::string) become(*typed_.call(concat("weir_", call_.text), call_, args));
+    }
+
+    void rewrite() {
         const CallForm form = written_.call_form;
         if (const std::string_view instead = types::instead_of(name_); !instead.empty())
             return typed_.fail_near(call_, concat("there is no function ", name_, "(): write ", instead));
@@ -54,7 +70,6 @@ class PlainCall {
             make_one_value(typed_, *call_.args[0]);
     }
 
-  private:
     void become(std::string_view form) {
         std::string text(form);
         if (written_.is_distinct && text.find("DISTINCT") == std::string::npos && text.find('(') > 0)
