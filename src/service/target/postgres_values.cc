@@ -47,6 +47,13 @@ void append_text_as(std::string& out, std::string_view text, PostgresKind to) {
     }
 }
 
+// The bytes of `text`, if it is base64 exactly as a mirror writes the elements of a bytea[].
+std::optional<std::string> padded_base64(std::string_view text) {
+    std::optional<std::string> bytes = bytes_of_base64(text);
+    if (bytes && to_base64(*bytes) != text) bytes.reset();
+    return bytes;
+}
+
 // ["a",null] becomes {"a",NULL}. Inner arrays become dimensions, unless the elements are JSON.
 void append_array(std::string& out, std::string_view json, PostgresKind to) {
     std::string element;
@@ -65,7 +72,11 @@ void append_array(std::string& out, std::string_view json, PostgresKind to) {
             continue;
         }
         element.clear();
-        append_text_as(element, to == PostgresKind::json ? std::string(value) : json_content(value), to);
+        const std::string content = to == PostgresKind::json ? std::string(value) : json_content(value);
+        if (const std::optional<std::string> bytes = to == PostgresKind::bytes ? padded_base64(content) : std::nullopt)
+            append_hex(element += "\\x", *bytes);
+        else
+            append_text_as(element, content, to);
         out += '"';
         for (const char letter : element) {
             if (letter == '"' || letter == '\\') out += '\\';
@@ -106,6 +117,12 @@ PostgresType PostgresType::named(std::string_view name) {
     if (is_one_of({"timestamp", "timestamptz", "date"})) return {time, of_array};
     if (is_one_of({"json", "jsonb"})) return {json, of_array};
     return {is_one_of({"bytea"}) ? bytes : other, of_array};
+}
+
+bool has_nul_escape(std::string_view json) {
+    for (std::size_t at = json.find('\\'); at != std::string_view::npos; at = json.find('\\', at + 2))
+        if (json.substr(at + 1).starts_with("u0000")) return true;
+    return false;
 }
 
 bool append_postgres_value(std::string& out, Type from, const store::Value& value, PostgresType to) {

@@ -19,6 +19,9 @@ struct PostgresType {
     static PostgresType named(std::string_view name);
 };
 
+// Whether JSON has the escape of a NUL character, which jsonb refuses.
+bool has_nul_escape(std::string_view json);
+
 // Appends nothing and returns false for NULL.
 bool append_postgres_value(std::string& out, Type from, const store::Value& value, PostgresType to);
 

@@ -177,9 +177,10 @@ void match_pattern(sqlite3_context* context, int count, sqlite3_value** argument
 
 Status register_text_functions(sqlite3* db, Semantics semantics) {
     constexpr auto trim_both = trim<true, true>, trim_left = trim<true, false>, trim_right = trim<false, true>;
-    constexpr ScalarFunction text_functions[] = {
-        {"instr", 2, find_text}, {"replace", 3, replace_text<false>}, {"trim", 1, trim_both},   {"trim", 2, trim_both},
-        {"ltrim", 1, trim_left}, {"ltrim", 2, trim_left},      {"rtrim", 1, trim_right}, {"rtrim", 2, trim_right}};
+    constexpr ScalarFunction text_functions[] = {{"instr", 2, find_text},  {"replace", 3, replace_text<false>},
+                                                 {"trim", 1, trim_both},   {"trim", 2, trim_both},
+                                                 {"ltrim", 1, trim_left},  {"ltrim", 2, trim_left},
+                                                 {"rtrim", 1, trim_right}, {"rtrim", 2, trim_right}};
     constexpr ScalarFunction first_functions[] = {{"like", 2, match_pattern<PatternKind::like, true>},
                                                   {"like", 3, match_pattern<PatternKind::like, true>},
                                                   {"glob", 2, match_pattern<PatternKind::glob, true>}};

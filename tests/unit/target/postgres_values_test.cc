@@ -28,6 +28,7 @@ TEST_CASE("values are written for the type of PostgreSQL's column") {
     f(Type::text, Text("a"), "jsonb", R"("a")");
     f(Type::text, Text("[1]"), "jsonb", "[1]");
     f(Type::text, Text("a\\b"), "bytea", "\\x615c62");
+    f(Type::json, Text(R"(["Af8=", "", "abc"])"), "_bytea", R"({"\\x01ff","\\x","\\x616263"})");
     f(Type::real, 5.0, "int4", "5");
     f(Type::real, 1e15, "int8", "1000000000000000");
     f(Type::real, 5.5, "int4", "5.5");

@@ -101,7 +101,13 @@ Status bind_sink_clauses(Kind kind, const std::vector<std::string>& columns, Def
     if (kind != Kind::redis && (said.max_length > 0 || said.ttl_ms > 0))
         return invalid_connector("MAXLEN and TTL are only for Redis");
     if (!said.key.empty() && kind != Kind::postgresql && kind != Kind::mongodb)
-        return invalid_connector("KEY is only for PostgreSQL and MongoDB");
+        return invalid_connector(
+            definition.is_keyed
+                ? concat("KEY is only for streams. Leave it out, because ", said.relation, " has its own key")
+                : concat("KEY is only for PostgreSQL and MongoDB. For one row for each key, write a table instead. "
+                         "CREATE TABLE name FROM TOPIC ",
+                         said.relation,
+                         " makes one that has the last record of each record key, and follows tombstones"));
     if (said.deletes_on_tombstone && said.key.empty())
         return invalid_connector("DELETE ON TOMBSTONE needs KEY, which names the row that a tombstone deletes");
     if (definition.is_keyed && (!said.key.empty() || said.max_length > 0))

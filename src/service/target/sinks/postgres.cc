@@ -34,19 +34,22 @@ using Texts = PostgresClient::Texts;
 
 constexpr std::size_t postgres_name_bytes_max = 63;  // it cuts longer ones
 constexpr std::size_t postgres_parameters_max = 65'535;
-constexpr std::size_t deletions_max = 500;  // in one statement, which becomes a chain of ORs
+constexpr std::size_t listed_keys_max = 500;  // in one statement, which becomes a chain of ORs
 constexpr std::size_t copy_piece_bytes = 64 * limits::kib;
 
-// Name, type below its domains (of the elements, for an array), and whether it needs its default for a missing value.
+// Name, type below its domains (of the elements, for an array), whether it needs its default for a missing value, and
+// how it is generated: 'c' is computed, 'a' is an identity that is GENERATED ALWAYS.
 constexpr const char* postgres_columns = R"sql(
-WITH RECURSIVE c(name, type, prefix, fills) AS (
-  SELECT attname, atttypid, '', (attnotnull OR typnotnull) AND (atthasdef OR attidentity <> '' OR typdefault IS NOT NULL)
+WITH RECURSIVE c(name, type, prefix, fills, generation) AS (
+  SELECT attname, atttypid, '', (attnotnull OR typnotnull) AND (atthasdef OR attidentity <> '' OR typdefault IS NOT NULL),
+    CASE attgenerated WHEN '' THEN attidentity::text ELSE 'c' END
   FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
-  WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
+  WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped
   UNION ALL
-  SELECT name, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, CASE typtype WHEN 'd' THEN prefix ELSE '_' END, fills
+  SELECT name, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, CASE typtype WHEN 'd' THEN prefix ELSE '_' END, fills,
+    generation
   FROM c JOIN pg_type t ON t.oid = type WHERE typtype = 'd' OR (typcategory = 'A' AND typelem <> 0))
-SELECT name, prefix || ltrim(typname, '_'), fills FROM c JOIN pg_type t ON t.oid = type
+SELECT name, prefix || ltrim(typname, '_'), fills, generation FROM c JOIN pg_type t ON t.oid = type
 WHERE typtype <> 'd' AND (typcategory <> 'A' OR typelem = 0))sql";
 
 std::string sql_name(std::string_view name) {
@@ -147,6 +150,8 @@ class PostgresTarget final : public Target {
             }
             return can_copy(batch.rows) ? copy(table_, batch.rows) : insert(batch.rows);
         });
+        if (!written && written.error().code == Errc::invalid_argument && batch.rows.size() == 1)
+            written = Error{Errc::invalid_argument, written.error().detail + nul_advice(batch.rows.front())};
         if (!batch.is_snapshot) return written;
         if (written) return note_seen(batch.rows, false);
         // The sweep must not delete what the table has of a row that was refused.
@@ -235,6 +240,8 @@ class PostgresTarget final : public Target {
         std::string name;  // quoted
         PostgresType type;
         bool fills_missing = false;  // it is NOT NULL, and has a default
+        bool is_computed = false;    // from other columns, so it takes no values
+        bool is_fixed = false;       // an identity that is GENERATED ALWAYS, so only an INSERT can set it
         std::size_t column = 0;      // whose values it gets
         bool operator==(const Field& other) const { return name == other.name; }
     };
@@ -338,8 +345,9 @@ class PostgresTarget final : public Target {
     Result<Fields> fields_in(const std::string& table) {
         const Texts cells = TRY(database_.run(postgres_columns, {table}));
         Fields fields;
-        for (std::size_t at = 0; at + 2 < cells.size(); at += 3)
-            fields.push_back({sql_name(cells[at]), PostgresType::named(cells[at + 1]), cells[at + 2] == "t"});
+        for (std::size_t at = 0; at + 3 < cells.size(); at += 4)
+            fields.push_back({sql_name(cells[at]), PostgresType::named(cells[at + 1]), cells[at + 2] == "t",
+                              cells[at + 3] == "c", cells[at + 3] == "a"});
         return fields;
     }
 
@@ -487,6 +495,7 @@ class PostgresTarget final : public Target {
                 TRY(database_.run(concat("ALTER TABLE ", table_, " ADD COLUMN ", TRY(definition_of(columns_[c])))));
                 present = TRY(fields_in(table_));
             }
+            if (const Field* found = find_field(present, columns_[c]); found != nullptr && found->is_computed) continue;
             const bool retypes = follows_columns() && !columns_[c].new_type.empty();
             if (const Field* old = retypes || columns_[c].is_widened ? find_field(present, columns_[c]) : nullptr) {
                 TRY(retypes ? retype(*old, columns_[c]) : widen(*old, columns_[c]));
@@ -555,6 +564,23 @@ class PostgresTarget final : public Target {
         return append_postgres_value(out, columns_[field.column].type, value, field.type);
     }
 
+    // The end of a refused row's message. PostgreSQL's own names neither the character nor the column.
+    std::string nul_advice(const Row& row) const {
+        for (const Field& field : row.is_deleted ? key_ : fields_) {
+            std::string cell;
+            if (field.column >= sink_.relation.columns.size() || !append_cell(cell, row, field)) continue;
+            const bool is_escaped = field.type.kind == PostgresType::Kind::json && has_nul_escape(cell);
+            if (!is_escaped && cell.find('\0') == std::string::npos) continue;
+            const Column& column = sink_.relation.columns[field.column];
+            const std::string name = sql_name(column.new_name.empty() ? column.name : column.new_name);
+            return concat(". Column ", name, " has a NUL character. Remove it in a derived stream or a view, with ",
+                          column.type == Type::json
+                              ? concat("json(regexp_replace(", name, R"(, '(\\\\)|\\u0000', '\1', 'g')))")
+                              : concat("replace(", name, ", chr(0), '')"));
+        }
+        return "";
+    }
+
     void append_copy_line(std::string& out, const Row& row, const Fields& fields) {
         for (const Field& field : fields) {
             cell_.clear();
@@ -596,8 +622,7 @@ class PostgresTarget final : public Target {
             std::string cell;
             if (append_cell(cell, row, field)) {
                 if (cell.find('\0') != std::string::npos)
-                    return make_error(Errc::invalid_argument, "PostgreSQL cannot store the NUL character in ",
-                                      field.name);
+                    return make_error(Errc::invalid_argument, "PostgreSQL cannot store the value of ", field.name);
                 parameters.push_back(std::move(cell));
                 append_integer(out += '$', std::ssize(parameters));
             } else if (!row.is_deleted && std::ranges::count(key_, field) > 0) {
@@ -615,7 +640,7 @@ class PostgresTarget final : public Target {
     Status run_for_rows(std::span<const Row> rows, bool of_deleted, const std::string& head, const std::string& tail) {
         const Fields& fields = of_deleted ? key_ : fields_;
         const std::size_t rows_max =
-            std::min(postgres_parameters_max / fields.size(), of_deleted ? deletions_max : rows.size());
+            std::min(postgres_parameters_max / fields.size(), of_deleted ? listed_keys_max : rows.size());
         for (auto row = rows.begin(); row != rows.end();) {
             std::string text = head;
             Texts parameters;
@@ -630,9 +655,35 @@ class PostgresTarget final : public Target {
         return {};
     }
 
+    // Refuses rows that the table has with another value in `identity`, because an UPDATE cannot set that.
+    Status check_unchanged(std::span<const Row> rows, const Field& identity) {
+        Fields compared = key_;
+        compared.push_back(identity);
+        for (auto row = rows.begin(); row != rows.end();) {
+            std::string keys, values;
+            Texts parameters;
+            for (std::size_t count = 0; row != rows.end() && count < listed_keys_max; ++row) {
+                if (row->is_deleted) continue;
+                const char* const comma = count++ > 0 ? "," : "";
+                TRY(append_tuple(keys += comma, parameters, *row, key_));
+                TRY(append_tuple(values += comma, parameters, *row, compared));
+            }
+            const std::string query =
+                concat("SELECT 1", where_key_in(), keys, ") AND (", listed(compared), ") NOT IN (", values, ')');
+            if (keys.empty() || TRY(database_.run(query, parameters)).empty()) continue;
+            return make_error(Errc::invalid_argument, "the row has a new value in ", identity.name,
+                              ", which is GENERATED ALWAYS. In PostgreSQL, run ALTER TABLE ", table_, " ALTER ",
+                              identity.name, " SET GENERATED BY DEFAULT. Then use RESUME SINK, and resend the row");
+        }
+        return {};
+    }
+
     Status insert(std::span<const Row> rows) {
         Fields changed = fields_;
         std::erase_if(changed, [this](const Field& field) { return std::ranges::count(key_, field) > 0; });
+        for (const Field& field : changed)
+            if (field.is_fixed && !key_.empty()) TRY(check_unchanged(rows, field));
+        std::erase_if(changed, [](const Field& field) { return field.is_fixed; });
         const std::string action = changed.empty() ? "NOTHING" : "UPDATE SET " + listed(changed, "% = excluded.%");
         return run_for_rows(rows, false,
                             concat("INSERT INTO ", table_, " (", listed(fields_), ") OVERRIDING SYSTEM VALUE VALUES "),
