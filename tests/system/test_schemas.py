@@ -124,6 +124,16 @@ def test_schemas_kafka_records_are_validated_or_kept_and_doctor_agrees():
         assert doctor.returncode == 0, doctor
 
 
+def test_schemas_a_decimal_may_gain_digits_but_not_lose_them():
+    with KafkaServer() as server:
+        def status_of(precision, scale):
+            price = {"type": "bytes", "logicalType": "decimal", "precision": precision, "scale": scale}
+            schema = json.dumps({"type": "record", "name": "Car", "fields": [{"name": "price", "type": price}]})
+            return server.request("POST", "/registry/subjects/cars-value/versions", json.dumps({"schema": schema}))[0]
+
+        assert [status_of(6, 2), status_of(12, 2), status_of(9, 2), status_of(14, 3)] == [200, 200, 409, 409]
+
+
 def test_schemas_set_schema_refuses_the_ids_of_the_former_subject():
     with KafkaServer() as server:
         old, new = register(server, "old", avro(("n", "int"))), register(server, "new", avro(("n", "long")))
