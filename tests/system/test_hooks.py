@@ -64,6 +64,7 @@ def signed(scheme, body, secret=SECRET, age=0):
             "webhook-signature": "v1,AAAA v1," + base64.b64encode(digest(f"m1.{now}.")).decode(),
         },
         "stripe": {"Stripe-Signature": f"t={now},v1={digest(f'{now}.').hex()},v0=00"},
+        "slack": {"X-Slack-Request-Timestamp": str(now), "X-Slack-Signature": "v0=" + digest(f"v0:{now}:").hex()},
         "github": {"X-Hub-Signature-256": "sha256=" + digest().hex()},
         "shopify": {"X-Shopify-Hmac-Sha256": base64.b64encode(digest()).decode()},
         "hmac": {"X-Proof": "sha1=" + digest(name="sha1").hex()},
@@ -132,6 +133,42 @@ def test_hooks_sendgrid_signs_a_batch_with_a_private_key():
         assert [send(body), send(body)] == [200, 200]
         assert [send(body.strip()), send(body, "1772698501"), send(body, ""), send(body, signature="AAAA")] == [401] * 4
         assert rows(server, "SELECT * FROM events ORDER BY 1") == [["a", "open"], ["b", "click"]]
+
+
+def test_hooks_slack_gets_its_challenge_back_and_signs_the_time():
+    check, event = b'{"challenge":"c\\"1","type":"url_verification"}', b'{"type":"event_callback","event_id":"E1"}'
+    with Server(env=hooks_env(chat=hook_table("slack"))) as server:
+        rows(server, "CREATE STREAM events (event_id TEXT, DEDUP KEY (event_id) WITHIN 1h)")
+        status, _, answer = server.request("POST", "/v1/hooks/chat", check, signed("slack", check))
+        assert (status, json.loads(answer)) == (200, {"challenge": 'c"1'})
+        assert deliver(server, "chat", check, signed("slack", check, NEXT_SECRET)) == 401
+        assert [deliver(server, "chat", event, signed("slack", event, age=age)) for age in (400, 0, 0)] == [401, 200, 200]
+        assert rows(server, "SELECT * FROM events") == [["E1"]]
+
+
+def test_hooks_a_public_key_is_the_write_key_of_an_analytics_sdk():
+    with Server(env=KEYS) as server:
+        rows(server, VISITS)
+        rows(server, "CREATE STREAM other (id TEXT)")
+        key, elsewhere = public_key(server), {"Origin": "https://other.example"}
+
+        def call(path, body, secret=key, origin=SHOP):
+            basic = {"Authorization": "Basic " + base64.b64encode(f"{secret}:".encode()).decode()} if secret else {}
+            return server.request("POST", "/v1/public/" + path, body, origin | basic)[0]
+
+        asked = {"Access-Control-Request-Headers": "anonymousid,authorization"}
+        status, headers, _ = server.request("OPTIONS", "/v1/public/visits/v1/track", None, SHOP | asked)
+        assert status == 204 and "anonymousid,authorization" in dict(headers).values(), headers
+        assert server.request("OPTIONS", "/v1/public/visits/v1/track", None, elsewhere | asked)[0] == 401
+        assert call("visits/v1/track", '{"id":"1"}') == 200
+        assert call("visits/v1/batch", '{"batch":[{"id":"1"},{"id":"2"}]}') == 200
+        assert call(f"visits/beacon/v1/batch?writeKey={key}", '{"batch":[{"id":"3"}],"sentAt":"now"}', None) == 200
+        assert [call("visits/v1/track", '{"id":"4"}', secret) for secret in (None, "ops", key + "0")] == [401] * 3
+        assert call("visits/v1/track", '{"id":"4"}', origin=elsewhere) == 403
+        assert call("other/v1/track", '{"id":"4"}') == 404
+        assert rows(server, "SELECT id, ip FROM visits ORDER BY 1") == [[n, "127.0.0.1"] for n in "123"]
+        status, _, answer = server.request("POST", f"/beacon/v1/batch?writeKey={key}", "{}", SHOP)
+        assert status == 403 and b"the data plane URL is /v1/public/STREAM" in answer
 
 
 def test_hooks_headers_are_columns_and_an_invalid_event_is_a_dead_letter():

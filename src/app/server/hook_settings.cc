@@ -80,13 +80,17 @@ Result<auth::Hook> read_hook(const FileItem& table) {
     if (hook.stream.empty()) return bad_hook("stream is missing");
     if (const Status good = sql::check_name(hook.stream); !good)
         return bad_hook("stream: " + printable(good.error().detail));
-    const auto scheme = parse_enum<auth::HookScheme>(texts["scheme"]);
-    if (!scheme) return bad_hook("scheme must be standard, stripe, github, shopify, sendgrid or hmac");
+    const bool is_for_slack = texts["scheme"] == "slack";
+    const auto scheme = parse_enum<auth::HookScheme>(is_for_slack ? "hmac" : texts["scheme"]);
+    if (!scheme) return bad_hook("scheme must be standard, stripe, github, shopify, sendgrid, slack or hmac");
     hook.scheme = *scheme;
     for (const char* key : {"header", "prefix", "hash", "encoding"})
-        if (hook.scheme != auth::HookScheme::hmac && texts.contains(key))
+        if ((is_for_slack || hook.scheme != auth::HookScheme::hmac) && texts.contains(key))
             return bad_hook(concat("only the scheme hmac can have ", key));
-    if (hook.scheme == auth::HookScheme::hmac) hook.format = TRY(read_hmac_format(texts));
+    if (is_for_slack)
+        hook.format = auth::slack_format();
+    else if (hook.scheme == auth::HookScheme::hmac)
+        hook.format = TRY(read_hmac_format(texts));
     hook.secrets[0] = TRY(read_hook_secret(texts, "secret", hook.scheme));
     hook.secrets[1] = TRY(read_hook_secret(texts, "second_secret", hook.scheme));
     if (hook.secrets[0].empty()) return bad_hook("secret_file or secret is missing");

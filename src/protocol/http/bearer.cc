@@ -31,15 +31,6 @@ std::optional<std::string_view> password_of(std::string_view credentials, std::s
     return colon + 1 == pair.size() ? pair.substr(0, colon) : pair.substr(colon + 1);
 }
 
-std::optional<std::string_view> secret_of(std::string_view field, std::string& decoded) {
-    if (const auto key = credentials_of(field, "Bearer")) return key;
-    if (const auto key = credentials_of(field, "Token")) return key;
-    if (const auto pair = credentials_of(field, "Basic")) return password_of(*pair, decoded);
-    // Beats and Logstash encode "id:key". Elasticsearch's clients send what they are given.
-    if (const auto key = credentials_of(field, "ApiKey")) return password_of(*key, decoded).value_or(*key);
-    return std::nullopt;
-}
-
 Problem unauthorised(const std::string& detail, const char* challenge_end) {
     Problem p = problem_of({Errc::unauthorised, detail});
     p.authenticate = concat(challenge, challenge_end);
@@ -87,6 +78,15 @@ Status check_scope(auth::Authenticator& keys, const auth::Caller& caller, const 
 }
 
 }  // namespace
+
+std::optional<std::string_view> secret_of(std::string_view field, std::string& decoded) {
+    if (const auto key = credentials_of(field, "Bearer")) return key;
+    if (const auto key = credentials_of(field, "Token")) return key;
+    if (const auto pair = credentials_of(field, "Basic")) return password_of(*pair, decoded);
+    // Beats and Logstash encode "id:key". Elasticsearch's clients send what they are given.
+    if (const auto key = credentials_of(field, "ApiKey")) return password_of(*key, decoded).value_or(*key);
+    return std::nullopt;
+}
 
 std::optional<Problem> check_bearer(auth::Authenticator& keys, const RequestHead& head, Permission needs,
                                     std::string_view route, auth::Caller& caller, const auth::Login* login) {

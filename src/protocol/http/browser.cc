@@ -14,8 +14,8 @@ namespace {
 
 bool has_public_key(const RequestHead& head) {
     const Result<Parameters> parameters = parse_query(query_of(head.target));
-    const auto key = parameters ? parameter(parameters.value(), "key") : std::nullopt;
-    return key && key->starts_with(auth::public_prefix);
+    const auto is_public = [](const auto& one) { return one.second.starts_with(auth::public_prefix); };
+    return parameters && std::ranges::any_of(parameters.value(), is_public);
 }
 
 bool is_port(std::string_view text) {

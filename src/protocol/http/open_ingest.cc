@@ -6,7 +6,9 @@
 #include "base/json_cursor.h"
 #include "base/json_text.h"
 #include "base/utf8.h"
+#include "dialect/envelope.h"
 #include "dialect/otlp.h"
+#include "http/detail/bearer.h"
 #include "http/detail/ingest_answer.h"
 #include "http/detail/ingest_plan.h"
 #include "http/detail/loop.h"
@@ -109,6 +111,26 @@ void plan_public_otlp(std::string_view body, intake::Plan& plan) {
     }
 }
 
+void plan_public_body(const RequestHead& head, std::string_view body, intake::Plan& plan) {
+    if (!analytics_call_of(head.path()).ends_with("/batch")) return plan_public_otlp(body, plan);
+    plan.translate = [](std::string_view whole, std::size_t bytes_max) {
+        return dialect::read_envelopes(whole, {{.name = "batch"}}, bytes_max);
+    };
+}
+
+// Slack checks a new address with a request of the type url_verification, whose challenge must be sent back.
+std::optional<std::string> slack_challenge_of(std::string_view body) {
+    std::string type, echo;
+    JsonCursor in(body);
+    for (bool has_more = in.take('{'); has_more; has_more = in.take(',')) {
+        const std::string name(in.name().value_or(""));
+        JsonCursor value(in.skip());
+        if (name == "type") type = value.text().value_or("");
+        if (name == "challenge") echo = value.text().value_or("");
+    }
+    return type == "url_verification" ? std::optional(echo) : std::nullopt;
+}
+
 const auth::Hook* hook_named(const AccessRules& rules, std::string_view name) {
     const auto found = std::ranges::find(rules.hooks, name, &auth::Hook::name);
     return found == rules.hooks.end() ? nullptr : &*found;
@@ -117,12 +139,26 @@ const auth::Hook* hook_named(const AccessRules& rules, std::string_view name) {
 // A public key is no secret, so the time of this search does not matter.
 const auth::PublicKey* public_key_in(const AccessRules& rules, const RequestHead& head) {
     const Result<Parameters> parameters = parse_query(query_of(head.target));
-    const auto text = parameters ? parameter(parameters.value(), "key") : std::nullopt;
+    const bool is_analytics = !analytics_call_of(head.path()).empty();
+    auto text = parameters ? parameter(parameters.value(), is_analytics ? "writeKey" : "key") : std::nullopt;
+    std::string decoded;
+    if (!text && is_analytics) text = secret_of(head.authorization, decoded);
     if (!text || !text->starts_with(auth::public_prefix)) return nullptr;
     const os::Digest digest = os::Sha256().of(*text);
     const auto is_it = [&digest](const auth::PublicKey& one) { return one.key.sha256 == digest; };
     const auto found = std::ranges::find_if(rules.public_keys, is_it);
     return found == rules.public_keys.end() ? nullptr : &*found;
+}
+
+// An SDK's preflight has no key, because that is in the header Authorization. Any key with its origin lets it pass.
+const auth::PublicKey* key_for_preflight(const AccessRules& rules, const RequestHead& head) {
+    const auto allows = [&head](const auth::PublicKey& one) { return auth::allows_origin(one.origins, head.origin); };
+    const auto found = std::ranges::find_if(rules.public_keys, allows);
+    return found == rules.public_keys.end() ? nullptr : &*found;
+}
+
+bool is_analytics_preflight(const RequestHead& head) {
+    return head.method == "OPTIONS" && !analytics_call_of(head.path()).empty();
 }
 
 Problem no_hook_problem() {
@@ -131,9 +167,8 @@ Problem no_hook_problem() {
 
 Problem no_public_key_problem() {
     return problem_of({Errc::unauthorised,
-                       "this route needs ?key= with a public key that this server knows and that has not expired; "
-                       "`weir key add NAME --role "
-                       "public` makes one. Never put another kind of key in a URL"});
+"this route needs ?key= (in an SDK, the write key) with a public key that this server knows and that has "
+"not expired; `weir key add NAME --role public` makes one. Never put another kind of key in a URL"});
 }
 
 // The same for a stream that the key does not name, a missing stream and a table.
@@ -257,7 +292,7 @@ std::optional<Problem> OpenIngest::begin_hook(Connection& c, const AccessRules& 
 std::optional<Problem> OpenIngest::begin_public(Connection& c, const AccessRules& rules, const std::string& stream) {
     const RequestHead& head = c.parser->head();
     OpenRequest& request = *c.open;
-    const auth::PublicKey* key = public_key_in(rules, head);
+    const auth::PublicKey* key = is_analytics_preflight(head) ? key_for_preflight(rules, head) : public_key_in(rules, head);
     if (key == nullptr) {
         if (const Status loaded = auth_.check_loaded(); !loaded) return problem_of(loaded.error());
         auth_.note(auth::Failure::wrong_key, c.caller, c.route->pattern);
@@ -311,7 +346,7 @@ std::optional<Problem> OpenIngest::begin_public(Connection& c, const AccessRules
 std::optional<Problem> OpenIngest::verify(Connection& c, const AccessRules& rules) {
     OpenRequest& request = *c.open;
     request.hold(0);
-    if (!request.is_hook) plan_public_otlp(c.parser->body(), c.plan);
+    if (!request.is_hook) plan_public_body(c.parser->head(), c.parser->body(), c.plan);
     if (c.guest != nullptr) return std::nullopt;
     if (!request.is_hook)
         return public_key_in(rules, c.parser->head()) != nullptr ? std::nullopt
@@ -357,7 +392,7 @@ void OpenIngest::count(const OpenRequest& request, int status) {
     at->second.add();
 }
 
-// These routes read neither a cookie nor Authorization, so a page gains nothing from the name that it came by. That is
+// These routes take neither a cookie nor an API key, so a page gains nothing from the name that it came by. That is
 // why they need no [http] hosts and origins. They are not traced, because any sender could ask for a trace.
 void Loop::on_open_head(Connection& c, const Match& match) {
     const RequestHead& head = c.parser->head();
@@ -366,10 +401,12 @@ void Loop::on_open_head(Connection& c, const Match& match) {
         return refuse(c, *problem, open_refusal_reason(problem->status));
     if (head.method == "OPTIONS") {
         if (!c.parser->complete()) c.keep_alive = false;
+        // The headers of an SDK differ between its versions, and between a first try and a retry.
+        const std::string_view fields = is_analytics_preflight(head) ? head.requested_fields : "Content-Type";
         return answer(c, {.status = 204,
                           .content_type = {},
-                          .headers = "Access-Control-Allow-Methods: POST\r\nAccess-Control-Allow-Headers: "
-                                     "Content-Type\r\nAccess-Control-Max-Age: 7200\r\n"});
+                          .headers = concat("Access-Control-Allow-Methods: POST\r\nAccess-Control-Allow-Headers: ",
+                                            fields, "\r\nAccess-Control-Max-Age: 7200\r\n")});
     }
     const std::size_t bytes_max = c.route->body_bytes_max;
     if (head.content_length.value_or(0) > bytes_max)
@@ -382,10 +419,16 @@ void Loop::on_open_head(Connection& c, const Match& match) {
 
 bool Loop::verify_open_body(Connection& c) {
     const std::optional<Problem> problem = open_ingest_.verify(c, *rules_);
-    if (!problem) return true;
-    metrics_.refused(open_refusal_reason(problem->status));
-    answer(c, answer_of(*problem));
-    return false;
+    if (problem) {
+        metrics_.refused(open_refusal_reason(problem->status));
+        answer(c, answer_of(*problem));
+        return false;
+    }
+    const auth::Hook* hook = c.open->is_hook ? hook_named(*rules_, c.open->name) : nullptr;
+    if (hook == nullptr || !auth::is_slack(*hook)) return true;
+    const std::optional<std::string> echo = slack_challenge_of(c.parser->body());
+    if (echo) answer(c, json_answer({{"challenge", *echo}}));
+    return !echo;
 }
 
 }  // namespace weir::http

@@ -33,7 +33,17 @@ bool percent_decode(std::string_view text, std::string& out) {
     return true;
 }
 
+std::string_view analytics_call_of(std::string_view path) {
+    constexpr std::string_view front = "/v1/public/";
+    constexpr std::string_view calls[] = {"/v1/track", "/v1/page",  "/v1/screen", "/v1/identify",
+                                          "/v1/group", "/v1/alias", "/v1/batch",  "/beacon/v1/batch"};
+    if (!path.starts_with(front)) return {};
+    const std::string_view call = path.substr(std::min(path.find('/', front.size()), path.size()));
+    return std::ranges::count(calls, call) > 0 ? call : std::string_view();
+}
+
 Match match_route(std::string_view method, std::string_view path) {
+    path.remove_suffix(analytics_call_of(path).size());
     Match m;
     for (const Route& route : routes) {
         std::string_view raw;

@@ -99,6 +99,15 @@ Result<HookSignature> read_sendgrid(const HeaderFields& fields) {
     return signature;
 }
 
+Result<HookSignature> read_slack(const HeaderFields& fields) {
+    constexpr std::string_view time_header = "X-Slack-Request-Timestamp";
+    HookSignature signature = TRY(read_hmac(slack_format(), fields));
+    const std::string_view seconds = TRY(only_field(fields, time_header));
+    signature.timestamp_s = TRY(signed_seconds(seconds, time_header));
+    signature.signed_front = concat("v0:", seconds, ':');
+    return signature;
+}
+
 bool is_signed_with(const Hook& hook, std::string_view key, std::string_view bytes, const HookSignature& signature) {
     if (hook.scheme == HookScheme::sendgrid)
         return std::ranges::any_of(signature.digests,
@@ -116,6 +125,14 @@ std::optional<std::string> key_of_secret(HookScheme scheme, std::string_view sec
 }
 
 }  // namespace
+
+HmacFormat slack_format() {
+    return {.header = "X-Slack-Signature", .prefix = "v0="};
+}
+
+bool is_slack(const Hook& hook) {
+    return hook.format == slack_format();
+}
 
 Status check_hook_secret(HookScheme scheme, std::string_view secret) {
     const std::optional<std::string> key = key_of_secret(scheme, secret);
@@ -142,7 +159,7 @@ Result<HookSignature> read_signature(const Hook& hook, const HeaderFields& field
         case HookScheme::hmac:
             break;
     }
-    return read_hmac(hook.format, fields);
+    return is_slack(hook) ? read_slack(fields) : read_hmac(hook.format, fields);
 }
 
 HookVerdict verify_signature(const Hook& hook, const HookSignature& signature, std::string_view body,

@@ -6,6 +6,7 @@
 //   github     X-Hub-Signature-256: sha256=HEX                     body
 //   shopify    X-Shopify-Hmac-Sha256: BASE64                       body
 //   sendgrid   X-Twilio-Email-Event-Webhook-Signature: BASE64      X-Twilio-Email-Event-Webhook-Timestamp body
+//   slack      X-Slack-Signature: v0=HEX                           "v0:" X-Slack-Request-Timestamp ":" body
 //   hmac       as the settings say                                 body
 //
 // `standard` is Standard Webhooks 1.0. Its headers may also begin with svix-. `sendgrid` is ECDSA, and its secret
@@ -50,6 +51,10 @@ struct Hook {
     RateLimit limit = {};
     bool operator==(const Hook&) const = default;
 };
+
+// The settings' scheme `slack` is `hmac` in this format. Such a hook also checks Slack's timestamp.
+HmacFormat slack_format();
+bool is_slack(const Hook& hook);
 
 // Errors: invalid_argument, which does not repeat the secret.
 Status check_hook_secret(HookScheme scheme, std::string_view secret);

@@ -16,7 +16,7 @@ inline constexpr std::string_view public_role = "public";     // as it is stored
 inline constexpr std::string_view public_prefix = "public_";  // of its text, so that people can tell it from a secret
 inline constexpr std::string_view public_key_usage =
     "a public key works only in POST /v1/public/STREAM?key=KEY, with no slash after the name; that route also takes "
-    "OTLP as JSON";
+    "OTLP as JSON. For RudderStack's SDK, the data plane URL is /v1/public/STREAM";
 
 struct PublicKey {
     static constexpr std::uint64_t events_per_second_default = 10'000, per_address_max = 1'000'000;

@@ -9,6 +9,7 @@
 #include "http/detail/routes.h"
 
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace weir::http {
@@ -18,6 +19,9 @@ namespace weir::http {
 // a key. Owner: the loop.
 std::optional<Problem> check_bearer(auth::Authenticator& keys, const RequestHead& head, Permission needs,
                                     std::string_view route, auth::Caller& caller, const auth::Login* login = nullptr);
+
+// Returns the key in the value of an Authorization header. `decoded` may hold the result.
+std::optional<std::string_view> secret_of(std::string_view field, std::string& decoded);
 
 // The 403 for a failed Authenticator::check_role(), with the challenge that names the role.
 Problem role_problem(const Error& error, auth::Role needed);

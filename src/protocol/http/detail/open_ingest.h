@@ -3,6 +3,8 @@
 //   POST /v1/hooks/{hook}             a webhook, which proves its sender with a signature (auth/hook.h)
 //   POST /v1/public/{stream}?key=     a web page with a public key (auth/public_key.h); JSON or OTLP/JSON
 //
+// The second one also takes the calls of RudderStack's SDK (analytics_call_of()), whose write key is a public key.
+//
 // The node that has the client makes every check. A node of the stream's shard only stores the events.
 //
 // Owner: the loop.

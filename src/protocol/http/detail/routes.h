@@ -373,6 +373,10 @@ struct Match {
 // `path` is the target up to '?'.
 Match match_route(std::string_view method, std::string_view path);
 
+// RudderStack's SDK appends a path of its own to /v1/public/STREAM. Returns that end of `path`, such as "/v1/track",
+// or "" for any other path.
+std::string_view analytics_call_of(std::string_view path);
+
 // "%41+b" -> "A+b". False: a '%' without two hex digits, or a NUL comes out.
 bool percent_decode(std::string_view text, std::string& out);
 
