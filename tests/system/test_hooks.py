@@ -142,7 +142,8 @@ def test_hooks_slack_gets_its_challenge_back_and_signs_the_time():
         status, _, answer = server.request("POST", "/v1/hooks/chat", check, signed("slack", check))
         assert (status, json.loads(answer)) == (200, {"challenge": 'c"1'})
         assert deliver(server, "chat", check, signed("slack", check, NEXT_SECRET)) == 401
-        assert [deliver(server, "chat", event, signed("slack", event, age=age)) for age in (400, 0, 0)] == [401, 200, 200]
+        for age, want in (400, 401), (0, 200), (0, 200):
+            assert deliver(server, "chat", event, signed("slack", event, age=age)) == want
         assert rows(server, "SELECT * FROM events") == [["E1"]]
 
 

@@ -186,6 +186,38 @@ def test_add_column_warns_of_stored_values_that_do_not_fit():
         assert server.sql("SELECT sum(load) FROM s") == [[3.5]]
 
 
+def test_add_column_to_an_undeclared_stream_warns_of_later_values_that_do_not_fit():
+    with Server() as server:
+        send(server, "s", '{"load":1}')
+        assert "NULL for a number such as 0.5" in warnings_of(server, "ALTER STREAM s ADD COLUMN load INTEGER")
+        server.sql("CREATE MATERIALIZED VIEW total AS SELECT sum(load) AS load FROM s")
+        answer = server.post("s", '{"load":0.5}\n{"load":2,"event_type":{}}\n{"load":null}\n{"load":1.25}')[1]
+        [warning] = [one for one in answer["warnings"] if one["code"] == "unread_value"]
+        assert warning["count"] == 2 and warning["message"].endswith("ALTER STREAM s ALTER COLUMN load TYPE REAL")
+        assert server.request("POST", "/write?db=hosts", "cpu idle=1i")[0] == 204
+        server.sql("ALTER STREAM hosts ADD COLUMN idle INTEGER FROM '$.fields.idle'")
+        assert server.request("POST", "/write?db=hosts", "cpu idle=1.5")[0] == 204
+        advice = "ALTER STREAM hosts ALTER COLUMN idle TYPE REAL"
+        becomes(lambda: advice in open(server.log.name).read(), True, "the log")
+        comes_to(server, "SELECT load FROM total", ["3"])
+        assert "VIEW total REBUILD" in warnings_of(server, "ALTER STREAM s ALTER COLUMN load TYPE REAL")
+        server.sql("ALTER MATERIALIZED VIEW total REBUILD")
+        comes_to(server, "SELECT load FROM total", ["4.75"])
+
+
+def test_add_column_names_the_path_of_a_member_with_dots():
+    with Server() as server:
+        send(server, "s", '{"attributes":{"http.response.status":503,"db.query":{"text":"q"}}}')
+        for name, path, right, value in (
+                ("status", "$.attributes.http.response.status", '$.attributes."http.response.status"', "503"),
+                ("query", "$.attributes.db.query.text", '$.attributes."db.query".text', "q")):
+            warning = warnings_of(server, f"ALTER STREAM s ADD COLUMN {name} TEXT FROM '{path}'")
+            assert warning.endswith(f"ADD FROM '{right}'"), warning
+            server.sql(warning[warning.index("ALTER STREAM"):])
+            assert server.sql(f"SELECT {name} FROM s") == [[value]]
+        assert warnings_of(server, "ALTER STREAM s ADD COLUMN other TEXT FROM '$.attributes.http.response'") == ""
+
+
 def test_the_advice_for_a_number_with_a_comma_gives_that_number():
     with Server() as server:
         for text, numbers in [("0,25", [0.25]), ("-12,5", [-12.5]), ("1.234,56", [1234.56]), ("1,234.5", [1234.5]),

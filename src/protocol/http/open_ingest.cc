@@ -166,9 +166,10 @@ Problem no_hook_problem() {
 }
 
 Problem no_public_key_problem() {
-    return problem_of({Errc::unauthorised,
-"this route needs ?key= (in an SDK, the write key) with a public key that this server knows and that has "
-"not expired; `weir key add NAME --role public` makes one. Never put another kind of key in a URL"});
+    return problem_of(
+        {Errc::unauthorised,
+         "this route needs ?key= (in an SDK, the write key) with a public key that this server knows and that has "
+         "not expired; `weir key add NAME --role public` makes one. Never put another kind of key in a URL"});
 }
 
 // The same for a stream that the key does not name, a missing stream and a table.
@@ -292,7 +293,8 @@ std::optional<Problem> OpenIngest::begin_hook(Connection& c, const AccessRules& 
 std::optional<Problem> OpenIngest::begin_public(Connection& c, const AccessRules& rules, const std::string& stream) {
     const RequestHead& head = c.parser->head();
     OpenRequest& request = *c.open;
-    const auth::PublicKey* key = is_analytics_preflight(head) ? key_for_preflight(rules, head) : public_key_in(rules, head);
+    const auth::PublicKey* key =
+        is_analytics_preflight(head) ? key_for_preflight(rules, head) : public_key_in(rules, head);
     if (key == nullptr) {
         if (const Status loaded = auth_.check_loaded(); !loaded) return problem_of(loaded.error());
         auth_.note(auth::Failure::wrong_key, c.caller, c.route->pattern);

@@ -212,7 +212,7 @@ class Intake::State {
             work->plan.shape = record::BodyShape::ndjson;
             work->body = group.lines();
             // A warning about one event's members belongs to its own sender. So does the time of a log's line.
-            if (loop_decoder_.advance(*work) == Step::decoded && !work->has_near_members &&
+            if (loop_decoder_.advance(*work) == Step::decoded && !work->has_member_warnings &&
                 replica::filled_line_times(work->stream->schema, work->request.value().events->columns.event_time_ms)
                     .empty() &&
                 group.take_decoded(*work->request.value().events)) {

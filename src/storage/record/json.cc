@@ -438,6 +438,7 @@ struct JsonDecoder::State {
     bool take_time(const char* begin, const char* end, std::uint32_t index, std::int64_t& time_ms);
     bool take_columns(const char* begin, const char* end, std::uint32_t index, std::size_t row, std::int64_t time_ms);
     void take_key(std::size_t row);
+    void count_unread(std::size_t c);
     bool skips_check(std::size_t row, std::size_t c) const;
     void run_checks(ColumnCheck& check);
     void reject(const char* begin, const char* end, std::uint32_t index, Reject reason, std::int32_t column,
@@ -471,6 +472,7 @@ struct JsonDecoder::State {
     std::string key_bytes;  // the typed key, the text of a key
     std::string key_part;
     std::vector<std::int32_t> failed;
+    std::vector<UnreadValues> unread;
 
     // What reads stored events has its own: it may be asked for other columns than the door.
     detail::Scanner stored_scanner;
@@ -483,6 +485,10 @@ JsonDecoder::JsonDecoder(void (*pause)()) : state_(std::make_unique<State>()) {
     state_->pause = pause;
 }
 JsonDecoder::~JsonDecoder() = default;
+
+std::span<const UnreadValues> JsonDecoder::unread_values() const {
+    return state_->unread;
+}
 
 void JsonDecoder::decode(const Schema& schema, BodyShape shape, std::string_view body, std::int64_t now_ms,
                          const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out, ReaderVersion newest) {
@@ -516,6 +522,7 @@ void JsonDecoder::State::begin_call(const Call& next, ReaderVersion newest) {
         plan_reader = reader_of(*next.schema);
     }
     call = next;
+    unread.clear();
     call.out->reset(*call.schema);
     call.out->reader = call.record.reader = std::min(newest, plan_reader);
     rows_made = 0;
@@ -800,6 +807,14 @@ bool JsonDecoder::State::take_time(const char* begin, const char* end, std::uint
     return true;
 }
 
+void JsonDecoder::State::count_unread(std::size_t c) {
+    const auto known = std::ranges::find(unread, c, &UnreadValues::column);
+    if (known != unread.end())
+        ++known->count;
+    else
+        unread.push_back({c, 1, detail::fitting_type(call.schema->columns[c], token(c))});
+}
+
 bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::uint32_t index, std::size_t row,
                                       std::int64_t time_ms) {
     const Schema& schema = *call.schema;
@@ -848,6 +863,7 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
                 call.out->rejected.back().fitting_type = detail::fitting_type(schema.columns[c], token(c));
                 return false;
             }
+            if (read != Read::null && !is_event_time && planned_column.source == ColumnSource::value) count_unread(c);
             put_absent(batch, c, row, planned_column, planned_column.fallback,
                        takes_default(schema.columns[c], read, scanner.token(planned_column)));
         }

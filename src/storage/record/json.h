@@ -75,6 +75,13 @@ struct Rejection {
     std::string fitting_type = {};  // of wrong_type: a type that would read the value
 };
 
+// The values that a column could not read, in a stream that stores such events instead of rejecting them.
+struct UnreadValues {
+    std::size_t column = 0;
+    std::uint32_t count = 0;
+    std::string fitting_type;  // a type that would read the first of them
+};
+
 // How many values of a column had more digits than its DECIMAL(p, s) says.
 struct ExtraDigits {
     std::uint32_t behind_point = 0, before_point = 0;
@@ -165,6 +172,9 @@ class JsonDecoder {
     // `pause` is called after every 128 events of a decode(), some 30 us apart: there the thread may let others run.
     explicit JsonDecoder(void (*pause)() = nullptr);
     ~JsonDecoder();
+
+    // Of the last decode() or decode_records(), and valid until the next one.
+    std::span<const UnreadValues> unread_values() const;
 
     // Decodes `body` (size bytes of a buffer that has at least size + padding_bytes readable bytes) into `out`, which
     // it resets first. `now_ms` is the server's clock, for future_event_time. `check` may be null (no CHECK in the

@@ -42,6 +42,20 @@ MemberList list_members(std::string_view object) {
     return members;
 }
 
+// Finds a member such as "http.route", whose name is several steps from `first` on, and makes one step of those.
+MemberList::const_iterator join_dotted_steps(const MemberList& members, std::vector<PathStep>& path,
+                                             std::size_t first) {
+    std::string name = path[first].name;
+    for (std::size_t last = first + 1; last < path.size() && path[last].index < 0; ++last) {
+        append_all(name, ".", path[last].name);
+        const auto found = std::ranges::find(members, name, &MemberList::value_type::first);
+        if (found == members.end()) continue;
+        path.erase(path.begin() + static_cast<std::ptrdiff_t>(first), path.begin() + static_cast<std::ptrdiff_t>(last));
+        return found;
+    }
+    return members.end();
+}
+
 // Follows a path, and takes a near member where the named one is absent. Returns nothing if it leads nowhere.
 std::optional<std::vector<PathStep>> nearest_path(const MemberList& top, std::vector<PathStep> path) {
     MemberList inner;
@@ -51,6 +65,7 @@ std::optional<std::vector<PathStep>> nearest_path(const MemberList& top, std::ve
         auto found = std::ranges::find(members, wanted, &MemberList::value_type::first);
         if (found == members.end())
             found = std::ranges::find_if(members, [&](const auto& one) { return are_near_names(one.first, wanted); });
+        if (found == members.end()) found = join_dotted_steps(members, path, i);
         if (found == members.end()) return std::nullopt;
         path[i].name = found->first;
         if (i + 1 < path.size()) inner = list_members(found->second);

@@ -15,7 +15,8 @@ namespace weir::record {
 std::string path_step_text(std::string_view name);
 
 // A column that finds nothing in an event, although a member differs from its path only in letter case, spaces,
-// underscores and hyphens, or has the column's name. No other column reads that member.
+// underscores and hyphens, has dots in its name where the path has steps, or has the column's name. No other column
+// reads that member.
 struct NearMember {
     std::size_t column = 0;
     std::string path;             // "$.userId"

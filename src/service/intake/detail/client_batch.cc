@@ -96,14 +96,17 @@ Result<std::string> batch_with_now_defaults(const record::Schema& schema, const 
 
 }  // namespace
 
-// Kafka's protocol cannot warn a producer, so the server's log says it. A decoder says each thing once.
+void Decoder::log_once(const Work& work, std::string_view event, const std::string& message) {
+    if (logged_warnings_.size() >= limits::streams_max) logged_warnings_.clear();
+    if (logged_warnings_.insert(concat(work.stream->id.packed(), ' ', message)).second)
+        obs::log(obs::Level::warning, event, {{"stream", work.stream->name}, {"what", message}});
+}
+
+// Kafka's protocol cannot warn a producer, so the server's log says it.
 void Decoder::log_extra_digits(Work& work, const record::DecodedEvents& events) {
     warn_of_extra_digits(work, events);
-    for (const Warning& warning : std::exchange(work.warnings, {})) {
-        if (logged_digits_.size() >= limits::streams_max) logged_digits_.clear();
-        if (logged_digits_.insert(concat(work.stream->id.packed(), ' ', warning.message)).second)
-            obs::log(obs::Level::warning, "decimal_digits", {{"stream", work.stream->name}, {"what", warning.message}});
-    }
+    for (const Warning& warning : std::exchange(work.warnings, {}))
+        log_once(work, "decimal_digits", warning.message);
 }
 
 // A follower can apply a registration, and give out its id, before the leader has applied it. The wait is on the thread
@@ -254,6 +257,7 @@ Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> ba
             return wait_for_schemas(work, shard);
         add_advice(work, *events);
         log_extra_digits(work, *events);
+        warn_of_unread_values(work);
         for (record::Rejection& rejection : events->rejected) {
             std::string_view& value = batch->records[rejection.index].value;
             if (!work.is_masked || value != Masker::unmaskable) continue;

@@ -138,7 +138,7 @@ void warn_of_near_members(Work& work, const record::DecodedEvents& events, const
     append_all(message, ". Correct the sender, or run ALTER ", stream.is_table() ? "TABLE " : "STREAM ",
                sql::quoted_if_needed(stream.name), changes);
     work.warnings.push_back({"near_member", std::move(message)});
-    work.has_near_members = true;
+    work.has_member_warnings = true;
 }
 
 // In a JSON column such a value is a string, which has no members. Only a request's first event is looked at.
@@ -388,6 +388,25 @@ void Decoder::warn_of_extra_digits(Work& work, const record::DecodedEvents& even
     }
 }
 
+// Most senders to these streams use a protocol without warnings, so the server's log also says it.
+void Decoder::warn_of_unread_values(Work& work) {
+    const record::Schema& schema = work.stream->schema;
+    for (const record::UnreadValues& unread : decoder_.unread_values()) {
+        const record::Column& column = schema.columns[unread.column];
+        // The columns before `payload` are those that every undeclared stream has.
+        const bool is_chosen = !schema.lenient || static_cast<int>(unread.column) > schema.column("payload");
+        if (!is_chosen || column.type == record::ColumnType::json) continue;
+        std::string message =
+            concat("column ", column.name, " is ", column.declared_type(),
+                   ", and is NULL for values that do not fit. Their events are stored. To read them, run ALTER STREAM ",
+                   sql::quoted_if_needed(work.stream->name), " ALTER COLUMN ", sql::quoted_if_needed(column.name),
+                   " TYPE ", unread.fitting_type);
+        if (!work.plan.dry_run) log_once(work, "unread_value", message);
+        work.warnings.push_back({"unread_value", std::move(message), unread.count});
+        work.has_member_warnings = true;
+    }
+}
+
 // Names the statement after which a value of the wrong type is accepted.
 void Decoder::add_advice(const Work& work, record::DecodedEvents& events) const {
     const record::Schema& schema = work.stream->schema;
@@ -473,6 +492,7 @@ Step Decoder::decode(Work& work) {
     warn_of_extra_digits(work, *events);
     warn_of_near_members(work, *events, parts_.catalog);
     warn_of_quoted_json(work, *events);
+    warn_of_unread_values(work);
     for (record::Rejection& rejection : events->rejected) {
         if (work.is_masked && work.json().substr(rejection.raw.offset, rejection.raw.size) == Masker::unmaskable)
             Masker::forget_bytes(rejection);

@@ -38,7 +38,7 @@ struct Work {
     record::StreamPtr stream;                          // once it is found or created
     bool is_unmade = false;  // `stream` is only what the first event of a dry run would create
     bool creates_stream = false;
-    bool has_near_members = false;
+    bool has_member_warnings = false;
     bool is_placed = false;  // shard 0 was asked where the stream belongs
     record::Fingerprint body_print;
     bool has_slow_checks = false;  // that is why it needs another thread
@@ -104,6 +104,8 @@ class Decoder {
     Status mask(Work& work, const shard::Handle& shard) const;
     void add_advice(const Work& work, record::DecodedEvents& events) const;
     static void warn_of_extra_digits(Work& work, const record::DecodedEvents& events);
+    void warn_of_unread_values(Work& work);
+    void log_once(const Work& work, std::string_view event, const std::string& message);
     Status make_lines(Work& work) const;
     std::unique_ptr<replica::RequestKey> key_of(Work& work, shard::Handle& shard) const;
     Result<record::ColumnCheck*> checks_of(const record::StreamPtr& stream);
@@ -114,7 +116,7 @@ class Decoder {
     record::JsonDecoder decoder_;
     record::EventsPool events_;
     std::unordered_map<std::uint64_t, Checks> checks_;  // by packed id
-    std::unordered_set<std::string> logged_digits_;     // streams with their warnings
+    std::unordered_set<std::string> logged_warnings_;   // streams with their warnings
 };
 
 }  // namespace weir::intake

@@ -427,6 +427,7 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     Result<std::vector<std::string>> checked = check_column_changes(run, alter);
     if (!checked) return {checked.error(), checked.error().code == Errc::forbidden ? Cause::access : Cause::statement};
     std::ranges::move(checked.value(), std::back_inserter(warnings));
+    std::ranges::move(warnings_of_missed_values(run, alter), std::back_inserter(warnings));
     if (alter.is_swap) warnings = swap_warnings(run, alter);
     const record::StreamPtr before = run.context.catalog.snapshot()->stream(alter.name);
     if (alter.dedup_key) {

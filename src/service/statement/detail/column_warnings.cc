@@ -1,5 +1,6 @@
 #include "statement/detail/column_warnings.h"
 
+#include "apply/schema_columns.h"
 #include "base/utf8.h"
 #include "record/members.h"
 #include "record/written_values.h"
@@ -137,6 +138,41 @@ std::vector<std::string> warnings_of_unread_values(const Run& run, const sql::Al
     return warnings;
 }
 
+std::vector<std::string> warnings_of_missed_values(const Run& run, const sql::AlterStream& alter) {
+    const auto present = run.context.catalog.snapshot();
+    const record::StreamPtr stream = present->stream(alter.name);
+    if (stream == nullptr || alter.is_table) return {};
+    Request request = run.request;
+    request.parameters.clear();
+    request.on_read = nullptr;
+    std::vector<std::string> warnings;
+    for (const sql::AlterStream::ColumnChange& change : alter.changes) {
+        const int index = stream->schema.column(change.name);
+        if (change.kind != sql::AlterStream::ColumnChange::Kind::type || index < 0) continue;
+        const record::Column& column = stream->schema.columns[static_cast<std::size_t>(index)];
+        const std::vector<ObjectId> readers = apply::readers_of_column(*present, *stream, column.name);
+        const std::string sent = sent_value_of(column);
+        if (readers.empty() || sent.empty()) continue;
+        const std::string text =
+            concat("SELECT CAST(", sent, " AS TEXT) FROM ", sql::quoted_name(stream->name), " WHERE ",
+                   sql::quoted_name(column.name), " IS NULL AND ", sent, " <> '' LIMIT 1");
+        std::string example;
+        EachRow rows([&example](const std::vector<store::Value>& row) { example = cut_utf8(row.at(0).text, 40); });
+        if (!read_rows({run.context, run.caller, request, rows}, run.context.queries, text, rows) || example.empty())
+            continue;
+        for (const auto& [name, flow] : present->views) {
+            if (std::ranges::count(readers, flow->id) == 0) continue;
+            warnings.push_back(
+                concat(name, " has read values of column ", column.name, " such as '", example,
+                       "' as NULL, and keeps those results. To include them, ",
+                       flow->kind == apply::FlowKind::view
+                           ? concat("run ALTER MATERIALIZED VIEW ", sql::quoted_if_needed(name), " REBUILD")
+                           : "drop it and create it again"));
+        }
+    }
+    return warnings;
+}
+
 void warn_of_misfit_values(const Run& run, const sql::AlterStream& alter, Outcome& outcome) {
     const record::StreamPtr stream = run.context.catalog.snapshot()->stream(alter.name);
     if (!outcome.summary || !outcome.has_changed || alter.is_table || stream == nullptr) return;
@@ -156,13 +192,20 @@ void warn_of_misfit_values(const Run& run, const sql::AlterStream& alter, Outcom
                                         " LIMIT 2000) UNION ALL SELECT * FROM (", sample,
                                         " WHERE _append_time > ago('1h') LIMIT 2000)) "
                                         "WHERE got IS NULL AND sent <> '' LIMIT 1");
+        bool has_misfit = false;
         EachRow rows([&](const std::vector<store::Value>& row) {
+            has_misfit = true;
             outcome.summary.value().warnings.push_back(
                 concat("column ", column.name, " cannot read stored values such as '", cut_utf8(row.at(0).text, 40),
                        "' as ", column.declared_type(), ", and is NULL there. To read them, use ALTER STREAM ",
                        sql::quoted_if_needed(stream->name), " ALTER COLUMN ", name, " TYPE with another type"));
         });
         if (!read_rows({run.context, run.caller, request, rows}, run.context.own_queries, text, rows)) return;
+        if (!has_misfit && column.declared_type() == "INTEGER" &&
+            (stream->schema.lenient || stream->schema.keeps_all()))
+            outcome.summary.value().warnings.push_back(
+                concat("stream ", stream->name, " rejects no event for its values, so column ", column.name,
+                       " will be NULL for a number such as 0.5. If a sender may write one, use REAL"));
     }
 }
 

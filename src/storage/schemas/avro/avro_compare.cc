@@ -69,7 +69,8 @@ class AvroComparison {
         // The specification wants the same precision, but a higher one holds every value in the same bytes.
         if (read.logical == AvroLogical::decimal && written.logical == AvroLogical::decimal &&
             (read.precision < written.precision || read.scale != written.scale))
-            findings_.add(path, "DECIMAL_MISMATCH", "the reader's decimal has fewer digits or another scale, so use a new field");
+            findings_.add(path, "DECIMAL_MISMATCH",
+                          "the reader's decimal has fewer digits or another scale, so use a new field");
         if (read.size != written.size)
             findings_.add(path, "FIXED_SIZE_MISMATCH", "the size of " + described(read) + " has changed");
         if (!read.parts.empty())
