@@ -75,7 +75,7 @@ def test_text_logs_say_when_their_times_are_not_used():
         assert "lack the day or the year" in said and "EVENT TIME" not in said, said
         assert server.sql("SELECT level FROM clock") == [["INFO"]]
         for name, line in [("short_year", "26/03/05 08:15:00 INFO Executor: a"), ("late", "INFO a, at 1772698500"),
-                           ("unknown", "2026 Mar 05 08:15:00 a"), ("shell", "Thu Mar  5 08:15:00 UTC 2026 a")]:
+                           ("address", "10.1.77.3:22 a"), ("week", "2026-W10-4 08:15:00 a")]:
             said = declare(server, name, line + "\n", "--multiline")
             assert "no time in a known layout" in said and "lack the day" not in said, said
         request = LAYOUTS["request"][0] + "\nProcessing by CartController#show\nRedirected\nCompleted 302 Found\n"

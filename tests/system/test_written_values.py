@@ -1,4 +1,6 @@
 """Files whose amounts, durations, times and JSON are written as text."""
+import os
+
 from harness import Server
 
 
@@ -55,3 +57,41 @@ def test_written_values_times_of_logs():
                                   "21/04/2025, 08:15:30.250"]):
             declare(server, f"log{n}", f"{time} INFO started\n", "--multiline")
             assert server.sql(f"SELECT time FROM log{n}") == [["2025-04-21T08:15:30.250Z"]], time
+
+
+LAYOUTS = [
+    "2025-04-21-20.15.30", "21-APR-25 08.15.30 PM", "Apr 21 2025 08:15:30:000PM", "Mon Apr 21 22:15:30 CEST 2025",
+    "April 21, 2025 at 8:15:30 PM", "4/21/2025, 8:15:30\u202fPM", "04/21/25 20:15:30", "2025年4月21日 20時15分30秒",
+    "20250421_201530", "13:15:30 Apr 21, 2025 PDT", "2025-04-21 21:15:30+01", "21/04/2025 21:15:30.0 +0100"]
+
+
+def test_written_values_the_layout_of_a_time_is_inferred():
+    with Server() as server:
+        header = ";".join(f"time_{n}" for n in range(len(LAYOUTS)))
+        declare(server, "sheet", f"{header}\n{';'.join(LAYOUTS)}\n")
+        assert server.sql("SELECT * FROM sheet") == [["2025-04-21T20:15:30.000Z"] * len(LAYOUTS)]
+        for n, time in enumerate(LAYOUTS):
+            declare(server, f"log{n}", f"web-1.2 {time} 12 jobs started\n", "--multiline")
+            assert server.sql(f"SELECT time FROM log{n}") == [["2025-04-21T20:15:30.000Z"]], time
+
+
+def test_written_values_with_two_readings_stay_text_or_get_a_note():
+    with Server() as server:
+        kept = {"invoice": "INV-2025-04-21", "batch": "20250421_201530", "peer_at": "10.1.12.3:22",
+                "slot_time": "21/04/2025 10:00-11:00", "sent_at": "21/04/2025 20:15 IST", "took": "1h 30m",
+                "weight": "12.5 kg"}
+        notes = declare(server, "s", f"{';'.join(kept)};paid\n{';'.join(kept.values())};25/04/21\n")
+        assert server.sql(f"SELECT {', '.join(kept)} FROM s") == [list(kept.values())]
+        for part in 'IST" looks like a time', "1h 30m; for the seconds", '"12.5 kg"', "FORMAT '%y/%m/%d'":
+            assert part in notes, notes
+        assert server.sql("SELECT extract(epoch FROM took::interval) FROM s") == [[5400]]
+
+
+def test_written_values_durations_of_parquet_name_their_unit():
+    with Server() as server:
+        path = os.path.join(os.path.dirname(os.path.abspath(__file__)), "files", "durations.parquet")
+        told = server.cli("produce", "s", path, "--declare")
+        notes = [line for line in told.stderr.decode().splitlines() if "has durations" in line]
+        assert len(notes) == 2 and "took" in notes[0] and "microseconds" in notes[0], told.stderr
+        assert "waited" in notes[1] and "milliseconds" in notes[1], notes
+        assert server.sql("SELECT took, waited FROM s") == [[90_000_000, 90_000]]

@@ -3,6 +3,7 @@
 #include "parquet/json_rows.h"
 
 #include "base/limits.h"
+#include "parquet/detail/arrow_durations.h"
 #include "parquet/detail/column_values.h"
 #include "parquet/detail/json_values.h"
 #include "record/json_string.h"
@@ -200,7 +201,7 @@ std::string JsonRows::types() const {
 }
 
 std::vector<std::string> JsonRows::notes() const {
-    std::vector<std::string> notes;
+    std::vector<std::string> notes = detail::notes_of_durations(state_->footer);
     for (const SchemaNode& node : state_->nodes)
         if (node.nonfinite > 0)
             notes.push_back(concat("column ", node.field->name, ": NaN or infinity is stored as null in ",

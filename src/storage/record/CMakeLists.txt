@@ -5,7 +5,8 @@ set(record_sources
     path.cc proposal.cc schema.cc session_zone.cc subtypes.cc text_encoding.cc text_pattern.cc time.cc time_math.cc
     time_rule.cc written_values.cc detail/csv_profile.cc detail/csv_splitter.cc detail/csv_values.cc
     detail/day_columns.cc detail/decimal.cc detail/json_message.cc detail/json_plan.cc detail/json_scan.cc detail/json_value.cc
-    detail/number_format.cc detail/sampled_values.cc detail/time_forms.cc detail/type_trials.cc detail/zone.cc)
+    detail/number_format.cc detail/sampled_values.cc detail/time_forms.cc detail/time_layout.cc
+    detail/type_trials.cc detail/zone.cc)
 room(record LEVEL 1
   SOURCES ${record_sources}
   DECODERS ${record_sources}

@@ -1,28 +1,23 @@
 #include "record/log_layout.h"
 
+#include "base/ascii.h"
 #include "base/concat.h"
+#include "record/detail/time_layout.h"
 #include "record/detail/zone_abbreviations.h"
 #include "record/text_pattern.h"
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <map>
 
 namespace weir::record {
 namespace {
 
-constexpr std::size_t log_lines_tried_max = 500, log_head_bytes = 200;
+constexpr std::size_t log_lines_tried_max = 500, log_head_bytes = 200, log_time_offset_max = 96;
 
-constexpr auto log_times = std::to_array<std::string_view>({
-    R"(\d{4}[-/.]\d\d[-/.]\d\d(?:[-T_ ]|, )\d\d:\d\d:\d\d(?:[.,]\d+)?)",                         // most loggers
-    R"(\d\d?[-/. ](?:\d\d?|[A-Z][a-z]{2})[-/. ]\d{4}(?:[-_ :]|, )\d\d?:\d\d:\d\d(?:[.,]\d+)?)",  // Tomcat, PHP, .NET
-    R"([A-Z][a-z]{2} [A-Z][a-z]{2} +\d+ \d\d:\d\d:\d\d(?:\.\d+)? \d{4})",                        // Apache's error log
-    R"(\d{4}/\d\d/\d\d - \d\d:\d\d:\d\d)",                                                       // Gin
-    R"(\d\d?[-/ ][A-Z][a-z]{2}[-/ ]\d\d \d\d:\d\d:\d\d(?:[.,]\d+)?)",  // Python, with a short year
-    R"([A-Z][a-z]{2} +\d\d?,? \d{4} \d\d?:\d\d:\d\d(?:[.,]\d+)?)",     // java.util.logging
-    R"((?:19|20)\d{6}[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?)",                 // a date without separators
-    R"(\d{4}-[A-Z][a-z]{2}-\d\d \d\d:\d\d:\d\d(?:[.,]\d+)?)",          // Boost.Log
-});
+// Most loggers write one of these, and a file may mix them. Any other layout is inferred from the lines.
+constexpr std::string_view usual_log_time = R"(\d{4}[-/.]\d\d[-/.]\d\d(?:[-T_ ]|, )\d\d:\d\d:\d\d(?:[.,]\d+)?)";
 // What stands before the time: nothing, a mark such as "I, [" or "time=", a level or an address, or the name of a
 // file or a container.
 constexpr auto log_time_places =
@@ -47,15 +42,33 @@ std::size_t matching_lines(const std::vector<std::string_view>& lines, const std
         std::ranges::count_if(lines, [&pattern](std::string_view line) { return pattern.find(line).has_value(); }));
 }
 
-// Adds the AM or PM and the zone that follow the time in nearly all of the `count` lines. In fewer, they are a part of
-// the messages.
+// Returns the pattern that the first time in the most lines has, or "".
+std::string commonest_time_pattern(const std::vector<std::string_view>& lines) {
+    std::map<std::string, std::size_t> counts;
+    for (const std::string_view line : lines) {
+        for (std::size_t at = 0; at < std::min(line.size(), log_time_offset_max); ++at) {
+            if (!is_letter_or_digit(line[at]) || (at > 0 && is_letter_or_digit(line[at - 1]))) continue;
+            const std::string pattern = leading_time_pattern(line.substr(at));
+            if (pattern.empty()) continue;
+            ++counts[pattern];
+            break;
+        }
+    }
+    const auto most = std::ranges::max_element(counts, {}, [](const auto& entry) { return entry.second; });
+    return most == counts.end() ? "" : most->first;
+}
+
+// Adds the milliseconds after a colon, the AM or PM and the zone that follow the time in nearly all of the `count`
+// lines. In fewer, they are a part of the messages.
 void add_log_time(const std::vector<std::string_view>& lines, std::string opened, std::size_t count,
                   LogLayout& layout) {
     const auto follows = [&](const std::string& part) {
         return matching_lines(lines, concat(opened, part, R"()\b)")) * 10 >= count * 9;
     };
-    if (const std::string half = " ?[AaPp][Mm]"; follows(half)) opened += half;
-    std::vector<std::string> zones{R"((?:Z|[+-]\d\d:?\d\d))", R"( [+-]\d\d(?::?\d\d)?)", " (?:UTC|GMT)"};
+    for (const char* part : {R"(:\d{3}[AP]M)", R"(:\d{3})", " ?[AaPp][Mm]", R"(\p{Zs}[AaPp][Mm])"})
+        if (follows(part)) opened += part;
+    std::vector<std::string> zones{R"((?:Z|[+-]\d\d:?\d\d))", R"( [+-]\d\d(?::?\d\d)?)", " (?:UTC|GMT)",
+                                   R"([+-](?:0\d|1[0-4]))"};
     for (const detail::ZoneAbbreviations& zone : detail::zone_abbreviations)
         zones.push_back(concat(" (?:", zone.winter, "|", zone.summer, ")"));
     const auto zone = std::ranges::find_if(zones, follows);
@@ -75,8 +88,10 @@ LogLayout log_layout_of(const std::vector<std::string>& lines) {
     LogLayout layout;
     std::string opened;
     std::size_t most = 0;
+    const std::string inferred = commonest_time_pattern(heads);
     for (const std::string_view place : log_time_places) {
-        for (const std::string_view time : log_times) {
+        for (const std::string_view time : {usual_log_time, std::string_view(inferred)}) {
+            if (time.empty()) continue;
             const std::size_t count = matching_lines(heads, concat(place, "(", time, ")"));
             if (count * 10 <= most * 11) continue;  // a few more may be times within messages
             most = count;

@@ -55,3 +55,10 @@ for name, options in WAYS.items():
         write_statistics=False,
         **options,
     )
+
+# Only the stored Arrow schema says that these integers are durations.
+LENGTH = [datetime.timedelta(seconds=90)]
+pq.write_table(
+    pa.table({"to": [{"a": 1, "b": 2}], "took": LENGTH, "waited": pa.array(LENGTH, pa.duration("ms"))}),
+    os.path.join(os.path.dirname(os.path.abspath(__file__)), "durations.parquet"),
+)

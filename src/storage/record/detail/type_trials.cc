@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "record/detail/decimal.h"
 #include "record/detail/number_format.h"
+#include "record/detail/time_layout.h"
 #include "record/detail/zone_abbreviations.h"
 #include "record/exact_number.h"
 #include "record/json.h"
@@ -14,6 +15,7 @@
 #include "record/json_syntax.h"
 #include "record/text_pattern.h"
 #include "record/time.h"
+#include "record/time_math.h"
 #include "record/time_rule.h"
 #include "record/written_values.h"
 
@@ -73,56 +75,23 @@ std::shared_ptr<const TimeRule> rule_of(const std::string& format, const std::st
     return rule ? std::move(rule).value() : nullptr;
 }
 
-// Returns the zone of the first abbreviation with which one of the times ends, or "".
+// Returns the zone of the first abbreviation that one of the times has, or "".
 std::string abbreviated_zone(const std::vector<std::string>& texts) {
+    static const TextPattern abbreviation(R"( ([A-Z]{3,4})(?: \d{4})?$)");
     for (const std::string& text : texts) {
-        const std::string_view word = std::string_view(text).substr(text.rfind(' ') + 1);
+        const std::string_view word = abbreviation.find(text).value_or("");
         for (const detail::ZoneAbbreviations& known : detail::zone_abbreviations)
             if (word != "GMT" && (word == known.winter || word == known.summer)) return std::string(known.zone);
     }
     return {};
 }
 
-struct FormatFit {
-    std::string format;
-    std::size_t read = 0;  // different values
-};
-
-// Tries each of these ways to write a day, alone and with each way to write a time of day.
-FormatFit best_format(const std::vector<std::string>& texts, const std::vector<std::string>& days,
-                      const std::string& zone) {
-    FormatFit best;
-    for (const std::string& day : days) {
-        for (const char* clock : {"",
-                                  " %H:%M",
-                                  " %H:%M:%S",
-                                  " %H:%M:%S.%f",
-                                  " %I:%M %p",
-                                  " %I:%M:%S %p",
-                                  " %I:%M%p",
-                                  ", %H:%M",
-                                  ", %H:%M:%S",
-                                  ", %H:%M:%S.%f",
-                                  ", %I:%M %p",
-                                  ", %I:%M:%S %p",
-                                  " %H:%M:%S %z",
-                                  " %H:%M:%S,%f",
-                                  " - %H:%M:%S",
-                                  "-%H:%M:%S",
-                                  "-%H:%M:%S.%f",
-                                  "-%H:%M:%S,%f",
-                                  "_%H:%M:%S",
-                                  "_%H:%M:%S.%f",
-                                  "_%H:%M:%S,%f"}) {
-            const std::string format = concat(day, clock, zone.empty() ? "" : " %Z");
-            const auto rule = rule_of(format, zone);
-            if (!rule || !rule->read(texts[0])) continue;
-            const auto read = static_cast<std::size_t>(std::ranges::count_if(
-                texts, [&rule](const std::string& text) { return rule->read(text).has_value(); }));
-            if (read > best.read) best = {format, read};
-        }
-    }
-    return best;
+// Returns how many of the texts the FORMAT reads.
+std::size_t times_read(const std::vector<std::string>& texts, const std::string& format, const std::string& zone) {
+    const auto rule = rule_of(format, zone);
+    if (!rule || !rule->read(texts[0])) return 0;
+    return static_cast<std::size_t>(
+        std::ranges::count_if(texts, [&rule](const std::string& text) { return rule->read(text).has_value(); }));
 }
 
 // Says whether the text has the sign of a negative amount that only FORMAT 'money' reads: (5.00), 5,00- or a Unicode
@@ -339,27 +308,46 @@ void check_meaning(const SampledField& field, bool is_table, bool has_doubtful_c
                            "in the future. If they are in the past, write the years with four digits"));
 }
 
-// Tells of values that may mean more than their type says: times in an unknown form, durations and date serials.
-void note_other_readings(const SampledField& field, const Trials& trials, bool is_table, const ProposedColumn& column,
-                         std::vector<std::string>& notes) {
+// Tells of a TEXT column whose values look like durations, like times in an unknown layout, or like numbers with units.
+void note_why_text(const SampledField& field, bool is_table, const ProposedColumn& column,
+                   std::vector<std::string>& notes) {
     static const TextPattern date(R"(^\D{0,12}(\d+[-/. ]\w+[-/. ,]+\d+.{1,3}\d:\d\d|\d+,? \d{4}\b.{0,5}\d:\d\d|)"
                                   R"(\d{1,4}[-/](?:\d\d?|\pL{3,9})[-/]\d{2,4}$|[0-3]\d\.[01]\d\.\d\d$))");
+    static const TextPattern year(R"((?:^|\D)((?:19|20)\d\d|1\d{9}|1\d{12})(?:\D|$))");
+    static const TextPattern quantity(R"(^((?:-?\d[\d,]*[.,]\d+ ?|\d+ )\pL{1,3}|P(?:\d+D)?T[\d.HMS]+)$)");
+    const std::vector<std::string> texts = present_texts(field, is_table);
+    const std::string& first = texts.at(0);
+    if (first.size() > time_bytes_max) return;
+    const auto all_match = [&texts](const TextPattern& pattern) {
+        return std::ranges::all_of(texts, [&](const std::string& text) { return pattern.find(text).has_value(); });
+    };
+    const auto long_duration = std::ranges::find_if(
+        texts, [](const std::string& text) { return is_written_duration(text) && leading_number<int>(text) >= 24; });
+    const bool has_hours = is_written_duration(first) && long_duration != texts.end();
+    const auto has_unit = [](const std::string& text) {
+        return std::ranges::any_of(text, is_ascii_letter) && is_digit(text[0]) && parse_interval(text).has_value();
+    };
+    if (has_hours || std::ranges::all_of(texts, has_unit))
+        notes.push_back(concat("column ", column.name, " is TEXT, and has values such as ",
+                               has_hours ? *long_duration : first, "; ", duration_advice));
+    else if (date.find(first) || (names_time(field.label) && all_match(year)))
+        notes.push_back(concat("column ", column.name, " is TEXT, although \"", first,
+                               "\" looks like a time. To read it as one, declare a TIMESTAMP with a FORMAT"));
+    else if (all_match(quantity))
+        notes.push_back(concat("column ", column.name, " is TEXT, because values such as \"", first,
+                               "\" have a unit or other letters. To read a number in them, add a column with MATCH"));
+}
+
+// Tells of values that may mean more than their type says.
+void note_other_readings(const SampledField& field, const Trials& trials, bool is_table, const ProposedColumn& column,
+                         std::vector<std::string>& notes) {
     if (trials.rows == 0 || field.label == "message") return;
     const std::string first = plain_text(field.values[0].text, is_table);
     const bool is_recent_serial = std::ranges::all_of(field.values, [](const SampledField::Value& value) {
         const auto days = leading_number<double>(value.text);
         return days >= 25'569 && days < 73'051;  // from 1970 to 2099
     });
-    if (column.chosen == as_text && first.size() <= time_bytes_max && date.find(first))
-        notes.push_back(concat("column ", column.name, " is TEXT, although \"", first,
-                               "\" looks like a time. To read it as one, declare a TIMESTAMP with a FORMAT"));
-    const auto long_duration = std::ranges::find_if(field.values, [is_table](const SampledField::Value& value) {
-        const std::string text = plain_text(value.text, is_table);
-        return is_written_duration(text) && leading_number<int>(text) >= 24;
-    });
-    if (column.chosen == as_text && is_written_duration(first) && long_duration != field.values.end())
-        notes.push_back(concat("column ", column.name, " is TEXT, and has values such as ",
-                               plain_text(long_duration->text, is_table), "; ", duration_advice));
+    if (column.chosen == as_text) note_why_text(field, is_table, column, notes);
     if ((column.chosen == as_integer || column.chosen == as_real) && is_recent_serial && names_time(field.label))
         notes.push_back(concat("column ", column.name, " has numbers such as ", first,
                                ". If they are a spreadsheet's dates, declare it as TIMESTAMP FORMAT 'excel'"));
@@ -415,40 +403,26 @@ TimeFormats time_formats_of(const SampledField& field, bool is_table) {
     if (texts.size() == leading_words) return {};
     std::swap(texts[0], texts[leading_words]);
     const std::string& first = texts[0];
+    const std::optional<TimeLayout> layout = first.size() <= time_bytes_max ? time_layout_of(first) : std::nullopt;
+    if (!layout || (layout->may_be_code && !names_time(field.label))) return {};
     const std::string zone = abbreviated_zone(texts);
     const auto read_freely = static_cast<std::size_t>(
         std::ranges::count_if(texts, [](const std::string& text) { return parse_time(text).has_value(); }));
-    const std::size_t digits = first.find_first_not_of("0123456789");
-    const char mark = digits == 1 || digits == 2 ? first[digits] : '\0';
-    // 1.2.10 is more likely a version than a date.
-    const bool may_be_short = mark != '.' || names_time(field.label);
-    const auto in_order = [&](const char* one, const char* other) {
-        if (mark != '/' && mark != '-' && mark != '.') return FormatFit();
-        std::vector<std::string> days{concat(one, mark, other, mark, "%Y")};
-        if (may_be_short) days.push_back(concat(one, mark, other, mark, "%y"));
-        return best_format(texts, days, zone);
-    };
-    FormatFit day = in_order("%d", "%m"), month = in_order("%m", "%d");
-    const std::size_t most = std::max(day.read, month.read);
-    if (most > 0 && most >= read_freely) {
-        if (mark == '.' && day.read == most) month.read = 0;
-        if (mark == '.' && read_freely == most && month.read == 0) day.format.clear();
-        const DateOrder order = day.read == month.read ? DateOrder::unknown
-                                : day.read == most     ? DateOrder::day_first
-                                                       : DateOrder::month_first;
-        return {day.read == most ? day.format : month.format,
-                month.read == most ? month.format : day.format,
-                order,
-                first,
-                most == texts.size(),
-                zone};
-    }
-    if (read_freely == texts.size()) return {};
-    std::vector<std::string> days{"%d-%b-%y", "%d-%b-%Y", "%d %b %Y", "%d %b %y", "%b %d %Y", "%b %d, %Y",
-                                  "%Y/%m/%d", "%Y-%m-%d", "%d/%b/%y", "%d/%b/%Y", "%Y.%m.%d", "%Y-%b-%d"};
-    if (names_time(field.label)) days.emplace_back("%Y%m%d");
-    const FormatFit other = best_format(texts, days, zone);
-    return other.read > read_freely ? TimeFormats{other.format, other.format, {}, {}, false, zone} : TimeFormats();
+    TimeFormats formats{layout->day_first, layout->month_first, DateOrder::unknown, "", false, zone};
+    const std::size_t by_day = times_read(texts, formats.day_first, zone);
+    if (formats.day_first == formats.month_first) return by_day > read_freely ? formats : TimeFormats();
+    std::size_t by_month = times_read(texts, formats.month_first, zone);
+    const std::size_t most = std::max(by_day, by_month);
+    if (most == 0 || most < read_freely) return {};
+    if (layout->is_dotted && by_day == most) by_month = 0;
+    if (layout->is_dotted && read_freely == most && by_month == 0) formats.day_first.clear();
+    if (by_day != by_month) formats.order = by_day == most ? DateOrder::day_first : DateOrder::month_first;
+    if (by_day < most) formats.day_first = formats.month_first;
+    if (by_month < most) formats.month_first = formats.day_first;
+    formats.ordered_date = first;
+    formats.reads_all = most == texts.size();
+    if (times_read(texts, layout->year_first, zone) >= most) formats.year_first = layout->year_first;
+    return formats;
 }
 
 void try_types(const SampledField& field, const SampledValues& sampled, const TimeFormats& formats, DateOrder order,
@@ -471,8 +445,12 @@ void try_types(const SampledField& field, const SampledValues& sampled, const Ti
     else if (!is_stated)
         note_other_readings(field, trials, is_table, column, notes);
     if (column.chosen == as_time && !formats.zone.empty())
-        notes.push_back(concat("the times of column ", column.name, " end in an abbreviation, which is read as one of ",
+        notes.push_back(concat("the times of column ", column.name, " have an abbreviation, which is read as one of ",
                                formats.zone, ". If it means another zone, change the ZONE"));
+    if (column.chosen == as_time && !formats.year_first.empty())
+        notes.push_back(concat("the last number of dates such as ", formats.ordered_date, " in column ", column.name,
+                               " is read as the year. If the year comes first, declare it with FORMAT '",
+                               formats.year_first, "'"));
     column.zone = formats.zone;
     const bool has_doubtful_century = format.find("%y") != format.npos && trials.latest_ms > now_ms + whole_day_ms;
     if (!is_stated) check_meaning(field, is_table, has_doubtful_century, column, notes);

@@ -16,7 +16,8 @@ struct TimeFormats {
     DateOrder order = DateOrder::unknown;  // the one that the values show
     std::string ordered_date;              // the first value, if it begins with a day or a month
     bool reads_all = false;
-    std::string zone{};  // that the abbreviation at the end of the times belongs to
+    std::string zone{};        // that the abbreviation in the times belongs to
+    std::string year_first{};  // reads as many of them, if they are like 26/03/05
 };
 TimeFormats time_formats_of(const SampledField& field, bool is_table);
 
