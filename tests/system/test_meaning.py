@@ -181,7 +181,7 @@ def test_add_column_warns_of_stored_values_that_do_not_fit():
         server.sql("CREATE STREAM s (id TEXT)")
         send(server, "s", '{"n":1,"load":3}', '{"n":"","load":0.5}', '{"n":null}')
         assert warnings_of(server, "ALTER STREAM s ADD COLUMN n INTEGER") == ""
-        assert "such as '0.5' as INTEGER" in warnings_of(server, "ALTER STREAM s ADD COLUMN load INTEGER")
+        assert "as INTEGER, such as '0.5'" in warnings_of(server, "ALTER STREAM s ADD COLUMN load INTEGER")
         assert warnings_of(server, "ALTER STREAM s ALTER COLUMN load TYPE REAL") == ""
         assert server.sql("SELECT sum(load) FROM s") == [[3.5]]
 
@@ -216,6 +216,19 @@ def test_add_column_names_the_path_of_a_member_with_dots():
             server.sql(warning[warning.index("ALTER STREAM"):])
             assert server.sql(f"SELECT {name} FROM s") == [[value]]
         assert warnings_of(server, "ALTER STREAM s ADD COLUMN other TEXT FROM '$.attributes.http.response'") == ""
+
+
+def test_or_replace_warns_of_unread_values_as_add_column_does():
+    with Server() as server:
+        server.sql("CREATE STREAM s (id TEXT)")
+        send(server, "s", '{"fee":"$4.50","userId":7,"args":"{\\"to\\":1}"}')
+        said = warnings_of(server, "CREATE OR REPLACE STREAM s (id TEXT, fee REAL, user_id INTEGER, "
+                                   "callee INTEGER FROM '$.args.to')")
+        for part in "such as '$4.50'", "FORMAT 'money'", "stored events have $.userId", "a string at $.args":
+            assert part in said, said
+        assert warnings_of(server, "ALTER STREAM s SET RETAIN 30d") == ""
+        assert warnings_of(server, "ALTER STREAM s ALTER COLUMN fee TYPE REAL FORMAT 'money'") == ""
+        assert server.sql("SELECT fee FROM s") == [[4.5]]
 
 
 def test_the_advice_for_a_number_with_a_comma_gives_that_number():

@@ -162,6 +162,9 @@ def test_schemas_a_column_that_reads_into_an_encoded_key_gets_a_warning():
             alter = f"ALTER STREAM {name} ADD COLUMN id TEXT FROM KEY '$.id'"
             status, _, answer = server.request("POST", "/v1/sql", alter)
             assert (status, b"keys are not decoded" in answer) == (200, warns), answer
+            server.sql(f"DROP STREAM {name}")
+            status, _, answer = server.request("POST", "/v1/sql", f"CREATE STREAM {name} (id TEXT FROM KEY '$.id')")
+            assert (status, b"keys are not decoded" in answer) == (200, warns), answer
 
 
 def test_schemas_a_field_that_would_break_a_join_is_decoded_without_a_column():

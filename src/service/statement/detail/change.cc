@@ -16,7 +16,6 @@
 #include "statement/detail/query_health.h"
 #include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
-#include "statement/detail/stored_members.h"
 #include "statement/detail/untyped_columns.h"
 #include "statement/detail/view_renames.h"
 #include "statement/freshness.h"
@@ -309,6 +308,7 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
         warn_of_lost_digits(column, present->format, outcome);
     if (const record::StreamPtr made = catalog.snapshot()->stream(create.name); made != nullptr && outcome.has_changed)
         std::ranges::move(warnings_of_columns(create, *made), std::back_inserter(outcome.summary.value().warnings));
+    if (!as_written.query) warn_of_unread_values(run, stream, create.name, outcome);
     if (as_written.query) warn_if_stopped(run, create.name, outcome);
     if (as_written.query && as_written.query->is_from_topic) warn_of_keyless_records(run, create.name, outcome);
     if (!as_written.query || as_written.query->is_from_topic) return outcome;
@@ -436,13 +436,9 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     }
     Outcome outcome = changed(run, run.context.catalog.alter(alter));
     if (outcome.has_changed && alter.dedup_key && before != nullptr) finish_new_key(run, *before, warnings);
-    if (outcome.has_changed && (!alter.changes.empty() || !alter.columns.empty()) && !alter.is_table)
-        for (std::string& warning : warnings_of_unread_values(run, alter, outcome.summary.value().applied_index))
-            warnings.push_back(std::move(warning));
     if (outcome.summary) outcome.summary.value().warnings = std::move(warnings);
-    warn_of_stored_members(run, alter, outcome);
-    warn_of_misfit_values(run, alter, outcome);
     if (!alter.new_name.empty() && !alter.is_swap) follow_rename(run, alter.name, alter.new_name, outcome);
+    if (alter.new_name.empty()) warn_of_unread_values(run, before, alter.name, outcome);
     return outcome;
 }
 

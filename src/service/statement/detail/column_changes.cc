@@ -35,7 +35,6 @@ class ColumnChangeCheck {
     Result<std::vector<std::string>> run() {
         warn_of_defaults();
         warn_of_reused_names();
-        warn_of_encoded_keys();
         std::vector<std::string> dropped;
         for (const sql::AlterStream::ColumnChange& change : alter_.changes)
             if (change.kind == ColumnChangeKind::drop) dropped.push_back(change.name);
@@ -139,21 +138,6 @@ class ColumnChangeCheck {
             if (ask_for_warning("SELECT 'a', 'b' FROM " + sql::quoted_name(stream_.name) + " LIMIT 1").empty()) return;
             warnings_.push_back(concat("this also changes the stored events that have no value for ", change.name,
                                        ". With FROM NOW, a DEFAULT applies only to new events"));
-        }
-    }
-
-    // A serializer of the registry puts the schema's id in front of a key, so such a key is neither JSON nor text.
-    void warn_of_encoded_keys() {
-        const std::string subject = stream_.name + "-key";
-        for (const sql::AlterStream::NewColumn& added : alter_.columns) {
-            const record::Column& column = added.column;
-            if (column.source != record::ColumnSource::key || column.header.empty()) continue;
-            if (ask_for_warning("SELECT subject, subject FROM sys.schemas WHERE subject = " +
-                                sql::quote_string(subject))
-                    .empty())
-                return;
-            warnings_.push_back(concat("column ", column.name, " is NULL for keys that are encoded with the subject ",
-                                       subject, ", because keys are not decoded; read that field from the value"));
         }
     }
 

@@ -3,11 +3,15 @@
 #include "apply/schema_columns.h"
 #include "base/utf8.h"
 #include "record/members.h"
+#include "record/time_rule.h"
 #include "record/written_values.h"
+#include "sql/alter_columns.h"
 #include "sql/column_paths.h"
 #include "sql/tokens.h"
+#include "statement/detail/stored_members.h"
 
 #include <algorithm>
+#include <set>
 
 namespace weir::statement {
 namespace {
@@ -68,6 +72,62 @@ void warn_of_json_in_strings(const Run& run, const Request& request, const recor
     }
 }
 
+// A serializer of the registry puts the schema's id in front of a key, so such a key is neither JSON nor text.
+void warn_of_encoded_keys(const Run& run, const Request& request, const record::Stream& stream,
+                          const record::Column& column, std::vector<std::string>& warnings) {
+    if (column.source != record::ColumnSource::key || column.header.empty()) return;
+    const std::string subject = stream.name + "-key";
+    EachRow rows([&](const std::vector<store::Value>& /*row*/) {
+        warnings.push_back(concat("column ", column.name, " is NULL for keys that are encoded with the subject ",
+                                  subject, ", because keys are not decoded; read that field from the value"));
+    });
+    const std::string text = concat("SELECT 1 FROM sys.schemas WHERE subject = ", sql::quote_string(subject), " LIMIT 1");
+    (void)read_rows({run.context, run.caller, request, rows}, run.context.own_queries, text, rows);
+}
+
+// A changed column can hide values that it showed, so they are counted in all events. For a new column only the first
+// and the recent events are read, so that the statement stays quick on a large stream.
+void warn_of_misfits(const Run& run, const Request& request, const record::Stream& stream, const record::Column& column,
+                     bool is_new, std::vector<std::string>& warnings) {
+    const std::string sent = sent_value_of(column), name = sql::quoted_if_needed(column.name);
+    if (sent.empty() || column.type == record::ColumnType::json) return;
+    const std::string from = " FROM " + sql::quoted_if_needed(stream.name);
+    const std::string events = concat(from, " WHERE ", name, " IS NULL AND ", sent, " <> ''");
+    std::string read = concat("SELECT ", name, " AS got, ", sent, " AS sent", from);
+    if (is_new)
+        read = concat("SELECT * FROM (", read, " LIMIT 2000) UNION ALL SELECT * FROM (", read,
+                      " WHERE _append_time > ago('1h') LIMIT 2000)");
+    EachRow rows([&](const std::vector<store::Value>& row) {
+        const std::int64_t count = row.at(0).integer;
+        if (count == 0 && is_new && column.declared_type() == "INTEGER" &&
+            (stream.schema.lenient || stream.schema.keeps_all()))
+            warnings.push_back(concat("stream ", stream.name, " rejects no event for its values, so column ", column.name,
+                                      " will be NULL for a number such as 0.5. If a sender may write one, use REAL"));
+        if (count == 0) return;
+        const std::string example(cut_utf8(row.at(1).text, 40));
+        warnings.push_back(concat("column ", column.name, " cannot read ", is_new ? "some" : std::to_string(count),
+                                  count == 1 && !is_new ? " stored value" : " stored values", " as ",
+                                  column.declared_type(), ", such as '", example, "', and is NULL there. ",
+                                  advice_on_unread(column, example), "The events have not changed: SELECT _value",
+                                  events));
+    });
+    const std::string text =
+        concat("SELECT count(*), min(CAST(sent AS TEXT)) FROM (", read, ") WHERE got IS NULL AND sent <> ''");
+    const auto ran = read_rows({run.context, run.caller, request, rows},
+                               is_new ? run.context.own_queries : run.context.queries, text, rows);
+    if (!ran && !is_new)
+        warnings.push_back(concat("the values that column ", column.name, " cannot read were not counted (",
+                                  ran.error().detail, "); to count them, run SELECT count(*)", events));
+}
+
+bool reads_same_values(const record::Column& a, const record::Column& b) {
+    const auto format_of = [](const record::Column& column) {
+        return column.time_rule ? concat(column.time_rule->format(), " ", column.time_rule->zone()) : std::string();
+    };
+    return a.declared_type() == b.declared_type() && a.number_format == b.number_format &&
+           format_of(a) == format_of(b) && sent_value_of(a) == sent_value_of(b);
+}
+
 }  // namespace
 
 std::vector<std::string> warnings_of_columns(const sql::CreateStream& create, const record::Stream& stream) {
@@ -90,50 +150,6 @@ std::vector<std::string> warnings_of_columns(const sql::CreateStream& create, co
             warnings.push_back(
                 concat("column ", column.name, " is held as TEXT, so a UUID in capitals is another value. With ",
                        format_text(Format::v5), ", a new column or ALTER COLUMN ... TYPE UUID mends that"));
-    }
-    return warnings;
-}
-
-std::vector<std::string> warnings_of_unread_values(const Run& run, const sql::AlterStream& alter, LogIndex index) {
-    using Kind = sql::AlterStream::ColumnChange::Kind;
-    const record::StreamPtr stream = run.context.catalog.snapshot()->stream(alter.name);
-    if (stream == nullptr) return {};
-    Request request = run.request;
-    request.parameters.clear();
-    request.on_read = nullptr;
-    request.min_index = {{run.context.catalog.home().id(), index}};
-    std::vector<std::string> warnings;
-    for (const record::Column& column : stream->schema.columns) {
-        const auto changes_it = [&column](const sql::AlterStream::ColumnChange& change) {
-            return (change.kind == Kind::type || change.kind == Kind::source || change.kind == Kind::path) &&
-                   sql::same_word(change.name, column.name);
-        };
-        const auto adds_it = [&column](const sql::AlterStream::NewColumn& added) {
-            return sql::same_word(added.column.name, column.name);
-        };
-        const bool is_changed = std::ranges::any_of(alter.changes, changes_it);
-        if (is_changed || std::ranges::any_of(alter.columns, adds_it))
-            warn_of_json_in_strings(run, request, *stream, column, warnings);
-        const std::string sent = sent_value_of(column);
-        if (sent.empty() || !is_changed) continue;
-        const std::string events = concat(" FROM ", sql::quoted_if_needed(stream->name), " WHERE ",
-                                          sql::quoted_if_needed(column.name), " IS NULL AND ", sent, " <> ''");
-        std::int64_t count = 0;
-        std::string example;
-        EachRow rows([&](const std::vector<store::Value>& row) {
-            count = row.at(0).integer;
-            example = cut_utf8(row.at(1).text, 40);
-        });
-        const std::string text = concat("SELECT count(*), min(CAST(", sent, " AS TEXT))", events);
-        const auto ran = read_rows({run.context, run.caller, request, rows}, run.context.queries, text, rows);
-        if (!ran)
-            warnings.push_back(concat("the values that column ", column.name, " cannot read were not counted (",
-                                      ran.error().detail, "); to count them, run SELECT count(*)", events));
-        else if (count > 0)
-            warnings.push_back(
-                concat("column ", column.name, " cannot read ", count, count == 1 ? " stored value" : " stored values",
-                       " as ", column.declared_type(), ", such as '", example, "', and is NULL there. ",
-                       advice_on_unread(column, example), "The events have not changed: SELECT _value", events));
     }
     return warnings;
 }
@@ -173,40 +189,32 @@ std::vector<std::string> warnings_of_missed_values(const Run& run, const sql::Al
     return warnings;
 }
 
-void warn_of_misfit_values(const Run& run, const sql::AlterStream& alter, Outcome& outcome) {
-    const record::StreamPtr stream = run.context.catalog.snapshot()->stream(alter.name);
-    if (!outcome.summary || !outcome.has_changed || alter.is_table || stream == nullptr) return;
+void warn_of_unread_values(const Run& run, const record::StreamPtr& before, const std::string& name, Outcome& outcome) {
+    const auto present = run.context.catalog.snapshot();
+    const record::StreamPtr stream = present->stream(name);
+    if (!outcome.summary || !outcome.has_changed || stream == nullptr || stream->is_table()) return;
+    const std::vector<record::Column>& columns = stream->schema.columns;
+    std::vector<const record::Column*> earlier(columns.size());
+    if (before != nullptr) {
+        const std::vector<sql::ColumnFate> fates = sql::column_fates(before->schema, stream->schema, present->format);
+        for (std::size_t c = 0; c < fates.size(); ++c)
+            if (fates[c].index >= 0) earlier[static_cast<std::size_t>(fates[c].index)] = &before->schema.columns[c];
+    }
     Request request = run.request;
     request.parameters.clear();
     request.on_read = nullptr;
     request.min_index = {{run.context.catalog.home().id(), outcome.summary.value().applied_index}};
-    for (const sql::AlterStream::NewColumn& added : alter.columns) {
-        const int index = stream->schema.column(added.column.name);
-        if (index < 0) continue;
-        const record::Column& column = stream->schema.columns[static_cast<std::size_t>(index)];
-        const std::string sent = sent_value_of(column), name = sql::quoted_if_needed(column.name);
-        if (sent.empty() || column.type == record::ColumnType::json) continue;
-        const std::string sample =
-            concat("SELECT ", name, " AS got, ", sent, " AS sent FROM ", sql::quoted_name(stream->name));
-        const std::string text = concat("SELECT CAST(sent AS TEXT) FROM (SELECT * FROM (", sample,
-                                        " LIMIT 2000) UNION ALL SELECT * FROM (", sample,
-                                        " WHERE _append_time > ago('1h') LIMIT 2000)) "
-                                        "WHERE got IS NULL AND sent <> '' LIMIT 1");
-        bool has_misfit = false;
-        EachRow rows([&](const std::vector<store::Value>& row) {
-            has_misfit = true;
-            outcome.summary.value().warnings.push_back(
-                concat("column ", column.name, " cannot read stored values such as '", cut_utf8(row.at(0).text, 40),
-                       "' as ", column.declared_type(), ", and is NULL there. To read them, use ALTER STREAM ",
-                       sql::quoted_if_needed(stream->name), " ALTER COLUMN ", name, " TYPE with another type"));
-        });
-        if (!read_rows({run.context, run.caller, request, rows}, run.context.own_queries, text, rows)) return;
-        if (!has_misfit && column.declared_type() == "INTEGER" &&
-            (stream->schema.lenient || stream->schema.keeps_all()))
-            outcome.summary.value().warnings.push_back(
-                concat("stream ", stream->name, " rejects no event for its values, so column ", column.name,
-                       " will be NULL for a number such as 0.5. If a sender may write one, use REAL"));
+    std::vector<std::string>& warnings = outcome.summary.value().warnings;
+    std::set<std::size_t> changed_columns;
+    for (std::size_t c = 0; c < columns.size(); ++c) {
+        if (earlier[c] != nullptr && reads_same_values(*earlier[c], columns[c])) continue;
+        warn_of_encoded_keys(run, request, *stream, columns[c], warnings);
+        if (before == nullptr) continue;
+        changed_columns.insert(c);
+        warn_of_json_in_strings(run, request, *stream, columns[c], warnings);
+        warn_of_misfits(run, request, *stream, columns[c], earlier[c] == nullptr, warnings);
     }
+    if (!changed_columns.empty()) warn_of_stored_members(run, *stream, changed_columns, warnings);
 }
 
 }  // namespace weir::statement

@@ -9,28 +9,19 @@
 
 namespace weir::statement {
 
-void warn_of_stored_members(const Run& run, const sql::AlterStream& alter, Outcome& outcome) {
-    const record::StreamPtr stream = run.context.catalog.snapshot()->stream(alter.name);
-    if (!outcome.summary || !outcome.has_changed || stream == nullptr) return;
-    const record::Schema& schema = stream->schema;
-    std::set<int> changed_columns;
-    for (const sql::AlterStream::NewColumn& added : alter.columns)
-        changed_columns.insert(schema.column(added.column.name));
-    for (const sql::AlterStream::ColumnChange& change : alter.changes)
-        if (change.kind == sql::AlterStream::ColumnChange::Kind::source)
-            changed_columns.insert(schema.column(change.name));
-    if (changed_columns.empty()) return;
-
+void warn_of_stored_members(const Run& run, const record::Stream& stream, const std::set<std::size_t>& changed_columns,
+                            std::vector<std::string>& warnings) {
+    const record::Schema& schema = stream.schema;
     std::map<std::size_t, std::string> paths;  // by column
     EachRow rows([&](const std::vector<store::Value>& row) {
         for (const record::NearMember& near : record::near_members(schema, row.at(0).text))
             // A column that has just got a FROM is not meant to read the member with its own name.
-            if (changed_columns.contains(static_cast<int>(near.column)) && !near.is_column_name)
+            if (changed_columns.contains(near.column) && !near.is_column_name)
                 paths.emplace(near.column, near.path);
     });
     for (const char* which : {"", " WHERE _append_time > ago('1h')"}) {
         const std::string text =
-            concat("SELECT substr(_value, 1, 16384) FROM ", sql::quoted_name(stream->name), which, " LIMIT 500");
+            concat("SELECT substr(_value, 1, 16384) FROM ", sql::quoted_name(stream.name), which, " LIMIT 500");
         const Request request{
             .text = text, .arrived_us = run.context.clock.monotonic_us(), .committed = run.request.committed};
         if (!read_rows({run.context, run.caller, request, rows}, run.context.own_queries, text, rows)) break;
@@ -38,9 +29,9 @@ void warn_of_stored_members(const Run& run, const sql::AlterStream& alter, Outco
     const char* const clause = run.context.catalog.snapshot()->format >= Format::v6 ? " ADD FROM " : " SET FROM ";
     for (const auto& [index, path] : paths) {
         const record::Column& column = schema.columns[index];
-        outcome.summary.value().warnings.push_back(concat(
+        warnings.push_back(concat(
             "column ", column.name, " reads ", column.path_text, ", but stored events have ", path,
-            ", so it is NULL for them. To read that member, run ALTER STREAM ", sql::quoted_if_needed(stream->name),
+            ", so it is NULL for them. To read that member, run ALTER STREAM ", sql::quoted_if_needed(stream.name),
             " ALTER COLUMN ", sql::quoted_if_needed(column.name), clause, sql::quote_string(path)));
     }
 }

@@ -1,11 +1,17 @@
-// The warning of an ALTER STREAM whose new column misses a member of the stored events only by its spelling.
+// The warning of a new or changed column that misses a member of the stored events only by its spelling.
 #pragma once
 
 #include "statement/detail/run.h"
 
+#include <cstddef>
+#include <set>
+#include <string>
+#include <vector>
+
 namespace weir::statement {
 
-// Looks at the first stored events, and at those of the last hour. It is called after `alter` has run.
-void warn_of_stored_members(const Run& run, const sql::AlterStream& alter, Outcome& outcome);
+// Looks at the first stored events, and at those of the last hour.
+void warn_of_stored_members(const Run& run, const record::Stream& stream, const std::set<std::size_t>& changed_columns,
+                            std::vector<std::string>& warnings);
 
 }  // namespace weir::statement
