@@ -78,6 +78,7 @@ def test_archive_restores_to_a_time_and_uploads_at_a_mark_and_at_a_stop():
         assert vault.restored(COUNT) == [[8]]
         assert vault.restored(COUNT, "--to", moment) == [[5]]
         assert "end of the history" in vault.restore("--to", "2999-01-01T00:00:00Z")[1]
+        assert "does not go back that far" in vault.restore("--to", "2001-01-01 00:00:00 UTC", code=5)[1]
         assert "does not go back that far" in vault.restore("--to", "2001-01-01T00:00:00Z", code=5)[1]
         assert "ends before that" in vault.restore("--to", "0:99999", code=5)[1]
         vault.restore("--shard", "1", code=5)

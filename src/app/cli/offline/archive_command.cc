@@ -350,6 +350,8 @@ Result<archive::Reader> open_archive(const Call& call, const ArchiveOptions& opt
 
 Result<archive::Point> read_restore_point(ArchiveOptions& options) {
     if (options.to.empty()) return archive::Point();
+    if (options.to.ends_with(" UTC"))
+        if (const auto time_ms = record::parse_time(options.to)) return archive::Point{.time_ms = time_ms};
     for (const char* minutes : {"", ":00"})  // PostgreSQL's clients print an offset without them
         if (const auto time_ms = record::parse_rfc3339(options.to + minutes)) return archive::Point{.time_ms = time_ms};
     const std::size_t colon = options.to.find(':');
