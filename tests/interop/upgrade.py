@@ -82,6 +82,7 @@ NEW_STATEMENTS = [
     "ALTER MATERIALIZED VIEW {}sums ADD COLUMN largest AS max(n)",
     "ALTER MATERIALIZED VIEW {}hops RENAME COLUMN part TO quarter",
     "ALTER STREAM {}prices ALTER COLUMN price ADD FROM '$.cost'",
+    "CREATE STREAM {}brief (id TEXT, DEDUP KEY (id) WITHIN 1d) RETAIN 1h LENIENT",
     "CREATE QUERY {}typed (:n INTEGER) MAX AGE 5s AS SELECT :n",
     "CREATE ALERT {}quiet AS SELECT ok FROM {}sums GROUP BY ok HAVING count(*) > 9 EACH (ok)",
     "CREATE MATERIALIZED VIEW {}cheaper AS SELECT a.id FROM {}latest a ASOF JOIN {}latest b ON b.price < a.price",

@@ -333,7 +333,8 @@ Status Applier::DedupIds::begin_job() {
             RepairJob job = repair_job(*stream, self_.applied_);
             job.lost = lost;
             job.first_bucket = first_bucket;
-            job.lacks_events = dedup::bucket_of(stream->cut_by_max_ms, within_ms) >= first_bucket;
+            job.lacks_events =
+                dedup::bucket_of(stream->cut_by_max_ms, within_ms) >= first_bucket || within_ms > def.retain_ms;
             start_job(std::move(job));
             return {};
         }
@@ -416,7 +417,7 @@ void Applier::DedupIds::adopt_repaired() {
                  {{"stream", stream.def->name},
                   {"at_most", std::to_string(done.unread_ids)},
                   {"what",
-                   "ids in the damaged part are lost if MAX, a DELETE or compaction has removed their events. "
+                   "ids in the damaged part are lost if RETAIN, MAX, a DELETE or compaction has removed their events. "
                    "If such an event is sent again, it is stored again"}});
     }
     // Its neighbours of the bucket hold the same ids, of which one copy is enough.

@@ -366,7 +366,17 @@ Status check_retain(std::int64_t retain_ms, Format in_force) {
 
 }  // namespace
 
+bool ids_outlive_events(const CreateStream& stream) {
+    return !stream.schema.dedup_key.empty() && stream.schema.dedup_within_ms > stream.retain_ms;
+}
+
+Status check_id_lifetime(const CreateStream& stream, Format in_force) {
+    return ids_outlive_events(stream) ? require_format(in_force, Format::v6, "a RETAIN shorter than DEDUP WITHIN")
+                                      : Status{};
+}
+
 Status settle_stream(CreateStream& statement, const record::Schema* present, Format in_force) {
+    TRY(check_id_lifetime(statement, in_force));
     if (statement.is_table || statement.query)
         TRY(require_format(in_force, Format::v3, statement.is_table ? "a table" : "a derived stream"));
     if (statement.query && statement.query->is_from_topic) TRY(require_format(in_force, Format::v5, "FROM TOPIC"));
@@ -538,7 +548,7 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
                        ", and clients that resend events rely on it; create another stream"));
         schema.dedup_within_ms = within->value;
     }
-    if (!schema.dedup_key.empty() && schema.dedup_within_ms > stream.retain_ms) {
+    if (ids_outlive_events(stream) && !schema.lenient) {
         const bool by_retain = statement.retain_ms && !statement.dedup_within_ms;
         const auto& setting = by_retain ? statement.retain_ms : statement.dedup_within_ms;
         return error_at(setting ? setting->position : -1,

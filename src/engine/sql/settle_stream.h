@@ -15,6 +15,9 @@ namespace weir::sql {
 // Errors: invalid_argument (a FORMAT that is a mistake), recovering (it needs format 3).
 Status settle_stream(CreateStream& statement, const record::Schema* present, Format in_force);
 Status settle_stream(AlterStream& statement, Format in_force);
+// Only an undeclared stream may remember ids for longer than it keeps events, because nobody chose its DEDUP WITHIN.
+bool ids_outlive_events(const CreateStream& stream);
+Status check_id_lifetime(const CreateStream& stream, Format in_force);
 // check_name() for something that is created now. Errors: also recovering.
 Status check_new_name(std::string_view name, Format in_force);
 

@@ -650,6 +650,7 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
         if (old >= 0 && sql::has_more_places(stream.schema.columns[static_cast<std::size_t>(old)], column))
             TRY(require_format(snapshot()->format, Format::v6, "more places for a DECIMAL of a table"));
     }
+    TRY(sql::check_id_lifetime(next, snapshot()->format));
     const bool has_new_key = sql::has_new_dedup_key(stream.schema, next.schema);
     const std::string mark = mark_of_retention(*snapshot(), stream, next);
     const std::string statement = sql::definition(std::move(next));

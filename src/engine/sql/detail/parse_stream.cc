@@ -632,7 +632,7 @@ class StreamParser {
             schema().dedup_key.push_back(index);
         }
         TRY(resolve_configs());
-        if (!dedup_key_.empty() && schema().dedup_within_ms > stream_.retain_ms)
+        if (!dedup_key_.empty() && schema().dedup_within_ms > stream_.retain_ms && !schema().lenient)
             return cursor_.error(
                 within_token_,
                 concat("DEDUP WITHIN ", record::format_duration(schema().dedup_within_ms), " may not exceed RETAIN ",

@@ -81,7 +81,8 @@ void warn_of_encoded_keys(const Run& run, const Request& request, const record::
         warnings.push_back(concat("column ", column.name, " is NULL for keys that are encoded with the subject ",
                                   subject, ", because keys are not decoded; read that field from the value"));
     });
-    const std::string text = concat("SELECT 1 FROM sys.schemas WHERE subject = ", sql::quote_string(subject), " LIMIT 1");
+    const std::string text =
+        concat("SELECT 1 FROM sys.schemas WHERE subject = ", sql::quote_string(subject), " LIMIT 1");
     (void)read_rows({run.context, run.caller, request, rows}, run.context.own_queries, text, rows);
 }
 
@@ -101,7 +102,8 @@ void warn_of_misfits(const Run& run, const Request& request, const record::Strea
         const std::int64_t count = row.at(0).integer;
         if (count == 0 && is_new && column.declared_type() == "INTEGER" &&
             (stream.schema.lenient || stream.schema.keeps_all()))
-            warnings.push_back(concat("stream ", stream.name, " rejects no event for its values, so column ", column.name,
+            warnings.push_back(concat("stream ", stream.name, " rejects no event for its values, so column ",
+                                      column.name,
                                       " will be NULL for a number such as 0.5. If a sender may write one, use REAL"));
         if (count == 0) return;
         const std::string example(cut_utf8(row.at(1).text, 40));

@@ -16,8 +16,7 @@ void warn_of_stored_members(const Run& run, const record::Stream& stream, const 
     EachRow rows([&](const std::vector<store::Value>& row) {
         for (const record::NearMember& near : record::near_members(schema, row.at(0).text))
             // A column that has just got a FROM is not meant to read the member with its own name.
-            if (changed_columns.contains(near.column) && !near.is_column_name)
-                paths.emplace(near.column, near.path);
+            if (changed_columns.contains(near.column) && !near.is_column_name) paths.emplace(near.column, near.path);
     });
     for (const char* which : {"", " WHERE _append_time > ago('1h')"}) {
         const std::string text =
@@ -29,10 +28,10 @@ void warn_of_stored_members(const Run& run, const record::Stream& stream, const 
     const char* const clause = run.context.catalog.snapshot()->format >= Format::v6 ? " ADD FROM " : " SET FROM ";
     for (const auto& [index, path] : paths) {
         const record::Column& column = schema.columns[index];
-        warnings.push_back(concat(
-            "column ", column.name, " reads ", column.path_text, ", but stored events have ", path,
-            ", so it is NULL for them. To read that member, run ALTER STREAM ", sql::quoted_if_needed(stream.name),
-            " ALTER COLUMN ", sql::quoted_if_needed(column.name), clause, sql::quote_string(path)));
+        warnings.push_back(concat("column ", column.name, " reads ", column.path_text, ", but stored events have ",
+                                  path, ", so it is NULL for them. To read that member, run ALTER STREAM ",
+                                  sql::quoted_if_needed(stream.name), " ALTER COLUMN ",
+                                  sql::quoted_if_needed(column.name), clause, sql::quote_string(path)));
     }
 }
 

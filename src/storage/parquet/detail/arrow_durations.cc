@@ -57,8 +57,8 @@ std::vector<std::string> notes_of_durations(const Footer& footer) {
         const std::size_t unit_at = in.field(in.follow(in.field(field, type_table)), 0);
         const std::uint32_t unit = unit_at == 0 ? default_unit : in.number(unit_at, 2);
         if (unit < units.size())
-            notes.push_back(
-                concat("column ", footer.schema[s].name, " has durations, which are stored as a number of ", units[unit]));
+            notes.push_back(concat("column ", footer.schema[s].name, " has durations, which are stored as a number of ",
+                                   units[unit]));
     }
     return notes;
 }

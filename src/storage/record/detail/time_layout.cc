@@ -18,8 +18,9 @@ namespace {
 
 // Any other text could change the meaning of a time, as an unknown zone does, or make it a name such as INV-2026-03-05.
 constexpr auto layout_words = std::to_array<std::string_view>({"T", "at", "um", "Uhr", "h"});
-constexpr auto layout_marks = std::to_array<std::string_view>(
-    {"-", "/", ".", ",", ":", "_", "@", "\u00A0", "\u202F", "年", "月", "日", "時", "时", "分", "秒", "년", "월", "일"});
+constexpr auto layout_marks =
+    std::to_array<std::string_view>({"-", "/", ".", ",", ":", "_", "@", "\u00A0", "\u202F", "年", "月", "日", "時",
+                                     "时", "分", "秒", "년", "월", "일"});
 
 struct LayoutStep {
     std::string mark;  // the literal text before it
@@ -159,8 +160,8 @@ class LayoutSteps {
             has_distant_year_ = !is_recent;
             return true;
         }
-        return is_recent && (size == 8 || size == 14) && date_parts_ == 0 && add_date_part('Y', 4) && add_date_part('1', 2) &&
-               add_date_part('2', 2);
+        return is_recent && (size == 8 || size == 14) && date_parts_ == 0 && add_date_part('Y', 4) &&
+               add_date_part('1', 2) && add_date_part('2', 2);
     }
 
     bool take_word() {
