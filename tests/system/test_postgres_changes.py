@@ -172,7 +172,8 @@ def test_postgres_changes_a_transaction_holds_its_rows() -> None:
         server.sql("CREATE TABLE t (n INTEGER PRIMARY KEY)")
         session.cursor().executemany("INSERT INTO s VALUES (%s)", [[1], [2]])
         assert session.execute("INSERT INTO t VALUES (1), (2)").rowcount == 2
-        assert session.execute("SELECT * FROM s").fetchall() == [] and "before COMMIT" in notices.pop()
+        assert session.execute("SELECT n FROM s ORDER BY n").fetchall() == [(1,), (2,)] and numbers(server) == []
+        assert session.execute("SELECT _offset FROM s").fetchall() == [] and "before COMMIT" in notices.pop()
         wait_for(lambda: server.sql("SELECT held_rows FROM sys.postgres_sessions") == [[4]], "held rows", PATIENCE)
         session.execute("SAVEPOINT p; INSERT INTO s VALUES (3)")
         assert "s_dead_letters" in failure(session, "INSERT INTO s VALUES (0)")

@@ -58,6 +58,9 @@ struct Session {
     std::int64_t server_started_at_ms = 0;
     // Whether any event of the stream has this member in its `payload`. Only a DELETE asks.
     std::function<bool(std::string_view stream, std::string_view member)> has_member = {};
+    // Returns a subquery that FROM reads in the place of a stream, table or view, or nothing to read it as it is. The
+    // subquery has no hidden columns, so the function is told whether the query may name one.
+    std::function<std::optional<std::string>(const Relation& relation, bool names_hidden)> substitute = {};
 };
 
 struct Parameter {

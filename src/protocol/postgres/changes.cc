@@ -4,6 +4,7 @@
 #include "postgres/session.h"
 #include "sql/flow.h"
 #include "sql/tokens.h"
+#include "statement/held_query.h"
 #include "statement/packed_values.h"
 
 #include <algorithm>
@@ -329,9 +330,44 @@ Checked<std::int64_t> Session::store_held(Engine& engine, const Job& job) {
     return stored;
 }
 
+Checked<Session::HeldReads> Session::include_held_rows(const Command& command,
+                                                       std::span<const pgsql::Parameter> parameters,
+                                                       pgsql::Translation& translation) {
+    constexpr std::size_t values_max = 1'000'000, columns_max = 1000;
+    // A request brings only one table along.
+    if (savepoints_.empty() || held_.count() == 0 || query::mentions_table(translation.sql, pgsql::activity_table))
+        return HeldReads();
+    const Job job = TRY(begin_job());
+    HeldReads reads{.is_complete = true};
+    std::size_t row_count = 0, column_count = 0;
+    pgsql::Session session = dialect_session();
+    session.substitute = [&](const pgsql::Relation& relation, bool names_hidden) {
+        const HeldRows* rows = held_.find(relation.name);
+        const auto part = static_cast<std::size_t>(std::ranges::find(reads.streams, relation.name) - reads.streams.begin());
+        std::optional<std::string> source;
+        if (rows != nullptr && !(names_hidden && relation.has_hidden_columns)) {
+            std::vector<std::string> names(relation.columns.size());
+            std::ranges::transform(relation.columns, names.begin(), &pgsql::Column::name);
+            source = statement::held_source(engine_->context(), *rows, part, names);
+            if (source && part == reads.streams.size()) {
+                reads.streams.push_back(relation.name);
+                row_count += static_cast<std::size_t>(rows->count);
+                column_count += names.size() + 1;
+            }
+        }
+        reads.is_complete = reads.is_complete && source.has_value();
+        return source;
+    };
+    pgsql::Translation again = TRY(engine_->translate(job, command, std::move(session), parameters));
+    if (again.error || column_count > columns_max || row_count * column_count > values_max) return HeldReads();
+    translation = std::move(again);
+    return reads;
+}
+
 void Session::notify_of_held_rows() {
     if (held_.count() > 0)
-        notify("NOTICE", "00000", "the rows that this transaction has written are not visible before COMMIT");
+        notify("NOTICE", "00000",
+               "some of the rows that this transaction has written may not be visible to this statement before COMMIT");
 }
 
 void Session::note_done(const std::string& what, std::int64_t rows) {

@@ -7,6 +7,7 @@
 #include "sql/tokens.h"
 #include "sql/topic.h"
 #include "statement/execute.h"
+#include "statement/held_query.h"
 #include "statement/held_rows.h"
 #include "statement/other_shards.h"
 #include "statement/packed_values.h"
@@ -314,7 +315,7 @@ Checked<std::int64_t> Engine::count_rows(const Job& job, std::string query) {
 }
 
 Checked<Answer> Engine::run_query(const Job& job, const std::string& text, const pgsql::Translation& translation,
-                                  const std::string& time_zone) {
+                                  const std::string& time_zone, std::span<const statement::HeldRows* const> held) {
     Answer answer{translation.columns, std::make_shared<Spool>(space_, job.memory, translation.columns.size())};
     JobSink sink(job, [&](const JobSink::Row& row) {
         if (translation.signals.empty()) return answer.rows->add(row);
@@ -329,9 +330,14 @@ Checked<Answer> Engine::run_query(const Job& job, const std::string& text, const
     if (time_zone != "UTC") request.time_zone = time_zone;
     for (const std::string& argument : translation.arguments)
         request.parameters.push_back({.type = store::ValueType::text, .text = argument});
-    std::optional<query::TableRows> activity;
-    if (query::mentions_table(request.text, pgsql::activity_table))
-        request.table = &activity.emplace(backends_.table(job.caller));
+    std::optional<query::TableRows> brought;
+    if (!held.empty()) {
+        Result<query::TableRows> rows = statement::held_table(context_, held);
+        if (!rows) return problem_of(rows.error());
+        request.table = &brought.emplace(std::move(rows).value());
+    } else if (query::mentions_table(request.text, pgsql::activity_table)) {
+        request.table = &brought.emplace(backends_.table(job.caller));
+    }
     if (is_quick_) {
         request.pool = &context_.own_queries;
         const std::int64_t waited_ms = (context_.clock.monotonic_us() - job.began_us) / 1000;

@@ -73,9 +73,9 @@ class Engine {
     // Returns the text of one of our own statements. In the query of a CREATE, public.t becomes t, unless a relation
     // has the former name.
     std::string own_text(const Job& job, const Command& command);
-    // A quick engine gives up after a second, with an empty problem.
+    // A quick engine gives up after a second, with an empty problem. `held` is as in statement::held_table().
     Checked<Answer> run_query(const Job& job, const std::string& text, const pgsql::Translation& translation,
-                              const std::string& time_zone);
+                              const std::string& time_zone, std::span<const statement::HeldRows* const> held = {});
     Checked<Answer> run_own(const Job& job, const Command& command, const OwnStatement& own);
     // Computes Command::returning_query over `values`, which has all columns of the changed rows (packed_values.h).
     Checked<std::shared_ptr<Spool>> run_returning(const Job& job, const Command& command,

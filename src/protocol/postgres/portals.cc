@@ -81,8 +81,10 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
     pgsql::Translation translation, computed;
     std::optional<Columns> columns = prepared->columns;
     std::vector<std::string> returning, further_parts;
+    HeldReads held;
     if (command.has_query()) {
         translation = TRY(translate(*prepared, parameters));
+        held = TRY(include_held_rows(command, parameters, translation));
         if (columns && !have_same_types(*columns, translation.columns)) return changed_columns();
         if (command.kind == Verb::query) columns = translation.columns;
     } else if (command.kind == Verb::own_change) {
@@ -112,6 +114,7 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
                                            .columns = std::move(columns),
                                            .returning = std::move(returning),
                                            .computed = std::move(computed),
+                                           .held = std::move(held),
                                            .number = ++last_number_});
 }
 
@@ -206,8 +209,13 @@ Checked<> Session::run_query(Portal& portal) {
         if (portals_.contains(name)) return Problem{"42P03", "cursor \"" + name + "\" already exists"};
     }
     const Job job = TRY(begin_job(portal.translation.reads_streams));
+    std::vector<const statement::HeldRows*> held;
+    for (const std::string& stream : portal.held.streams) {
+        held.push_back(held_.find(stream));
+        if (held.back() == nullptr) return Problem{"55000", "the transaction of this portal has ended"};
+    }
     Checked<Answer> answered =
-        std::exchange(engine_, nullptr)->run_query(job, command.text, portal.translation, variables_.zone().name);
+        std::exchange(engine_, nullptr)->run_query(job, command.text, portal.translation, variables_.zone().name, held);
     if (!answered && answered.error().state.empty()) wanted_ = Need::turn;
     Answer answer = TRY(std::move(answered));
     began_us_.reset();
@@ -216,7 +224,7 @@ Checked<> Session::run_query(Portal& portal) {
     for (const std::vector<std::string>* notices : {&portal.translation.notices, &answer.warnings})
         for (const std::string& notice : *notices)
             notify("NOTICE", "00000", notice);
-    notify_of_held_rows();
+    if (!portal.held.is_complete) notify_of_held_rows();
     if (command.kind != Verb::declare) {
         portal.rows = std::move(answer.rows);
         return {};

@@ -2,8 +2,8 @@
 // what each command does, changes.cc our own statements, and copying.cc COPY FROM.
 //
 // A simple query is a Parse, a Bind, a Describe and an Execute for each of its statements. A cursor is a portal. A
-// transaction does not isolate: every statement reads the newest data. It only holds the rows that it writes. So does a
-// batch without BEGIN, which ends with a Sync or with its simple query.
+// transaction does not isolate: every statement reads the newest data. It only holds the rows that it writes, and its
+// queries see them. A batch without BEGIN holds rows too, and ends with a Sync or with its simple query.
 //
 // Owner: one thread at a time, which may block. The flag and the backend are for any thread.
 #pragma once
@@ -84,6 +84,10 @@ class Session {
         std::optional<std::vector<pgsql::Column>> columns = std::nullopt;  // those that the client may have been told
         Share share;
     };
+    struct HeldReads {
+        std::vector<std::string> streams = {};  // whose held rows the translation reads (statement/held_query.h)
+        bool is_complete = false;               // it reads nothing else
+    };
     struct Portal {
         std::shared_ptr<const Prepared> prepared;
         Share share;
@@ -92,6 +96,7 @@ class Session {
         std::optional<std::vector<pgsql::Column>> columns = std::nullopt;
         std::vector<std::string> returning = {};  // the stream's names of those columns
         pgsql::Translation computed = {};         // of Command::returning_query
+        HeldReads held = {};                      // of a query
         std::vector<bool> binary = {};
         std::shared_ptr<Spool> rows = nullptr;  // those of a FETCH are its cursor's
         std::int64_t rows_left = all_rows;
@@ -184,6 +189,9 @@ class Session {
     Checked<std::optional<std::int64_t>> hold(Engine& engine, const Job& job, statement::HeldRows rows);
     Checked<> store_held();  // calls begin_job() if there are rows
     Checked<std::int64_t> store_held(Engine& engine, const Job& job);
+    // Translates a transaction's query again, so that it reads the held rows.
+    Checked<HeldReads> include_held_rows(const Command& command, std::span<const pgsql::Parameter> parameters,
+                                         pgsql::Translation& translation);
     void notify_of_held_rows();  // for a statement that reads
     void note_done(const std::string& what, std::int64_t rows);
     std::string done_text() const;                     // for the end of an error's message

@@ -20,6 +20,12 @@ constexpr std::pair<std::string_view, Type> hidden_fields[] = {
     {"_partition", Type::int8}, {"_offset", Type::int8},   {"_append_time", Type::timestamptz},
     {"_key", Type::text},       {"_headers", Type::jsonb}, {"_value", Type::text}};
 
+bool names_hidden_field(const syntax::Token& token) {
+    return token.is_name() && std::ranges::any_of(hidden_fields, [&token](const auto& field) {
+               return same_text(field.first, syntax::token_value(token));
+           });
+}
+
 std::string_view without_schema(std::string_view name) {
     const std::size_t dot = name.find('.');
     return dot != std::string_view::npos && has_word("public sys information_schema", name.substr(0, dot))
@@ -186,9 +192,12 @@ Source Translator::named_source(const Table& table, Scope& scope, const std::str
     if (std::optional<Source> catalog = catalog_source(without_database(table.name), alias)) return std::move(*catalog);
     const Relation* relation = stored_relation(table.name, table.span.first);
     if (relation == nullptr) return {};
-    return {relation->name.starts_with("sys.") ? "sys." + syntax::quoted_name(relation->name.substr(4))
-                                               : syntax::quoted_name(relation->name),
-            fields_of(*relation, alias)};
+    if (relation->name.starts_with("sys."))
+        return {"sys." + syntax::quoted_name(relation->name.substr(4)), fields_of(*relation, alias)};
+    std::optional<std::string> substitute;
+    if (session_.substitute)
+        substitute = session_.substitute(*relation, std::ranges::any_of(tree_.tokens, names_hidden_field));
+    return {substitute.value_or(syntax::quoted_name(relation->name)), fields_of(*relation, alias)};
 }
 
 // The lexer has taken `pg_catalog.` out already.

@@ -1,0 +1,87 @@
+#include "statement/held_query.h"
+
+#include "query/row_source.h"
+#include "sql/flow.h"
+#include "sql/rewrite.h"
+#include "sql/tokens.h"
+#include "statement/detail/table_rows.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace weir::statement {
+namespace {
+
+record::StreamPtr stream_of_held(const Context& context, const HeldRows& rows) {
+    record::StreamPtr stream = context.catalog.snapshot()->stream(rows.stream);
+    return stream != nullptr && stream->id == rows.id ? stream : nullptr;
+}
+
+std::string held_column(std::size_t part, std::string_view name) {
+    return concat("p", part, "_", name);
+}
+
+// Of a table's rows with the same key, only the last one is returned.
+Result<query::OwnedRows> latest_held_rows(const Context& context, const record::StreamPtr& stream,
+                                          const HeldRows& held) {
+    DecodedRows decoded = TRY(decode_rows(context, stream, held.lines));
+    if (!stream->is_table()) return std::move(decoded.rows);
+    query::OwnedRows latest;
+    std::set<std::string> keys;
+    for (auto row = decoded.rows.rbegin(); row != decoded.rows.rend(); ++row)
+        if (keys.insert(packed_key(*stream, borrowed_row(*row))).second) latest.push_back(std::move(*row));
+    std::ranges::reverse(latest);
+    return latest;
+}
+
+}  // namespace
+
+std::optional<std::string> held_source(const Context& context, const HeldRows& rows, std::size_t part,
+                                       std::span<const std::string> columns) {
+    const record::StreamPtr stream = stream_of_held(context, rows);
+    if (stream == nullptr || (!stream->is_table() && !stream->schema.dedup_key.empty())) return std::nullopt;
+    const auto listed = [part](std::span<const std::string> names, bool is_held) {
+        std::string list;
+        for (const std::string& name : names)
+            append_all(list, list.empty() ? "" : ", ", is_held ? "h." : "s.",
+                       sql::quoted_name(is_held ? held_column(part, name) : name));
+        return list;
+    };
+    const std::string from_held = concat(" FROM ", brought_table, " AS h WHERE h.part = ", part);
+    std::string stored = concat("SELECT ", listed(columns, false), " FROM ", sql::quoted_name(stream->name), " AS s");
+    std::string held = concat("SELECT ", listed(columns, true), from_held);
+    if (stream->is_table()) {
+        std::vector<std::string> key;
+        for (const int place : stream->primary_key)
+            key.push_back(stream->schema.columns[static_cast<std::size_t>(place)].name);
+        // NOT IN would scan all held rows for each stored row if the key has several columns.
+        append_all(stored, " WHERE CASE WHEN (", listed(key, false), ") IN (SELECT ", listed(key, true), from_held,
+                   ") THEN 0 ELSE 1 END = 1");
+        append_all(held, " AND h.", sql::quoted_name(held_column(part, sql::deleted_column)), " IS NOT TRUE");
+    }
+    return concat("(", stored, " UNION ALL ", held, ")");
+}
+
+Result<query::TableRows> held_table(const Context& context, std::span<const HeldRows* const> parts) {
+    query::TableRows table{brought_table, {{"part", "INTEGER"}}, {}};
+    for (std::size_t part = 0; part < parts.size(); ++part) {
+        const record::StreamPtr stream = stream_of_held(context, *parts[part]);
+        if (stream == nullptr) return lost_its_name(parts[part]->stream);
+        const auto first = std::ssize(table.columns);
+        for (const record::Column& column : stream->schema.columns)
+            table.columns.emplace_back(held_column(part, column.name), sql::shape_type(column));
+        query::OwnedRows rows = TRY(latest_held_rows(context, stream, *parts[part]));
+        for (std::vector<query::OwnedValue>& row : rows) {
+            row.insert(row.begin(), static_cast<std::size_t>(first), query::OwnedValue());
+            row.front() = query::number_or_null(static_cast<std::int64_t>(part));
+            table.rows.push_back(std::move(row));
+        }
+    }
+    for (std::vector<query::OwnedValue>& row : table.rows)
+        row.resize(table.columns.size());
+    return table;
+}
+
+}  // namespace weir::statement

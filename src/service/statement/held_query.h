@@ -1,0 +1,23 @@
+// Lets a transaction's query read the rows that it holds (held_rows.h). The query brings them along in one table, which
+// has separate columns for each stream or table. A subquery unites them with the stored rows.
+#pragma once
+
+#include "statement/execute.h"
+
+#include <cstddef>
+#include <optional>
+#include <span>
+#include <string>
+
+namespace weir::statement {
+
+// Returns a subquery in parentheses with these columns of the stream or table, as a COMMIT of `rows` would leave them.
+// `part` is the place of `rows` in the call of held_table(). It returns nothing for another shard's stream, and for one
+// with a DEDUP KEY, because only COMMIT finds the duplicates.
+std::optional<std::string> held_source(const Context& context, const HeldRows& rows, std::size_t part,
+                                       std::span<const std::string> columns);
+
+// Returns the Request::table of a query with such subqueries. Errors: conflict (a stream has been dropped or renamed).
+Result<query::TableRows> held_table(const Context& context, std::span<const HeldRows* const> parts);
+
+}  // namespace weir::statement
