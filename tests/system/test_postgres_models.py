@@ -47,6 +47,49 @@ def test_postgres_models_find_primary_keys_and_definitions() -> None:
             assert rows(session, statement) == want, (statement, rows(session, statement))
 
 
+def test_postgres_models_find_not_null_defaults_and_the_columns_of_an_index() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE TABLE t (n INTEGER NOT NULL, k TEXT PRIMARY KEY, s TEXT DEFAULT 'new', i INTEGER DEFAULT 7)")
+        for statement, want in (
+                ("SELECT is_nullable, column_default FROM information_schema.columns ORDER BY ordinal_position",
+                 [("NO", None), ("NO", None), ("YES", "'new'::text"), ("YES", "7")]),
+                ("SELECT attnotnull, atthasdef, pg_get_expr(adbin, adrelid) FROM pg_attribute LEFT JOIN pg_attrdef "
+                 "ON adrelid = attrelid AND adnum = attnum WHERE attname IN ('n', 'i') ORDER BY attnum",
+                 [(True, False, None), (False, True, "7")]),
+                ("SELECT pg_get_indexdef(indexrelid, 1, false) FROM pg_index", [("k",)])):
+            assert rows(session, statement) == want, (statement, rows(session, statement))
+
+
+def test_postgres_models_read_their_own_writes_in_a_transaction() -> None:
+    key = "0b9f6a52-3c1d-4e7f-8a90-1b2c3d4e5f60"
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE TABLE t (a INTEGER, b UUID, d DECIMAL(9, 2), j JSON, at TIMESTAMP(6), PRIMARY KEY (a, b))")
+        server.sql("CREATE STREAM s (a INTEGER, ok BOOLEAN DEFAULT true)")
+        server.sql("CREATE STREAM once (a INTEGER, DEDUP KEY (a) WITHIN 1h)")
+        for a in 1, 2, 3:
+            session.execute(f"INSERT INTO t VALUES ({a}, '{key}', 9.5, '[{a}]', '2026-01-01 00:00:00.000123')")
+        session.execute("INSERT INTO s VALUES (1, false)")
+        session.execute("BEGIN; UPDATE t SET d = d + 1 WHERE a = 1; UPDATE t SET d = d * 2 WHERE a = 1")
+        session.execute(f"DELETE FROM t WHERE a = 2; INSERT INTO t (a, b, d) VALUES (4, '{key}', 0.1)")
+        session.execute("INSERT INTO s (a) VALUES (4); INSERT INTO once VALUES (1)")
+        session.execute("SAVEPOINT p; DELETE FROM t WHERE a > 0")
+        assert rows(session, "SELECT count(*) FROM t") == [(0,)]
+        session.execute("ROLLBACK TO p")
+        assert "before COMMIT" in notices_of(session, "SELECT * FROM once")
+        assert notices_of(session, "SELECT * FROM t, s") == ""
+        assert server.sql("SELECT a FROM t ORDER BY a") == [[1], [2], [3]]
+        for ending in "COMMIT", "SELECT 1":
+            for statement, want in (
+                    ("SELECT a, d::text, j ->> 0 FROM t ORDER BY d",
+                     [(4, "0.10", None), (3, "9.50", "3"), (1, "21.00", "1")]),
+                    (f"SELECT sum(d)::text FROM t WHERE b = '{key.upper()}'", [("30.60",)]),
+                    ("SELECT a FROM t WHERE at = '2026-01-01 00:00:00.000123' ORDER BY a", [(1,), (3,)]),
+                    ("SELECT a, ok FROM t JOIN s USING (a) WHERE a IN (SELECT a FROM t) ORDER BY a",
+                     [(1, False), (4, True)])):
+                assert rows(session, statement) == want, (ending, statement, rows(session, statement))
+            session.execute(ending)
+
+
 def test_postgres_models_read_a_plain_view_in_the_zone_of_the_session() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         for statement in ("CREATE STREAM s (ts TIMESTAMP)", "INSERT INTO s VALUES ('2026-03-01T02:00:00Z')",

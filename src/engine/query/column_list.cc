@@ -6,6 +6,7 @@
 #include "query/stored_tables.h"
 #include "query/view_db.h"
 #include "sql/alter_view.h"
+#include "sql/definition_text.h"
 #include "sql/exact_types.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
@@ -19,9 +20,10 @@ namespace weir::query {
 namespace {
 
 // A tombstone has NULL in the columns of the value, whatever they declare.
-bool is_never_null(const record::Schema& schema, std::size_t c) {
-    const record::Column& column = schema.columns[c];
-    return column.not_null && !(schema.may_have_tombstones() && column.needs_value());
+bool is_never_null(const record::Stream& stream, std::size_t c) {
+    const record::Column& column = stream.schema.columns[c];
+    return sql::column_as_written(column, stream.is_table()).not_null &&
+           !(stream.schema.may_have_tombstones() && column.needs_value());
 }
 
 // Returns the place of a column in its table's primary key, from 1 on.
@@ -35,6 +37,7 @@ struct ColumnFacts {
     bool is_not_null = false;
     std::optional<std::int64_t> since_ms = {}, key_position = {};
     std::string_view definition = {};  // a view's query; only the row of its first column shows it
+    std::string default_sql = {};
 };
 
 void add_column_row(OwnedRows& rows, const std::string& table, const std::string& kind, const std::string& name,
@@ -48,7 +51,7 @@ void add_column_row(OwnedRows& rows, const std::string& table, const std::string
                     number_or_null(facts.is_not_null ? 1 : 0), text_or_null(kind), number_or_null(oid),
                     number_or_null(facts.since_ms), number_or_null(facts.key_position),
                     number_or_null(type == sql::some_uuid ? 1 : 0),
-                    text_or_null(std::string(position == 1 ? facts.definition : ""))});
+                    text_or_null(std::string(position == 1 ? facts.definition : "")), text_or_null(facts.default_sql)});
 }
 
 // Finds the types that the columns of plain views have now. Version 0.3 stored only those that results show.
@@ -118,9 +121,10 @@ Result<OwnedRows> CatalogReader::column_rows() {
             table.object.is_view ? TRY(sql::stored_view(table.object.statement)) : sql::CreateView();
         for (std::size_t i = 0; i < table.shape.columns.size() - table.shape.hidden; ++i)
             add_column_row(rows, name, kind, table.shape.columns[i].first, table.shape.columns[i].second,
-                           {!table.object.is_view && is_never_null(table.stream->schema, i),
+                           {!table.object.is_view && is_never_null(*table.stream, i),
                             sql::history_of(view, table.shape.columns[i].first).since_ms,
-                            table.object.is_view ? std::nullopt : place_in_key(*table.stream, i), view.query.sql});
+                            table.object.is_view ? std::nullopt : place_in_key(*table.stream, i), view.query.sql,
+ table.object.is_view ? "" : table.stream->schema.columns[i].default_sql});
     }
     const OwnedRows views = TRY(plain_views_in_scope(find_stored_table("sys.plain_views")->select));
     PlainShapes shapes(views, [this](std::string_view name) { return find(name); });

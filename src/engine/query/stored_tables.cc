@@ -178,7 +178,7 @@ std::vector<StoredTable> make_stored_tables() {
         {"sys.columns", RowsFrom::every_shard, Access::by_reader,
          typed_columns(
              "table TEXT, column TEXT, position INTEGER, type TEXT, not_null BOOLEAN, kind TEXT, oid INTEGER, "
-             "since TIMESTAMP, key_position INTEGER, is_uuid BOOLEAN, definition TEXT"),
+             "since TIMESTAMP, key_position INTEGER, is_uuid BOOLEAN, definition TEXT, default_value TEXT"),
          ""},  // CatalogReader::column_rows()
         {"sys.functions", RowsFrom::this_node, Access::by_reader,
          typed_columns("name TEXT, call TEXT, kind TEXT, returns TEXT, in_flows BOOLEAN, help TEXT"), "",

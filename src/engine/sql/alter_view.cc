@@ -21,7 +21,10 @@ namespace weir::sql {
 namespace {
 
 Error no_view_column(const CreateView& view, const std::string& column) {
-    return with_reason(Reason::no_such_column, make_error(Errc::invalid_argument, view.name, " has no column ", column),
+    std::string names;
+    for (const ViewItem& item : view.items)
+        append_all(names, names.empty() ? ". Its columns are " : ", ", quoted_if_needed(item.name));
+    return with_reason(Reason::no_such_column, make_error(Errc::invalid_argument, view.name, " has no column ", column, names),
                        column);
 }
 

@@ -122,6 +122,10 @@ record::Column as_written(record::Column column, bool is_of_table) {
 
 }  // namespace
 
+record::Column column_as_written(record::Column column, bool is_of_table) {
+    return as_written(std::move(column), is_of_table);
+}
+
 std::string written_text(CreateStream stream, bool lists_columns) {
     record::Schema& schema = stream.schema;
     for (record::Column& column : schema.columns)

@@ -16,6 +16,8 @@ std::string written_text(CreateStream stream, bool lists_columns);
 std::string written_text(CreateView view);
 // Returns a column as ADD COLUMN takes it.
 std::string written_column(record::Column column, bool is_of_table);
+// Returns a column with the NOT NULL and the CHECK that its statement had.
+record::Column column_as_written(record::Column column, bool is_of_table);
 // Returns its type with FORMAT and ZONE.
 std::string written_type(const record::Column& column);
 

@@ -13,8 +13,8 @@ namespace weir::pgsql::detail {
 namespace {
 
 // In `from`, $1 is type_table(), $2 `of_columns`, $3 the settings, $4 `activity_table`, $5 zone_table() and $6
-// `of_keys`. In `columns`, $1 is the database and $2 the user. A column that it does not name is NULL, but in
-// pg_catalog 0 or false if its type has that.
+// `of_keys`. In `columns`, $1 is the database, $2 the user and $3 `shown_default`. A column that it does not name is
+// NULL, but in pg_catalog 0 or false if its type has that.
 struct Filled {
     std::string_view name;
     std::string_view from;
@@ -23,10 +23,13 @@ struct Filled {
 
 constexpr std::string_view of_columns =
     "(SELECT oid, \"table\" AS rel, kind = 'view' AS is_view, \"column\" AS col, position, not_null, $1 AS typ, "
-    "key_position, definition, "
+    "key_position, definition, default_value, "
     "CASE WHEN type GLOB 'DECIMAL([0-9]*' THEN CAST(split_part(substr(type, 9), ',', 1) AS INTEGER) END AS digits, "
     "CASE WHEN type GLOB 'DECIMAL([0-9]*' THEN CAST(rtrim(split_part(type, ' ', 2), ')') AS INTEGER) END AS places "
     "FROM sys.columns) AS r";
+// Tools recognise a text constant by the cast after it.
+constexpr std::string_view shown_default =
+    "CASE WHEN default_value GLOB '''*''' THEN default_value || '::' || column3 ELSE default_value END";
 // The oids of relations are below 2^31, so the one of a table's key and its index is free.
 constexpr std::string_view of_keys =
     "(SELECT oid, oid + 2147483648 AS key_oid, \"table\" AS rel, \"table\" || '_pkey' AS key_name, count(*) AS parts, "
@@ -47,7 +50,9 @@ constexpr Filled filled_relations[] = {
      "attrelid=oid;attname=col;atttypid=typ;attstattarget=-1;attlen=column4;attnum=position;attcacheoff=-1;"
      "atttypmod=coalesce(digits * 65536 + places + 4, -1);"
      "attalign='i';attstorage=iif(column4 < 0, 'x', 'p');attcompression='';attnotnull=not_null;"
-     "attidentity='';attgenerated='';attislocal=true"},
+     "atthasdef=default_value IS NOT NULL;attidentity='';attgenerated='';attislocal=true"},
+    {"pg_attrdef", "$2 JOIN $1 ON column1 = typ WHERE default_value IS NOT NULL",
+     "oid=(oid + position) % 2147483648;adrelid=oid;adnum=position;adbin=$3"},
     {"pg_namespace", of_namespaces, "oid=column1;nspname=column2;nspowner=10"},
     {"pg_type", "$1",
      "oid=column1;typname=column2;typnamespace=11;typowner=10;typlen=column4;typtype=iif(column5 = 'P', 'p', 'b');"
@@ -92,7 +97,7 @@ constexpr Filled filled_relations[] = {
      "is_insertable_into='NO'"},
     {"information_schema.columns", "$2 JOIN $1 ON column1 = typ",
      "table_catalog=$1;table_schema='public';table_name=rel;column_name=col;ordinal_position=position;"
-     "is_nullable=iif(not_null, 'NO', 'YES');data_type=column3;"
+     "column_default=$3;is_nullable=iif(not_null, 'NO', 'YES');data_type=column3;"
      "numeric_precision=CASE typ WHEN 20 THEN 64 WHEN 701 THEN 53 ELSE digits END;"
      "numeric_precision_radix=CASE WHEN typ IN (20, 701) THEN 2 WHEN typ = 1700 THEN 10 END;"
      "numeric_scale=CASE typ WHEN 20 THEN 0 ELSE places END;"
@@ -275,7 +280,7 @@ std::optional<Source> Translator::catalog_source(std::string_view name, const st
         out.fields.push_back({"", column, value.empty() ? absent(type) : made(alias + "." + printed, type)});
         out.fields.back().value.starts_at_zero = name == "pg_index";
         if (!value.empty())
-            out.sql += concat(out.sql.empty() ? "(SELECT " : ", ", fill(value, {database, user}), " AS ", printed);
+            out.sql += concat(out.sql.empty() ? "(SELECT " : ", ", fill(value, {database, user, shown_default}), " AS ", printed);
     }
     if (name.starts_with("pg_"))
         out.fields.push_back({"", "xmin", made(std::string(newest_transaction), Type::int8), false, true});
@@ -309,6 +314,12 @@ std::optional<Value> Translator::catalog_call(const Expr& expr, const Values& ar
         return made(fill("(SELECT r.definition FROM sys.columns AS r WHERE r.oid = $1 AND r.position = 1)", {view.sql}),
                     Type::text);
     }
+    if (name == "pg_get_expr" && !args.empty() && args[0].type == Type::text && !args[0].is_absent) return args[0];
+    // With a column's number, it gives only that column's name. The number 0 asks for the whole definition.
+    if (name == "pg_get_indexdef" && args.size() == 3 && args[1].constant != "0" && !args[0].is_absent)
+        return made(fill("(SELECT $3 FROM sys.columns AS r WHERE r.oid + 2147483648 = $1 AND r.key_position = $2)",
+                         {args[0].sql, args[1].sql, quoted_identifier("r.\"column\"")}),
+                    Type::text);
     if (args.size() != 1) return std::nullopt;
     if (name == "age" && is_integer(args[0].type))
         return made(fill("($1 - $2)", {newest_transaction, args[0].sql}), Type::int8);
