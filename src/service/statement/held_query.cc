@@ -2,7 +2,6 @@
 
 #include "query/row_source.h"
 #include "sql/flow.h"
-#include "sql/rewrite.h"
 #include "sql/tokens.h"
 #include "statement/detail/table_rows.h"
 
@@ -21,6 +20,13 @@ record::StreamPtr stream_of_held(const Context& context, const HeldRows& rows) {
 
 std::string held_column(std::size_t part, std::string_view name) {
     return concat("p", part, "_", name);
+}
+
+// The table has a UUID as TEXT, which would compare differently.
+std::string held_value(const record::Schema& schema, std::size_t part, const std::string& name) {
+    const int place = schema.column(name);
+    const bool is_uuid = place >= 0 && schema.columns[static_cast<std::size_t>(place)].subtype == record::Subtype::uuid;
+    return concat(is_uuid ? "CAST(h." : "h.", sql::quoted_name(held_column(part, name)), is_uuid ? " AS UUID)" : "");
 }
 
 // Of a table's rows with the same key, only the last one is returned.
@@ -42,11 +48,11 @@ std::optional<std::string> held_source(const Context& context, const HeldRows& r
                                        std::span<const std::string> columns) {
     const record::StreamPtr stream = stream_of_held(context, rows);
     if (stream == nullptr || (!stream->is_table() && !stream->schema.dedup_key.empty())) return std::nullopt;
-    const auto listed = [part](std::span<const std::string> names, bool is_held) {
+    const auto listed = [&](std::span<const std::string> names, bool is_held) {
         std::string list;
         for (const std::string& name : names)
-            append_all(list, list.empty() ? "" : ", ", is_held ? "h." : "s.",
-                       sql::quoted_name(is_held ? held_column(part, name) : name));
+            append_all(list, list.empty() ? "" : ", ",
+                       is_held ? held_value(stream->schema, part, name) : "s." + sql::quoted_name(name));
         return list;
     };
     const std::string from_held = concat(" FROM ", brought_table, " AS h WHERE h.part = ", part);
@@ -71,7 +77,7 @@ Result<query::TableRows> held_table(const Context& context, std::span<const Held
         if (stream == nullptr) return lost_its_name(parts[part]->stream);
         const auto first = std::ssize(table.columns);
         for (const record::Column& column : stream->schema.columns)
-            table.columns.emplace_back(held_column(part, column.name), sql::shape_type(column));
+            table.columns.emplace_back(held_column(part, column.name), result_type(column));
         query::OwnedRows rows = TRY(latest_held_rows(context, stream, *parts[part]));
         for (std::vector<query::OwnedValue>& row : rows) {
             row.insert(row.begin(), static_cast<std::size_t>(first), query::OwnedValue());
