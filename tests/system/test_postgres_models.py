@@ -80,7 +80,7 @@ def test_postgres_models_read_their_own_writes_in_a_transaction() -> None:
         assert server.sql("SELECT a FROM t ORDER BY a") == [[1], [2], [3]]
         for ending in "COMMIT", "SELECT 1":
             for statement, want in (
-                    ("SELECT a, d::text, j ->> 0 FROM t ORDER BY d",
+                    ("SELECT a, d::text, j ->> 0 FROM t ORDER BY t.d",
                      [(4, "0.10", None), (3, "9.50", "3"), (1, "21.00", "1")]),
                     (f"SELECT sum(d)::text FROM t WHERE b = '{key.upper()}'", [("30.60",)]),
                     ("SELECT a FROM t WHERE at = '2026-01-01 00:00:00.000123' ORDER BY a", [(1,), (3,)]),

@@ -124,7 +124,7 @@ Result<OwnedRows> CatalogReader::column_rows() {
                            {!table.object.is_view && is_never_null(*table.stream, i),
                             sql::history_of(view, table.shape.columns[i].first).since_ms,
                             table.object.is_view ? std::nullopt : place_in_key(*table.stream, i), view.query.sql,
- table.object.is_view ? "" : table.stream->schema.columns[i].default_sql});
+                            table.object.is_view ? "" : table.stream->schema.columns[i].default_sql});
     }
     const OwnedRows views = TRY(plain_views_in_scope(find_stored_table("sys.plain_views")->select));
     PlainShapes shapes(views, [this](std::string_view name) { return find(name); });

@@ -24,8 +24,8 @@ Error no_view_column(const CreateView& view, const std::string& column) {
     std::string names;
     for (const ViewItem& item : view.items)
         append_all(names, names.empty() ? ". Its columns are " : ", ", quoted_if_needed(item.name));
-    return with_reason(Reason::no_such_column, make_error(Errc::invalid_argument, view.name, " has no column ", column, names),
-                       column);
+    return with_reason(Reason::no_such_column,
+                       make_error(Errc::invalid_argument, view.name, " has no column ", column, names), column);
 }
 
 Error view_has_column(const CreateView& view, const std::string& column) {

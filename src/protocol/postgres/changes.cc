@@ -343,7 +343,8 @@ Checked<Session::HeldReads> Session::include_held_rows(const Command& command,
     pgsql::Session session = dialect_session();
     session.substitute = [&](const pgsql::Relation& relation, bool names_hidden) {
         const HeldRows* rows = held_.find(relation.name);
-        const auto part = static_cast<std::size_t>(std::ranges::find(reads.streams, relation.name) - reads.streams.begin());
+        const auto part =
+            static_cast<std::size_t>(std::ranges::find(reads.streams, relation.name) - reads.streams.begin());
         std::optional<std::string> source;
         if (rows != nullptr && !(names_hidden && relation.has_hidden_columns)) {
             std::vector<std::string> names(relation.columns.size());

@@ -721,7 +721,10 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
         TRY(check_not_plain_view(*present, as_written.name));
         const bool is_view = present->view(as_written.name) != nullptr;
         return make_error(Errc::not_found, "there is no ", as_written.is_table ? "table" : "stream", " named ",
-                          as_written.name, is_view ? "; it is a view, so use ALTER MATERIALIZED VIEW to add, drop or rename columns, or CREATE OR REPLACE MATERIALIZED VIEW" : "");
+                          as_written.name,
+                          is_view ? "; it is a view, so use ALTER MATERIALIZED VIEW to add, drop or rename columns, or "
+                                    "CREATE OR REPLACE MATERIALIZED VIEW"
+                                  : "");
     }
     if (as_written.follows_migrations && !stream->is_table())
         return make_error(Errc::not_found, "there is no table named ", stream->name,

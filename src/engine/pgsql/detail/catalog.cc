@@ -280,7 +280,8 @@ std::optional<Source> Translator::catalog_source(std::string_view name, const st
         out.fields.push_back({"", column, value.empty() ? absent(type) : made(alias + "." + printed, type)});
         out.fields.back().value.starts_at_zero = name == "pg_index";
         if (!value.empty())
-            out.sql += concat(out.sql.empty() ? "(SELECT " : ", ", fill(value, {database, user, shown_default}), " AS ", printed);
+            out.sql += concat(out.sql.empty() ? "(SELECT " : ", ", fill(value, {database, user, shown_default}), " AS ",
+                              printed);
     }
     if (name.starts_with("pg_"))
         out.fields.push_back({"", "xmin", made(std::string(newest_transaction), Type::int8), false, true});

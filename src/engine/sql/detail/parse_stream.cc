@@ -75,7 +75,8 @@ Status parse_column_type(Cursor& cursor, record::Column& column) {
     const std::optional<types::Type> type = types::type_named(name.text);
     if (name.is_one_of({"SERIAL", "BIGSERIAL", "SMALLSERIAL"}))
         return cursor.error_near(
-            concat("there are no sequences: declare column ", column.name, " as INTEGER, and send its values. In SQLAlchemy, give it autoincrement=False"));
+            concat("there are no sequences: declare column ", column.name,
+                   " as INTEGER, and send its values. In SQLAlchemy, give it autoincrement=False"));
     if (name.kind != TokenKind::word || !type) {
         const std::string hint = name.is_word("long")
                                      ? "; did you mean INTEGER?"
