@@ -246,6 +246,10 @@ Result<std::vector<ConfigChange>> parse_configs(Cursor& cursor) {
     std::vector<ConfigChange> changes;
     do {
         const Token& name = cursor.peek();
+        if (name.is_one_of({"kafka_topic", "value_format", "key_format", "connector"}))
+            return cursor.error_near(
+                "leave this WITH out: a stream is a Kafka topic of the same name, and PARTITIONS n gives its "
+                "partitions. To read from another broker, add a CREATE SOURCE");
         ConfigChange change{TRY(cursor.string("a topic config in quotes, such as 'cleanup.policy'")), std::nullopt};
         TRY(cursor.expect_op("=", "the name of a topic config"));
         if (!cursor.accept({"DEFAULT"})) change.value = TRY(cursor.string("a value in quotes, or DEFAULT"));

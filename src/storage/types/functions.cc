@@ -91,9 +91,11 @@ constexpr Alias missing_rows[] = {
 constexpr Alias extension_rows[] = {
     {"earliest", 0, "first(x, ts)"},
     {"latest", 0, "last(x, ts)"},
+    {"latest_by_offset", 0, "last(x), which goes by the event time and skips NULLs"},
+    {"earliest_by_offset", 0, "first(x), which goes by the event time and skips NULLs"},
     {"time_bucket_gapfill", 0,
-     "a query that LEFT JOINs the buckets to generate_series(start, stop, INTERVAL '5 minutes')"},
-    {"locf", 0, "last_value(x) IGNORE NULLS OVER (ORDER BY ts) in a query"},
+     "time_bucket_gapfill('1h', ts) of a time in a query. A view stores time_bucket('1h', ts)"},
+    {"locf interpolate", 0, "it with one argument, in a query that groups by time_bucket_gapfill()"},
     {"now64", 0, "now()"},
 };
 

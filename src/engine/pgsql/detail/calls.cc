@@ -222,15 +222,7 @@ bool asks_for_zone(std::string_view format) {
 
 Value Translator::call(const Expr& expr, Values args, Scope& scope) {
     const std::string& name = expr.text;
-    if (name == "time_bucket" && args.size() == 4) {
-        // The name of the third argument says its type.
-        constexpr std::pair<std::string_view, Type> parameters[] = {
-            {"timezone", Type::text}, {"offset", Type::interval}, {"origin", Type::timestamptz}};
-        const auto* known =
-            std::ranges::find(parameters, args[2].argument_name, &std::pair<std::string_view, Type>::first);
-        if (known != std::end(parameters))
-            args = {args[0], args[1], is_moment(args[3].type) ? args[3] : coerce(args[3], known->second)};
-    }
+    if (std::optional<Value> bucket = bucket_call(expr, args)) return std::move(*bucket);
     if (const auto named = std::ranges::find_if(args, [](const Value& arg) { return !arg.argument_name.empty(); });
         named != args.end() && name != "make_interval")
         return lack(named->token, "0A000", "named arguments are not supported for " + name + "()");

@@ -8,6 +8,7 @@
 #include "base/reason.h"
 #include "pgsql/detail/translator.h"
 #include "pgsql/reasons.h"
+#include "record/json_syntax.h"
 #include "record/subtypes.h"
 #include "record/time.h"
 #include "syntax/parser.h"
@@ -241,6 +242,10 @@ std::vector<std::size_t> defaulted_columns(const Change& change, const Relation&
 bool is_spelling_of_postgres(std::string_view text, Type type) {
     if (type == Type::boolean) return true;
     if (type == Type::interval) return text.find_first_of(" :P") != std::string_view::npos;
+    // Drivers send a list as {a,b}. With a quote and a colon, the text is more likely a broken object.
+    if (is_json(type))
+        return text.starts_with('{') && text.ends_with('}') && text.find("\":") == std::string_view::npos &&
+               text.find("':") == std::string_view::npos && !record::is_json(text);
     if (type == Type::bytea) return !may_be_base64(text);
     const std::string_view last = text.substr(text.rfind(' ') + 1);
     if (!is_moment(type) || last.empty()) return false;
@@ -430,12 +435,24 @@ std::string Translator::assigned(const Value& value, Type to) {
     return to == Type::timestamptz ? "rfc3339(" + value.sql + ")" : value.sql;
 }
 
+// A JSON column takes an array in PostgreSQL's notation. Other text in braces stays a string.
+std::string Translator::assigned_array(const Value& value) {
+    const std::optional<Problem> error_before = error_, lack_before = lack_;
+    const Value typed = literal(*value.constant, array_of(Type::text), value.token);
+    error_ = error_before;
+    lack_ = lack_before;
+    if (!is_array(typed.type)) return syntax::quote_string(*value.constant);
+    notice("the column is JSON, so an array such as '{a,b}' is stored as a JSON array of strings");
+    return typed.sql;
+}
+
 std::string Translator::assigned_constant(const Value& value, Type to) {
     const std::string& text = *value.constant;
     const char category = category_of(value.type);
     if (category == 'X' || category == 'S') {
         if (to == Type::bytea && may_be_base64(text)) notice(base64_warning);
         if (!is_spelling_of_postgres(text, to)) return syntax::quote_string(text);
+        if (is_json(to)) return assigned_array(value);
         const std::optional<Problem> lack_before = lack_;
         const Value typed = literal(text, to, value.token);
         lack_ = lack_before;

@@ -228,6 +228,7 @@ void Translator::items(const syntax::Select& select, Scope& scope, Selected& out
         if (bool is_weak = false; item.value != nullptr) {
             out.items.push_back({"", item.alias ? *item.alias : result_name(tree_, *item.value, is_weak),
                                  expression(*item.value, scope)});
+            if (scope.returning_item == 0 && !scope.returned.empty()) scope.returning_item = out.items.size();
             if (select.from.empty()) keep_microseconds(out.items.back().value);
         } else {
             const std::size_t before = out.items.size();
@@ -258,8 +259,12 @@ Selected Translator::select(const syntax::Select& select, const syntax::Query* s
     if (!scope.returned.empty()) append_to_list(sources, scope.returned);
     if (!sources.empty()) out.tail = " FROM " + sources;
     if (select.where != nullptr) out.tail += " WHERE " + condition(*select.where, scope);
-    for (const Expr* expr : select.group_by)
-        append_to_list(keys, key(*expr, out, scope, true));
+    bool groups_returned = false;  // only then PostgreSQL multiplies the rows before it groups them
+    for (const Expr* expr : select.group_by) {
+        const std::string term = key(*expr, out, scope, true);
+        groups_returned = groups_returned || term == std::to_string(scope.returning_item);
+        append_to_list(keys, term);
+    }
     if (!keys.empty() || select.groups_by_all)
         out.tail += " GROUP BY " + (keys.empty() ? "ALL" : keys) + (select.has_rollup ? " WITH ROLLUP" : "");
     if (select.having != nullptr) out.tail += " HAVING " + condition(*select.having, scope);
@@ -272,7 +277,7 @@ Selected Translator::select(const syntax::Select& select, const syntax::Query* s
     for (const Expr* expr : select.distinct_on)
         append_to_list(keys, key(*expr, out, scope, false));
     if (select.is_distinct || !keys.empty()) out.head += keys.empty() ? "DISTINCT " : "DISTINCT ON (" + keys + ") ";
-    if (!scope.returned.empty() && (scope.has_aggregate || !select.group_by.empty()))
+    if (!scope.returned.empty() && !groups_returned && (scope.has_aggregate || !select.group_by.empty()))
         lack(select.span.first, "0A000",
              "a function that returns rows is not supported beside aggregates: call it in FROM");
     if (!tables.is_empty) return out;

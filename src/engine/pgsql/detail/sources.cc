@@ -339,6 +339,12 @@ std::optional<Source> Translator::function_source(const std::string& name, Value
     }
     if (name == "unnest" && !args.empty() && std::ranges::all_of(args, is_array, &Value::type))
         return elements_source(args, alias);
+    if (name == "unnest" && args.size() == 1 && is_json(args[0].type)) {  // a column keeps an array as JSON
+        std::optional<Source> rows =
+            function_source(name_of(args[0].type) + "_array_elements_text", args, alias, token);
+        if (rows) rows->fields[0].name.clear();
+        return rows;
+    }
     if (args.size() != 1 || !name.starts_with("json")) return std::nullopt;
     const std::string_view what = std::string_view(name).substr(name.find('_') + 1);
     if (!has_word("array_elements array_elements_text each each_text object_keys", what)) return std::nullopt;

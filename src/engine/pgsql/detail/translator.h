@@ -115,8 +115,9 @@ struct Scope {
     std::deque<CommonTable> with = {};
     bool is_out_of_reach = false;  // for a subquery in FROM, which our engine cannot join laterally
     bool has_aggregate = false;
-    bool takes_rows = false;    // its items are being read, so a function may return rows
-    std::string returned = {};  // the entry of FROM that stands for such a function
+    bool takes_rows = false;         // its items are being read, so a function may return rows
+    std::string returned = {};       // the entry of FROM that stands for such a function
+    std::size_t returning_item = 0;  // the position of the item that calls it, from 1
     // Beside generate_subscripts(), such functions share that entry, which counts up to the longest of their arrays.
     std::string counter = {};
     Values lengths = {};
@@ -194,6 +195,7 @@ class Translator {
     std::string inserted_rows(const Change& change, const Relation& target);
     // The SQL of a value for a column of type `to`.
     std::string assigned(const Value& value, Type to);
+    std::string assigned_array(const Value& value);
     std::string assigned_constant(const Value& value, Type to);
 
     // queries.cc
@@ -290,6 +292,9 @@ class Translator {
     Value call(const Expr& expr, Values args, Scope& scope);
     std::optional<Value> listed_call(const Expr& expr, Values& args, Scope& scope);
     std::optional<Value> own_call(const Expr& expr, Values& args, Scope& scope);
+    std::optional<Value> bucket_call(const Expr& expr, Values& args);  // buckets.cc, like the next two
+    std::optional<Value> gapfill_bucket(const Values& args);
+    std::optional<Value> zoned_bucket(Values& args);
     std::optional<Value> time_call(const Expr& expr, Values& args);
     std::optional<Value> text_call(const Expr& expr, Values& args);
     std::optional<Value> session_call(const Expr& expr, Values& args);

@@ -1,9 +1,10 @@
-// The clauses of CREATE MATERIALIZED VIEW that come from PostgreSQL and TimescaleDB: a list of columns, WITH (options)
-// and WITH DATA. The statement is parsed again without them, and with an alias for each listed column. So no stored
-// definition has them.
+// The clauses of CREATE MATERIALIZED VIEW that come from PostgreSQL and TimescaleDB: a list of columns, WITH (options),
+// WITH DATA and unnest(). The statement is parsed again without them, with an alias for each listed column, and with
+// json_each(). So no stored definition has them.
 #include "base/ascii.h"
 #include "sql/detail/edits.h"
 #include "sql/detail/parsers.h"
+#include "sql/detail/unnest.h"
 #include "syntax/parser.h"
 
 #include <algorithm>
@@ -154,6 +155,17 @@ Result<CreateView> parse_edited_view(const Cursor& cursor, std::vector<Edit> edi
     return view;
 }
 
+// A query with a syntax error needs no edits, because the parser of views reports that.
+Result<std::vector<Edit>> unnest_edits(const Cursor& cursor, TokenSpan query) {
+    constexpr std::ptrdiff_t calls_max = 8;  // each one has the statement parsed again, in a deeper call
+    const std::vector<Token> tokens = cursor.tokens_before(query.last);
+    syntax::Tree tree(tokens);
+    if (!parse_query(tree, syntax::Grammar::weir, query.first)) return std::vector<Edit>();
+    if (count_unnests(tree) > calls_max)
+        return tree.error(query.first, concat("a view can call unnest() at most ", calls_max, " times"));
+    return respell_unnest(tree, nullptr);
+}
+
 }  // namespace
 
 Result<std::optional<CreateView>> parse_foreign_view(Cursor& cursor, bool or_replace) {
@@ -177,6 +189,7 @@ Result<std::optional<CreateView>> parse_foreign_view(Cursor& cursor, bool or_rep
         edits.push_back(without_tokens(cursor, {with, with + 2}));
         query.last = std::min(query.last, with);
     }
+    if (edits.empty()) edits = TRY(unnest_edits(cursor, query));
     if (edits.empty()) {
         cursor.back_to(start);
         return std::optional<CreateView>();

@@ -180,6 +180,8 @@ class FlowParser {
             said_.push_back(word);
             TRY(clause());
         }
+        // This comes last, because a name does not help a statement that must be a view.
+        if (unnamed_ != nullptr) return cursor_.error(*unnamed_, "this column needs a name: add AS name");
         if (lateness_.grace_ms && query_.lateness_ms)
             return error_at(query_.lateness_position, "GRACE PERIOD and LATENESS mean the same: leave one out");
         if (!query_.lateness_ms) query_.lateness_ms = lateness_.grace_ms ? lateness_.grace_ms : lateness_.default_ms;
@@ -213,6 +215,8 @@ class FlowParser {
     // `name AS (...)`. The items get its text in the place of its name.
     Status window(FlowQuery& into) {
         const std::string name = TRY(cursor_.name("a name after WINDOW"));
+        if (cursor_.peek().is("(") && cursor_.previous().is_one_of({"TUMBLING", "HOPPING", "SESSION"}))
+            return refuse("a window", "use CREATE MATERIALIZED VIEW");
         TRY(cursor_.expect({"AS"}));
         const std::string text = cursor_.text(TRY(cursor_.parenthesised("the window's definition")));
         for (FlowItem& item : into.items) {
@@ -280,8 +284,7 @@ class FlowParser {
             added.name = TRY(cursor_.name("a name after AS"));
         else if (last.is_name() && (span.last == span.first + 1 || is_qualified_name(cursor_, span)))
             added.name = token_value(last);
-        if (added.name.empty() && &into == &query_)
-            return cursor_.error(where, "this column needs a name: add AS name");
+        if (added.name.empty() && &into == &query_ && unnamed_ == nullptr) unnamed_ = &where;
         if (added.name.size() > limits::name_bytes_max)
             return cursor_.error(where, "a column's name has at most 249 bytes");
         return {};
@@ -343,6 +346,7 @@ class FlowParser {
     const bool is_table_;
     FlowQuery query_;
     JoinLateness lateness_;
+    const Token* unnamed_ = nullptr;      // the start of the first item without a name
     std::int64_t over_position_ = -1;     // of the last OVER
     std::vector<std::string_view> said_;  // the first words of the clauses so far
 };

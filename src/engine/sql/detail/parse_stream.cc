@@ -235,6 +235,9 @@ class StreamParser {
         column.is_untyped = cursor_.accept({"ANY"});
         column.type = record::ColumnType::json;
         if (!column.is_untyped) TRY(parse_column_type(cursor_, column));
+        if (cursor_.peek().text.starts_with('[') || cursor_.sees({"ARRAY"}))
+            return cursor_.error_near(concat("there are no array types: declare column ", column.name,
+                                             R"( as JSON. It takes '["a", "b"]', and unnest() reads its elements)"));
         return time_rule(column);
     }
 

@@ -6,7 +6,9 @@
 #include "base/number_text.h"
 #include "sql/detail/edits.h"
 #include "sql/detail/from_columns.h"
+#include "sql/detail/gap_filling.h"
 #include "sql/detail/spellings.h"
+#include "sql/detail/unnest.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
 
@@ -28,6 +30,11 @@ bool is_rollup_call(const syntax::Expr* term) {
 
 bool only_filters(const syntax::Table* table) {
     return table->keeps != syntax::Keeps::pairs;
+}
+
+bool fills_gaps(const syntax::Select& select) {
+    return std::ranges::any_of(parts_of(select),
+                               [](const syntax::Expr* part) { return contains(*part, is_gapfill_call); });
 }
 
 std::string made_up_column(std::size_t index) {
@@ -55,6 +62,8 @@ class Step {
             TRY(asof_join(**asof));
         else if (select_.groups_by_all)
             TRY(group_by_all());
+        else if (fills_gaps(select_))
+            TRY(fill_gaps());
         else if (select_.has_rollup || std::ranges::any_of(select_.group_by, is_rollup_call))
             TRY(rollup());
         else
@@ -435,6 +444,12 @@ class Step {
             return std::ranges::any_of(std::span(grouped_).first(key_count),
                                        [&](const Expr* key) { return is_same(*key, value); });
         };
+        if (gapfill_ != nullptr && is_fill_call(expr)) {
+            fills_.push_back(&expr);
+            edits.push_back(replacing(tree_, expr.span, concat("\"fill ", fills_.size(), "\"")));
+            return {};
+        }
+        if (is_gapfill_call(expr) && !is_key(expr)) return misplaced_gapfill(expr.token);
         if (expr.is_call("grouping")) {
             if (expr.args.empty() || expr.args.size() > 31 ||
                 !std::ranges::all_of(expr.args, [&](const Expr* key) { return is_key(meant_by(*key)); }))
@@ -481,6 +496,8 @@ class Step {
                 write(concat(" ", bits));
             } else if (i < key_count && !has(i)) {
                 write(" NULL");
+            } else if (grouped_[i] == gapfill_) {
+                write(" " + buckets_.of_row);
             } else {
                 copy_without_aliases(*grouped_[i]);
             }
@@ -511,6 +528,89 @@ class Step {
             write_level(set, key_count);
         }
         write(") SELECT * FROM \"all rows\")");
+        copy({select_.group_end, span_.last}, edits);
+        return {};
+    }
+
+    // time_bucket_gapfill(): as for ROLLUP, the rest reads the groups, together with a row for each gap.
+
+    Error misplaced_gapfill(std::size_t token) const {
+        return tree_.error(token,
+                           "time_bucket_gapfill() must be one whole term of GROUP BY: select it first, and write GROUP "
+                           "BY 1. It does not work with *, ROLLUP or HAVING, so put those into an outer query");
+    }
+
+    // Returns the SQL of locf() or interpolate() over the columns of the groups.
+    Result<std::string> filled(const Expr& call, std::size_t key_count, const FilledRows& rows) {
+        const bool carries = call.text == "locf";
+        const Expr* flag = call.args.size() == 3 ? &call.args[2]->bare() : nullptr;
+        const auto flag_is = [&](std::string_view word) { return same_word(tree_.text(flag->span), word); };
+        if (call.args.empty() || call.args.size() > (carries ? 3 : 1) || contains(*call.args[0], is_fill_call) ||
+            (flag != nullptr && !flag_is("true") && !flag_is("false")))
+            return tree_.error(call.token, carries
+                                               ? "write locf(x [, value before the first row [, true to skip NULLs]])"
+                                               : "write interpolate(x), with one argument");
+        std::vector<Edit> edits;
+        TRY(regroup(*call.args[0], key_count, edits));
+        const TokenSpan span = call.args[0]->span;
+        const std::string value = apply_edits(text_, tree_.begin(span), tree_.end(span), edits).sql;
+        if (!carries) return interpolated_value(rows, value);
+        std::string before = call.args.size() > 1 ? std::string(tree_.text(call.args[1]->span)) : "NULL";
+        // It may read the keys, which have their names only in the SELECT of the groups.
+        if (!rows.keys.empty() && call.args.size() > 1 && call.args[1]->kind != syntax::Kind::null)
+            before =
+                concat("max(", made_up_column(grouped_place(*call.args[1])), ") OVER (PARTITION BY ", rows.keys, ")");
+        return carried_value(rows, value, before, flag != nullptr && flag_is("true"));
+    }
+
+    // Writes the groups and the gaps, which follow a WITH of the groups.
+    void write_gaps(std::size_t key_count, const FilledRows& rows) {
+        std::string keys, wanted, values;
+        for (std::size_t i = 0; i < grouped_.size(); ++i) {
+            append_all(values, i < key_count ? made_up_column(i) : "NULL", ", ");
+            if (i >= key_count) continue;
+            append_all(keys, i == 0 ? "" : ", ", made_up_column(i));
+            append_all(wanted, i == 0 ? "" : ", ", grouped_[i] == gapfill_ ? "\"gap bucket\" AS " : "",
+                       made_up_column(i));
+        }
+        write(concat("SELECT *, 1 AS ", rows.marker, " FROM \"all rows\" UNION ALL SELECT ", values,
+                     "NULL, NULL FROM (SELECT ", wanted, " FROM (", buckets_.series, ")"));
+        if (!rows.keys.empty()) write(concat(", (SELECT DISTINCT ", rows.keys, " FROM \"all rows\")"));
+        write(concat(" EXCEPT SELECT ", keys, " FROM \"all rows\")"));
+    }
+
+    Status fill_gaps() {
+        origin_ = select_.span.first;
+        if (select_.has_rollup || select_.having != nullptr || std::ranges::any_of(select_.group_by, is_rollup_call) ||
+            std::ranges::count(select_.items, nullptr, &syntax::Item::value) > 0)
+            return misplaced_gapfill(origin_);
+        const KeySet keys = TRY(grouping_sets())[0];
+        const std::size_t key_count = grouped_.size();
+        FilledRows rows{.marker = "\"is group\""};
+        for (std::size_t i = 0; i < key_count; ++i) {
+            if (gapfill_ == nullptr && is_gapfill_call(*grouped_[i])) {
+                gapfill_ = grouped_[i];
+                rows.bucket = made_up_column(i);
+            } else if (contains(*grouped_[i], is_gapfill_call)) {
+                return misplaced_gapfill(grouped_[i]->token);
+            } else {
+                append_all(rows.keys, rows.keys.empty() ? "" : ", ", made_up_column(i));
+            }
+        }
+        if (gapfill_ == nullptr) return misplaced_gapfill(origin_);
+        origin_ = gapfill_->token;
+        buckets_ = TRY(gap_buckets(tree_, *gapfill_, select_.where,
+                                   [this](const Expr& term) { return is_same(term, gapfill_->args[1]->bare()); }));
+        const std::vector<Edit> edits = TRY(regrouped_clauses(key_count));
+        std::string fills;
+        for (std::size_t i = 0; i < fills_.size(); ++i)
+            append_all(fills, ", ", TRY(filled(*fills_[i], key_count, rows)), " AS \"fill ", i + 1, "\"");
+        copy({span_.first, select_.items_end}, edits);
+        open_rows(grouped_.size() + 1);
+        write_level(keys, key_count);
+        write(concat(") SELECT *", fills, " FROM ("));
+        write_gaps(key_count, rows);
+        write(concat(") ORDER BY ", rows.keys, rows.keys.empty() ? "" : ", ", rows.bucket, ")"));
         copy({select_.group_end, span_.last}, edits);
         return {};
     }
@@ -584,21 +684,26 @@ class Step {
     std::vector<syntax::Sort> order_by_;
     std::vector<const Expr*> grouped_;  // the columns of a ROLLUP: keys first
     std::size_t origin_ = 0;            // the token that errors in written text point to
+    const Expr* gapfill_ = nullptr;     // the key that is a time_bucket_gapfill()
+    GapBuckets buckets_;                // of that call
+    std::vector<const Expr*> fills_;    // the calls of locf() and interpolate()
     Placed out_;
 };
 
 bool needs_a_step(const syntax::Select& select) {
     return !select.distinct_on.empty() || select.qualify != nullptr || select.groups_by_all || select.has_rollup ||
-           std::ranges::any_of(select.group_by, is_rollup_call) ||
+           std::ranges::any_of(select.group_by, is_rollup_call) || fills_gaps(select) ||
            std::ranges::any_of(tables_of(select.from), &syntax::Table::is_asof) ||
            std::ranges::any_of(tables_of(select.from), only_filters);
 }
 
 // nullopt: there is none left.
 Result<std::optional<Placed>> next_step(std::string_view text, const syntax::Tree& tree, const FindShape& find) {
-    if (std::vector<Edit> edits = TRY(respell_forms(tree, find)); !edits.empty()) {
-        keep_names(tree, edits);
-        return std::optional(apply_edits(text, 0, text.size(), edits));
+    std::vector<Edit> respelled = TRY(respell_forms(tree, find));
+    if (respelled.empty()) respelled = TRY(respell_unnest(tree, &find));
+    if (!respelled.empty()) {
+        keep_names(tree, respelled);
+        return std::optional(apply_edits(text, 0, text.size(), respelled));
     }
     for (const syntax::Query& query : tree.queries) {
         for (const syntax::Select* select : query.selects) {

@@ -1,6 +1,6 @@
 // Clauses that SQLite does not have become subqueries and window functions, before the query is bound: ASOF JOIN,
-// SEMI JOIN, ANTI JOIN, GROUP BY ALL, ROLLUP, CUBE, QUALIFY, DISTINCT ON, and the forms of spellings.h. Private to
-// sql/.
+// SEMI JOIN, ANTI JOIN, GROUP BY ALL, ROLLUP, CUBE, QUALIFY, DISTINCT ON, gap filling, and the forms of spellings.h
+// and unnest.h. Private to sql/.
 #pragma once
 
 #include "base/result.h"

@@ -22,9 +22,10 @@ Result<ViewWindow> RowViewPlanner::window_of(const syntax::Table& table, std::st
                       "a table");
     if (!same_word(name, "tumble") && !same_word(name, "hop")) {
         return refuse(table.span.first,
-                      concat(name, "() cannot stand in such a view: use it in a ",
-                             same_word(name, "session") ? "view of its own over a stream" : "derived stream of its own",
-                             ", and read that"));
+                      concat(name, "() cannot stand in such a view: ",
+                             same_word(name, "session")
+                                 ? "use it in a view of its own over a stream, and read that"
+                                 : "for the elements of an array or the members of an object, write json_each(x)"));
     }
     Cursor cursor(cursor_.tokens_before(table.span.last));
     cursor.back_to(table.span.first);
