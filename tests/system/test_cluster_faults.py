@@ -111,7 +111,8 @@ def test_cluster_a_minority_reads_and_says_who_is_missing():
             refuses_writes(load, alone, [leader, other])
             count, stale_ms = count_and_staleness(alone)
             assert count == 10 and int(stale_ms) > seconds_down * 1000
-            assert "weir-stale-ms" in alone.request("GET", "/v1/streams/s/events?from=beginning")[1]
+            headers = alone.request("GET", "/v1/streams/s/events?from=beginning")[1]
+            assert "weir-stale-ms" in headers and headers["x-behind"] == "true", headers
             for statement in "CREATE STREAM t (id TEXT)", "DROP STREAM IF EXISTS t":
                 assert alone.sql_answer(statement)[0] == 503, statement
         alone.stop()

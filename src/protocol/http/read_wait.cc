@@ -72,7 +72,7 @@ Result<query::Cursor> check_place(query::Cursor place, shard::Handle& shard, boo
 }
 
 std::string freshness_fields(const statement::Freshness& freshness) {
-    std::string fields = freshness.is_behind ? "X-Behind: true\r\n" : "";
+    std::string fields = freshness.is_current() ? "" : "X-Behind: true\r\n";
     if (freshness.stale_ms) fields += concat("Weir-Stale-Ms: ", *freshness.stale_ms, "\r\n");
     return fields;
 }

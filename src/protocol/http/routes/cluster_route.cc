@@ -5,6 +5,7 @@
 #include "http/detail/read_wait.h"
 #include "record/time.h"
 #include "shard/copy.h"
+#include "statement/freshness.h"
 
 #include <algorithm>
 #include <chrono>
@@ -223,17 +224,17 @@ Result<Answer> handle_backup(const RouteContext& context, const Call& call, cons
     // the answer says so.
     auto request = shard::CopyRequest::decode(call.body);
     const bool opens = request && request.value().kind == shard::CopyRequest::Kind::open;
-    const std::string staleness = opens ? catch_up_with_leader(context) : "";
-    if (staleness.starts_with("X-Behind")) return Answer{202, "application/octet-stream"};
-    if (!staleness.empty()) request.value().kind = shard::CopyRequest::Kind::open_with_log;
+    const statement::Freshness freshness = opens ? statement::catch_up_with_leader(context.statements) : statement::Freshness();
+    if (freshness.is_behind) return Answer{202, "application/octet-stream"};
+    if (freshness.stale_ms) request.value().kind = shard::CopyRequest::Kind::open_with_log;
     const auto answered = std::make_shared<std::promise<Result<std::string>>>();
     auto future = answered->get_future();
     context.parts.catalog.home().ask_for_copy(
-        staleness.empty() ? std::string(call.body) : request.value().encode(),
+        freshness.stale_ms ? request.value().encode() : std::string(call.body),
         [answered](Result<std::string> bytes) { answered->set_value(std::move(bytes)); });
     if (future.wait_for(copy_answer_max) != std::future_status::ready)
         return Error{Errc::overloaded, "the server's disk did not deliver a part of the backup in time"};
-    return copy_answer(future.get(), staleness);
+    return copy_answer(future.get(), freshness_fields(freshness));
 }
 
 }  // namespace weir::http
