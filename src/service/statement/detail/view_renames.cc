@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <map>
 #include <utility>
+#include <variant>
 #include <vector>
 
 namespace weir::statement {
@@ -67,6 +68,26 @@ Result<std::vector<sql::CreatePlainView>> visible_plain_views(const Run& run) {
     return views;
 }
 
+// `listing` selects names and texts, of queries or of CREATE ALERT. Returns the names of those that read the old name.
+// A listing that fails does not hold up the statement.
+std::string readers_of_old_name(const Run& run, const std::string& listing, const std::string& name,
+                                const std::string& new_name) {
+    std::string names;
+    EachRow rows([&](const auto& row) {
+        const std::string text(row[1].text);
+        const Result<sql::Statement> parsed = sql::parse(text);
+        const auto* alert = parsed ? std::get_if<sql::ChangeAlert>(&parsed.value()) : nullptr;
+        if (query_after_rename(alert != nullptr ? alert->query : text, name, new_name))
+            append_all(names, names.empty() ? "" : ", ", row[0].text);
+    });
+    const Request request{.text = listing,
+                          .rows_max = INT32_MAX,
+                          .arrived_us = run.context.clock.monotonic_us(),
+                          .committed = run.request.committed};
+    (void)read_rows({run.context, run.caller, request, rows}, run.context.own_queries, listing, rows);
+    return names;
+}
+
 bool replace_plain_view(const Run& run, sql::CreatePlainView view) {
     view.or_replace = true;
     cluster::Shards* shards = run.context.shards;
@@ -106,6 +127,13 @@ void follow_rename(const Run& run, const std::string& name, const std::string& n
     }
     for (std::string& warning : rename_warnings(run, name, new_name))
         summary.warnings.push_back(std::move(warning));
+    const auto warn = [&](const char* kind, const std::string& listing) {
+        const std::string names = readers_of_old_name(run, listing, name, new_name);
+        if (names.empty()) return;
+        summary.warnings.push_back(concat("these ", kind, " still read ", name, ", and fail while nothing has that name: ", names, ". Save them again with the new name"));
+    };
+    warn("alerts", "SELECT DISTINCT name, statement FROM sys.alerts WHERE statement <> '' ORDER BY 1");
+    warn("saved queries", "SELECT name, sql FROM sys.queries ORDER BY 1");
 }
 
 // The old view is dropped last, so its readers work at every step.
