@@ -15,7 +15,7 @@ from neighbours import certificate
 from sharded import Sharded
 from targets import Receiver, settings
 from test_tls import TlsServer
-from three_nodes import PATIENCE, Cluster
+from three_nodes import FAULTS_SOURCE, PATIENCE, Cluster
 
 QUICK = {"WEIR_ALERTS_TO": "ops", "WEIR_ALERTS_EVERY": "50ms"}
 LEVELS = "CREATE MATERIALIZED VIEW {}_level AS SELECT id, sum(n) AS n FROM {} GROUP BY id"
@@ -346,6 +346,36 @@ def test_alerts_built_in_about_groups_and_sinks() -> None:
         server.sql("RESUME SINK archive")
         for alert, about, _ in causes:
             chat.resolves(alert, about)
+
+
+def test_alerts_a_start_with_a_wrong_clock_is_reported_and_leaves_no_trace() -> None:
+    with Chat() as chat:
+        env = {**chat.env(), **QUICK, "LD_PRELOAD": preloaded(chat.folder, FAULTS_SOURCE)}
+        data = chat.folder + "/data"
+        with Server(data=data, env=env) as server:
+            server.sql("CREATE STREAM s (t TIMESTAMP)")
+            server.sql("CREATE MATERIALIZED VIEW recent AS SELECT count(*) AS n FROM s WHERE t > now() - 1h")
+            send(server, t=int(time.time() * 1000))
+        for years, next_step in (5, "correct it now"), (-10, "use the log's time"):
+            chat.messages.clear()
+            with Server(data=data, env={**env, "WEIR_TEST_SECONDS_AHEAD": str(years * 365 * 86_400)}) as server:
+                send(server, t=int(time.time() * 1000))
+                wait_for(lambda: any(next_step in one["text"] for one in chat.attempts("sys.clock")), next_step, PATIENCE)
+            with Server(data=data, env=env) as server:
+                chat.resolves("sys.clock", "clock")
+        with Server(data=data, env=env) as server:
+            assert server.sql("SELECT count(*) FROM s WHERE _append_time BETWEEN now() - 1h AND now() + 1h") == [[3]]
+            assert server.sql("SELECT n FROM recent") == [[3]]
+
+
+def test_alerts_a_rename_names_the_alerts_and_saved_queries_that_read_the_old_name() -> None:
+    with Server() as server:
+        for name in "s", "other":
+            server.sql(f"CREATE STREAM {name} (n INTEGER)")
+            server.sql(f"CREATE ALERT alert_{name} AS SELECT n FROM {name} WHERE n > 1")
+            server.sql(f"CREATE QUERY query_{name} (:n INTEGER) AS SELECT n FROM {name} WHERE n > :n")
+        warnings = json.loads(server.sql_answer("ALTER STREAM s RENAME TO t")[2])["warnings"]
+        assert len(warnings) == 2 and ": alert_s. " in warnings[0] and ": query_s. " in warnings[1], warnings
 
 
 def test_alerts_built_in_about_the_node_itself() -> None:

@@ -138,7 +138,9 @@ Result<ContextPtr> Context::server(const std::string& cert_file, const std::stri
         key && X509_check_private_key(x509, key.get()) == 1 && SSL_CTX_use_PrivateKey(openssl, key.get()) == 1;
     ERR_clear_error();
     if (!key) return bad_file(key_file, "does not contain a private key in PEM format without a passphrase");
-    if (!matches) return bad_file(key_file, "is not the key of the first certificate in " + cert_file + ". Put the server's own certificate first, and its intermediates after it");
+    if (!matches)
+        return bad_file(key_file, "is not the key of the first certificate in " + cert_file +
+                                      ". Put the server's own certificate first, and its intermediates after it");
     context->certificate_ = describe(x509);
     return ContextPtr(context);
 }

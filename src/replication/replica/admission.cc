@@ -242,7 +242,7 @@ void Admission::on_message(AdmissionMessage&& any) {
             self.define(hidden_stream(log::staging_stream, log::staging_lanes, record::retain_forever_ms));
             for (auto& stream : m.streams)
                 self.define(std::move(stream));
-            self.clock_.begin(m.last_append_ms, m.after_gap_ms, std::move(m.leaps));
+            self.clock_.begin(m.last_append_ms, m.after_gap_ms, std::move(m.leaps), m.is_alone);
             self.producers_ = std::move(m.producers);
             self.staging_ = std::move(m.staging);
             self.restored_through_ = m.restored_through;

@@ -105,6 +105,7 @@ struct Recovered {   // apply: everything before this leadership is applied
     log::Producers producers = log::Producers();
     log::Staging staging = {};
     LogIndex restored_through = {};  // the last entry before the latest restore (base/logs.h); 0: there was none
+    bool is_alone = false;           // a single node, whose wall clock no other machine checks
 };
 struct StreamDefined {
     StreamAdmission stream;

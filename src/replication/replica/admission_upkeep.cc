@@ -19,7 +19,9 @@ void Admission::expire() {
     if (std::exchange(expiry_paused_, paused) != paused) {
         obs::log(
             obs::Level::warning, paused ? "expiry_paused" : "expiry_resumed",
-            {{"why", "the wall clock is an hour ahead of the log's, or the last append was more than 30 days ago"}});
+            {{"why",
+              "the machine's clock is an hour or more ahead of the log's time, or that time has moved by over 30 days "
+              "within the last day"}});
     }
     if (paused) return;
     board_->archive_expired_ms = clock_.older_than(options_.archive_keep_ms, now_ms);

@@ -5,12 +5,14 @@
 
 namespace weir::replica {
 
-void AppendClock::begin(std::int64_t last_append_ms, std::int64_t after_gap_ms, std::vector<log::Leap> leaps) {
+void AppendClock::begin(std::int64_t last_append_ms, std::int64_t after_gap_ms, std::vector<log::Leap> leaps,
+                        bool is_alone) {
     seen_us_ = clock_.elapsed_us();
     const bool is_unchecked = clock_.is_wall_unchecked();  // first: a check may correct the reading
     const std::int64_t read_ms = clock_.wall_ms();
     awaits_check_ = is_unchecked && last_append_ms != INT64_MIN && read_ms - last_append_ms >= far_ms;
-    const std::int64_t wall_ms = awaits_check_ ? last_append_ms : read_ms;
+    const bool is_unlikely = is_alone && last_append_ms != INT64_MIN && read_ms - last_append_ms > unlikely_gap_ms;
+    const std::int64_t wall_ms = awaits_check_ || is_unlikely ? last_append_ms : read_ms;
     last_ms_ = std::max(last_append_ms, wall_ms);
     value_us_ = last_ms_ * 1000;
     ahead_since_us_ = -1;

@@ -2,7 +2,8 @@
 // machine's time too, and is slewed towards the wall by at most a tenth of it. Never goes back, not over restarts
 // either: a wall clock behind it is waited for by running slower. One that is an hour ahead may be a wrong reading, and
 // following it could not be taken back: it is followed, in one leap, when it has said so for ten minutes.
-// A start follows such a clock at once, unless other machines have still to check it.
+// A start follows such a clock at once, unless other machines have still to check it, or a single node finds it more
+// than a year ahead. A machine can boot with such a time, and its time service corrects it moments later.
 // Owner: the admission thread, except for published_ms() and alert().
 #pragma once
 
@@ -23,8 +24,9 @@ class AppendClock {
     explicit AppendClock(Clock& clock) : clock_(clock) { begin(INT64_MIN); }
     // Once, when the log is known: `last_append_ms` of its last entry, INT64_MIN when there is none; `after_gap_ms` of
     // the last entry that came more than 30 days after the one before, so that a restart does not end the day early;
-    // `leaps` of earlier lives, which the log has.
-    void begin(std::int64_t last_append_ms, std::int64_t after_gap_ms = INT64_MIN, std::vector<log::Leap> leaps = {});
+    // `leaps` of earlier lives, which the log has. `is_alone`: no other machine checks the wall clock.
+    void begin(std::int64_t last_append_ms, std::int64_t after_gap_ms = INT64_MIN, std::vector<log::Leap> leaps = {},
+               bool is_alone = false);
 
     std::int64_t now_ms();
     // What now_ms() would say, from any thread.
@@ -54,6 +56,7 @@ class AppendClock {
     static constexpr std::int64_t tell_every_ms = 1'000;  // of what is seen, at most
     static constexpr std::int64_t gap_ms = limits::append_gap_ms;
     static constexpr std::int64_t pause_ms = 86'400'000;
+    static constexpr std::int64_t unlikely_gap_ms = 365LL * 86'400'000;  // at the start of a single node
 
   private:
     // Follows a wall clock that was `away_us` ahead for long enough.

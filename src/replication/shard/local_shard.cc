@@ -510,6 +510,7 @@ apply::Applier::Outputs Shard::applier_outputs(
         recovered.last_append_ms = applier_->last_append_ms();
         recovered.after_gap_ms = applier_->after_gap_ms();
         recovered.leaps = applier_->leaps();
+        recovered.is_alone = !options_.replication;
         recovered.producers = applier_->producers().untracked();
         recovered.staging = applier_->staging();
         if (!logs_.empty()) recovered.restored_through = logs_.back().after;

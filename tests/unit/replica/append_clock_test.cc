@@ -52,6 +52,18 @@ TEST_CASE("rule: append time: a start follows a clock that is far ahead only onc
     }
 }
 
+TEST_CASE("append time: a single node follows a start that is over a year ahead only after ten minutes") {
+    os::SimClock clock;
+    AppendClock append(clock);
+    const std::int64_t last = clock.wall - 400 * day_ms;
+    append.begin(last, INT64_MIN, {}, /*is_alone=*/true);
+    CHECK(append.now_ms() == last);
+    CHECK(append.expiry_paused());
+    run(clock, append, 2 * AppendClock::settled_ms);
+    CHECK(append.now_ms() == clock.wall);
+    CHECK(append.older_than(day_ms, clock.wall) < last);
+}
+
 TEST_CASE("rule: append time: a wall clock that jumps is approached by a tenth of what passes", "[rule]") {
     auto f = [](std::int64_t jump_ms, std::int64_t passed_ms, std::int64_t want_ms) {
         os::SimClock clock;

@@ -224,7 +224,8 @@ Result<Answer> handle_backup(const RouteContext& context, const Call& call, cons
     // the answer says so.
     auto request = shard::CopyRequest::decode(call.body);
     const bool opens = request && request.value().kind == shard::CopyRequest::Kind::open;
-    const statement::Freshness freshness = opens ? statement::catch_up_with_leader(context.statements) : statement::Freshness();
+    const statement::Freshness freshness =
+        opens ? statement::catch_up_with_leader(context.statements) : statement::Freshness();
     if (freshness.is_behind) return Answer{202, "application/octet-stream"};
     if (freshness.stale_ms) request.value().kind = shard::CopyRequest::Kind::open_with_log;
     const auto answered = std::make_shared<std::promise<Result<std::string>>>();

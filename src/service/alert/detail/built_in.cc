@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <numeric>
 #include <string>
 #include <utility>
@@ -27,6 +28,7 @@ constexpr std::int64_t bad_events_min = 10;  // and one in a hundred
 constexpr std::int64_t hot_factor = 4;       // times the average of the other partitions, and one event a millisecond
 constexpr double retain_used_max = 0.5;
 constexpr std::int64_t archive_lag_ms_max = 60'000;
+constexpr std::int64_t clock_distance_ms_max = 3'600'000;
 
 std::string duration_words(std::int64_t ms) {
     return people_duration_ms(static_cast<double>(ms));
@@ -144,6 +146,21 @@ Findings check_key_expiry(const Health& health, const State&) {
                                           ". Give its clients a new key, and then run `weir key rm ", key.name, "`.")});
     }
     return found;
+}
+
+// The object is constant, so that a new leader continues the same incident.
+Findings check_clock(const Health& health, const State&) {
+    if (std::abs(health.log_ahead_ms) < clock_distance_ms_max) return Found();
+    const char* effect =
+        health.log_ahead_ms < 0
+            ? "If the clock is wrong, correct it now: after ten minutes the log follows it, and cannot go back. "
+              "Nothing expires until then."
+            : "Arrival times and views that read the clock use the log's time. If the clock is wrong, correct it. "
+              "Otherwise the log has followed a wrong clock, and takes ten times the difference to return. To end "
+              "that sooner, copy the events to a new server.";
+    return Found{{"clock", concat("The clock of ", health.node, " says ", record::format_rfc3339(health.now_ms),
+                                  ", but the log's time is ",
+                                  record::format_rfc3339(health.now_ms + health.log_ahead_ms), ". ", effect)}};
 }
 
 Findings check_query_lag(const Health& health, const State&) {
@@ -372,6 +389,7 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.disk_space", "A disk will be full", Subject::own_node, check_disk},
     BuiltIn{"sys.certificate", "A certificate expires", Subject::own_node, check_certificate},
     BuiltIn{"sys.key_expiry", "An API key expires", Subject::server, check_key_expiry},
+    BuiltIn{"sys.clock", "The clock differs from the log's time", Subject::server, check_clock},
     BuiltIn{"sys.query_lag", "Views and queries lag behind ingest", Subject::own_node, check_query_lag},
     BuiltIn{"sys.stream_silent", "A stream went silent", Subject::relation, check_silence},
     BuiltIn{"sys.dead_letters", "Dead letters rise", Subject::relation, check_dead_letters},

@@ -236,6 +236,7 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
                       TRY(read_flow_limits(*reader, *parts.statements.catalog.snapshot(), copying_mirrors(parts))));
     health.consumers.clear();
     health.old_transactions.clear();
+    health.log_ahead_ms = leads ? parts.own_shard.append_clock_ms() - parts.statements.clock.wall_ms() : 0;
     if (!leads) return {};
     health.type_changes = TRY(read_type_changes(*reader, health.now_ms, health.reloadable.settings.every_ms));
     TRY(add_groups(parts, *reader, health.now_ms, health.consumers));

@@ -78,6 +78,7 @@ struct Health {
     LimitTrends limits;
 
     // Only on the leader.
+    std::int64_t log_ahead_ms = 0;  // the append clock minus the wall clock
     std::vector<TypeChange> type_changes;
     std::vector<Consumer> consumers;
     std::map<std::string, std::int64_t> old_transactions;  // their age, by transactional id

@@ -130,7 +130,9 @@ void follow_rename(const Run& run, const std::string& name, const std::string& n
     const auto warn = [&](const char* kind, const std::string& listing) {
         const std::string names = readers_of_old_name(run, listing, name, new_name);
         if (names.empty()) return;
-        summary.warnings.push_back(concat("these ", kind, " still read ", name, ", and fail while nothing has that name: ", names, ". Save them again with the new name"));
+        summary.warnings.push_back(concat("these ", kind, " still read ", name,
+                                          ", and fail while nothing has that name: ", names,
+                                          ". Save them again with the new name"));
     };
     warn("alerts", "SELECT DISTINCT name, statement FROM sys.alerts WHERE statement <> '' ORDER BY 1");
     warn("saved queries", "SELECT name, sql FROM sys.queries ORDER BY 1");
