@@ -360,7 +360,8 @@ def test_alerts_a_start_with_a_wrong_clock_is_reported_and_leaves_no_trace() -> 
             chat.messages.clear()
             with Server(data=data, env={**env, "WEIR_TEST_SECONDS_AHEAD": str(years * 365 * 86_400)}) as server:
                 send(server, t=int(time.time() * 1000))
-                wait_for(lambda: any(next_step in one["text"] for one in chat.attempts("sys.clock")), next_step, PATIENCE)
+                wait_for(lambda: any(next_step in one["text"] for one in chat.attempts("sys.clock")),
+                         next_step, PATIENCE)
             with Server(data=data, env=env) as server:
                 chat.resolves("sys.clock", "clock")
         with Server(data=data, env=env) as server:
