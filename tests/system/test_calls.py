@@ -150,6 +150,17 @@ def test_calls_are_made_of_columns_which_stay_data():
         assert len(service.requests) == 6
 
 
+def test_calls_fill_the_placeholders_of_a_url():
+    with scoring(lambda request: {}, None, "/v1/{card}/payments/{number}.json") as (server, service):
+        for clauses, name in ("", "{card}"), ("PATH (card)", "{number}"), ("PATH (n, card)", "{card}"):
+            assert name in refusal(server, f"{SCORE} {clauses}")
+        server.sql(f"{SCORE} METHOD GET PATH (card, n)")
+        server.post("payments", '{"n":7,"card":"{number} x","ts":1700000000000}')
+        has(server, ANSWERED, [7])
+        assert [request.target for request in service.requests] == ["/v1/%7Bnumber%7D%20x/payments/7.json"]
+        assert b"{card} in the url" in server.sql_answer("CREATE SINK plain FROM payments INTO scorer FROM NOW")[2]
+
+
 def test_equal_calls_share_an_answer():
     with scoring(lambda request: request.json, "BODY (card AS number) CACHE 1h") as (server, service):
         for numbers in range(300), range(300, 600):

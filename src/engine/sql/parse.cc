@@ -80,7 +80,10 @@ Result<Statement> parse_create(Cursor& cursor) {
     }
     if (cursor.accept({"VIEW"})) return Statement(TRY(parse_plain_view(cursor, or_replace)));
     if (cursor.sees_any({"SINK", "SOURCE"}))
-        return cursor.unsupported("a sink or source cannot be replaced: drop it first");
+        return cursor.unsupported(
+            "a sink or source cannot be replaced, because a new one begins with the oldest data again. ALTER SINK name "
+            "SET "
+            "EVERY 5m keeps the position, and so does ALTER SOURCE. For other changes, drop it first");
     if (cursor.sees_any({"INDEX", "TRIGGER", "TOPIC", "USER", "SCHEMA", "TEMP", "VIRTUAL", "UNIQUE"}))
         return cursor.unsupported(
             "CREATE " + upper_ascii(where.text) +

@@ -71,7 +71,33 @@ void add_header(HttpRequest& request, const std::string& header, const std::stri
     request.headers[name] = std::move(value);
 }
 
+std::string path_with_segments(std::string_view own, std::string_view segments) {
+    std::string path;
+    for (const std::string_view name : placeholders_in(own)) {
+        if (segments.empty()) break;
+        const std::string_view segment = segments.substr(0, segments.find('/', 1));
+        const auto before = static_cast<std::size_t>(name.data() - own.data()) - 1;
+        append_all(path, own.substr(0, before), segment.substr(1));
+        own.remove_prefix(before + name.size() + 2);
+        segments.remove_prefix(segment.size());
+    }
+    path += own;
+    if (!segments.empty() && path.ends_with('/')) path.pop_back();
+    return path.append(segments);
+}
+
 }  // namespace
+
+std::vector<std::string_view> placeholders_in(std::string_view part) {
+    constexpr std::string_view letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
+    std::vector<std::string_view> names;
+    for (std::size_t at = part.find('{'); at != std::string_view::npos; at = part.find('{', at + 1)) {
+        const std::size_t end = part.find_first_not_of(letters, at + 1);
+        if (end != std::string_view::npos && end > at + 1 && part[end] == '}')
+            names.push_back(part.substr(at + 1, end - at - 1));
+    }
+    return names;
+}
 
 Result<std::string> fill_alert_body(const Connection& webhook, std::map<std::string, std::string> values) {
     if (!webhook.token_file.empty()) values["token"] = json_string_of(webhook.token);
@@ -132,11 +158,9 @@ WebhookSender::WebhookSender(const Connection& connection, OnRetry on_retry, int
 Result<HttpResponse> WebhookSender::exchange(const WebhookMessage& message,
                                              std::function<Status(std::string_view)> on_body) {
     const Url& url = connection_.parts;
-    std::string path = url.path.empty() ? "/" : url.path;
-    if (!message.path.empty() && path.ends_with('/')) path.pop_back();
+    const std::string path = path_with_segments(url.path.empty() ? "/" : url.path, message.path);
     const std::string query = concat(url.query, url.query.empty() || message.query.empty() ? "" : "&", message.query);
-    HttpRequest request{message.method, concat(path, message.path, query.empty() ? "" : "?", query), message.headers,
-                        message.body};
+    HttpRequest request{message.method, concat(path, query.empty() ? "" : "?", query), message.headers, message.body};
     bool has_passed_on = false;
     if (on_body) {
         request.on_body = [&](std::string_view piece) {

@@ -16,6 +16,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::connection {
 
@@ -24,8 +25,12 @@ struct WebhookMessage {
     std::string body;
     std::map<std::string, std::string> headers = {};
     std::string method = "POST";
-    std::string path = {}, query = {};  // encoded; they are appended to those of the connection
+    // Encoded, and appended to those of the connection. The first segments of `path` fill its placeholders instead.
+    std::string path = {}, query = {};
 };
+
+// Returns the name of each {name} in a part of a URL, as a view into that part.
+std::vector<std::string_view> placeholders_in(std::string_view part);
 
 // A secret of the form whsec_BASE64 is decoded. Any other is used as it is.
 std::string webhook_signature(std::string_view secret, const WebhookMessage& message, std::int64_t timestamp_s);

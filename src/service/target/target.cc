@@ -70,12 +70,13 @@ System system_of(Kind kind, FileFormat format, bool replaces_files = false) {
                  .bytes_max = 32 << 20}};
     }
     const bool is_iceberg = format == FileFormat::iceberg;
+    const bool has_lines = format == FileFormat::ndjson || format == FileFormat::records;
     const Traits of_files{.stores_position = is_iceberg,
                           .repeats_ranges = !is_iceberg,
                           .collects_files = true,
-                          .reads_columns = format != FileFormat::ndjson,
+                          .reads_columns = !has_lines,
                           .widens_decimals = is_iceberg,
-                          .reads_events = format == FileFormat::ndjson};
+                          .reads_events = has_lines};
     return {is_iceberg ? iceberg_target : files_target, test, of_files};
 }
 

@@ -103,7 +103,7 @@ struct Batch {
     std::string index = {};  // of the log, at which the rows were read
 };
 
-enum class FileFormat : std::uint8_t { parquet, ndjson, iceberg };
+enum class FileFormat : std::uint8_t { parquet, ndjson, iceberg, records };
 
 struct Sink {
     connection::Connection connection;

@@ -173,6 +173,23 @@ Status parse_start(Cursor& cursor, ChangeConnector& change) {
     return {};
 }
 
+// Returns false if the cursor is at none of the clauses that ALTER SINK ... SET can change in a sink without calls.
+Result<bool> parse_sink_setting(Cursor& cursor, ChangeConnector& change) {
+    const Token& clause = cursor.peek();
+    if (change.every_ms == 0 && cursor.accept({"EVERY"})) {
+        change.every_ms = TRY(cursor.duration("EVERY"));
+        if (change.every_ms == 0) return cursor.error(clause, "EVERY must be longer than 0");
+    } else if (change.max_length == 0 && cursor.accept({"MAXLEN"})) {
+        change.max_length = TRY(cursor.integer("MAXLEN", 1, INT64_MAX));
+    } else if (change.ttl_ms == 0 && cursor.accept({"TTL"})) {
+        change.ttl_ms = TRY(cursor.duration("TTL"));
+        if (change.ttl_ms == 0) return cursor.error(clause, "TTL must be longer than 0");
+    } else {
+        return false;
+    }
+    return true;
+}
+
 Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
     std::tie(change.name, change.is_optional) = TRY(parse_new_name(cursor, change.is_source ? "SOURCE" : "SINK"));
     TRY(cursor.expect({"FROM"}));
@@ -184,14 +201,11 @@ Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
         TRY(parse_endpoint(cursor, change));
     }
     while (true) {
-        const Token& clause = cursor.peek();
+        if (!change.is_source && TRY(parse_sink_setting(cursor, change))) continue;
         if (TRY(change.is_source ? parse_source_clause(cursor, change) : parse_call_clause(cursor, change.call)))
             continue;
         if (change.format.empty() && cursor.accept({"FORMAT"})) {
             change.format = lower_ascii(TRY(cursor.name("a format after FORMAT")));
-        } else if (!change.is_source && change.every_ms == 0 && cursor.accept({"EVERY"})) {
-            change.every_ms = TRY(cursor.duration("EVERY"));
-            if (change.every_ms == 0) return cursor.error(clause, "EVERY must be longer than 0");
         } else if (change.is_source && !change.follows && cursor.accept({"FOLLOW"})) {
             change.follows = true;
         } else if (change.from == ChangeConnector::From::unsaid && cursor.accept({"FROM"})) {
@@ -207,11 +221,6 @@ Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
         } else if (!change.is_source && !change.deletes_on_tombstone && cursor.accept({"DELETE"})) {
             TRY(cursor.expect({"ON", "TOMBSTONE"}));
             change.deletes_on_tombstone = true;
-        } else if (!change.is_source && change.max_length == 0 && cursor.accept({"MAXLEN"})) {
-            change.max_length = TRY(cursor.integer("MAXLEN", 1, INT64_MAX));
-        } else if (!change.is_source && change.ttl_ms == 0 && cursor.accept({"TTL"})) {
-            change.ttl_ms = TRY(cursor.duration("TTL"));
-            if (change.ttl_ms == 0) return cursor.error(clause, "TTL must be longer than 0");
         } else {
             return change.is_source ? settle_source_targets(cursor, change) : Status();
         }
@@ -272,11 +281,11 @@ Result<ChangeConnector> parse_alter_connector(Cursor& cursor) {
         change.verb = ChangeConnector::Verb::alter;
         for (const auto limit : call_limits)
             change.call.*limit = -1;
-        if (!TRY(parse_call_limit(cursor, change.call)))
-            return cursor.unexpected({"CONCURRENCY", "RATE", "ATTEMPTS", "TIMEOUT", "CACHE"});
-        while (TRY(parse_call_limit(cursor, change.call))) {
-        }
-        return change;
+        bool has_any = false;
+        while (TRY(parse_sink_setting(cursor, change)) || TRY(parse_call_limit(cursor, change.call)))
+            has_any = true;
+        if (has_any) return change;
+        return cursor.unexpected({"EVERY", "MAXLEN", "TTL", "CONCURRENCY", "RATE", "ATTEMPTS", "TIMEOUT", "CACHE"});
     }
     const bool resends = cursor.accept({"RESEND"});
     if (!resends && !cursor.accept({"DISCARD"})) return cursor.unexpected({"RESEND", "DISCARD", "VERIFY", "SET"});

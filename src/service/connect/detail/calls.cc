@@ -1,6 +1,7 @@
 #include "connect/detail/calls.h"
 
 #include "base/ascii.h"
+#include "connection/webhook.h"
 #include "record/time.h"
 #include "sql/settle_stream.h"
 #include "sql/tokens.h"
@@ -84,7 +85,33 @@ Status bind_call_clauses(const Parts& parts, connection::Kind kind, Definition& 
                               ". Add it with ALTER STREAM, or compute it in a derived stream");
         *name = *column;
     }
+    return check_placeholders(TRY(parts.connections()->named(sink.said.connection)), sink.said.call);
+}
+
+Status check_placeholders(const connection::Connection& service, const sql::CallClauses& call) {
+    if (const auto names = connection::placeholders_in(service.parts.query); !names.empty())
+        return make_error(Errc::invalid_argument, "the url of ", service.name, " has {", names[0],
+                          "} in its query. Remove that parameter, and give the sink QUERY (column AS parameter)");
+    const std::vector<std::string_view> names = connection::placeholders_in(service.parts.path);
+    for (std::size_t at = 0; at < names.size(); at++) {
+        const auto is_it = [&](const std::string& column) { return sql::same_word(column, names[at]); };
+        if (at >= call.path.size() || (!is_it(call.path[at]) && std::ranges::any_of(call.path, is_it)))
+            return make_error(Errc::invalid_argument, "the url of ", service.name, " has {", names[at],
+                              "}. Give the sink PATH (column, ...), with one column for each such name, in the url's "
+                              "order");
+    }
     return {};
+}
+
+std::vector<std::string> warnings_of_placeholders(const Parts& parts, const Definition& sink) {
+    const auto connections = parts.connections();
+    const auto service = connections->named(sink.said.connection);
+    if (sink.makes_calls() || !service || service.value().kind != connection::Kind::webhook) return {};
+    const std::string address = concat(service.value().parts.path, '?', service.value().parts.query);
+    const std::vector<std::string_view> names = connection::placeholders_in(address);
+    if (names.empty()) return {};
+    return {concat("{", names[0], "} in the url of ", sink.said.connection,
+                   " is sent as it is. To fill it from each event, use RETURNING INTO with PATH or QUERY")};
 }
 
 Status open_answer_stream(const Parts& parts, Definition& sink) {
@@ -107,21 +134,21 @@ Status open_answer_stream(const Parts& parts, Definition& sink) {
 }
 
 Status alter_call_limits(const sql::CallClauses& limits, Definition& sink) {
-    if (!sink.makes_calls())
+    const auto is_named = [&limits](const auto limit) { return limits.*limit >= 0; };
+    if (!sink.makes_calls() && std::ranges::any_of(sql::call_limits, is_named))
         return make_error(Errc::invalid_argument, "sink ", sink.said.name,
                           " has no RETURNING INTO, so it has no limits of calls to set");
     for (const auto limit : sql::call_limits)
-        if (limits.*limit >= 0) sink.said.call.*limit = limits.*limit;
+        if (is_named(limit)) sink.said.call.*limit = limits.*limit;
     return {};
 }
 
-std::string call_limits_alteration(const sql::ChangeConnector& stored, const sql::CallClauses& wanted) {
-    if (std::ranges::all_of(sql::call_limits, [&](const auto limit) { return stored.call.*limit == wanted.*limit; }))
+std::string call_limits_settings(const sql::CallClauses& stored, const sql::CallClauses& wanted) {
+    if (std::ranges::all_of(sql::call_limits, [&](const auto limit) { return stored.*limit == wanted.*limit; }))
         return {};
-    return concat("ALTER SINK ", sql::quoted_if_needed(stored.name), " SET CONCURRENCY ", wanted.concurrency, " RATE ",
-                  wanted.rate, " PER ", record::format_duration(wanted.rate_per_ms), " ATTEMPTS ", wanted.attempts,
-                  " TIMEOUT ", record::format_duration(wanted.timeout_ms), " CACHE ",
-                  record::format_duration(wanted.cache_ms));
+    return concat(" CONCURRENCY ", wanted.concurrency, " RATE ", wanted.rate, " PER ",
+                  record::format_duration(wanted.rate_per_ms), " ATTEMPTS ", wanted.attempts, " TIMEOUT ",
+                  record::format_duration(wanted.timeout_ms), " CACHE ", record::format_duration(wanted.cache_ms));
 }
 
 Result<record::StreamPtr> answer_stream(const catalog::CatalogSnapshot& present, const Definition& sink) {

@@ -13,14 +13,19 @@ namespace weir::connect {
 // Checks the clauses of a new sink, and gives their columns the names that the stream has. Errors: invalid_argument.
 Status bind_call_clauses(const Parts& parts, connection::Kind kind, Definition& sink);
 
+// Checks that PATH has a column for each {name} in the connection's url. Errors: invalid_argument.
+Status check_placeholders(const connection::Connection& service, const sql::CallClauses& call);
+// Returns a warning if the url of a sink without RETURNING INTO has a {name}, which nothing fills.
+std::vector<std::string> warnings_of_placeholders(const Parts& parts, const Definition& sink);
+
 // Finds the stream of answers, or creates it with the partitions, the DELAY and the RETAIN of the sink's own stream.
 // Errors: conflict, invalid_argument.
 Status open_answer_stream(const Parts& parts, Definition& sink);
 
 // ALTER SINK ... SET. `limits` has -1 where it says nothing. Errors: invalid_argument.
 Status alter_call_limits(const sql::CallClauses& limits, Definition& sink);
-// Returns the ALTER that gives a sink the limits of `wanted`, or "" if it has them.
-std::string call_limits_alteration(const sql::ChangeConnector& stored, const sql::CallClauses& wanted);
+// Returns the clauses of that statement that give a sink the limits of `wanted`, or "" if it has them.
+std::string call_limits_settings(const sql::CallClauses& stored, const sql::CallClauses& wanted);
 
 // Returns the stream of answers of a running sink. Errors: unsupported (it was dropped, or now feeds the sink).
 Result<record::StreamPtr> answer_stream(const catalog::CatalogSnapshot& present, const Definition& sink);

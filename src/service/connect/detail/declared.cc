@@ -4,6 +4,8 @@
 #include "connect/detail/calls.h"
 #include "connect/detail/model.h"
 #include "connect/detail/source_lists.h"
+#include "record/time.h"
+#include "sql/tokens.h"
 
 #include <algorithm>
 #include <optional>
@@ -47,7 +49,7 @@ std::vector<std::string> created_tables_of(const catalog::CatalogSnapshot& prese
 std::string comparable_statement(sql::ChangeConnector said) {
     said.from = sql::ChangeConnector::From::unsaid;
     said.overwrites = false;
-    if (said.every_ms == every_ms_default) said.every_ms = 0;
+    said.every_ms = said.max_length = said.ttl_ms = 0;
     if (!said.is_source && said.format == "parquet") said.format.clear();
     if (said.is_source && said.tables.empty()) said.stops_on_error = false;
     if (!said.tables.empty()) said.continues_on_error = false;
@@ -67,6 +69,21 @@ std::string comparable_statement(sql::ChangeConnector said) {
     return definition.statement();
 }
 
+// Returns the ALTER that gives a sink the settings of `wanted`, "" if it has them, or nothing if ALTER cannot do that.
+std::optional<std::string> sink_alteration(const sql::ChangeConnector& stored, sql::ChangeConnector wanted) {
+    // A sink to ClickHouse has no FORMAT, and never an EVERY as long as the default of files.
+    if (wanted.every_ms == 0 && (!stored.format.empty() || stored.every_ms > clickhouse_every_ms_max))
+        wanted.every_ms = every_ms_default;
+    if ((stored.every_ms > 0 && wanted.every_ms == 0) || (stored.max_length > 0 && wanted.max_length == 0) ||
+        (stored.ttl_ms > 0 && wanted.ttl_ms == 0))
+        return std::nullopt;
+    std::string settings = call_limits_settings(stored.call, wanted.call);
+    if (wanted.every_ms != stored.every_ms) settings += " EVERY " + record::format_duration(wanted.every_ms);
+    if (wanted.max_length != stored.max_length) settings += concat(" MAXLEN ", wanted.max_length);
+    if (wanted.ttl_ms != stored.ttl_ms) settings += " TTL " + record::format_duration(wanted.ttl_ms);
+    return settings.empty() ? "" : concat("ALTER SINK ", sql::quoted_if_needed(stored.name), " SET", settings);
+}
+
 }  // namespace
 
 std::string connection_of_object(const std::string& kind, const std::vector<std::string>& body) {
@@ -78,10 +95,8 @@ std::vector<statement::Declared> declared_connectors(const catalog::CatalogSnaps
     for (Definition& definition : definitions_in(*present.objects)) {
         rename_sink_columns(present, definition);
         const auto alteration = [stored = definition.said](const sql::ChangeConnector& other) {
-            return comparable_statement(other) == comparable_statement(stored)
-                       ? std::optional(stored.is_source ? list_alteration(stored, other)
-                                                        : call_limits_alteration(stored, other.call))
-                       : std::nullopt;
+            if (comparable_statement(other) != comparable_statement(stored)) return std::optional<std::string>();
+            return stored.is_source ? std::optional(list_alteration(stored, other)) : sink_alteration(stored, other);
         };
         all.push_back({definition.statement(), created_tables_of(present, definition), alteration});
     }

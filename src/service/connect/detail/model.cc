@@ -212,6 +212,7 @@ std::string Definition::origin() const {
 
 target::FileFormat Definition::file_format() const {
     using enum target::FileFormat;
+    if (said.format == "records") return records;
     return said.format == "iceberg" ? iceberg : said.format == "ndjson" ? ndjson : parquet;
 }
 

@@ -30,7 +30,6 @@ using Change = sql::ChangeConnector;
 
 constexpr std::chrono::seconds leader_patience{5};
 constexpr std::chrono::milliseconds position_look_every{20};
-constexpr std::int64_t clickhouse_every_ms_max = 30'000;  // a verification waits for that long
 constexpr std::int64_t position_wait_us_max = 25'000'000, failing_wait_us_max = 5'000'000;
 
 Error invalid_connector(std::string why) {
@@ -84,22 +83,29 @@ Status check_endpoint(const Change& said, Kind kind) {
     if (!has_files(kind))
         return said.format.empty() && said.every_ms == 0 ? Status()
                                                          : invalid_connector("FORMAT and EVERY are only for files");
-    if (said.is_source && !is_format({"ndjson", "csv", "combined", "raw", "parquet", "xlsx"}))
-        return invalid_connector("a source reads the formats NDJSON, CSV, COMBINED, RAW, PARQUET and XLSX");
-    if (said.follows && (said.format == "parquet" || said.format == "xlsx"))
-        return invalid_connector("FOLLOW is for text that grows, and not for PARQUET or XLSX");
-    if (!said.is_source && !is_format({"parquet", "ndjson", "iceberg"}))
-        return invalid_connector("a sink writes the formats PARQUET, NDJSON and ICEBERG");
+    if (said.is_source && !is_format({"ndjson", "csv", "combined", "raw", "parquet", "xlsx", "records"}))
+        return invalid_connector("a source reads the formats NDJSON, CSV, COMBINED, RAW, PARQUET, XLSX and RECORDS");
+    if (said.follows && (said.format == "parquet" || said.format == "xlsx" || said.format == "records"))
+        return invalid_connector("FOLLOW is for text that grows, and not for PARQUET or XLSX files, or for RECORDS");
+    if (!said.is_source && !is_format({"parquet", "ndjson", "iceberg", "records"}))
+        return invalid_connector("a sink writes the formats PARQUET, NDJSON, ICEBERG and RECORDS");
     if (said.is_source && said.from != Change::From::unsaid)
         return invalid_connector("a source of files has no FROM: it reads every file that it has not read before");
     return target::check_path(said.target);
 }
 
+Status check_redis_clauses(Kind kind, const Definition& sink) {
+    if (kind != Kind::redis && (sink.said.max_length > 0 || sink.said.ttl_ms > 0))
+        return invalid_connector("MAXLEN and TTL are only for Redis");
+    if (!sink.is_keyed || sink.said.max_length == 0) return {};
+    return invalid_connector("KEY and MAXLEN are only for streams, and " + sink.said.relation +
+                             " is written as one row for each of its own keys");
+}
+
 // KEY, MAXLEN and TTL. The key gets the names that the stream has for its columns.
 Status bind_sink_clauses(Kind kind, const std::vector<std::string>& columns, Definition& definition) {
     Change& said = definition.said;
-    if (kind != Kind::redis && (said.max_length > 0 || said.ttl_ms > 0))
-        return invalid_connector("MAXLEN and TTL are only for Redis");
+    TRY(check_redis_clauses(kind, definition));
     if (!said.key.empty() && kind != Kind::postgresql && kind != Kind::mongodb)
         return invalid_connector(
             definition.is_keyed
@@ -110,7 +116,7 @@ Status bind_sink_clauses(Kind kind, const std::vector<std::string>& columns, Def
                          " makes one that has the last record of each record key, and follows tombstones"));
     if (said.deletes_on_tombstone && said.key.empty())
         return invalid_connector("DELETE ON TOMBSTONE needs KEY, which names the row that a tombstone deletes");
-    if (definition.is_keyed && (!said.key.empty() || said.max_length > 0))
+    if (definition.is_keyed && !said.key.empty())
         return invalid_connector("KEY and MAXLEN are only for streams, and " + said.relation +
                                  " is written as one row for each of its own keys");
     for (std::string& name : said.key) {
@@ -175,6 +181,8 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
             if (present->format >= Format::v5) numbers.push_back(column.number);
         }
     } else if (const auto* view = present->views.find(said.relation); view != nullptr && !said.is_source) {
+        if (definition.file_format() == target::FileFormat::records)
+            return invalid_connector("FORMAT RECORDS is for streams, and " + view->name + " is a view: use NDJSON");
         const sql::CreateView create = TRY(sql::stored_view(view->value->statement));
         const bool replaces_files = is_iceberg && (has_replaced_files || !check_view_for_files(create, false));
         if (has_files(kind)) TRY(check_view_for_files(create, replaces_files));
@@ -213,6 +221,7 @@ Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, co
     if (said.follows) TRY(require_format(parts.catalog.snapshot()->format, Format::v4, "FOLLOW"));
     if (said.is_source && (said.format == "parquet" || said.format == "xlsx"))
         TRY(require_format(parts.catalog.snapshot()->format, Format::v5, "a source with FORMAT PARQUET or XLSX"));
+    if (said.format == "records") TRY(require_format(parts.catalog.snapshot()->format, Format::v6, "FORMAT RECORDS"));
     Definition definition;
     definition.said = said;
     definition.id = catalog::random_id();
@@ -250,8 +259,7 @@ std::vector<std::string> warnings_of_rounding(const Parts& parts, const Definiti
     const Result<Kind> kind = kind_of_endpoint(parts, definition.said);
     if (definition.said.is_source || relation == nullptr || !kind) return {};
     const bool is_clickhouse = kind.value() == Kind::clickhouse;
-    if (!is_clickhouse && (!has_files(kind.value()) || definition.file_format() == target::FileFormat::ndjson))
-        return {};
+    if (!is_clickhouse && (!has_files(kind.value()) || !definition.traits(kind.value()).reads_columns)) return {};
     constexpr int clickhouse_digits_max = 76;
     std::vector<std::string> warnings;
     for (const record::Column& column : relation->schema.columns) {
@@ -266,6 +274,42 @@ std::vector<std::string> warnings_of_rounding(const Parts& parts, const Definiti
                    " digits before the point is refused. To keep more, give it a scale or make it TEXT"));
     }
     return warnings;
+}
+
+// Returns a warning if a new connector's files have no place for a part of a record that its stream's columns read.
+std::vector<std::string> warnings_of_record_parts(const Parts& parts, const Definition& definition) {
+    const Change& said = definition.said;
+    const record::StreamPtr stream = parts.catalog.snapshot()->stream(said.relation);
+    const Result<Kind> kind = kind_of_endpoint(parts, said);
+    const target::FileFormat format = definition.file_format();
+    if (stream == nullptr || !kind || !has_files(kind.value()) ||
+        (said.is_source ? format == target::FileFormat::records : format != target::FileFormat::ndjson))
+        return {};
+    std::string names;
+    for (const record::Column& column : stream->schema.columns)
+        if (column.source == record::ColumnSource::key || column.source == record::ColumnSource::header)
+            append_all(names, names.empty() ? "" : ", ", column.name);
+    if (names.empty()) return {};
+    return {concat("these files have no keys, headers or timestamps of records, so ",
+                   said.is_source ? "the stream gets no value for " : "they will lack ", names,
+                   ". FORMAT RECORDS writes whole records, and reads them back")};
+}
+
+// Returns a warning if a sink that takes the place of this one would write its rows a second time.
+std::vector<std::string> warnings_of_drop(const apply::ObjectMap& objects, const Definition& sink) {
+    if (sink.said.is_source || sink.is_keyed || !sink.said.key.empty() || sink.makes_calls()) return {};
+    if (decode_progress(find_state(objects, sink.id, progress_part).text).position.written == 0) return {};
+    return {concat("the target keeps what sink ", sink.said.name,
+                   " has written. A new sink writes all stored events of ", sink.said.relation,
+                   " again, unless it has FROM NOW or FROM 'time'")};
+}
+
+// ALTER SINK ... SET.
+Status alter_sink(const Parts& parts, const Change& statement, Definition& sink) {
+    TRY(alter_call_limits(statement.call, sink));
+    for (const auto setting : {&Change::every_ms, &Change::max_length, &Change::ttl_ms})
+        if (statement.*setting > 0) sink.said.*setting = statement.*setting;
+    return check_redis_clauses(TRY(kind_of_endpoint(parts, sink.said)), sink);
 }
 
 Status check_format(const Change& statement, Format in_force) {
@@ -409,17 +453,18 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         return make_error(Errc::not_found, "there is no ", statement.is_source ? "source" : "sink", " named ",
                           statement.name);
     } else if (statement.verb == Change::Verb::alter && !statement.is_source) {
-        TRY(alter_call_limits(statement.call, definition));
+        TRY(alter_sink(parts, statement, definition));
     } else if (statement.verb == Change::Verb::alter) {
         const Definition before = definition;
         warnings = TRY(alter_source(parts, ask, statement, definition));
         if (!before.has_into()) mark_created_mirrors(parts, before, &definition.said);
     } else if (statement.verb == Change::Verb::drop) {
         mark_created_mirrors(parts, definition, nullptr);
-        const catalog::Changed dropped =
+        catalog::Changed dropped =
             TRY(parts.catalog.drop_object(*apply::find_catalog_kind(definition_kind), statement.name));
         // The slot of a restored copy's source may still be production's.
         if (!definition.slot.empty() && !is_held && !parts.is_trial) TRY(release_slot(parts, ask, definition));
+        dropped.warnings = warnings_of_drop(*catalog->objects, definition);
         return dropped;
     } else if (statement.verb == Change::Verb::verify) {
         return request_verification(parts, definition);
@@ -457,6 +502,8 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         TRY(join_earlier_slot(parts, ask, definition));
         std::ranges::move(warnings_of_tombstones(parts, statement), std::back_inserter(changed.warnings));
         std::ranges::move(warnings_of_rounding(parts, definition), std::back_inserter(changed.warnings));
+        std::ranges::move(warnings_of_record_parts(parts, definition), std::back_inserter(changed.warnings));
+        std::ranges::move(warnings_of_placeholders(parts, definition), std::back_inserter(changed.warnings));
     }
     if (statement.is_source && statement.from == Change::From::now && !parts.is_trial)
         TRY(await_position(parts, definition));

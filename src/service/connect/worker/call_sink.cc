@@ -70,6 +70,9 @@ class CallSink {
 
   private:
     Status begin() {
+        // The connection may have changed since CREATE SINK.
+        if (const Status fits = check_placeholders(job_.connection, clauses_); !fits)
+            return Error{Errc::unsupported, fits.error().detail};
         sql::CallClauses clauses = clauses_;
         reader_ = TRY(open_stream_reader(job_, {.reads_columns = !request_columns(clauses).empty()}));
         if (!progress_.start) {

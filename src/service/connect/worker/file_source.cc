@@ -4,13 +4,16 @@
 #include "connect/follow/file_names.h"
 #include "connect/worker/job.h"
 #include "os/digest.h"
+#include "record/batch.h"
 #include "target/file_store.h"
+#include "target/record_lines.h"
 
 #include <algorithm>
 #include <iterator>
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -202,6 +205,48 @@ class FileSource {
         return job_.save_progress();
     }
 
+    // Stores records of one partition. If the stream refuses them, each half is tried, down to those that it can never
+    // take.
+    Status store_run(std::span<const target::RecordLine> all, std::int32_t partitions) {
+        for (std::vector parts{all}; !parts.empty();) {
+            const std::span<const target::RecordLine> run = parts.back();
+            parts.pop_back();
+            record::BatchBuilder batch;
+            for (const target::RecordLine& one : run)
+                one.add_to(batch);
+            batch.finish(0, 0);
+            progress_.position.passed += std::ssize(run);
+            const std::string why = TRY(job_.store(batch.take(), std::ssize(run), run[0].partition % partitions));
+            if (why.empty()) continue;
+            if (const std::size_t half = run.size() / 2; half > 0) {
+                progress_.position.passed -= std::ssize(run);
+                parts.insert(parts.end(), {run.subspan(half), run.first(half)});
+                continue;
+            }
+            progress_.position.refused++;
+            TRY(report(progress_.file, concat("record ", progress_.position.passed, ": ", why)));
+        }
+        return {};
+    }
+
+    // For FORMAT RECORDS. Passes over the first `skipped` lines. Errors: corrupt (a line is no record).
+    Status store_records(std::string_view lines, std::int64_t& skipped, std::int32_t partitions) {
+        std::vector<target::RecordLine> run;
+        while (!lines.empty()) {
+            const std::string_view line = lines.substr(0, std::min(lines.find('\n'), lines.size() - 1) + 1);
+            lines.remove_prefix(line.size());
+            if (skipped-- > 0) continue;
+            std::optional<target::RecordLine> one = target::RecordLine::parse(line);
+            if (!run.empty() && (!one || one->partition != run[0].partition))
+                TRY(store_run(std::exchange(run, {}), partitions));
+            if (!one)
+                return make_error(Errc::corrupt, "line ", progress_.position.passed + 1,
+                                  " is not as a sink with FORMAT RECORDS writes it");
+            run.push_back(std::move(*one));
+        }
+        return run.empty() ? Status() : store_run(run, partitions);
+    }
+
     Status read(const StoredFile& file) {
         const record::StreamPtr stream = TRY(job_.in_snapshot([this] { return job_.stream(); }));
         const Result<int> opened = store_->open(file, job_.shard_dir);
@@ -218,9 +263,12 @@ class FileSource {
         progress_.version = file.version;
         std::int64_t skipped = progress_.position.passed, skipped_salvaged = salvaged, left_out = 0;
         std::string problems;
-        FileInput input{opened.value(), file.path, job_.definition.said.format, {}, {}, {}, {}};
-        if (!stream->schema.lenient) input.columns = record::csv_columns(stream->schema);
+        const bool has_records = job_.definition.file_format() == target::FileFormat::records;
+        FileInput input{
+            opened.value(), file.path, has_records ? "ndjson" : job_.definition.said.format, {}, {}, {}, {}};
+        if (!stream->schema.lenient && !has_records) input.columns = record::csv_columns(stream->schema);
         input.on_events = [&](std::string_view lines, const std::vector<bool>& are_salvaged) -> Status {
+            if (has_records) return store_records(lines, skipped, stream->schema.partitions);
             std::string events;
             std::int64_t count = 0;
             for (const bool is_salvaged : are_salvaged) {

@@ -1,0 +1,57 @@
+"""Sinks that write files: whole records, and a change of their settings."""
+import subprocess
+
+from harness import Server
+from kafka_port import KafkaServer, kcat
+from targets import Folder, becomes, settings
+from test_after_restore import warnings_of
+from test_apply import applies
+
+TOPIC = "(key TEXT FROM KEY, at TIMESTAMP FROM TIMESTAMP, payload JSON FROM '$', EVENT TIME at) " \
+        "PARTITIONS 2 ON ERROR KEEP"
+
+
+def written(server, count):
+    becomes(lambda: server.sql("SELECT written FROM sys.sinks WHERE name = 'out'"), [[count]], "the sink")
+
+
+def test_records_come_back_whole_from_files():
+    def produce(partition, lines, *words):
+        subprocess.run(["kcat", "-b", server.kafka, "-P", "-t", "flights", "-p", str(partition), "-K|", *words],
+                       input=lines, check=True, timeout=60)
+
+    def records(topic):
+        return sorted(kcat(server.kafka, "-C", "-t", topic, "-e", "-f", "%p %o %T %K %k %h %S %s\n").split(b"\n"))
+    with Folder() as files, KafkaServer(env=settings(None, lake=files.url)) as server:
+        for name in "flights", "back":
+            server.sql(f"CREATE STREAM {name} {TOPIC}")
+        assert not warnings_of(server, "CREATE SINK out FROM flights INTO lake('f') FORMAT RECORDS EVERY 100ms")
+        produce(0, b'a|{"n": 1}\n\xff|\xfe\x00\nb|\nno key\nc|"\x00\\\n', "-H", "trace=1", "-H", "trace=", "-H", "none")
+        produce(1, b"".join(b"k|%d\n" % n for n in range(4)))
+        written(server, 9)
+        produce(0, b"a|\n", "-Z")
+        written(server, 10)
+        with open(files.path + "/f/other.ndjson", "w") as other:
+            other.write('{"n":1}\n')
+        assert not warnings_of(server, "CREATE SOURCE restore FROM lake('f/**/*.ndjson') INTO back FORMAT RECORDS")
+        becomes(lambda: server.sql("SELECT key, error FROM sys.source_errors"),
+                [["f/other.ndjson", "line 1 is not as a sink with FORMAT RECORDS writes it"]], "the last file")
+        becomes(lambda: records("back"), records("flights"), "the records")
+        assert "lack key" in warnings_of(server, "CREATE SINK plain FROM flights INTO lake('p') FORMAT NDJSON")
+        assert "no value for key" in warnings_of(server, "CREATE SOURCE lines FROM lake('p/*') INTO back")
+
+
+def test_a_file_sink_keeps_its_position_with_another_interval():
+    script = "CREATE STREAM s (n INTEGER); CREATE SINK out FROM s INTO lake('events') FORMAT NDJSON EVERY "
+    with Folder() as files, Server(env=settings(None, lake=files.url)) as server:
+        applies(server, script + "100ms")
+        server.post("s", '{"n":1}')
+        written(server, 1)
+        server.sql("ALTER SINK out SET EVERY 1h")
+        server.post("s", '{"n":2}')
+        assert applies(server, script + "200ms") == ["ALTER SINK out SET EVERY 200ms"]
+        written(server, 2)
+        assert sorted(event["n"] for event in files.events()) == [1, 2]
+        assert not applies(server, script + "200ms")
+        assert b"only for Redis" in server.sql_answer("ALTER SINK out SET TTL 1h")[2]
+        assert "all stored events of s again" in warnings_of(server, "DROP SINK out")
