@@ -19,6 +19,7 @@ TEST_CASE("a cell's number is read by its format, and keeps all its digits") {
     f("46086", "[$-409]d\\-mmm\\-yy;@", "2026-03-05");
     f("46086.34375", "yyyy-mm-dd hh:mm", "2026-03-05 08:15:00");
     f("44624", "d.m.yyyy", "2026-03-05", true);
+    f("1", "hh:mm", "24:00:00");
     f("59", "d.m.yyyy", "1900-02-28");
     f("61", "d.m.yyyy", "1900-03-01");
     f("0.34375", "h:mm AM/PM", "08:15:00");

@@ -69,7 +69,8 @@ std::string number_text(std::string_view value, NumberStyle style, bool counts_f
     if (!number || !std::isfinite(*number)) return std::string(value);
     if (style.kind != Kind::number && *number >= 0 && *number < serial_max) {
         const std::int64_t ms = std::llround(*number * ms_per_day);
-        const bool is_clock = style.kind == Kind::duration || (style.kind == Kind::clock && ms < ms_per_day);
+        // A clock shows 24:00 and sums of hours without their days, which are no dates of the year 1900.
+        const bool is_clock = style.kind == Kind::duration || (style.kind == Kind::clock && ms < 366 * ms_per_day);
         return is_clock ? clock_text(ms) : date_text(ms, counts_from_1904);
     }
     if (is_digits(value))
