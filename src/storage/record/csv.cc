@@ -210,6 +210,10 @@ struct CsvReader::State {
             return Error{Errc::corrupt,
                          "line 1: this looks like JSON, not like a table; use weir produce --format ndjson, "
                          "or application/json as Content-Type"};
+        if (!options.title_rows && (text.starts_with("#Version: ") || text.starts_with("#Software: ")) &&
+            text.find("\n#Fields: date time ") != std::string_view::npos)
+            return Error{Errc::corrupt,
+                         "line 1: this is a W3C access log, not a table; use weir produce --format combined"};
         const std::string_view told = separator_line(text);
         if (!told.empty()) {
             if (!options.separator) options.separator = told[told.find('=') + 1];
@@ -435,6 +439,8 @@ struct CsvReader::State {
                                        [mark](const Member& member) { return member.values.shown_mark() == mark; });
         };
         if (shows('.') != shows(',')) table.shown_mark = shows('.') ? '.' : ',';
+        table.has_dotted_dates =
+            std::ranges::any_of(members, [](const Member& member) { return member.values.has_dotted_dates(); });
         layout->decimal_mark = options.decimal_mark.value_or(table.shown_mark);
         for (Member& member : members)
             member.values.settle(table);

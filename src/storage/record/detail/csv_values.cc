@@ -2,6 +2,7 @@
 
 #include "base/number_text.h"
 #include "record/detail/number_format.h"
+#include "record/detail/time_layout.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
 
@@ -19,6 +20,11 @@ bool may_be_no_numbers(const FieldProfile& profile, const CsvConventions& table)
     const std::string& first = profile.first;
     const bool is_no_list = first.find('.') != std::string::npos || (first.find(",0") < first.size() - 2);
     return decimal_mark_of(first) != ',' || !is_no_list;
+}
+
+bool names_currency(std::string_view header) {
+    const auto has = [header](std::string_view sign) { return header.find(sign) != std::string_view::npos; };
+    return has("€") || has("(EUR)") || header.ends_with(" EUR");
 }
 
 }  // namespace
@@ -52,6 +58,12 @@ char CsvValues::shown_mark() const {
     return is_number() || has_amounts ? profile_.decimal_mark() : '\0';
 }
 
+bool CsvValues::has_dotted_dates() const {
+    const std::string_view day = std::string_view(profile_.first).substr(0, profile_.first.find(' '));
+    return day.size() >= 8 && day.find('.') <= 2 && std::ranges::count(day, '.') == 2 &&
+           time_layout_of(day).has_value();
+}
+
 void CsvValues::settle(CsvConventions& table) {
     if (is_number() && !type_ && may_be_no_numbers(profile_, table)) {
         kind_ = Kind::text;
@@ -82,6 +94,12 @@ void CsvValues::choose_mark(std::string_view unclear, std::int64_t line, CsvConv
         const int signs = type_ && own == ',' ? (is_integer ? 1 : 0) + (table.separator == ',' ? 1 : 0) : 0;
         if (signs >= (mark_ == 0 ? 1 : 2)) mark_ = other;
         is_clear = is_clear && !is_integer;  // whole numbers are more often written 15,000 for fifteen thousand
+        // An export that omits ",00" has no decimal comma in a month with only whole amounts, such as -45 and 2.500.
+        if (own == '.' && table.shown_mark == 0) {
+            const bool is_money = names_currency(name_);
+            is_clear = is_clear && !is_money && !table.has_dotted_dates;
+            if (is_money && table.has_dotted_dates && profile_.integers > 0) mark_ = other;
+        }
     }
     if (is_clear && !has_both) return;
     std::optional<std::string> number = column_number_of(unclear, mark_.value_or('\0'));

@@ -26,6 +26,7 @@ struct CsvConventions {
     char given_mark = 0;  // the decimal mark of all columns; 0: each has its own
     char shown_mark = 0;  // the one that all columns show that show any; else 0
     std::vector<std::string> notes;
+    bool has_dotted_dates = false;  // as in 30.10.26, which countries with a decimal comma write
 
     void note(std::string sentence);  // keeps a limited number
 };
@@ -37,6 +38,7 @@ class CsvValues {
 
     // The decimal mark that its numbers show; 0: none, both, or it has no numbers.
     char shown_mark() const;
+    bool has_dotted_dates() const;
     bool is_declared() const { return type_.has_value(); }
     bool is_number() const { return kind_ == Kind::number; }
     // Before the first value, once `table` is known.
