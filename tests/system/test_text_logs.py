@@ -186,3 +186,29 @@ def test_log_pattern_keeps_the_words_and_hides_the_values():
     with Server() as server:
         for message, pattern in cases:
             assert server.sql("SELECT log_pattern(?1)", params=[message]) == [[pattern]], message
+
+
+def test_text_logs_lose_their_colours_and_keep_the_first_level():
+    with Server() as server:
+        declare(server, "app", "\x1b[31m[Shop] 7  - \x1b[39m03/25/2026, 9:15:00 PM \x1b[31mERROR\x1b[39m [Cart] a\n"
+                "\x1b[90m    at add\x1b[0m\n", "--multiline")
+        assert server.sql("SELECT time, level, message FROM app") == [
+            ["2026-03-25T21:15:00.000Z", "ERROR", "[Shop] 7  - 03/25/2026, 9:15:00 PM ERROR [Cart] a\n    at add"]]
+        lines = ["INFO no error", "[info] retry after ERROR 503", "ERROR full", 'level=warn msg="ERROR gone"']
+        declare(server, "mixed", "".join(f"2026-03-05 08:15:00 {line}\n" for line in lines), "--multiline")
+        assert server.sql("SELECT level FROM mixed ORDER BY _offset") == [["INFO"], ["info"], ["ERROR"], ["warn"]]
+
+
+def test_text_logs_in_the_w3c_format_are_access_logs():
+    head = "#Version: 1.0\n#Fields: date time cs-uri-stem sc-status time-taken x-cache\n"
+    with Server() as server:
+        for name, separator in ("tabs", "\t"), ("spaces", " "):
+            text = head + "2026-03-05 08:15:00 /a 200 0.5 Hit\n".replace(" ", separator)
+            text += "#Fields: date time sc-status x-cache\n" + "2026-03-05 08:16:00 404 -\n".replace(" ", separator)
+            declare(server, name, text, "--format", "combined")
+            assert server.sql(f"SELECT timestamp, path, status, time_taken, x_cache FROM {name} ORDER BY 1") == [
+                ["2026-03-05T08:15:00.000Z", "/a", 200, 0.5, "Hit"],
+                ["2026-03-05T08:16:00.000Z", None, 404, None, None]]
+        for kind, said in ("csv", b"--format combined"), ("combined", b"#Fields names"):
+            told = server.cli("produce", "tabs", "--format", kind, input=(head + "2026-03-05 08:17\n").encode())
+            assert told.returncode != 0 and said in told.stderr, told.stderr

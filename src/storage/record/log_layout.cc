@@ -27,11 +27,16 @@ constexpr std::string_view log_clock_alone = R"(^\D{0,16}(?:(?:\d{1,4}|\d\d?[-/.
 constexpr std::string_view log_year_behind = R"(^.{0,16}?\d\d:\d\d:\d\d\S* (?:\S+ )?(20\d\d)\b)";
 constexpr std::string_view rails_request_time = R"(\bStarted [A-Z]+ "\S*" for \S+ at (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)";
 
+constexpr std::string_view level_in_capitals =
+    R"(\b(TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|SEVERE|CRITICAL|FATAL|ALERT|EMERGENCY)\b)";
+constexpr std::string_view marked_small_level =
+    R"((?:\[|\blevel=|\d\]? )(trace|debug|info|warn|warning|error)(?:[\]:]| \w+=))";
+
 constexpr auto log_levels = std::to_array<std::string_view>({
     R"(\blevel=(\w+))",                                           // slog and logfmt
     R"([\[:](debug|info|notice|warn|error|crit|alert|emerg)\])",  // nginx and Apache
     R"(\b([A-Z]{3,9}\d?):  )",                                    // PostgreSQL
-    R"(\b(TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|SEVERE|CRITICAL|FATAL|ALERT|EMERGENCY)\b)",
+    level_in_capitals,
     R"(\[(System|Note|Warning|ERROR)\])",  // MySQL and MariaDB
     R"(^([IWEF])\d{4,8} \d\d:)",           // glog and Kubernetes
 });
@@ -40,6 +45,15 @@ std::size_t matching_lines(const std::vector<std::string_view>& lines, const std
     const TextPattern pattern(expression);
     return static_cast<std::size_t>(
         std::ranges::count_if(lines, [&pattern](std::string_view line) { return pattern.find(line).has_value(); }));
+}
+
+// Whether a line has a level in small letters before any in capitals, as "[info] retry after ERROR 503" does.
+bool has_small_levels(const std::vector<std::string_view>& lines) {
+    const TextPattern small{std::string(marked_small_level)}, capitals{std::string(level_in_capitals)};
+    return std::ranges::any_of(lines, [&](std::string_view line) {
+        const auto level = small.find(line), word = capitals.find(line);
+        return level && (!word || level->data() < word->data());
+    });
 }
 
 // Returns the pattern that the first time in the most lines has, or "".
@@ -113,6 +127,7 @@ LogLayout log_layout_of(const std::vector<std::string>& lines) {
         most = count;
         layout.level = level;
     }
+    if (layout.level == level_in_capitals && has_small_levels(heads)) layout.level.insert(0, "(?i)");
     return layout;
 }
 

@@ -118,7 +118,8 @@ Result<Proposal> propose_from(const Sample& sample) {
     if (sampled.fields.empty() && proposal.envelope.empty())
         return Error{Errc::invalid_argument,
                      "no events with members were found, so there are no columns to propose. If it is not JSON, name "
-                     "its format"};
+                     "its format: weir produce takes --format csv, --format combined for an access log, or --multiline "
+                     "for other logs"};
     // One column stays free for the name of the file.
     if (sampled.fields.size() >= limits::columns_max) {
         sampled.fields.resize(limits::columns_max - 1);

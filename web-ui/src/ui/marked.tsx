@@ -1,12 +1,14 @@
+// Hides a terminal's colour codes. The parts at odd places are the hits.
+const partsOf = (text: string, hits: RegExp | undefined) => text.replace(/[^\P{Cc}\s]\[[\d;]*m/gu, "").split(hits ?? /$^/);
+
 // A text with the hits of a search highlighted. `hits` has one group, around all of it.
 export const Marked = ({ text, hits }: { text: string; hits: RegExp | undefined }) => (
-  <>{hits ? text.split(hits).map((part, i) => (i % 2 === 1 ? <mark key={i}>{part}</mark> : part)) : text}</>
+  <>{partsOf(text, hits).map((part, i) => (i % 2 === 1 ? <mark key={i}>{part}</mark> : part))}</>
 );
 
 // Does the same for an element that Preact does not render.
 export function setMarked(element: HTMLElement, text: string, hits: RegExp | undefined) {
-  if (!hits) return void (element.textContent = text);
-  element.replaceChildren(...text.split(hits).map((part, i) => (i % 2 === 1 ? Object.assign(document.createElement("mark"), { textContent: part }) : part)));
+  element.replaceChildren(...partsOf(text, hits).map((part, i) => (i % 2 === 1 ? Object.assign(document.createElement("mark"), { textContent: part }) : part)));
 }
 
 // Shortens a text to about `most` characters. If its first hit is far from the start, it leaves out what lies between.

@@ -1,10 +1,14 @@
 #include "cli/produce/access_log.h"
 
 #include "base/ascii.h"
+#include "base/concat.h"
 #include "record/json.h"
 #include "record/json_string.h"
+#include "record/json_syntax.h"
 
 #include <algorithm>
+#include <array>
+#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -64,6 +68,14 @@ class LogEvent {
         add_name(name);
         json_ += digits.substr(std::min(digits.find_first_not_of('0'), digits.size() - 1));
     }
+    void add_verbatim(std::string_view name, std::string_view text, bool may_be_number) {
+        if (text.empty() || text == "-") return;
+        add_name(name);
+        if (may_be_number && is_digit(text[0]) && record::is_json(text))
+            json_ += text;
+        else
+            record::append_json_string(text, json_);
+    }
     std::string text() && { return std::move(json_) + '}'; }
 
   private:
@@ -75,7 +87,55 @@ class LogEvent {
     std::string json_;
 };
 
+std::vector<std::string_view> w3c_values(std::string_view line) {
+    const char separator = line.find('\t') == std::string_view::npos ? ' ' : '\t';
+    line = line.substr(0, line.find_last_not_of(' ') + 1);
+    std::vector<std::string_view> values;
+    for (std::size_t at = 0, end = 0; at <= line.size(); at = end + 1) {
+        end = std::min(line.find(separator, at), line.size());
+        values.push_back(line.substr(at, end - at));
+    }
+    return values;
+}
+
+std::string_view w3c_member(std::string_view field) {
+    using Names = std::pair<std::string_view, std::string_view>;
+    constexpr auto members = std::to_array<Names>({{"c-ip", "ip"},
+                                                   {"cs-username", "user"},
+                                                   {"cs-method", "method"},
+                                                   {"cs-uri-stem", "path"},
+                                                   {"sc-status", "status"},
+                                                   {"sc-bytes", "bytes"},
+                                                   {"cs(Referer)", "referrer"},
+                                                   {"cs(User-Agent)", "agent"}});
+    const auto* const found = std::ranges::find(members, field, &Names::first);
+    return found == members.end() ? field : found->second;
+}
+
 }  // namespace
+
+bool W3cLog::take_directive(std::string_view line) {
+    constexpr std::string_view fields = "#Fields: ";
+    if (!line.starts_with(fields)) return begins(line) || line.starts_with("#Date: ") || line.starts_with("#Remark: ");
+    const std::vector<std::string_view> names = w3c_values(line.substr(fields.size()));
+    fields_ = {names.begin(), names.end()};
+    return true;
+}
+
+std::optional<std::string> W3cLog::event(std::string_view line) const {
+    const std::vector<std::string_view> values = w3c_values(line);
+    if (values.size() != fields_.size()) return std::nullopt;
+    LogEvent made;
+    const bool has_time = fields_.size() > 1 && fields_[0] == "date" && fields_[1] == "time";
+    if (has_time) made.add("timestamp", concat(values[0], "T", values[1], "Z"));
+    for (std::size_t i = has_time ? 2 : 0; i < values.size(); ++i) {
+        const std::string& field = fields_[i];
+        made.add_verbatim(w3c_member(field), values[i],
+                          field.starts_with("sc-") || field.starts_with("time-") || field.ends_with("-bytes") ||
+                              field.ends_with("-port"));
+    }
+    return std::move(made).text();
+}
 
 std::optional<std::string> access_log_event(std::string_view line) {
     line = line.substr(0, line.find_last_not_of(' ') + 1);

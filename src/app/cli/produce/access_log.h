@@ -11,10 +11,26 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::cli {
 
 // nullopt: no such line.
 std::optional<std::string> access_log_event(std::string_view line);
+
+// Reads the W3C logs of CloudFront and IIS, whose line "#Fields: date time c-ip ..." names the fields of later lines.
+// Fields that `combined` also has get the same members. The others keep their names.
+class W3cLog {
+  public:
+    static bool begins(std::string_view text) {
+        return text.starts_with("#Version: ") || text.starts_with("#Software: ");
+    }
+    bool take_directive(std::string_view line);  // false: the line is no directive
+    bool has_fields() const { return !fields_.empty(); }
+    std::optional<std::string> event(std::string_view line) const;  // nullopt: it has another number of fields
+
+  private:
+    std::vector<std::string> fields_;
+};
 
 }  // namespace weir::cli

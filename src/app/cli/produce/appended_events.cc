@@ -35,6 +35,9 @@ Result<connect::AppendedEvents> appended_events(const connect::Appended& piece, 
         piece.lines_before == 0 && !options.encoding ? record::marked_encoding(piece.text) : options.encoding;
     if (encoding == TextEncoding::utf16_le || encoding == TextEncoding::utf16_be)
         return Error{Errc::corrupt, "a file in UTF-16 cannot be followed. Have it written in UTF-8"};
+    if (options.format == EventFormat::combined && piece.lines_before == 0 && W3cLog::begins(piece.text))
+        return Error{Errc::corrupt,
+                     "a W3C log cannot be followed. Send each finished file with weir produce --format combined"};
     if (piece.is_table) options.format = EventFormat::csv;
     if (!piece.is_table && !options.encoding) options.encoding = TextEncoding::utf8;
     options.tells_layout = false;

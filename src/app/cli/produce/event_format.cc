@@ -236,9 +236,10 @@ void FormatReader::end_line() {
     } else if (!joiner_) {
         add_line(line, line_number_);
     } else {
-        if (!joiner_->continues(line)) end_joined();
+        const std::string plain = without_colours(line);
+        if (!joiner_->continues(plain)) end_joined();
         if (joined_.empty()) joined_line_ = line_number_;
-        append_all(joined_, joined_.empty() ? "" : "\n", line);
+        append_all(joined_, joined_.empty() ? "" : "\n", plain);
     }
     line_.clear();
     ++line_number_;
@@ -252,8 +253,11 @@ void FormatReader::end_joined() {
 void FormatReader::add_line(std::string_view line, std::int64_t number) {
     if (is_blank(line)) return;
     if (format_ == EventFormat::combined) {
-        if (const auto event = access_log_event(line))
+        if (w3c_.take_directive(line)) return;
+        if (const auto event = w3c_.has_fields() ? w3c_.event(line) : access_log_event(line))
             out_.add(*event, number);
+        else if (w3c_.has_fields())
+            out_.leave_out("bad_line", number, "it does not have the fields that #Fields names; not sent");
         else
             out_.leave_out("bad_line", number, "not a line of an access log (combined); not sent");
         return;

@@ -2,7 +2,7 @@
 //
 //   ndjson     JSON, whatever its layout (json_events.h)
 //   csv        a table with a header (record/csv.h)
-//   combined   an access log of nginx or Apache (access_log.h)
+//   combined   an access log of nginx, Apache, IIS or CloudFront (access_log.h)
 //   raw        a line as {"message": "..."}; blank lines are none. Lines can be joined (multiline.h)
 //   parquet    its rows come here as JSON lines (binary_rows.h)
 //   xlsx       its rows come here as CSV
@@ -11,6 +11,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "cli/produce/access_log.h"
 #include "cli/produce/event_lines.h"
 #include "cli/produce/json_events.h"
 #include "cli/produce/multiline.h"
@@ -102,6 +103,7 @@ class FormatReader : private record::CsvSink {
     std::string line_;  // raw, combined: begun and not ended
     bool is_too_long_ = false, is_behind_cr_ = false;
     std::int64_t line_number_ = 1;
+    W3cLog w3c_;
     std::optional<LineJoiner> joiner_;
     std::string joined_;  // the lines of an event that may have more
     std::int64_t joined_line_ = 0;

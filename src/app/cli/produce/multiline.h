@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 namespace weir::cli {
@@ -33,5 +34,8 @@ class LineJoiner {
 // Returns the length of the events with which `lines` begins, at most `events_max`. The last one is left out, because
 // more lines may follow it.
 std::size_t finished_events_bytes(std::string_view lines, std::int64_t events_max);
+
+// Removes a terminal's colour codes, which would hide a line's time, level and indentation, and split its phrases.
+std::string without_colours(std::string_view line);
 
 }  // namespace weir::cli
