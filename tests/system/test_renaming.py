@@ -182,6 +182,52 @@ def test_renaming_a_protobuf_field_keeps_its_column():
         assert applies(server, "CREATE STREAM t (km INTEGER) PARTITIONS 1") == []
 
 
+def test_renaming_a_nested_field_or_its_parent_keeps_a_column():
+    def proto(outer, inner):
+        return {"schemaType": "PROTOBUF", "schema": f'syntax = "proto3"; message P {{ int32 {inner} = 1; }} '
+                                                    f'message M {{ repeated P {outer} = 1; }}'}
+
+    def avro(outer, inner):
+        part = {"type": "record", "name": "P", "fields": [field(inner, "int", aliases=["n"])]}
+        return record(field(outer, ["null", {"type": "array", "items": part}], aliases=["a"]))
+
+    for_proto = [bytes([2, 2, 10, 2, 8, n]) for n in (1, 2, 4)]
+    for_avro = [bytes([2, 2, 2 * n, 0]) for n in (1, 2, 4)]
+    with KafkaServer() as server:
+        for topic, schema, bodies in ("p", proto, for_proto), ("v", avro, for_avro):
+            server.sql(f"CREATE STREAM {topic} (x INTEGER FROM '$.a[0].n') PARTITIONS 1")
+            server.sql(f"CREATE MATERIALIZED VIEW {topic}_sum AS SELECT sum(x) AS x FROM {topic}")
+            for names, body in zip(("an", "am", "bm"), bodies):
+                schema_id = register(server, f"{topic}-value", schema(*names))
+                assert produce(server.kafka, topic, batch([(b"k", framed(schema_id, body))]))[0] == 0
+        server.kill()
+        server.start()
+        for topic in "pv":
+            sums = f"SELECT sum(x), (SELECT x FROM {topic}_sum) FROM {topic}"
+            assert server.sql(sums) == [[7, 7]] and warnings_of(server, sums) == "", (topic, server.sql(sums))
+
+
+def test_renaming_earlier_records_have_the_default_of_a_new_proto3_field():
+    def schema(more):
+        return {"schemaType": "PROTOBUF",
+                "schema": f'syntax = "proto3"; enum E {{ FREE = 0; }} message M {{ int32 id = 1; {more} }}'}
+
+    more = ("bool b = 2; int32 n = 3; string s = 4; E e = 5; repeated int32 r = 6; map<string, int32> m = 7; "
+            "optional int32 o = 8; uint64 u = 9; double d = 10; bytes y = 11;")
+    with KafkaServer() as server:
+        assert Wire(server.kafka).create("t") == 0
+        first = register(server, "t-value", schema(""))
+        server.sql("CREATE TABLE latest FROM TOPIC t")
+        publish(server, first, b"\0\x08\x01", b"before")
+        publish(server, register(server, "t-value", schema(more)), b"\0\x08\x02", b"new")
+        publish(server, first, b"\0\x08\x03", b"after")
+        for source in "t", "latest":
+            found = server.sql(f"SELECT NOT b, n, s, e, r || m, o, u, d, length(y) FROM {source}")
+            assert found == [[1, 0, "", "FREE", "[]{}", None, 0, 0, 0]] * 3, (source, found)
+        assert produce(server.kafka, "t", batch([(b"gone", None)]))[0] == 0
+        assert server.sql("SELECT n FROM t WHERE key = 'gone'") == [[None]]
+
+
 def test_renaming_a_field_again_keeps_all_its_earlier_names():
     def proto(name):
         return {"schemaType": "PROTOBUF", "schema": f'syntax = "proto3"; message M {{ int32 {name} = 1; }}'}

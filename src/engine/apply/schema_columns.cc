@@ -143,6 +143,36 @@ bool holds_values_of(const record::Column& column, const record::Column& field) 
            field.precision - field.scale <= column.precision - column.scale;
 }
 
+std::shared_ptr<const schemas::MemberNames> member_names_of(const schemas::Source& source) {
+    schemas::MemberNames names;
+    if (source.type == schemas::Type::avro) names = schemas::avro_member_names(source);
+    if (source.type == schemas::Type::protobuf) names = schemas::protobuf_member_names(source);
+    return std::make_shared<const schemas::MemberNames>(std::move(names));
+}
+
+// Returns the new paths that a column needs because it reads a nested value, and a field on the way was renamed.
+std::vector<std::string> renamed_nested_paths(const record::Column& column, const VersionChange& change,
+                                              const std::vector<ColumnMisfit>& misfits) {
+    if (change.previous.empty() || change.fields.empty() || column.source != record::ColumnSource::value) return {};
+    std::vector<std::vector<record::PathStep>> known;
+    for (const record::ColumnPath& path : column.paths())
+        known.push_back(path.steps);
+    for (const ColumnMisfit& misfit : misfits) {
+        if (misfit.column != column.number || misfit.kind != ColumnMisfit::Kind::path) continue;
+        if (auto steps = record::parse_path(misfit.wanted)) known.push_back(std::move(steps).value());
+    }
+    std::vector<std::string> paths;
+    for (const std::vector<record::PathStep>& steps : known) {
+        if (steps.size() < 2) continue;
+        const auto renamed = schemas::renamed_path(*change.previous.front().names, *change.fields.front().names, steps);
+        if (renamed == steps) continue;
+        std::string& text = paths.emplace_back("$");
+        for (const record::PathStep& step : renamed)
+            text += step.index < 0 ? schemas::member_step(step.name) : concat('[', step.index, ']');
+    }
+    return paths;
+}
+
 }  // namespace
 
 Result<VersionFields> fields_of_version(const FindObject& find, std::int32_t id, schemas::Mapping mapping,
@@ -155,11 +185,12 @@ Result<VersionFields> fields_of_version(const FindObject& find, std::int32_t id,
     if (!schema) return fields;
     std::map<std::string, std::string> exact_types;
     if (in_force >= Format::v4) exact_types = schemas::exact_types_of(source);
+    const auto names = in_force >= Format::v6 ? member_names_of(source) : nullptr;
     for (schemas::Field& field : schema.value()->fields()) {
         const std::string& exact = exact_types[field.name];
         std::string type = exact.empty() ? std::string(field.is_untyped ? "ANY" : record::type_name(field.type))
                                          : concat(exact, in_force >= Format::v5 ? " EXACT" : "");
-        fields.push_back({std::move(field), std::move(type)});
+        fields.push_back({std::move(field), std::move(type), names});
     }
     return fields;
 }
@@ -210,6 +241,9 @@ void add_misfits(const record::Schema& schema, const VersionChange& change, cons
                           one.wanted == path_of_field(name);
                });
     };
+    for (const record::Column& column : schema.columns)
+        for (const std::string& path : renamed_nested_paths(column, change, misfits))
+            add(column, ColumnMisfit::Kind::path, path);
     for (const TypedField& now : change.previous.empty() ? VersionFields() : change.fields) {
         const TypedField* const renamed = renamed_from(now, change);
         const TypedField* const old = renamed != nullptr ? renamed : find_field(change.previous, now.field.name);

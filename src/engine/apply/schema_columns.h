@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "log/entry.h"
 #include "record/schema.h"
+#include "schemas/member_names.h"
 #include "schemas/schema.h"
 #include "sql/statement.h"
 
@@ -22,6 +23,7 @@ namespace weir::apply {
 struct TypedField {
     schemas::Field field;
     std::string type;  // of its column, as a stored definition has it
+    std::shared_ptr<const schemas::MemberNames> names;  // of its whole version; null before format 6
 };
 using VersionFields = std::vector<TypedField>;
 

@@ -51,7 +51,7 @@ struct Field {
     bool is_untyped = false;                // ANY: numbers and text
     std::vector<std::string> aliases = {};  // its earlier names, in Avro
     std::string identity = {};              // in Protobuf: its message and its number, which stay when it is renamed
-    std::string default_json = {};          // in Avro: its default as a record's JSON would have it; empty: none
+    std::string default_json = {};          // its default as a record's JSON would have it; empty: none
     bool operator==(const Field&) const = default;
 };
 

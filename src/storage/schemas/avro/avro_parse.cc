@@ -6,6 +6,7 @@
 #include "schemas/avro/avro.h"
 #include "schemas/exact_types.h"
 #include "schemas/json_tree.h"
+#include "schemas/member_names.h"
 
 #include <algorithm>
 #include <cmath>
@@ -387,6 +388,18 @@ std::vector<Field> fields_of(const AvroSchema& schema) {
                           .aliases = field->aliases,
                           .default_json = default_as_read(schema, *field)});
     return fields;
+}
+
+MemberNames avro_member_names(const Source& source) {
+    const Result<AvroSchema> parsed = parse_avro(source);
+    if (!parsed) return {};
+    MemberNames names{{}, parsed.value().root};
+    for (const AvroType& type : parsed.value().types) {
+        names.types.push_back({.parts = type.parts, .is_map = type.kind == AvroKind::map});
+        for (const AvroField& field : type.fields)
+            names.types.back().members.push_back({field.name, field.type, field.aliases});
+    }
+    return names;
 }
 
 std::map<std::string, std::string> exact_types_of(const Source& source) {

@@ -2,6 +2,7 @@
 #include "base/check.h"
 #include "base/encodings.h"
 #include "base/utf8.h"
+#include "schemas/member_names.h"
 #include "schemas/protobuf/common_types.h"
 #include "schemas/protobuf/protobuf_schema.h"
 
@@ -332,6 +333,30 @@ bool needs_untyped_column(const ProtobufSchema& schema, const ProtobufField& fie
     return message.shape == ProtobufMessage::Shape::wrapper && needs_untyped_column(schema, message.fields[0]);
 }
 
+// Returns the top-level messages, except those that are only parts of others.
+std::vector<std::size_t> root_messages(const ProtobufSchema& schema) {
+    std::set<std::size_t> parts;
+    for (std::size_t index = 0; index < schema.messages.size(); ++index) {
+        for (const ProtobufField& field : schema.messages[index].fields)
+            if (field.kind == ProtobufKind::message && field.type != index) parts.insert(field.type);
+    }
+    std::vector<std::size_t> roots = schema.top;
+    std::erase_if(roots, [&parts](std::size_t top) { return parts.contains(top); });
+    if (roots.empty() && !schema.top.empty()) roots.push_back(schema.top.front());
+    return roots;
+}
+
+// Returns the JSON that a message without the field has for it. Empty: the field is left out then.
+std::string implicit_default(const ProtobufSchema& schema, const ProtobufField& field) {
+    if (field.is_repeated) return field.is_map ? "{}" : "[]";
+    if (field.has_presence || field.is_unknown || field.is_null) return {};
+    if (field.kind == ProtobufKind::string || field.kind == ProtobufKind::bytes) return R"("")";
+    if (field.kind == ProtobufKind::boolean) return "false";
+    if (field.kind != ProtobufKind::enumeration) return "0";
+    const auto name = schema.enums[field.type].find(0);
+    return name == schema.enums[field.type].end() ? "" : concat('"', name->second, '"');
+}
+
 }  // namespace
 
 Result<ProtobufSchema> parse_protobuf(const Source& source) {
@@ -353,27 +378,51 @@ Result<std::string> protobuf_descriptor(const Source& source) {
 
 // A record may be any message of the file. Those that are only parts of others give no columns.
 std::vector<Field> fields_of(const ProtobufSchema& schema) {
-    std::set<std::size_t> parts;
-    for (std::size_t index = 0; index < schema.messages.size(); ++index) {
-        for (const ProtobufField& field : schema.messages[index].fields)
-            if (field.kind == ProtobufKind::message && field.type != index) parts.insert(field.type);
-    }
-    const bool has_only_parts = std::ranges::all_of(schema.top, [&](std::size_t top) { return parts.contains(top); });
+    const std::vector<std::size_t> roots = root_messages(schema);
     std::vector<Field> fields;
     std::set<std::string_view> names;
-    for (const std::size_t index : schema.top) {
-        if (has_only_parts ? index != schema.top.front() : parts.contains(index)) continue;
+    for (const std::size_t index : roots) {
         for (const ProtobufField& field : schema.messages[index].fields) {
             if (!names.insert(field.name).second) continue;
             const bool is_untyped = needs_untyped_column(schema, field);
-            fields.push_back({field.name,
-                              is_untyped ? record::ColumnType::json : column_type(schema, field),
-                              is_untyped,
-                              {},
-                              concat(schema.messages[index].name, ' ', field.number)});
+            // With several messages, a column's default would also apply to the records of the others.
+            fields.push_back({.name = field.name,
+                              .type = is_untyped ? record::ColumnType::json : column_type(schema, field),
+                              .is_untyped = is_untyped,
+                              .identity = concat(schema.messages[index].name, ' ', field.number),
+                              .default_json = roots.size() == 1 ? implicit_default(schema, field) : ""});
         }
     }
     return fields;
+}
+
+MemberNames protobuf_member_names(const Source& source) {
+    const Result<ProtobufSchema> parsed = parse_protobuf(source);
+    if (!parsed) return {};
+    const ProtobufSchema& schema = parsed.value();
+    const std::size_t scalar = schema.messages.size();
+    const auto type_of = [scalar](const ProtobufField& field) {
+        return field.kind == ProtobufKind::message ? field.type : scalar;
+    };
+    MemberNames names{std::vector<MemberNames::Shape>(scalar + 1), scalar + 1};
+    for (std::size_t index = 0; index < scalar; ++index) {
+        const ProtobufMessage& message = schema.messages[index];
+        if (message.is_map_entry)
+            names.types[index] = {.parts = {type_of(message.fields.back())}, .is_map = true};
+        else if (message.shape == ProtobufMessage::Shape::object)
+            for (const ProtobufField& field : message.fields)
+                names.types[index].members.push_back({field.name, type_of(field), {}, field.number});
+    }
+    const std::vector<std::size_t> roots = root_messages(schema);
+    names.types.push_back({.parts = roots});
+    // Each of several messages numbers its own fields, so a number says nothing at the top of a record.
+    if (roots.size() < 2) return names;
+    MemberNames::Shape top;
+    for (const std::size_t index : roots)
+        for (const MemberNames::Member& member : names.types[index].members)
+            top.members.push_back({member.name, member.type});
+    names.types.back() = std::move(top);
+    return names;
 }
 
 std::map<std::vector<std::size_t>, std::string_view> indexed_names(const ProtobufSchema& schema) {
