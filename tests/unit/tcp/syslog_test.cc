@@ -19,6 +19,9 @@ TEST_CASE("RFC 5424: header, structured data and message") {
     becomes("<0>1 - - - - - -", head + R"("message":"")");
     becomes(R"(<0>1 - - - - - [b@1 ip="1" ip="2" q="\"\]\\\n]"][a] text)",
             head + R"("structured_data":{"a":{},"b@1":{"ip":["1","2"],"q":"\"]\\\\n]"}},"message":"text")");
+    becomes(R"(<0>1 - - - - [a x="1"  y="2" ] text)",
+            head + R"("structured_data":{"a":{"x":"1","y":"2"}},"message":"text")");
+    becomes("<0>1 - - - - - [main ] text", head + R"("message":"[main ] text")");
     becomes(R"(<0>1 - - - - - [a x="open)", head + R"("message":"[a x=\"open")");
     becomes("<0>1 - - - - - -5 degrees", head + R"("message":"-5 degrees")");
     becomes("<0>1 of 5 disks has failed today", head + R"("message":"1 of 5 disks has failed today")");
@@ -78,6 +81,8 @@ TEST_CASE("The usual variants of a time are read") {
         reads("1 " + time + " web1 su - - - x", "@2026-01-05T09:20:01.5+01:00|web1|su|x");
     }
     reads("2026-13-05T09:20:01Z web1 su: x", "|||2026-13-05T09:20:01Z web1 su: x");
+    reads("0 2026-01-05T09:20:01Z web1 su - - - x", "@2026-01-05T09:20:01Z|web1|su|x");
+    reads("0 - 1 at half time today", "|||0 - 1 at half time today");
     reads("May 5 people come", "|||May 5 people come");
 }
 

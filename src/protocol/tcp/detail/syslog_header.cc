@@ -188,7 +188,7 @@ bool take_structured_data(std::string_view& text, StructuredData& out) {
         const std::string_view id = take_until(text, " ]=\"");
         if (id.empty()) return false;
         auto& parameters = out[id];
-        while (skip(text, " ")) {
+        while (!take_all_of(text, " ").empty() && (parameters.empty() || !text.starts_with(']'))) {
             const std::string_view name = take_until(text, " ]=\"");
             if (name.empty() || !skip(text, "=\"")) return false;
             std::optional<std::string> value = take_value(text);
@@ -202,7 +202,10 @@ bool take_structured_data(std::string_view& text, StructuredData& out) {
 
 std::optional<Fields> parse_5424(std::string_view text) {
     Fields fields;
-    if (!skip(text, "1 ") || (!skip(text, "- ") && !take_time(text, fields))) return std::nullopt;
+    if (text.starts_with("0 - ")) return std::nullopt;
+    // rsyslog's %protocol-version% is 0 for a message that it got in the older format. It always writes a time.
+    if (!skip(text, "1 ") && !skip(text, "0 ")) return std::nullopt;
+    if (!skip(text, "- ") && !take_time(text, fields)) return std::nullopt;
     for (std::string_view* field : {&fields.host, &fields.app, &fields.procid, &fields.msgid}) {
         std::string_view after = text;
         const std::string_view word = take_word(after);
