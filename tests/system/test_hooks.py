@@ -147,6 +147,35 @@ def test_hooks_slack_gets_its_challenge_back_and_signs_the_time():
         assert rows(server, "SELECT * FROM events") == [["E1"]]
 
 
+def test_hooks_a_form_becomes_an_object():
+    with Server(env=hooks_env(chat=hook_table("slack"))) as server:
+        rows(server, "CREATE STREAM events (command TEXT, text TEXT, n INTEGER, tag JSON)")
+        form = {"Content-Type": "application/x-www-form-urlencoded; charset=utf-8"}
+        bad = [b"text=caf%E9", b"plain text", b"&".join([b"n=1"] * 1001)]
+        for body in [b"command=%2Fship&text=%22caf%C3%A9%22+%2B1&tag=a&n=7&tag="] + bad:
+            assert deliver(server, "chat", body, signed("slack", body) | form) == 200
+        assert rows(server, "SELECT command, text, n, tag ->> 0, tag ->> 1 FROM events") == [
+            ["/ship", '"café" +1', 7, "a", ""]]
+        assert rows(server, "SELECT count(*) FROM events_dead_letters") == [[len(bad)]]
+
+
+def test_hooks_twilio_signs_the_url_and_the_sorted_fields():
+    def proof(text, host="in.example"):
+        digest = hmac.digest(SECRET.encode(), f"https://in.example/v1/hooks/sms?a=1{text}".encode(), "sha1")
+        return {"X-Twilio-Signature": base64.b64encode(digest).decode(), "Host": host,
+                "Content-Type": "application/x-www-form-urlencoded"}
+
+    with Server(env=hooks_env(sms=hook_table("twilio"))) as server:
+        rows(server, "CREATE STREAM events (body TEXT FROM '$.Body')")
+        form, text = b"To=%2B15&Body=on+time", "Bodyon timeTo+15"
+        assert deliver(server, "sms?a=1", form, proof(text)) == 200
+        assert deliver(server, "sms?a=2", form, proof(text)) == 401
+        assert deliver(server, "sms?a=1", form + b"5", proof(text)) == 401
+        assert deliver(server, "sms?a=1", form, proof(text, "other.example")) == 401
+        assert deliver(server, "sms?a=1", b'{"Body":"unsigned"}', proof("")) == 401
+        assert rows(server, "SELECT * FROM events") == [["on time"]]
+
+
 def test_hooks_a_public_key_is_the_write_key_of_an_analytics_sdk():
     with Server(env=KEYS) as server:
         rows(server, VISITS)

@@ -80,15 +80,17 @@ Result<auth::Hook> read_hook(const FileItem& table) {
     if (hook.stream.empty()) return bad_hook("stream is missing");
     if (const Status good = sql::check_name(hook.stream); !good)
         return bad_hook("stream: " + printable(good.error().detail));
-    const bool is_for_slack = texts["scheme"] == "slack";
-    const auto scheme = parse_enum<auth::HookScheme>(is_for_slack ? "hmac" : texts["scheme"]);
-    if (!scheme) return bad_hook("scheme must be standard, stripe, github, shopify, sendgrid, slack or hmac");
+    const std::map<std::string, auth::HmacFormat> presets{{"slack", auth::slack_format()},
+                                                          {"twilio", auth::twilio_format()}};
+    const bool is_preset = presets.contains(texts["scheme"]);
+    const auto scheme = parse_enum<auth::HookScheme>(is_preset ? "hmac" : texts["scheme"]);
+    if (!scheme) return bad_hook("scheme must be standard, stripe, github, shopify, sendgrid, slack, twilio or hmac");
     hook.scheme = *scheme;
     for (const char* key : {"header", "prefix", "hash", "encoding"})
-        if ((is_for_slack || hook.scheme != auth::HookScheme::hmac) && texts.contains(key))
+        if ((is_preset || hook.scheme != auth::HookScheme::hmac) && texts.contains(key))
             return bad_hook(concat("only the scheme hmac can have ", key));
-    if (is_for_slack)
-        hook.format = auth::slack_format();
+    if (is_preset)
+        hook.format = presets.at(texts["scheme"]);
     else if (hook.scheme == auth::HookScheme::hmac)
         hook.format = TRY(read_hmac_format(texts));
     hook.secrets[0] = TRY(read_hook_secret(texts, "secret", hook.scheme));

@@ -280,6 +280,7 @@ std::optional<Problem> OpenIngest::begin_hook(Connection& c, const AccessRules& 
     Result<auth::HookSignature> signature = auth::read_signature(*hook, fields);
     if (!signature) return refuse_signature(c, OpenOutcome::no_signature, signature.error().detail);
     c.open->signature = std::move(signature).value();
+    if (auth::is_twilio(*hook)) c.open->signature.signed_front += c.parser->head().target;
     const Result<os::SocketAddress> sender = sender_of(c.link->peer(), fields, rules.proxies);
     if (!sender) return problem_of(sender.error());
     c.open->sender = os::subscriber_of(sender.value());
@@ -357,6 +358,10 @@ std::optional<Problem> OpenIngest::verify(Connection& c, const AccessRules& rule
     if (hook == nullptr) return no_hook_problem();
     const std::int64_t now_ms = clock_.wall_ms();
     const auth::HookVerdict verdict = auth::verify_signature(*hook, request.signature, c.parser->body(), now_ms);
+    if (verdict == auth::HookVerdict::wrong && auth::is_twilio(*hook))
+        return refuse_signature(c, OpenOutcome::wrong_signature,
+                                "the signature does not match the form, the URL and the hook's secret; nothing was "
+                                "stored. The URL must begin with https://, and a proxy must keep its host and path");
     if (verdict == auth::HookVerdict::wrong)
         return refuse_signature(c, OpenOutcome::wrong_signature,
                                 "the signature does not match the body and the hook's secret; nothing was stored");

@@ -2,12 +2,14 @@
 
 #include "base/ascii.h"
 #include "base/encodings.h"
+#include "base/form.h"
 #include "base/number_text.h"
 #include "os/signature.h"
 
 #include <algorithm>
 #include <cstdlib>
 #include <optional>
+#include <set>
 
 namespace weir::auth {
 namespace {
@@ -108,6 +110,25 @@ Result<HookSignature> read_slack(const HeaderFields& fields) {
     return signature;
 }
 
+// A proxy may have ended TLS, so the connection does not show the URL's scheme.
+Result<HookSignature> read_twilio(const HeaderFields& fields) {
+    HookSignature signature = TRY(read_hmac(twilio_format(), fields));
+    const std::string_view host = TRY(only_field(fields, "Host"));
+    if (host.find_first_of("/?") != std::string_view::npos) return bad_hook_header("Host", "is not a host");
+    signature.signed_front = concat("https://", host);
+    return signature;
+}
+
+// Returns "" for a body that is not a form.
+std::string twilio_signed_fields(std::string_view body) {
+    std::string text;
+    if (body.empty() || !is_ascii_letter(body.front())) return text;  // the intake might read it as JSON
+    for (const auto& [name, values] : form_fields(body))
+        for (const std::string& value : std::set<std::string>(values.begin(), values.end()))
+            text.append(name).append(value);
+    return text;
+}
+
 bool is_signed_with(const Hook& hook, std::string_view key, std::string_view bytes, const HookSignature& signature) {
     if (hook.scheme == HookScheme::sendgrid)
         return std::ranges::any_of(signature.digests,
@@ -132,6 +153,14 @@ HmacFormat slack_format() {
 
 bool is_slack(const Hook& hook) {
     return hook.format == slack_format();
+}
+
+HmacFormat twilio_format() {
+    return {.header = "X-Twilio-Signature", .hash = os::Hash::sha1, .is_base64 = true};
+}
+
+bool is_twilio(const Hook& hook) {
+    return hook.format == twilio_format();
 }
 
 Status check_hook_secret(HookScheme scheme, std::string_view secret) {
@@ -159,11 +188,17 @@ Result<HookSignature> read_signature(const Hook& hook, const HeaderFields& field
         case HookScheme::hmac:
             break;
     }
+    if (is_twilio(hook)) return read_twilio(fields);
     return is_slack(hook) ? read_slack(fields) : read_hmac(hook.format, fields);
 }
 
 HookVerdict verify_signature(const Hook& hook, const HookSignature& signature, std::string_view body,
                              std::int64_t now_ms) {
+    const std::string form = is_twilio(hook) ? twilio_signed_fields(body) : "";
+    if (is_twilio(hook)) {
+        if (form.empty()) return HookVerdict::wrong;  // the signature would not cover the body
+        body = form;
+    }
     const std::string joined = signature.signed_front.empty() ? std::string() : concat(signature.signed_front, body);
     const std::string_view signed_bytes = joined.empty() ? body : std::string_view(joined);
     for (std::size_t i = 0; i < hook.secrets.size(); ++i) {

@@ -7,6 +7,7 @@
 //   shopify    X-Shopify-Hmac-Sha256: BASE64                       body
 //   sendgrid   X-Twilio-Email-Event-Webhook-Signature: BASE64      X-Twilio-Email-Event-Webhook-Timestamp body
 //   slack      X-Slack-Signature: v0=HEX                           "v0:" X-Slack-Request-Timestamp ":" body
+//   twilio     X-Twilio-Signature: BASE64                          URL, the form's sorted names and values
 //   hmac       as the settings say                                 body
 //
 // `standard` is Standard Webhooks 1.0. Its headers may also begin with svix-. `sendgrid` is ECDSA, and its secret
@@ -55,6 +56,9 @@ struct Hook {
 // The settings' scheme `slack` is `hmac` in this format. Such a hook also checks Slack's timestamp.
 HmacFormat slack_format();
 bool is_slack(const Hook& hook);
+// The scheme `twilio` is `hmac` in this format. Its `signed_front` lacks the request's target, which the caller appends.
+HmacFormat twilio_format();
+bool is_twilio(const Hook& hook);
 
 // Errors: invalid_argument, which does not repeat the secret.
 Status check_hook_secret(HookScheme scheme, std::string_view secret);

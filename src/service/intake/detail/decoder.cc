@@ -3,13 +3,16 @@
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/encodings.h"
+#include "base/form.h"
 #include "base/format.h"
+#include "base/json_text.h"
 #include "base/limits.h"
 #include "base/wire.h"
 #include "cluster/shard_calls.h"
 #include "intake/detail/masker.h"
 #include "intake/detail/request_member.h"
 #include "record/csv.h"
+#include "record/json.h"
 #include "record/members.h"
 #include "record/now_default.h"
 #include "record/registered_schemas.h"
@@ -193,15 +196,33 @@ void replace_lone_surrogates(std::string& body) {
     }
 }
 
-// By default, GitHub sends its JSON as a form with the single field `payload`. Any other body stays as it is.
-void unwrap_form_payload(std::string& body) {
-    constexpr std::string_view field = "payload=";
-    if (!body.starts_with(field) || body.find('&') != std::string::npos) return;
-    std::string value = body.substr(field.size());
-    std::ranges::replace(value, '+', ' ');
-    value = percent_decoded(value);
-    if (!looks_like_json(value)) return;
-    body = std::move(value);
+// Returns an object of strings, with an array for a repeated name. Returns "" if the body is not a form in UTF-8.
+std::string form_as_json(std::string_view body) {
+    std::string json;
+    for (const auto& [name, values] : form_fields(body)) {
+        if (!record::is_utf8(name) || !std::ranges::all_of(values, record::is_utf8)) return {};
+        json += json.empty() ? '{' : ',';
+        append_json_string(json, name);
+        json += values.size() == 1 ? ":" : ":[";
+        for (const std::string& value : values) {
+            if (&value != values.data()) json += ',';
+            append_json_string(json, value);
+        }
+        if (values.size() > 1) json += ']';
+    }
+    return json.empty() ? json : json + '}';
+}
+
+// By default, GitHub sends its JSON as a form with the single field `payload`. Any other form becomes a JSON object.
+void unwrap_form(std::string_view content_type, std::string& body) {
+    constexpr std::string_view field = "payload=", form_type = "application/x-www-form-urlencoded";
+    std::string json;
+    if (body.starts_with(field) && body.find('&') == std::string::npos)
+        json = form_decoded(std::string_view(body).substr(field.size()));
+    else if (same_text(content_type.substr(0, form_type.size()), form_type) && !looks_like_json(body))
+        json = form_as_json(body);
+    if (!looks_like_json(json)) return;
+    body = std::move(json);
     body.reserve(body.size() + record::JsonDecoder::padding_bytes);
 }
 
@@ -225,7 +246,7 @@ Step Decoder::begin(Work& work) {
         // Its size is known now, so it queues again until there is memory for its columns.
         if (work.is_large && work.body.size() > batch_bytes_max) return Step::wants_thread;
     }
-    if (!work.plan.request_fields.empty() && !work.plan.is_public) unwrap_form_payload(work.body);
+    if (!work.plan.request_fields.empty() && !work.plan.is_public) unwrap_form(work.plan.content_type, work.body);
     if (work.plan.is_public) replace_lone_surrogates(work.body);
     if (!work.plan.shape && work.plan.request_fields.empty() && !work.body.empty() && !looks_like_json(work.body))
         return end_with(work, {Errc::unsupported, "the body has no type, and does not begin with { or ["});
