@@ -22,7 +22,7 @@ namespace weir::apply {
 
 struct TypedField {
     schemas::Field field;
-    std::string type;  // of its column, as a stored definition has it
+    std::string type;                                   // of its column, as a stored definition has it
     std::shared_ptr<const schemas::MemberNames> names;  // of its whole version; null before format 6
 };
 using VersionFields = std::vector<TypedField>;

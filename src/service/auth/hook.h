@@ -56,7 +56,7 @@ struct Hook {
 // The settings' scheme `slack` is `hmac` in this format. Such a hook also checks Slack's timestamp.
 HmacFormat slack_format();
 bool is_slack(const Hook& hook);
-// The scheme `twilio` is `hmac` in this format. Its `signed_front` lacks the request's target, which the caller appends.
+// The scheme `twilio` is `hmac` in this format. The caller appends the request's target to `signed_front`.
 HmacFormat twilio_format();
 bool is_twilio(const Hook& hook);
 
