@@ -185,17 +185,18 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
     const auto present = run.context.catalog.snapshot();
     TRY(require_format(present->format, Format::v4, "CREATE VIEW"));
     apply::PlainView view{create.name, create.query, create.columns};
+    std::optional<std::string> same_query_columns;  // as stored, if the view has this query already
     if (const auto before = apply::find_plain_view(*present->objects, create.name)) {
         if (!TRY(sees_view(run, before->name)))
             return {make_error(Errc::already_exists, "the name ", create.name, " is taken; choose another")};
-        const bool is_same = before->sql == view.sql && before->columns == view.columns;
-        if (create.if_not_exists || (create.or_replace && is_same)) return changed(run, catalog::Changed{});
+        if (create.if_not_exists) return changed(run, catalog::Changed{});
+        if (before->sql == view.sql && before->columns == view.columns)
+            same_query_columns = present->objects->lower_bound({apply::plain_view_kind_name, before->name})->second->body.back();
         if (!create.or_replace)
             return {make_error(Errc::already_exists, "view ", before->name, " already exists; OR REPLACE changes it")};
         view.name = before->name;
         view.revision = before->revision;
     }
-    TRY(check_disk_space(run.context));
     ++view.revision;
     for (const std::string& table : table_names(view.sql))
         view.reads += (view.reads.empty() ? "" : " ") + table;
@@ -214,6 +215,9 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
         if (error.position >= 0) error.position += create.query_position;
         return {std::move(error)};
     }
+    // The same query has other columns after an ALTER of what it reads.
+    if (same_query_columns == columns) return changed(run, catalog::Changed{});
+    TRY(check_disk_space(run.context));
     apply::ObjectBody body = view.body();
     body.back() = std::move(columns);
     Outcome outcome = changed(run, run.context.catalog.put_object(kind_of_plain_views(), view.name, std::move(body)));
