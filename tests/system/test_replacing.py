@@ -232,7 +232,7 @@ def test_replacing_with_keep_history_keeps_the_windows_that_lost_events():
         for event in (1, 1, 4), (2, 1, 5), (3, 1, 6):
             at(*event)
         for old, new, said in (("1h", "2h", "TUMBLE(s, 1h)"), (", G", ", G, h", "same GROUP BY"),
-                               ("* 10", "* 0.5", "total would be REAL")):
+                               ("sum(n * 10)", "max(ts)", "total would be TIMESTAMP")):
             assert said in refused(later.replace(old, new) + " KEEP HISTORY")
         replace(server, "v", later + " KEEP HISTORY")
         want = [[0, 1, 1, None], [0, 2, 2, None], [1, 1, 7, None], [2, 1, 50, 1], [3, 1, 60, 1]]
@@ -279,6 +279,8 @@ def test_replacing_keeps_history_without_a_build_when_all_events_are_gone():
         server.start()
         send(server, "s", {"n": 6, "ts": START + HOUR})
         assert server.sql("SELECT n, events FROM v ORDER BY 1") == [[5, None], [6, 1]]
+        replace(server, "v", view.format("").replace("sum(n)", "CAST(sum(n) AS REAL)") + " KEEP HISTORY")
+        assert server.sql("SELECT n / 2, typeof(n) FROM v ORDER BY 1") == [[2.5, "real"], [3, "real"]]
 
 
 def test_replacing_waits_for_format_5_and_bounds_what_was_removed_before():

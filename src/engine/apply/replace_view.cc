@@ -297,7 +297,9 @@ Status check_same_windows(const ViewDefinition& old, const sql::CreateView& next
         const std::string* const was =
             type_in_view(*old.as_table, before.items[static_cast<std::size_t>(kept[c])].name);
         const std::string* const is = type_in_view(next_columns, column.name);
-        if (was != nullptr && is != nullptr && *was != *is)
+        if (was == nullptr || is == nullptr) continue;
+        const bool widens = is_sixth && next.items[c].key < 0 && *was == "INTEGER" && *is == "REAL";
+        if (*was != *is && !widens)
             return refusal("the column ", column.name, " would be ", shown_type(*is), " instead of ", shown_type(*was),
                            ". CAST it, or give it another name");
     }

@@ -20,13 +20,14 @@ namespace {
 // Makes a row of the new view, by the slots of its operator, from one that the old view had.
 class KeptRow {
   public:
-    // `next` outlives it. `kept`: see kept_view_columns().
-    KeptRow(const ViewPlan& next, const std::vector<int>& kept) : next_(next) {
+    // `next` outlives it. `kept`: see kept_view_columns(). The columns in `reals` turn integers into doubles.
+    KeptRow(const ViewPlan& next, const std::vector<int>& kept, const std::vector<std::size_t>& reals) : next_(next) {
         for (std::size_t c = 0; c < next.columns.size(); ++c) {
             const std::size_t slot = next.columns[c].slot;
             values_.resize(std::max({values_.size(), slot + 1, next.aggregation.keys.size()}));
             if (slot < next.aggregation.keys.size()) continue;
             if (kept[c] >= 0) copied_.emplace_back(static_cast<std::size_t>(kept[c]), slot);
+            if (kept[c] >= 0 && std::ranges::count(reals, c) > 0) reals_.push_back(slot);
             if (kept[c] < 0) added_.push_back(c);
         }
     }
@@ -52,6 +53,9 @@ class KeptRow {
         }
         for (const auto& [column, slot] : copied_)
             values_[slot] = old_row[column];
+        for (const std::size_t slot : reals_)
+            if (values_[slot].type == store::ValueType::integer)
+                values_[slot] = store::Value::of(static_cast<double>(values_[slot].integer));
         return &values_;
     }
 
@@ -59,6 +63,7 @@ class KeptRow {
     const ViewPlan& next_;
     std::vector<std::pair<std::size_t, std::size_t>> copied_;  // a column of the old view, and its slot in the new one
     std::vector<std::size_t> added_;                           // the columns that keep no values
+    std::vector<std::size_t> reals_;  // the slots of REAL columns, which may have been INTEGER
     std::vector<store::Value> values_, group_;
     std::vector<std::string> scratch_;
 };
@@ -293,7 +298,16 @@ Status Applier::Flows::keep_history(View& next, const std::string& old_rows, con
 
 Status Applier::Flows::copy_rows(View& next, const std::string& old_rows,
                                  const std::function<bool(std::string_view)>& is_kept, const std::vector<int>& kept) {
-    KeptRow rows(next.plan, kept);
+    std::vector<std::size_t> reals;
+    if (self_.format() >= Format::v6 && next.plan.revision == 0) {
+        // The plan's own columns have no type for an expression.
+        const record::Stream table = TRY(plan_again(next)).as_table;
+        for (std::size_t c = 0; c < kept.size(); ++c) {
+            const auto place = static_cast<std::size_t>(table.schema.column(next.plan.columns[c].name));
+            if (place < table.view->types.size() && table.view->types[place] == "REAL") reals.push_back(c);
+        }
+    }
+    KeptRow rows(next.plan, kept, reals);
     const auto built = TRY(self_.database_->prepare(concat("SELECT * FROM ", view_table(next.id), " WHERE _k = ?1")));
     return read_seed(old_rows, [&](std::string_view key, const std::vector<store::Value>& row) -> Status {
         if (!is_kept(key)) return {};
