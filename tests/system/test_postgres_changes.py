@@ -368,3 +368,57 @@ def test_postgres_changes_work_on_a_follower_and_in_another_shard() -> None:
                 assert state(session, f"DELETE FROM {name} WHERE n = 2; SELECT m FROM there") in ("42703", "42P01")
             for target, source, want in ("here", "there", 1), ("there", "here", 2):
                 assert session.execute(f"INSERT INTO {target} SELECT * FROM {source} WHERE t LIKE 'A'").rowcount == want
+
+
+def test_postgres_changes_for_update_loses_no_update() -> None:
+    with PostgresServer() as server, connect(server.postgres) as one, connect(server.postgres) as other:
+        server.sql("CREATE TABLE s (id INTEGER PRIMARY KEY, n INTEGER)")
+        server.sql("CREATE STREAM log (n INTEGER)")
+        one.execute("INSERT INTO s VALUES (1, 10), (2, 20)")
+        read = one.execute("SELECT x.n + 1 m FROM s x WHERE id > %s ORDER BY n DESC LIMIT %s FOR UPDATE OF x", [0, 1])
+        assert (read.fetchall(), read.statusmessage, read.description[0].name) == ([(21,)], "SELECT 1", "m")
+        assert one.execute("SELECT * FROM s WHERE id = 3 FOR NO KEY UPDATE;").fetchall() == []
+
+        one.execute("BEGIN; SELECT n FROM s WHERE id = 1 FOR UPDATE")
+        other.execute("UPDATE s SET n = 15 WHERE id = 1")
+        one.execute("UPDATE s SET n = 11 WHERE id = 1")
+        assert failure(one, "COMMIT").startswith("40001")
+        one.execute("BEGIN; SELECT n FROM s WHERE id = 1 FOR UPDATE")
+        other.execute("UPDATE s SET n = 21 WHERE id = 2")
+        one.execute("UPDATE s SET n = 16 WHERE id = 1")
+        assert one.execute("SELECT n FROM s WHERE id = 1 FOR UPDATE").fetchall() == [(16,)]
+        one.execute("COMMIT")
+        one.execute("BEGIN; SELECT * FROM s FOR UPDATE; COMMIT")
+        assert numbers(server) == [16, 21]
+
+        one.execute("BEGIN; SELECT * FROM s FOR UPDATE; INSERT INTO log VALUES (1)")
+        assert "takes no locks" in failure(one, "COMMIT") and numbers(server, "log") == []
+        for rest in "FOR UPDATE SKIP LOCKED", "FOR SHARE", "JOIN log USING (n) FOR UPDATE":
+            assert failure(one, "SELECT * FROM s " + rest).startswith("0A000"), rest
+
+
+def test_postgres_changes_update_from_and_delete_using() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE TABLE s (id INTEGER PRIMARY KEY, n INTEGER, note TEXT)")
+        server.sql("CREATE STREAM sales (id INTEGER, n INTEGER)")
+        session.execute("INSERT INTO s (id, n) VALUES (1, 10), (2, 20), (3, 30)")
+        session.execute("INSERT INTO sales VALUES (1, 1), (1, 2), (9, 9)")
+        assert session.execute("UPDATE s SET n = v.n, note = %s FROM (VALUES (2, 22), (4, 44)) v (id, n) "
+                               "WHERE s.id = v.id RETURNING s.n, note", ["new"]).fetchall() == [(22, "new")]
+        assert session.execute("UPDATE s x SET n = x.n - sold FROM (SELECT id, sum(n) AS sold FROM sales GROUP BY 1) y "
+                               "WHERE x.id = y.id").rowcount == 1
+        assert session.execute("UPDATE s SET n = s.n + 1 FROM sales WHERE s.id = sales.id").rowcount == 1
+        assert failure(session, "UPDATE s SET n = sum(sales.n) FROM sales").startswith("42803")
+        assert failure(session, "DELETE FROM s USING sales WHERE id = sales.id").startswith("42702")
+        assert numbers(server) == [8, 22, 30]
+        assert session.execute("DELETE FROM s USING sales o WHERE s.id = o.id").rowcount == 1
+        assert numbers(server) == [22, 30]
+
+
+def test_postgres_changes_a_replaced_view_gets_new_columns() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute("CREATE STREAM s (n INTEGER); INSERT INTO s VALUES (1)")
+        session.execute("CREATE VIEW v AS SELECT * FROM s")
+        session.execute("ALTER STREAM s ADD COLUMN m INTEGER DEFAULT 2")
+        session.execute("CREATE OR REPLACE VIEW v AS SELECT * FROM s")
+        assert session.execute("SELECT * FROM v").fetchall() == [(1, 2)]

@@ -96,7 +96,6 @@ def test_postgres_tools_migrate_a_table() -> None:
                 ("ALTER TABLE t DROP COLUMN a CASCADE", "v reads the column a"),
                 ("ALTER TABLE t ADD COLUMN m INTEGER DEFAULT '1.5'", "'1.5' is not a valid INTEGER"),
                 ("ALTER TABLE t ADD COLUMN m SERIAL", "as INTEGER"),
-                ("UPDATE t SET a = 1 FROM v", "use subqueries"),
                 ("TRUNCATE v", "DELETE FROM v WHERE true")):
             try:
                 session.execute(statement)

@@ -140,7 +140,6 @@ def test_update_changes_all_rows_or_none():
                 ("UPDATE stock SET _deleted = true", "42703", "no column _deleted"),
                 ("UPDATE stock SET n = 1, n = 2", "42601", "twice"),
                 ("UPDATE stock SET n = max(n)", "42803", "subquery"),
-                ("UPDATE stock SET n = k FROM other", "0A000", "subqueries"),
                 ("UPDATE stock SET n = 0 WHERE id IN (SELECT id FROM other)", "42702", "has no column id"),
                 ("UPDATE stock SET n = (SELECT n FROM other)", "42702", "has no column n"),
                 ("UPDATE stock SET n = (SELECT max(n) FROM other)", "42803", "subquery's own table"),
@@ -152,6 +151,7 @@ def test_update_changes_all_rows_or_none():
         assert failure(session, "UPDATE latest SET id = 1") == failure(session, "INSERT INTO latest VALUES (1)")
         assert failure(session, "UPDATE stock SET n = 0 WHERE id = 2 OR 3").startswith("42804")
         assert failure(session, 'UPDATE stock SET n = 0 WHERE "nme" <> \'x\'').startswith("42703")
+        assert b"subqueries" in server.sql_answer("UPDATE stock SET n = k FROM other")[2]
         assert b"only columns" in server.sql_answer("UPDATE stock SET n = 1 RETURNING n + 1")[2]
         assert "cannot have a subquery" in failure(session, "UPDATE stock SET n = 1 RETURNING (SELECT 1)")
         merged = "ARRAY[1] || ARRAY[2]"

@@ -109,6 +109,8 @@ Checked<pgsql::Translation> Session::translate_change(const Prepared& prepared,
         if (command.deletes_all) TRY(engine_->check_deletes_all(job, command));
         translation = TRY(engine_->translate(job, command, dialect_session(), parameters));
         if (!translation.error) return translation;
+        if (command.is_for_update)
+            return located<pgsql::Translation>(*translation.error, command.text, prepared.text_character);
         if (translation.error->state == "54000" && command.has_only_values())
             if (auto first = TRY(translate_in_parts(command, parameters, further))) return std::move(*first);
         TRY(located(check_ours_instead(command.text, *translation.error), command.text, prepared.text_character));
@@ -160,7 +162,9 @@ Checked<pgsql::Translation> Session::translate_returning(const Command& command,
     const Job job = TRY(begin_job());
     const Command query{.kind = Command::Kind::query, .text = command.returning_query, .table = command.table};
     pgsql::Translation translation = TRY(engine_->translate(job, query, dialect_session(), parameters));
-    if (translation.error) return Problem{translation.error->state, "in RETURNING: " + translation.error->message};
+    if (translation.error)
+        return Problem{translation.error->state,
+                       (command.is_for_update ? "" : "in RETURNING: ") + translation.error->message};
     if (!translation.signals.empty() || !translation.settings.empty())
         return Problem{"0A000", "RETURNING cannot call a function that changes a session"};
     return translation;
@@ -196,7 +200,9 @@ Checked<> Session::describe_parameters(Prepared& prepared) {
 Checked<> Session::check_may_change(const Command& command, bool has_constant_query) const {
     // Whether the rows of a DELETE can wait for COMMIT is known only when it runs.
     const bool can_hold = command.is_insert() ? command.has_values || has_constant_query : command.changes_rows();
-    const std::string verb = command.is_insert() ? "INSERT" : command.tag;  // its tag has a number
+    const std::string verb = command.is_insert()     ? "INSERT"  // its tag has a number
+                             : command.is_for_update ? "SELECT FOR UPDATE"
+                                                     : command.tag;
     if (command.kind != Command::Kind::own_read && command.tag != "CANCEL" &&
         variables_.value("transaction_read_only") == "on")
         return Problem{"25006", "cannot execute " + verb + " in a read-only transaction"};
@@ -219,12 +225,13 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     Engine& engine = *std::exchange(engine_, nullptr);
     for (const std::string& notice : portal.translation.notices)
         notify("NOTICE", "00000", notice);
-    if (command.has_subquery && (!command.is_insert() || command.has_values) && command.changes_rows())
+    if (command.has_subquery && (!command.is_insert() || command.has_values) &&
+        (command.changes_rows() || command.is_for_update))
         notify_of_held_rows();
     const std::string zone = variables_.zone().name;
     const bool is_in_block = !savepoints_.empty();
     // Outside a block, an edit is stored at once if it can be, because only then can it be repeated after a conflict.
-    const bool holds_edits = is_in_block || held_.count() > 0 || !portal.further_parts.empty();
+    const bool holds_edits = is_in_block || held_.count() > 0 || !portal.further_parts.empty() || command.is_for_update;
     const bool may_hold =
         command.has_values || command.is_returning() || tag == "UPDATE" || (is_in_block && command.changes_rows());
     const bool may_edit = may_hold && (!command.is_insert() || command.has_conflict_clause);
@@ -242,7 +249,7 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     if (!portal.further_parts.empty()) TRY(run_parts(engine, job, command, own, portal.further_parts, answer));
     began_us_.reset();
     const bool has_changed = command.kind == Command::Kind::own_change && tag != "CANCEL" && tag != "EXPLAIN" &&
-                             rows.count == 0 && !(may_hold && is_in_block);
+                             rows.count == 0 && !(may_hold && is_in_block) && !command.is_for_update;
     if (has_changed && !savepoints_.empty())
         notify("NOTICE", "00000", command.tag + " takes effect at once, and ROLLBACK does not undo it");
     if (command.is_keyless_table)
@@ -266,6 +273,13 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
         portal.rows = TRY(engine.run_returning(job, command, portal.computed, std::exchange(rows.returned, {})));
     else if (command.is_returning())
         portal.rows = TRY(spooled(commons_.space, memory_, portal.returning.size(), std::exchange(rows.returned, {})));
+    if (command.is_for_update) {
+        // Only what the statement has seen is kept, for the check at COMMIT.
+        rows.lines = std::string();
+        rows.count = 0;
+        if (is_in_block && !rows.seen.empty()) TRY(hold(engine, job, std::move(rows)));
+        return {};
+    }
     if (rows.count > 0) answer.changed = TRY(hold(engine, job, std::move(rows))).value_or(answer.changed);
     if (command.changes_rows()) tag = command.is_truncate ? "TRUNCATE TABLE" : concat(tag, ' ', answer.changed);
     if (command.kind != Command::Kind::own_read) return {};
@@ -311,8 +325,14 @@ Checked<> Session::store_held() {
 
 Checked<std::int64_t> Session::store_held(Engine& engine, const Job& job) {
     std::vector<HeldRows> streams = held_.take();
-    for (const HeldRows& rows : streams)
+    for (const HeldRows& rows : streams) {
+        if (rows.count == 0)
+            return Problem{"0A000",
+                           concat("FOR UPDATE takes no locks, so the rows of ", rows.stream,
+                                  " cannot protect changes to other tables, and nothing was stored: change a value in "
+                                  "the selected rows in the same transaction, or leave FOR UPDATE out")};
         TRY(engine.check_held(rows));
+    }
     // Rows that can meet a conflict go first, so that it finds nothing stored.
     std::stable_partition(streams.begin(), streams.end(), [](const HeldRows& rows) { return !rows.seen.empty(); });
     std::int64_t stored = 0;

@@ -147,6 +147,8 @@ class CommandParser {
 
     Checked<Command> parse() {
         if (in_.at_end()) return Command();
+        if (in_.is("select"))
+            if (std::optional<Command> command = CommandParser(text_).select_for_update()) return std::move(*command);
         if (in_.is_any({"select", "with", "values", "table", "("}))
             return Command{.kind = Kind::query, .tag = "SELECT", .text = std::string(text_)};
         if (in_.is("merge")) return in_.here("0A000", "MERGE is not supported: use INSERT ... ON CONFLICT DO UPDATE");
@@ -183,6 +185,44 @@ class CommandParser {
         command_.kind = in_.is("all") ? Kind::discard : Kind::nothing;
         command_.tag += ' ' + upper_ascii(in_.next());
         return {};
+    }
+
+    // Moves to the first of these words that is outside of parentheses, or to the end. Returns its position.
+    std::size_t skip_to_clause(std::initializer_list<std::string_view> words) {
+        bool is_in_term = false;  // as FROM is in IS DISTINCT FROM, and a name after a dot
+        for (int depth = 0; !in_.at_end() && (depth > 0 || is_in_term || !in_.is_any(words)); in_.next()) {
+            depth += in_.is("(") ? 1 : in_.is(")") ? -1 : 0;
+            command_.has_subquery |= in_.is("select");
+            is_in_term = in_.is_any({"distinct", ".", "as"});
+        }
+        return in_.position();
+    }
+
+    // Nothing: it is not a query of one table with FOR UPDATE. The parser of queries refuses other locking clauses.
+    std::optional<Command> select_for_update() {
+        in_.next();
+        const std::size_t items = in_.position(), from = skip_to_clause({"from"});
+        if (command_.has_subquery || !in_.take("from")) return std::nullopt;
+        Checked<std::string> table = table_name();
+        if (!table) return std::nullopt;
+        const auto is_at_clause = [this] { return in_.is_any({"where", "order", "limit", "offset", "fetch", "for"}); };
+        const std::string alias = in_.take("as") || (in_.is_name() && !is_at_clause()) ? in_.next() : table.value();
+        if (!is_at_clause()) return std::nullopt;
+        const std::size_t rest = skip_to_clause({"order", "limit", "offset", "fetch", "for"});
+        const std::size_t clause = skip_to_clause({"for"});
+        if (!in_.take("for") || (in_.take("no") && !in_.take("key")) || !in_.take("update")) return std::nullopt;
+        if (in_.take("of") && in_.next() != alias) return std::nullopt;
+        if (!in_.at_end() && !in_.is_any({"limit", "offset", "fetch"})) return std::nullopt;
+        command_.kind = Kind::own_change;
+        command_.tag = "SELECT";
+        command_.is_for_update = command_.is_translated = true;
+        command_.table = std::move(table.value());
+        command_.text = std::string(text_.substr(0, rest)).replace(items, from - items, from - items, ' ');
+        command_.items = {Command::Item()};
+        command_.returning_query =
+            concat(text_.substr(0, from), "FROM ", returned_table, " AS ", sql::quoted_name(alias), " ",
+                   text_.substr(rest, clause - rest), text_.substr(in_.position()));
+        return std::move(command_);
     }
 
     // There are no sequences and no foreign keys, so its options change nothing.
@@ -262,6 +302,8 @@ class CommandParser {
             if (command_.changes_rows() && depth == 0 && in_.is("returning")) break;
             command_.has_conflict_clause |= verb == "insert" && depth == 0 && in_.is("conflict");
             command_.has_subquery |= in_.is("select") || (verb == "insert" && in_.is("table"));
+            command_.has_subquery |=
+                depth == 0 && (verb == "update" ? in_.is("from") : verb == "delete" && in_.is("using"));
             if (command_.tag.ends_with(" TABLE") && !command_.has_subquery && is_at_plain_timestamp())
                 command_.declares_timestamp = true;
             if ((command_.tag.ends_with(" TABLE") || command_.tag.ends_with(" STREAM")) && !command_.has_subquery &&
@@ -290,7 +332,7 @@ class CommandParser {
         Words words = in_;
         const bool has_as = words.take("as"), is_name = words.is_name();
         std::string name = words.next();
-        return is_name && (has_as || words.is_any({"set", "where"})) ? name : command_.table;
+        return is_name && (has_as || words.is_any({"set", "where", "using"})) ? name : command_.table;
     }
 
     // Returns whether the next words are the type TIMESTAMP, and not TIMESTAMP WITH TIME ZONE or a column of that name.

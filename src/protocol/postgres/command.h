@@ -69,6 +69,9 @@ struct Command {
     bool is_translated = false;   // INSERT, UPDATE, DELETE and EXPLAIN DELETE
     bool has_values = false;      // INSERT ... VALUES, whose rows can be held
     bool has_conflict_clause = false;
+    // SELECT ... FOR UPDATE. It runs as an UPDATE whose new rows are dropped: `text` has only its FROM and WHERE, and
+    // `returning_query` has the rest.
+    bool is_for_update = false;
     std::optional<CopyOptions> copy = std::nullopt;
 
     struct Item {

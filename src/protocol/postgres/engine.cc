@@ -394,7 +394,7 @@ Checked<std::shared_ptr<Spool>> Engine::run_returning(const Job& job, const Comm
     request.stays_here = true;
     request.logged_text = command.returning_query;
     TRY(run_request(context_, job, request, sink, true));
-    if (sink.rows != std::ssize(changed.rows))
+    if (!command.is_for_update && sink.rows != std::ssize(changed.rows))
         return Problem{"42803", "RETURNING must give one row for each changed row"};
     TRY(rows->end_block());
     return rows;

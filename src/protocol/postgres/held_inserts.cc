@@ -10,7 +10,7 @@ namespace weir::postgres {
 using statement::HeldRows;
 
 void append_rows(HeldRows& rows, const HeldRows& more) {
-    if (more.count == 0) return;
+    if (more.count == 0 && more.seen.empty()) return;
     rows.stream = more.stream;
     rows.id = more.id;
     if (rows.seen.empty()) {
@@ -23,7 +23,8 @@ void append_rows(HeldRows& rows, const HeldRows& more) {
 }
 
 const HeldRows* HeldInserts::find(std::string_view stream) const {
-    return sql::find_named(streams_, stream, &HeldRows::stream);
+    const HeldRows* rows = sql::find_named(streams_, stream, &HeldRows::stream);
+    return rows != nullptr && rows->count > 0 ? rows : nullptr;
 }
 
 std::int64_t HeldInserts::count() const {

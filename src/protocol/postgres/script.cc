@@ -71,7 +71,8 @@ class NameCheck {
             if (!translated) return only_of_names(translated.error());
             const std::optional<Problem>& problem = translated.value().error;
             if (reads_changed) return {};
-            if (problem && (command.has_query() || command.tag == "UPDATE" || problem->state == "42P01"))
+            if (problem &&
+                (command.has_query() || command.tag == "UPDATE" || command.is_for_update || problem->state == "42P01"))
                 return only_of_names(*problem);
             if (command.has_query()) return {};
             is_translated_ = !problem;

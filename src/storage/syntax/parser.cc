@@ -354,7 +354,12 @@ class Parser {
                 if (sees("WITH")) fail(at_, "WITH TIES is not supported: filter by rank()", Reason::unsupported_syntax);
                 expect("ONLY");
             } else {
-                if (sees("FOR") || sees("INTO"))
+                if (sees("FOR"))
+                    fail(at_,
+                         "the only locking clause is FOR UPDATE, in a SELECT from one table without subqueries in its "
+                         "list, and without NOWAIT or SKIP LOCKED",
+                         Reason::unsupported_syntax);
+                if (sees("INTO"))
                     fail(at_, "this clause is not supported: a query only reads", Reason::unsupported_syntax);
                 return;
             }

@@ -63,7 +63,7 @@ class KeptRow {
     const ViewPlan& next_;
     std::vector<std::pair<std::size_t, std::size_t>> copied_;  // a column of the old view, and its slot in the new one
     std::vector<std::size_t> added_;                           // the columns that keep no values
-    std::vector<std::size_t> reals_;  // the slots of REAL columns, which may have been INTEGER
+    std::vector<std::size_t> reals_;                           // the slots of REAL columns, which may have been INTEGER
     std::vector<store::Value> values_, group_;
     std::vector<std::string> scratch_;
 };

@@ -32,13 +32,29 @@ bool is_verb(const Token& token, std::string_view verb) {
     return token.kind == syntax::TokenKind::quoted && syntax::token_value(token) == verb;
 }
 
-// Whether the query is one SELECT from one table, with at most a WHERE.
-bool is_filter_of_table(const syntax::Query& query) {
+// Whether the query is one SELECT with FROM, and at most a WHERE.
+bool is_only_filter(const syntax::Query& query) {
     if (!query.with.empty() || query.selects.size() != 1) return false;
     const syntax::Select& select = *query.selects[0];
-    return select.from.size() == 1 && select.from[0].form == syntax::Table::Form::name &&
-           select.from[0].columns.empty() && select.from[0].on == nullptr && !select.is_distinct &&
-           select.distinct_on.empty() && std::max(select.where_end, select.from[0].span.last) == query.span.last;
+    return !select.from.empty() && !select.is_distinct && select.distinct_on.empty() &&
+           std::max(select.where_end, select.from.back().span.last) == query.span.last;
+}
+
+// Whether such a query reads one table, or with `has_using` begins with one.
+bool is_filter_of_table(const syntax::Query& query, bool has_using = false) {
+    if (!is_only_filter(query)) return false;
+    const std::vector<syntax::Table>& tables = query.selects[0]->from;
+    return (tables.size() == 1 || has_using) && tables[0].form == syntax::Table::Form::name &&
+           tables[0].columns.empty() && tables[0].on == nullptr;
+}
+
+// Turns the USING after the table of a DELETE into a comma. `at` is the table's first token.
+bool replace_using(std::vector<Token>& tokens, std::size_t at) {
+    while (!tokens[at].is_one_of({"using", "where", "join"}) && (tokens[at].is_name() || tokens[at].is(".")))
+        ++at;
+    if (!tokens[at].is_word("using")) return false;
+    tokens[at] = {syntax::TokenKind::op, tokens[at].position, ","};
+    return true;
 }
 
 // DELETE FROM t WHERE c is parsed as SELECT FROM t WHERE c.
@@ -56,8 +72,9 @@ Result<Change> read_delete(std::vector<Token>& tokens, syntax::Tree& tree, std::
     if (change.cascades) --end;
     for (; end <= last; ++end)
         tokens[end] = {syntax::TokenKind::op, tokens[end].position, ";"};
+    const bool has_using = replace_using(tokens, verb + 2);
     change.query = TRY(syntax::parse_query(tree, syntax::Grammar::postgres, verb));
-    if (!is_filter_of_table(*change.query) || change.query->selects[0]->where == nullptr)
+    if (!is_filter_of_table(*change.query, has_using) || change.query->selects[0]->where == nullptr)
         return tree.error(verb,
                           "DELETE needs one stream, table or view, then WHERE and a condition. To delete everything, "
                           "write WHERE true");
@@ -130,13 +147,22 @@ Result<std::size_t> read_set_items(syntax::Tree& tree, std::size_t at, SetClause
 }
 
 // Reads from SET to the end of the statement.
-Result<SetClause> read_set_clause(syntax::Tree& tree, std::size_t at) {
-    const std::span<const Token> tokens = tree.tokens;
+Result<SetClause> read_set_clause(std::vector<Token>& tokens, syntax::Tree& tree, std::size_t at) {
     if (!is_verb(tokens[at], "set")) return expected_in_change(tree, at, "SET");
     SetClause set;
     do {
         at = TRY(read_set_items(tree, at + 1, set));
     } while (tokens[at].is(","));
+    if (tokens[at].is_word("from") && is_verb(tokens[0], "update")) {
+        // The rest is parsed as SELECT FROM ..., with the last token of SET in the place of the verb.
+        const Token last = std::exchange(tokens[at - 1], {syntax::TokenKind::word, tokens[at].position, "select"});
+        const Result<const syntax::Query*> rest = syntax::parse_query(tree, syntax::Grammar::postgres, at - 1);
+        tokens[at - 1] = last;
+        if (!rest) return rest.error();
+        if (!is_only_filter(*rest.value())) return tree.error(at, "after FROM, an UPDATE takes only WHERE");
+        set.from = rest.value()->selects[0];
+        return set;
+    }
     if (tokens[at].is_word("where")) {
         set.condition = TRY(syntax::parse_expression_at(tree, syntax::Grammar::postgres, at + 1));
         at = set.condition->span.last;
@@ -145,12 +171,12 @@ Result<SetClause> read_set_clause(syntax::Tree& tree, std::size_t at) {
     return set;
 }
 
-Result<Change> read_update(syntax::Tree& tree) {
+Result<Change> read_update(std::vector<Token>& tokens, syntax::Tree& tree) {
     Change change;
     std::size_t at = TRY(read_target(tree, tree.tokens[1].is_word("only") ? 1 : 0, change));
     if (change.alias.empty() && tree.tokens[at].is_name() && is_verb(tree.tokens[at + 1], "set"))
         change.alias = syntax::token_value(tree.tokens[at++]);
-    change.set = TRY(read_set_clause(tree, at));
+    change.set = TRY(read_set_clause(tokens, tree, at));
     return change;
 }
 
@@ -173,7 +199,7 @@ Status read_conflict_clause(std::vector<Token>& tokens, syntax::Tree& tree, Chan
     }
     if (!tokens[at].is_word("do")) return expected_in_change(tree, at, "DO");
     if (is_verb(tokens[++at], "update"))
-        change.set = TRY(read_set_clause(tree, at + 1));
+        change.set = TRY(read_set_clause(tokens, tree, at + 1));
     else
         TRY(is_verb(tokens[at], "nothing") ? expect_end(tree, at + 1)
                                            : Status(expected_in_change(tree, at, "NOTHING or UPDATE")));
@@ -258,7 +284,12 @@ bool is_spelling_of_postgres(std::string_view text, Type type) {
 
 Result<Change> read_change(std::vector<Token>& tokens, syntax::Tree& tree) {
     if (is_verb(tokens[0], "insert")) return read_insert(tokens, tree);
-    if (is_verb(tokens[0], "update")) return read_update(tree);
+    if (is_verb(tokens[0], "update")) return read_update(tokens, tree);
+    if (tokens[0].is_word("select")) {
+        const syntax::Query* query = TRY(syntax::parse_query(tree, syntax::Grammar::postgres));
+        if (!is_filter_of_table(*query)) return tree.error(0, "FOR UPDATE cannot be used with GROUP BY or UNION");
+        return Change{.query = query, .is_for_update = true};
+    }
     const std::size_t verb = tokens[0].is_word("explain") ? 1 : 0;
     if (is_verb(tokens[verb], "delete")) return read_delete(tokens, tree, verb);
     return expected_in_change(tree, verb, "INSERT, UPDATE or DELETE");
@@ -266,7 +297,10 @@ Result<Change> read_change(std::vector<Token>& tokens, syntax::Tree& tree) {
 
 Translation Translator::run(const Change& change) {
     Translation out;
-    out.sql = change.is_insert ? insertion(change) : change.query == nullptr ? update(change) : deletion(change);
+    out.sql = change.is_insert          ? insertion(change)
+              : change.is_for_update    ? select_for_update(change)
+              : change.query == nullptr ? update(change)
+                                        : deletion(change);
     return finished(std::move(out));
 }
 
@@ -327,6 +361,22 @@ std::string Translator::update(const Change& change) {
     return concat("UPDATE ", syntax::quoted_name(target->name), set);
 }
 
+std::string Translator::select_for_update(const Change& change) {
+    const syntax::Select& select = *change.query->selects[0];
+    const Relation* target = stored_relation(select.from[0].name, select.from[0].span.first);
+    if (target == nullptr) return {};
+    const Change rows{.alias = select.from[0].alias.value_or(""), .set = {.condition = select.where}};
+    return concat("UPDATE ", syntax::quoted_name(target->name), " SET ()", set_clause(rows, *target));
+}
+
+std::string Translator::matching_rows(const std::vector<syntax::Table>& tables, const Expr* where, Scope& scope) {
+    // The tables cannot refer to the changed row, but a name that both have is ambiguous.
+    const std::vector<Field> changed = std::exchange(scope.fields, {});
+    const std::string sources = from(tables, scope).sql;
+    scope.fields.insert(scope.fields.end(), changed.begin(), changed.end());
+    return concat(" FROM ", sources, where == nullptr ? "" : " WHERE " + condition(*where, scope));
+}
+
 std::string Translator::set_clause(const Change& change, const Relation& target) {
     inner_names_ = syntax::names_selected_as_values(tree_);
     kept_name_ = target.name;
@@ -337,6 +387,8 @@ std::string Translator::set_clause(const Change& change, const Relation& target)
         field.table = "excluded";
         scope.fields.push_back(std::move(field));
     }
+    const syntax::Select* others = change.set.from;
+    const std::string matches = others == nullptr ? "" : matching_rows(others->from, others->where, scope);
     std::string sql;
     for (const SetClause::Item& item : change.set.items) {
         const Column column = column_named(target, syntax::token_value(tree_.tokens[item.token]));
@@ -346,11 +398,17 @@ std::string Translator::set_clause(const Change& change, const Relation& target)
         const bool is_excluded = change.is_insert && item.value != nullptr && item.value->path.size() == 2 &&
                                  item.value->path[0].text == "excluded" &&
                                  same_text(item.value->path[1].text, column.name);
-        if (item.value == nullptr || is_excluded)
+        if (item.value == nullptr || is_excluded) {
             sql += is_excluded ? concat("excluded.", name) : "DEFAULT";
-        else
-            sql += assigned(expression(*item.value, scope), column.type);
+            continue;
+        }
+        const Value value = expression(*item.value, scope);
+        if (others != nullptr && scope.has_aggregate)
+            fail(item.value->span.first, "42803", "aggregate functions are not allowed in UPDATE");
+        const std::string text = assigned(value, column.type);
+        sql += others == nullptr || value.constant ? text : concat("(SELECT ", text, matches, " LIMIT 1)");
     }
+    if (others != nullptr) append_all(sql, " WHERE EXISTS (SELECT 1", matches, ")");
     if (change.set.condition != nullptr) append_all(sql, " WHERE ", condition(*change.set.condition, scope));
     return sql;
 }
@@ -361,6 +419,9 @@ std::string Translator::filter(const syntax::Select& select, const Relation& rel
     Scope scope{.fields = fields_of(relation, name)};
     for (Field& field : scope.fields)
         field.table = select.from[0].alias.value_or(relation.name);
+    if (select.from.size() > 1)
+        return concat(" FROM ", name, " WHERE EXISTS (SELECT 1",
+                      matching_rows({select.from.begin() + 1, select.from.end()}, select.where, scope), ")");
     return " FROM " + name + (select.where == nullptr ? "" : " WHERE " + condition(*select.where, scope));
 }
 

@@ -37,13 +37,14 @@ struct SetClause {
     };
     std::vector<Item> items = {};
     const Expr* condition = nullptr;
+    const syntax::Select* from = nullptr;  // of UPDATE ... FROM. It has the condition
 };
 
 // An INSERT, an UPDATE or a DELETE.
 struct Change {
-    // Of a DELETE: a SELECT with its table and its condition. An UPDATE has none.
+    // Of a DELETE or a SELECT ... FOR UPDATE: a SELECT with its table, those of USING, and its condition.
     const syntax::Query* query = nullptr;
-    bool is_insert = false, is_explained = false, cascades = false, forgets_ids = false;
+    bool is_insert = false, is_explained = false, cascades = false, forgets_ids = false, is_for_update = false;
     // Not of a DELETE:
     std::string name = {};
     std::size_t name_token = 0;
@@ -186,10 +187,13 @@ class Translator {
     // changes.cc
     // " FROM name WHERE condition", where the relation has its own name and no alias.
     std::string filter(const syntax::Select& select, const Relation& relation);
+    // Adds the tables to the scope. Returns " FROM tables WHERE condition" for a subquery about one changed row.
+    std::string matching_rows(const std::vector<syntax::Table>& tables, const Expr* where, Scope& scope);
     std::string deletion(const Change& change);
     void check_bare_user(const Relation* target = nullptr);
     bool mistakes_user(const Relation& relation, std::size_t token);
     std::string update(const Change& change);
+    std::string select_for_update(const Change& change);
     std::string set_clause(const Change& change, const Relation& target);
     std::string insertion(const Change& change);
     std::string inserted_rows(const Change& change, const Relation& target);

@@ -33,7 +33,9 @@ Status parse_view_action(Cursor& cursor, AlterView& alter) {
     const Token& verb = cursor.peek();
     if (cursor.sees({"RENAME", "TO"})) return cursor.error("RENAME TO needs a statement of its own");
     if (verb.is_word("SWAP"))
-        return cursor.unsupported("views cannot be swapped: use CREATE OR REPLACE with the new SELECT. The old view answers until the new one is complete, and its readers follow. KEEP HISTORY keeps windows whose events have expired");
+        return cursor.unsupported(
+            "views cannot be swapped: use CREATE OR REPLACE with the new SELECT. The old view answers until the new "
+            "one is complete, and its readers follow. KEEP HISTORY keeps windows whose events have expired");
     if (!verb.is_one_of({"ADD", "DROP", "RENAME"}))
         return cursor.unsupported(
             "ALTER of a view has ADD COLUMN, RENAME COLUMN, DROP COLUMN, RENAME TO and REBUILD: use CREATE OR REPLACE "

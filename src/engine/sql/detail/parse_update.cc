@@ -75,9 +75,13 @@ Result<Update> parse_update(Cursor& cursor) {
     if (cursor.accept({"AS"}) || (!cursor.sees({"SET"}) && cursor.peek(1).is_word("SET")))
         update.alias = TRY(cursor.name("an alias"));
     TRY(cursor.expect({"SET"}));
-    update.assignments = TRY(parse_assignments(cursor));
+    // SET () assigns nothing. The PostgreSQL port translates SELECT ... FOR UPDATE into it.
+    if (cursor.peek(1).is(")") && cursor.accept_op("("))
+        cursor.next();
+    else
+        update.assignments = TRY(parse_assignments(cursor));
     if (cursor.sees({"FROM"}))
-        return cursor.unsupported("UPDATE ... FROM is not supported: use subqueries in SET and WHERE");
+        return cursor.unsupported("UPDATE ... FROM works only on the PostgreSQL port: use subqueries in SET and WHERE");
     update.condition = TRY(parse_row_condition(cursor));
     update.returning = TRY(parse_returning(cursor));
     return update;

@@ -191,7 +191,8 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
             return {make_error(Errc::already_exists, "the name ", create.name, " is taken; choose another")};
         if (create.if_not_exists) return changed(run, catalog::Changed{});
         if (before->sql == view.sql && before->columns == view.columns)
-            same_query_columns = present->objects->lower_bound({apply::plain_view_kind_name, before->name})->second->body.back();
+            same_query_columns =
+                present->objects->lower_bound({apply::plain_view_kind_name, before->name})->second->body.back();
         if (!create.or_replace)
             return {make_error(Errc::already_exists, "view ", before->name, " already exists; OR REPLACE changes it")};
         view.name = before->name;
