@@ -65,6 +65,10 @@ SHARED_STATEMENTS = [
     "KEEP FOREVER",
     "CREATE MATERIALIZED VIEW {}ranks AS SELECT id, rank() OVER (ORDER BY price) AS place FROM {}latest",
     "CREATE MATERIALIZED VIEW {}twice AS SELECT id FROM {}latest UNION ALL SELECT id FROM {}latest",
+    "CREATE TABLE {}owed (id TEXT PRIMARY KEY, amount DECIMAL(10, 2))",
+    "CREATE STREAM {}paid (amount DECIMAL(10, 2))",
+    "CREATE MATERIALIZED VIEW {}income AS SELECT sum(amount) AS total FROM {}paid",
+    "CREATE MATERIALIZED VIEW {}hourly AS SELECT time_bucket('1h', ts) AS hour, sum(n) AS n FROM {}typed GROUP BY hour",
 ]
 # Only the new program knows these. They must wait for the new format.
 NEW_STATEMENTS = [
@@ -77,8 +81,7 @@ NEW_STATEMENTS = [
     "ALTER STREAM {}prices ADD COLUMN owner INTEGER FROM KEY '$.id'",
     "CREATE TABLE {}mirrored (id INTEGER PRIMARY KEY) FOLLOW MIGRATIONS ON",
     "CREATE MATERIALIZED VIEW {}either AS SELECT ok FROM {}sums UNION SELECT ok FROM {}sums",
-    "CREATE MATERIALIZED VIEW {}dearest AS SELECT ok, max_by(id, price) AS top FROM {}typed GROUP BY ok",
-    "CREATE STREAM {}shifts AS SELECT time_bucket('1d', ts, INTERVAL '6 hours') AS shift FROM {}typed",
+    "CREATE MATERIALIZED VIEW {}priciest AS SELECT ok, max_by(id, price) AS top FROM {}typed GROUP BY ok",
     "ALTER MATERIALIZED VIEW {}sums ADD COLUMN largest AS max(n)",
     "ALTER MATERIALIZED VIEW {}hops RENAME COLUMN part TO quarter",
     "ALTER STREAM {}prices ALTER COLUMN price ADD FROM '$.cost'",
@@ -86,7 +89,20 @@ NEW_STATEMENTS = [
     "CREATE QUERY {}typed (:n INTEGER) MAX AGE 5s AS SELECT :n",
     "CREATE ALERT {}quiet AS SELECT ok FROM {}sums GROUP BY ok HAVING count(*) > 9 EACH (ok)",
     "CREATE MATERIALIZED VIEW {}cheaper AS SELECT a.id FROM {}latest a ASOF JOIN {}latest b ON b.price < a.price",
+    "ALTER STREAM {}stock ADD COLUMN at TIMESTAMP DEFAULT now()",
+    "ALTER STREAM {}loose SET RETAIN 1h",
+    "CREATE STREAM {}frame (n INTEGER) RETAIN FOREVER WITH ('keyless.table' = 'true')",
+    "ALTER TABLE {}owed ALTER COLUMN amount TYPE DECIMAL(12, 4)",
+    "ALTER STREAM {}paid ALTER COLUMN amount TYPE DECIMAL(12, 4)",
+    "ALTER MATERIALIZED VIEW {}hourly REBUILD KEEP HISTORY",
 ]
+# These also wait, but the older SEMANTICS refuses them with 400 and this text.
+NEW_EXPRESSIONS = {
+    "url_host('a')": WAITS,
+    "time_bucket('1d', ts, INTERVAL '6 hours')": WAITS,
+    "date_bin('15 minutes', ts, TIMESTAMP '2024-01-01')": WAITS,
+    "lag(n) OVER (ORDER BY ts ROWS BETWEEN 1 PRECEDING AND 1 FOLLOWING)": b"leave it out",
+}
 
 JSON_EVENTS = """\
 {"id":"a","n":1,"price":1.5,"ok":true,"note":"x","ts":"2024-05-01T10:00:00Z"}
@@ -169,13 +185,17 @@ def use_new_features(server: Server, prefix: str) -> Iterator[tuple[int, dict[st
 def new_features_wait(server: Server, prefix: str) -> None:
     for status, headers, body in use_new_features(server, prefix):
         assert status == 503 and "retry-after" in headers and WAITS in body, (status, body)
-    status, _, body = server.sql_answer(f"CREATE STREAM hosts AS SELECT url_host('a') AS host FROM {prefix}prices")
-    assert status == 400 and b"needs data format 6" in body, (status, body)
+    for expression, text in NEW_EXPRESSIONS.items():
+        status, _, body = server.sql_answer(f"CREATE STREAM computed AS SELECT {expression} AS x FROM {prefix}typed")
+        assert status == 400 and text in body, (status, body)
 
 
 def new_features_work(server: Server, prefix: str) -> None:
     for status, _, body in use_new_features(server, prefix):
         assert status == 200, (status, body)
+    for number, expression in enumerate(NEW_EXPRESSIONS):
+        lateness = " LATENESS 1m" if " OVER " in expression else ""
+        server.sql(f"CREATE STREAM computed{number} AS SELECT {expression} AS x FROM {prefix}typed{lateness}")
 
 
 def old_program_refuses(data: str, backup: str) -> None:

@@ -271,7 +271,7 @@ def test_alter_works_through_a_follower_and_another_shard() -> None:
         assert "SHARD OF" in refusal(home, "ALTER STREAM pay SWAP WITH near", 404)
         assert "near" in refusal(home, "ALTER STREAM pay RENAME TO near")
         home.sql("CREATE VIEW plain AS SELECT count(*) AS n FROM pay")
-        home.sql("ALTER STREAM pay RENAME TO paid")
+        home.sql("ALTER TABLE pay RENAME TO paid")
         follower.sql("ALTER VIEW plain RENAME TO counted")
         assert home.sql("SELECT n FROM counted") == home.sql("SELECT count(*) FROM paid")
         follower.sql("ALTER STREAM near RENAME TO nearer")

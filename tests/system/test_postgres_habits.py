@@ -1,4 +1,6 @@
 """Statements that PostgreSQL's users send to create, change and rename things."""
+import json
+
 from kafka_port import KafkaServer
 from test_kafka_produce import batch, new_producer, produce
 from test_postgres_changes import failure
@@ -17,6 +19,7 @@ def test_postgres_habits_concatenate_jsonb() -> None:
                 ("""'{"a": 0, "z": true}' || j""", {"a": {"x": 1}, "z": True, **kept}),
                 ("'[1, [2]]'::jsonb || '[]' || (j -> 'a') || (j -> 'c')", [1, [2], {"x": 1}, 'q"']),
                 ("jsonb_build_object('n', (j -> 'a') || jsonb_build_object('y', id))", {"n": {"x": 1, "y": 1}}),
+                ("'[' || (j -> 'a') || ']'", '[{"x":1}]'),
                 ("j || NULL::jsonb", None), ("'a: ' || (j -> 'a')", 'a: {"x":1}')):
             assert rows(session, f"SELECT {expression} FROM t") == [(want,)], expression
         assert session.execute("SELECT %s || (j -> 'a') FROM t", ['{"k": 2}']).fetchall() == [({"k": 2, "x": 1},)]
@@ -130,6 +133,24 @@ def test_postgres_habits_default_to_now() -> None:
         assert [server.sql(f"SELECT * FROM {name}") for name in "st"] == stored
 
 
+def test_postgres_habits_default_to_now_with_empty_text_renames_and_avro() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute("CREATE STREAM s (n INTEGER, at TIMESTAMP NOT NULL DEFAULT now())")
+        session.execute("CREATE TABLE t (n INTEGER PRIMARY KEY, at TIMESTAMP DEFAULT now())")
+        for name in "st":
+            assert server.post(name, '{"at": "" , "n": 1}')[1]["accepted"] == 1
+            assert "goes on reading" in notices_of(session, f"ALTER TABLE {name} RENAME COLUMN at TO made")
+            session.execute(f"INSERT INTO {name} VALUES (2, DEFAULT), (3, '2020-01-01')")
+            assert rows(session, f"SELECT made > '2021-01-01' FROM {name} ORDER BY n") == [(True,), (True,), (False,)]
+        schema = json.dumps({"schema": json.dumps({"type": "record", "name": "r", "fields": []})})
+        headers = {"Content-Type": "application/json"}
+        assert server.request("POST", "/registry/subjects/a-value/versions", schema, headers)[0] == 200
+        assert "Avro" in failure(session, "CREATE STREAM a (at TIMESTAMP DEFAULT now())")
+        session.execute("CREATE STREAM a (at TIMESTAMP)")
+        for change in "a ADD made TIMESTAMP DEFAULT now()", "a ALTER at SET DEFAULT now()", "s SET SCHEMA 'a-value'":
+            assert "Avro" in failure(session, "ALTER STREAM " + change), change
+
+
 def test_postgres_habits_default_to_now_for_kafka_producers() -> None:
     with KafkaServer() as server:
         server.sql("CREATE STREAM s (n INTEGER, at TIMESTAMP NOT NULL DEFAULT now()) PARTITIONS 1")
@@ -158,8 +179,8 @@ def test_postgres_habits_rename_under_plain_views() -> None:
                           "CREATE VIEW p (n) AS SELECT s.s FROM s", "CREATE VIEW a AS SELECT n + x.s AS m FROM p, s x",
                           "CREATE VIEW hidden AS WITH t AS (SELECT 1 AS s) SELECT s FROM s"):
             session.execute(statement)
-        said = server.sql_answer("ALTER STREAM s RENAME TO t")[2]
-        assert b"now read t: p, a" in said and b"(hidden) could not follow" in said, said
+        said = server.sql_answer("ALTER TABLE s RENAME TO t")[2]
+        assert b"now read t: p, a" in said and b"(hidden) still read" in said, said
         assert state(session, "ALTER VIEW p RENAME TO t") is not None
         session.execute("ALTER VIEW p RENAME TO q")
         assert rows(session, "SELECT n, m FROM q, a") == [(4, 8)]

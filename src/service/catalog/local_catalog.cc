@@ -6,6 +6,7 @@
 #include "apply/registry.h"
 #include "apply/replace_view.h"
 #include "apply/restate.h"
+#include "apply/schema_columns.h"
 #include "apply/view_inputs.h"
 #include "base/ascii.h"
 #include "base/crc32c.h"
@@ -343,6 +344,13 @@ Status check_not_plain_view(const CatalogSnapshot& present, const std::string& n
                       "query, or ALTER VIEW ... RENAME TO for a new name");
 }
 
+// Apply would refuse it with advice that loses the old rows.
+Status check_buckets_can_be_kept(const CatalogSnapshot& present, const sql::CreateView& view) {
+    const record::StreamPtr stream = present.stream(view.stream);
+    if (stream == nullptr || !sql::event_bucket_key(view, stream->schema)) return {};
+    return require_format(present.format, Format::v6, "KEEP HISTORY with time_bucket()");
+}
+
 // Returns the materialized view that an ALTER names. Null: there is none, and the statement says IF EXISTS.
 Result<ViewPtr> view_to_alter(const CatalogSnapshot& present, const std::string& name, bool if_exists) {
     const ViewPtr view = present.flow(name);
@@ -646,9 +654,12 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
                               name, "'");
     }
     for (const record::Column& column : next.schema.columns) {
-        const int old = stream.is_table() ? stream.schema.numbered(column.number) : -1;
-        if (old >= 0 && sql::has_more_places(stream.schema.columns[static_cast<std::size_t>(old)], column))
-            TRY(require_format(snapshot()->format, Format::v6, "more places for a DECIMAL of a table"));
+        const int old = stream.schema.numbered(column.number);
+        if (old < 0) continue;
+        const record::Column& before = stream.schema.columns[static_cast<std::size_t>(old)];
+        if (sql::has_more_places(before, column) &&
+            (stream.is_table() || !apply::readers_of_column(*snapshot(), stream, before.name).empty()))
+            TRY(require_format(snapshot()->format, Format::v6, "a DECIMAL with more places in a table or under flows"));
     }
     TRY(sql::check_id_lifetime(next, snapshot()->format));
     const bool has_new_key = sql::has_new_dedup_key(stream.schema, next.schema);
@@ -797,6 +808,7 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
             TRY(apply::check_decimal_sources(sent.semantics, TRY(sql::flow_reads(as_written, streams_of(*present))),
                                              streams_of(*present)));
         TRY(settle_view(*present, *stream, statement, sent.semantics != 0));
+        if (replaced && statement.keeps_history) TRY(check_buckets_can_be_kept(*present, *replaced));
         if (replaced && statement.keeps_history && apply::groups_by_buckets(*present, *replaced)) {
             statement = TRY(apply::with_kept_buckets(*present->views.find(statement.name)->value, statement,
                                                      sent.semantics != 0 && !sent.is_semantics_implied));
@@ -825,6 +837,7 @@ Result<Changed> LocalCatalog::rebuild(const sql::RebuildView& statement) {
         return make_error(Errc::conflict, view->name,
                           " was created FROM NOW, and a rebuild would also count earlier events. If that is "
                           "intended, use CREATE OR REPLACE MATERIALIZED VIEW without FROM NOW");
+    if (statement.keeps_history) TRY(check_buckets_can_be_kept(*snapshot(), again));
     if (statement.keeps_history && apply::groups_by_buckets(*snapshot(), again))
         ++again.revision;  // see apply::with_kept_buckets()
     else

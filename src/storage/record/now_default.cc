@@ -29,11 +29,10 @@ class NowWriter {
         missing_ = columns_;
         for (bool has_more = has_members; has_more; has_more = in.take(',')) {
             const Column* column = take_missing(in.name().value_or(""));
-            const bool is_null = in.peek() == 'n';
-            const std::size_t value = in.position();
-            (void)in.skip();
-            if (column != nullptr && is_null && !column->default_keeps_null)
-                replace(begin + value, begin + in.position(), time_);
+            const std::string_view value = in.skip();
+            // The decoder takes an empty string for a missing time.
+            if (column != nullptr && (value == R"("")" || (value == "null" && !column->default_keeps_null)))
+                replace(begin + in.position() - value.size(), begin + in.position(), time_);
         }
         const std::size_t end = begin + in.position();
         while (!missing_.empty()) {

@@ -68,13 +68,13 @@ std::optional<std::string> constant_in_json(const Value& element) {
     return record::is_json(out) ? std::optional(std::move(out)) : std::nullopt;
 }
 
-// A literal or parameter beside jsonb is jsonb too. A prefix such as 'id: ' stays text, where PostgreSQL refuses it.
+// A literal or parameter beside jsonb is jsonb too. A prefix such as '[' stays text, where PostgreSQL refuses it.
 bool concatenates_jsonb(const Value& left, const Value& right) {
     if (left.type == Type::jsonb) return right.type == Type::jsonb || right.type == Type::unknown;
     if (left.type != Type::unknown || right.type != Type::jsonb) return false;
     const std::string text = left.constant.value_or("");
     const std::size_t first = text.find_first_not_of(" \t\r\n");
-    return left.parameter != 0 || (first != std::string::npos && (text[first] == '{' || text[first] == '['));
+    return left.parameter != 0 || (record::is_json(text) && (text[first] == '{' || text[first] == '['));
 }
 
 }  // namespace

@@ -570,7 +570,7 @@ class PlainForms {
 
     // Buckets that start at an origin, or are moved by an offset. The size and the time are plain already.
     void shifted_bucket(Node& node, const std::optional<std::string>& origin, std::optional<record::Interval> offset) {
-        if (typed_.semantics() < 7) return typed_.fail_near(node, "this needs SEMANTICS 7");
+        if (typed_.semantics() < 7) return typed_.fail_near(node, "this needs SEMANTICS 7, which needs data format 6");
         const Nodes args = node.args;
         if (origin) {
             const std::int64_t size_ms = record::parse_duration_ms(plain_literal(*args[0]).value_or("")).value_or(0);

@@ -2,6 +2,7 @@
 #include "apply/flow_plan.h"
 #include "apply/registry.h"
 #include "base/limits.h"
+#include "record/now_default.h"
 #include "sql/flow.h"
 #include "sql/rewrite.h"
 #include "sql/settle_stream.h"
@@ -208,7 +209,8 @@ Status check_subject(const Run& run, const std::string& name) {
                       "'; register a schema first: weir schema register");
 }
 
-Status check_maskable(const Run& run, const std::string& stream, const std::string& subject) {
+// `feature` rewrites events before they are stored.
+Status check_takes_json(const Run& run, const char* feature, const std::string& stream, const std::string& subject) {
     record::Schema schema;
     schema.subject = subject;
     const Snapshot present = run.context.catalog.snapshot();
@@ -218,8 +220,23 @@ Status check_maskable(const Run& run, const std::string& stream, const std::stri
     if (versions.latest() == nullptr ||
         TRY(apply::StoredSchema::load(find, versions.latest()->id)).type == schemas::Type::json)
         return {};
-    return make_error(Errc::invalid_argument, "MASK only applies to JSON, and subject '", name,
+    return make_error(Errc::invalid_argument, feature, " only applies to JSON, and subject '", name,
                       "' is Avro or Protobuf");
+}
+
+// Otherwise the ALTER would succeed, and every later record of the stream's producers would be refused.
+Status check_rewrites(const Run& run, const sql::AlterStream& alter) {
+    const record::StreamPtr stream = run.context.catalog.snapshot()->stream(alter.name);
+    if (stream == nullptr) return {};
+    const std::string subject = alter.subject.value_or(stream->schema.subject);
+    if ((alter.masks || alter.subject) && !alter.masks.value_or(stream->schema.masks).empty())
+        TRY(check_takes_json(run, "MASK", alter.name, subject));
+    bool writes_time = alter.subject && record::has_now_defaults(stream->schema);
+    for (const sql::AlterStream::NewColumn& added : alter.columns)
+        writes_time = writes_time || record::has_now_default(added.column);
+    for (const sql::AlterStream::ColumnChange& change : alter.changes)
+        writes_time = writes_time || record::has_now_default(change.to.column);
+    return writes_time ? check_takes_json(run, "DEFAULT now()", alter.name, subject) : Status();
 }
 
 // Sinks, sources and groups know a stream by its name and by its id, which would part. Apply asks about flows.
@@ -302,7 +319,9 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     const record::StreamPtr stream = present->stream(create.name);
     TRY(sql::settle_stream(create, stream ? &stream->schema : nullptr, present->format));
     if (const Status known = check_subject(run, create.schema.subject); writes && !known) return {known.error()};
-    if (!create.schema.masks.empty()) TRY(check_maskable(run, create.name, create.schema.subject));
+    if (!create.schema.masks.empty()) TRY(check_takes_json(run, "MASK", create.name, create.schema.subject));
+    if (!create.query && record::has_now_defaults(create.schema))
+        TRY(check_takes_json(run, "DEFAULT now()", create.name, create.schema.subject));
     Outcome outcome = changed(run, catalog.create(create));
     for (const record::Column& column : create.schema.columns)
         warn_of_lost_digits(column, present->format, outcome);
@@ -401,7 +420,9 @@ Outcome perform(const Run& run, const sql::AlterView& as_written) {
     }
     Outcome outcome = changed(run, run.context.catalog.alter(alter));
     if (outcome.has_changed) outcome.summary.value().warnings = std::move(warnings).value();
-    if (!alter.new_name.empty()) follow_rename(run, alter.name, alter.new_name, outcome);
+    if (alter.new_name.empty()) return outcome;
+    follow_rename(run, alter.name, alter.new_name, outcome);
+    warn_of_old_name(run, alter.name, alter.new_name, outcome);
     return outcome;
 }
 
@@ -414,9 +435,7 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
         alter.is_table = alter.is_table && named->is_table();  // on a stream, ALTER TABLE means ALTER STREAM
     TRY(sql::settle_stream(alter, run.context.catalog.snapshot()->format));
     TRY(check_subject(run, alter.subject.value_or("")));
-    if (const record::StreamPtr stream = run.context.catalog.snapshot()->stream(alter.name);
-        stream != nullptr && (alter.masks || alter.subject) && !alter.masks.value_or(stream->schema.masks).empty())
-        TRY(check_maskable(run, alter.name, alter.subject.value_or(stream->schema.subject)));
+    TRY(check_rewrites(run, alter));
     if (auto refused = alter.new_name.empty() ? std::nullopt : check_rename(run, alter)) return std::move(*refused);
     if (auto refused = alter.changes.empty() && (!alter.is_table || alter.columns.empty())
                            ? std::nullopt
@@ -437,7 +456,11 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     Outcome outcome = changed(run, run.context.catalog.alter(alter));
     if (outcome.has_changed && alter.dedup_key && before != nullptr) finish_new_key(run, *before, warnings);
     if (outcome.summary) outcome.summary.value().warnings = std::move(warnings);
-    if (!alter.new_name.empty() && !alter.is_swap) follow_rename(run, alter.name, alter.new_name, outcome);
+    if (!alter.new_name.empty() && !alter.is_swap) {
+        // Scripts rely on ALTER STREAM leaving plain views at the name, so that they read the stream that gets it next.
+        if (as_written.is_table) follow_rename(run, alter.name, alter.new_name, outcome);
+        warn_of_old_name(run, alter.name, alter.new_name, outcome);
+    }
     if (alter.new_name.empty()) warn_of_unread_values(run, before, alter.name, outcome);
     return outcome;
 }

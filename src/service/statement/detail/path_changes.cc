@@ -2,6 +2,7 @@
 
 #include "apply/tables.h"
 #include "base/text.h"
+#include "record/now_default.h"
 #include "sql/column_paths.h"
 #include "sql/tokens.h"
 
@@ -79,6 +80,7 @@ class StoredPaths {
 std::string obstacle_to_path(const Run& run, const record::Stream& stream, const record::Schema& next,
                              const record::Column& column, const record::ColumnPath& path) {
     if (is_mirror(run, stream)) return "the table is a mirror, and its source goes on filling the column";
+    if (record::has_now_default(column)) return "a column with DEFAULT now() can read only one member";
     if (std::string fault = sql::further_path_fault(column, path, next.masks); !fault.empty()) return fault;
     for (const record::Column& other : next.columns)
         for (const record::ColumnPath& read : other.paths())

@@ -226,9 +226,8 @@ Warnings rename_warnings(const Run& run, const std::string& name, const std::str
     if (all == "") return {};
     const std::string seen = (run.caller.streams.is_limited() ? listed_by(run, run.caller, text) : all).value_or("");
     return {concat("some plain views over ", name, seen.empty() ? "" : " (" + seen + ")",
-                   " could not follow. They now fail, and later read whatever gets that name. Use CREATE OR REPLACE "
-                   "VIEW to make them "
-                   "read ",
+                   " still read that name. They now fail, and later read whatever gets it. Use CREATE OR REPLACE "
+                   "VIEW to make them read ",
                    new_name)};
 }
 

@@ -125,6 +125,11 @@ void follow_rename(const Run& run, const std::string& name, const std::string& n
         summary.warnings.push_back(concat("these plain views now read ", new_name, ": ", followed));
         summary.applied_index = std::max(summary.applied_index, run.context.catalog.home().visible());
     }
+}
+
+void warn_of_old_name(const Run& run, const std::string& name, const std::string& new_name, Outcome& outcome) {
+    if (!outcome.summary || !outcome.has_changed || same_text(name, new_name)) return;
+    query::QuerySummary& summary = outcome.summary.value();
     for (std::string& warning : rename_warnings(run, name, new_name))
         summary.warnings.push_back(std::move(warning));
     const auto warn = [&](const char* kind, const std::string& listing) {
@@ -155,6 +160,7 @@ std::optional<Outcome> rename_plain_view(const Run& run, const sql::AlterView& a
         return Outcome{std::move(error), outcome.cause};
     }
     follow_rename(run, old->name, next.name, outcome);
+    warn_of_old_name(run, old->name, next.name, outcome);
     std::optional<Outcome> dropped = drop_plain_view(run, {.is_view = true, .name = old->name, .if_exists = true});
     if (!dropped) return outcome;
     if (!dropped->summary) {
