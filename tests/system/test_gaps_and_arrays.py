@@ -108,3 +108,56 @@ def test_arrays_are_unnested_in_queries_and_views():
         refused(server, "CREATE STREAM s (a TEXT) WITH (kafka_topic = 's')", "leave this WITH out")
         refused(server, "CREATE TABLE t AS SELECT a, latest_by_offset(b) FROM s WINDOW SESSION (1 MINUTE) GROUP BY a",
                 "use CREATE MATERIALIZED VIEW")
+
+
+def test_json_paths_and_positions_in_postgresql_spelling():
+    pairs = ("FROM polls, LATERAL jsonb_array_elements_text(doc #> '{vote, names}') WITH ORDINALITY AS a(name, i) "
+             "CROSS JOIN LATERAL jsonb_array_elements_text(doc #> '{vote,counts}') WITH ORDINALITY b(n, j) ")
+    queries = [
+        (f"SELECT name, sum(n::int) AS total {pairs} WHERE i = b.j GROUP BY name", [["no", 12], ["yes", 5]]),
+        ("SELECT doc #>> '{vote,by}' AS who, count(*) AS n FROM polls WHERE id = 1 GROUP BY 1", [["ada", 1]]),
+        ("SELECT ordinality, count(*) AS n FROM polls, jsonb_array_elements(doc #> '{vote,names}') WITH ORDINALITY "
+         "GROUP BY ordinality", [[1, 2], [2, 1]]),
+        ("SELECT u.* FROM polls, jsonb_array_elements_text(doc #> '{vote,names}') WITH ORDINALITY u(name, place) "
+         "WHERE id = 1", [["no", 2], ["yes", 1]])]
+    with PostgresServer() as server, connect(server.postgres) as client:
+        server.sql("CREATE TABLE polls (id INTEGER PRIMARY KEY, doc JSON)")
+        server.sql("""INSERT INTO polls VALUES (1, '{"vote": {"by": "ada", "names": ["yes", "no"], "counts": [5, 2]}}'),
+            (2, '{"vote": {"names": ["no"], "counts": [10]}}'), (3, NULL)""")
+        for number, (query, right) in enumerate(queries):
+            assert both(server, client, query + " ORDER BY 1") == right, query
+            client.execute(f"CREATE MATERIALIZED VIEW v{number} AS {query}")
+            settled(server)
+            assert server.sql(f"SELECT * FROM v{number} ORDER BY 1") == right, query
+        assert both(server, client, "SELECT i / 3 AS i FROM polls, jsonb_array_elements(doc #> '{vote,names}') "
+                                    "WITH ORDINALITY u(name, i) GROUP BY i") == [[0], [0]]
+        assert server.sql("SELECT (doc #> '{vote,by}') #>> '{}', '#>' FROM polls WHERE id = 1") == [["ada", "#>"]]
+        server.sql("CREATE STREAM raw (doc JSON)")
+        server.sql("CREATE STREAM names AS SELECT e.value AS name FROM raw, LATERAL json_each(doc #> '{vote,names}') e")
+        server.sql("INSERT INTO raw SELECT doc FROM polls WHERE doc #>> '{vote,by}' = 'ada'")
+        settled(server)
+        assert server.sql("SELECT name FROM names ORDER BY 1") == [["no"], ["yes"]]
+        assert "#>" not in str(server.sql("SHOW VIEWS") + server.sql("SHOW STREAMS"))
+        for path in ["'{vote,names,0}'", "'{a.b}'", "'{a,}'", "doc"]:
+            refused(server, f"SELECT doc #>> {path} FROM polls", "$.items[0]")
+        refused(server, "SELECT unnest(doc -> 'a'), unnest(doc -> 'b') FROM polls", "WITH ORDINALITY")
+        refused(server, "CREATE STREAM s AS SELECT e FROM raw, unnest(doc) e", "write json_each(x) e")
+        for start in ["", "CREATE MATERIALIZED VIEW v AS "]:
+            refused(server, start + "SELECT id FROM polls, json_each(doc) WITH ORDINALITY e", "column key")
+
+
+def test_a_table_in_ksqldb_spelling_is_a_view():
+    with PostgresServer() as server, connect(server.postgres) as client:
+        server.sql("CREATE STREAM sales (shop TEXT, cents INTEGER)")
+        server.sql("CREATE TABLE totals AS SELECT shop, sum(cents) AS cents FROM sales GROUP BY shop EMIT CHANGES")
+        client.execute("CREATE TABLE best AS SELECT max(cents) AS cents FROM totals EMIT CHANGES")
+        server.sql("CREATE TABLE latest AS SELECT shop, cents FROM sales PRIMARY KEY (shop) EMIT CHANGES")
+        server.sql("INSERT INTO sales VALUES ('a', 5), ('a', 7), ('b', 9)")
+        settled(server)
+        assert server.sql("SELECT * FROM best") == [[12]]
+        server.sql("CREATE OR REPLACE TABLE best AS SELECT min(cents) AS cents FROM totals EMIT CHANGES")
+        settled(server)
+        assert server.sql("SELECT * FROM best") == [[9]]
+        refused(server, "DROP TABLE best", "DROP MATERIALIZED VIEW")
+        refused(server, "CREATE TABLE once AS SELECT count(*) AS n FROM sales", "use CREATE MATERIALIZED VIEW")
+        server.sql("DROP TABLE latest")

@@ -62,18 +62,31 @@ Result<CreatePlainView> parse_plain_view(Cursor& cursor, bool or_replace) {
     return view;
 }
 
+// ksqlDB's CREATE TABLE ... AS SELECT ... EMIT CHANGES has no PRIMARY KEY, and means a materialized view. Without EMIT,
+// the statement could also be PostgreSQL's, which copies the rows once.
+bool is_ksql_table(const Cursor& cursor) {
+    if (!cursor.sees({"TABLE"})) return false;
+    bool emits = false;
+    for (std::size_t at = 1; cursor.peek(at).kind != TokenKind::end; ++at) {
+        if (cursor.peek(at).is_word("PRIMARY") && cursor.peek(at + 1).is_word("KEY")) return false;
+        emits = emits || (cursor.peek(at).is_word("EMIT") && cursor.peek(at + 1).is_one_of({"CHANGES", "FINAL"}));
+    }
+    return emits;
+}
+
 Result<Statement> parse_create(Cursor& cursor) {
     const bool or_replace = cursor.accept({"OR", "REPLACE"});
     if (!or_replace && cursor.accept({"OR"})) return cursor.unexpected({"REPLACE"});
     const Token& where = cursor.peek();
-    if (cursor.accept({"STREAM"}) || cursor.accept({"TABLE"})) {
+    const bool is_view = is_ksql_table(cursor);
+    if (!is_view && (cursor.accept({"STREAM"}) || cursor.accept({"TABLE"}))) {
         CreateStream stream = TRY(parse_create_stream(cursor, where.is_word("TABLE"), or_replace));
         TRY(rewrite_checks(stream, 0, false));
         TRY(check_length(canonical(stream), "with its defaults and times written out"));
         return Statement(std::move(stream));
     }
-    if (cursor.accept({"MATERIALIZED"})) {
-        TRY(cursor.expect({"VIEW"}));
+    if (is_view || cursor.accept({"MATERIALIZED"})) {
+        TRY(cursor.expect({is_view ? "TABLE" : "VIEW"}));
         CreateView view = TRY(parse_create_view(cursor, or_replace));
         TRY(check_length(canonical(view), "with the terms of GROUP BY written out"));
         return Statement(std::move(view));
@@ -305,6 +318,22 @@ bool calls_function(std::string_view text) {
     return false;
 }
 
+// `is_saved`: the text is stored as it was sent, so nodes of version 0.4 must be able to split it into tokens.
+Result<Statement> parse_text(std::string_view text, bool is_saved) {
+    std::vector<Token> tokens = TRY(tokenize(text));
+    if (const auto path = std::ranges::find_if(tokens, is_path_operator); is_saved && path != tokens.end())
+        return error_at(path->position, concat(path->text, " cannot be saved: write a path as in doc ->> '$.a.b'"));
+    const std::optional<std::string> plain = TRY(respell_foreign_tokens(text, tokens));
+    if (plain) tokens = TRY(tokenize(*plain));
+    Cursor cursor(std::move(tokens));
+    if (cursor.sees_any({"CREATE", "ALTER"})) TRY(check_nesting(cursor));
+    Statement statement = TRY(parse_first(cursor));
+    while (cursor.accept_op(";")) {
+    }
+    if (cursor.peek().kind != TokenKind::end) return cursor.error_near("expected the end of the statement");
+    return statement;
+}
+
 }  // namespace
 
 Status check_length(std::string_view canonical_text, std::string_view because) {
@@ -313,13 +342,14 @@ Status check_length(std::string_view canonical_text, std::string_view because) {
 }
 
 Result<Statement> parse(std::string_view text) {
-    Cursor cursor(TRY(tokenize(text)));
-    if (cursor.sees_any({"CREATE", "ALTER"})) TRY(check_nesting(cursor));
-    Statement statement = TRY(parse_first(cursor));
-    while (cursor.accept_op(";")) {
-    }
-    if (cursor.peek().kind != TokenKind::end) return cursor.error_near("expected the end of the statement");
-    return statement;
+    return parse_text(text, false);
+}
+
+std::optional<std::string> respelled_statement(std::string_view text) {
+    const Result<std::vector<Token>> tokens = tokenize(text);
+    if (!tokens) return std::nullopt;
+    Result<std::optional<std::string>> plain = respell_foreign_tokens(text, tokens.value());
+    return plain ? std::move(plain).value() : std::nullopt;
 }
 
 std::vector<std::string> split_statements(std::string_view script) {
@@ -352,7 +382,7 @@ bool is_read(const Statement& statement) {
 
 Status check_reads(std::string_view script) {
     for (const std::string& text : split_statements(script)) {
-        const Result<Statement> statement = parse(text);
+        const Result<Statement> statement = parse_text(text, true);
         if (!statement) return Error{Errc::invalid_argument, statement.error().detail};
         if (!is_read(statement.value()))
             return make_error(Errc::invalid_argument, next_token(text, 0).text, " is not a read-only statement");

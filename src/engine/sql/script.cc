@@ -31,6 +31,8 @@ std::string with_verb(std::string_view verb, std::string_view create) {
 }  // namespace
 
 Result<Statement> parse_whole(std::string_view text) {
+    const std::optional<std::string> plain = respelled_statement(text);
+    if (plain) text = *plain;
     Statement statement = TRY(parse(text));
     const auto check_parts = [text](const auto& one) -> Status {
         constexpr syntax::Grammar grammar = syntax::Grammar::weir;

@@ -486,6 +486,10 @@ Result<Statement> parse(std::string_view text);
 // Cuts a script at its ';' (outside of quotes and comments). Blank statements are left out.
 std::vector<std::string> split_statements(std::string_view script);
 
+// The text as parse() reads it, with -> for #> and without a needless LATERAL. It keeps all positions. Returns nothing
+// if that is the same text, or if parse() refuses those spellings.
+std::optional<std::string> respelled_statement(std::string_view text);
+
 // For records that outlive the data: the text with `?` for each string, number and blob, and without its comments.
 std::string without_literals(std::string_view text);
 

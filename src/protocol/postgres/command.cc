@@ -152,8 +152,12 @@ class CommandParser {
         if (in_.is_any({"select", "with", "values", "table", "("}))
             return Command{.kind = Kind::query, .tag = "SELECT", .text = std::string(text_)};
         if (in_.is("merge")) return in_.here("0A000", "MERGE is not supported: use INSERT ... ON CONFLICT DO UPDATE");
+        if (in_.is("refresh"))
+            return in_.here("0A000",
+                            "REFRESH is not needed, because a materialized view is updated as events arrive. To "
+                            "compute its rows again, use ALTER MATERIALIZED VIEW name REBUILD");
         if (in_.is_any({"listen", "notify", "prepare", "execute", "grant", "revoke", "vacuum", "analyze", "lock", "do",
-                        "call", "comment", "refresh", "checkpoint", "cluster", "reindex"}))
+                        "call", "comment", "checkpoint", "cluster", "reindex"}))
             return in_.here("0A000", upper_ascii(Words(in_).next()) + " is not supported");
         if (in_.sort() != Words::Sort::word) return in_.unexpected();
         const std::string verb = in_.next();

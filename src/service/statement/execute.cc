@@ -130,11 +130,24 @@ void announce(const Run& run, const sql::Statement& statement, RowFate fate, Out
     if (fate.kind == RowFate::Kind::lost) warnings.push_back(outcome.notice);
 }
 
+// A query runs from the request's text, so that text must have the spelling that the parser has read.
+std::optional<Request> respelled_query(const Request& sent, const sql::Statement& statement) {
+    if (!std::holds_alternative<sql::Select>(statement)) return std::nullopt;
+    std::optional<std::string> plain = sql::respelled_statement(sent.text);
+    if (!plain) return std::nullopt;
+    Request request = sent;
+    request.text = std::move(*plain);
+    if (request.logged_text.empty()) request.logged_text = sent.text;
+    return request;
+}
+
 }  // namespace
 
 Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink) {
-    const Run run{.context = context, .caller = caller, .request = request, .sink = sink, .table = request.table};
     sql::Statement parsed = TRY(parse_one(request.text));
+    // Once: nothing is left to respell.
+    if (const auto respelled = respelled_query(request, parsed)) return execute(context, caller, *respelled, sink);
+    const Run run{.context = context, .caller = caller, .request = request, .sink = sink, .table = request.table};
     if (auto refused = check_role(run, parsed)) return std::move(*refused);
     if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
     TRY(check_names_current(run, parsed));

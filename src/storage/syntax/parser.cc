@@ -190,6 +190,8 @@ class Parser {
                     reads(tree_.tokens[at + 1], second))
                     fail(at, concat("this clause is not supported: write ", instead), Reason::unsupported_syntax);
         }
+        if (!is_postgres_ && (sees("#>") || sees("#>>")))
+            fail(at_, "here, write a path as in doc ->> '$.a.b'", Reason::unsupported_syntax);
         if (at_ > 0 && sees(".") && tree_.tokens[at_ - 1].is(")"))
             fail(at_, "for a member of a JSON column, write doc ->> 'name', without parentheses",
                  Reason::unsupported_syntax);
@@ -560,7 +562,7 @@ class Parser {
                 if (is_window) take("TABLE");
                 if (!sees(")")) list(out.args);
                 expect(")");
-                if (is_postgres_ && sees("WITH") && sees("ORDINALITY", 1)) at_ += 2;
+                if (has_additions_ && sees("WITH") && sees("ORDINALITY", 1)) at_ += 2;
             }
         }
         out.span.last = at_;

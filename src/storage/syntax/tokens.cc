@@ -128,8 +128,8 @@ std::vector<Token> tokens_that(std::string_view text, bool (*is_wanted)(const To
     return found;
 }
 
-constexpr std::array<std::string_view, 13> long_operators = {"!~*", "!~", "~*", "->>", "->", "||", "<<",
-                                                             ">>",  "<=", ">=", "<>",  "!=", "=="};
+constexpr std::array<std::string_view, 15> long_operators = {"#>>", "#>", "!~*", "!~", "~*", "->>", "->", "||",
+                                                             "<<",  ">>", "<=",  ">=", "<>", "!=",  "=="};
 constexpr std::string_view short_operators = "+-*/%&|~<>=,().;^";
 
 // In alphabetical order.

@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "sql/detail/edits.h"
 #include "sql/detail/parsers.h"
+#include "sql/detail/unnest.h"
 #include "sql/detail/view_aggregates.h"
 #include "sql/join_interval.h"
 #include "syntax/parser.h"
@@ -120,6 +121,10 @@ Result<bool> parse_join(Cursor& cursor, Join& join, JoinLateness* lateness) {
         if (join.is_asof || join.only_filters || join.kind == Join::Kind::left)
             return cursor.unsupported(where, "json_each follows a comma: FROM stream, json_each(x)");
         TRY(parse_each(cursor, join));
+    } else if (is_cross && is_unnest_name(cursor.peek().text) && cursor.peek(1).is("(")) {
+        return cursor.unsupported(concat("in place of ", cursor.peek().text,
+                                         "(x), write json_each(x) e here. e.value is the element, and e.key is its "
+                                         "position from 0"));
     } else if (is_cross) {
         return cursor.error(where, "a second source needs JOIN ... ON; only json_each can follow a comma");
     } else {

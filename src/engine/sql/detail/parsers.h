@@ -81,6 +81,9 @@ Result<CreateView> parse_create_view(Cursor& cursor, bool or_replace);
 std::size_t view_query_end(const Cursor& cursor, std::size_t first);  // the token behind a query that begins there
 // foreign_view.cc. The cursor stands behind VIEW. Nothing: the statement has no such clause, and the cursor stays.
 Result<std::optional<CreateView>> parse_foreign_view(Cursor& cursor, bool or_replace);
+// foreign_tokens.cc. Returns the statement without #>, #>> and a needless LATERAL, or nothing if it has none.
+Result<std::optional<std::string>> respell_foreign_tokens(std::string_view text, std::span<const Token> tokens);
+bool is_path_operator(const Token& token);
 // parse_alter_view.cc. The cursor stands behind ALTER, or behind REVISION.
 Result<Statement> parse_alter_view(Cursor& cursor);
 Status parse_view_history(Cursor& cursor, CreateView& view);

@@ -16,13 +16,6 @@
 namespace weir::sql {
 namespace {
 
-bool is_unnest_name(std::string_view name) {
-    return types::has_word(
-        "unnest arrayjoin explode json_array_elements jsonb_array_elements json_array_elements_text "
-        "jsonb_array_elements_text",
-        lower_ascii(name));
-}
-
 bool is_unnest_call(const syntax::Expr& expr) {
     return expr.kind == syntax::Kind::call && expr.args.size() == 1 && is_unnest_name(expr.text);
 }
@@ -57,12 +50,29 @@ class Unnester {
         }
         // The last one comes first, so that the earlier ones still have only their own column when names are resolved.
         const std::vector<const syntax::Table*> tables = tables_of(select_.from);
+        for (const syntax::Table* other : tables)
+            if (has_ordinality(*other) && !is_unnest_table(other))
+                return tree_.error(other->span.last - 2,
+                                   "WITH ORDINALITY follows only unnest() or jsonb_array_elements() of one array. "
+                                   "json_each() has the position in its column key, from 0");
         const auto table = std::find_if(tables.rbegin(), tables.rend(), is_unnest_table);
         if (table != tables.rend()) TRY(respell_table(**table, find));
         return std::move(edits_);
     }
 
   private:
+    bool has_ordinality(const syntax::Table& table) const {
+        return table.form == syntax::Table::Form::function && tree_.tokens[table.span.last - 1].is_word("ORDINALITY");
+    }
+
+    // Whether the name means this column of the function `table`. `is_taken`: a bare name means something else.
+    static bool names_column(const syntax::Expr& used, const syntax::Table& table, const std::string& column,
+                             bool is_taken) {
+        if (used.path.size() == 1) return !is_taken && same_word(used.path[0].text, column);
+        return used.path.size() == 2 && same_word(used.path[0].text, table.qualifier()) &&
+               same_word(used.path[1].text, column);
+    }
+
     void name_item(const syntax::Item& item, std::string_view name) {
         if (!item.alias)
             edits_.push_back(
@@ -77,7 +87,7 @@ class Unnester {
                });
     }
 
-    // Gives each * the name of its tables. `elements` is the table that has only the column `element`.
+    // Gives each * the name of its tables. `elements` is the table that has only the columns in `element`.
     Status write_stars(const syntax::Table* elements, const std::string& element) {
         for (const syntax::Item& item : select_.items) {
             if (item.value != nullptr) continue;
@@ -114,7 +124,9 @@ class Unnester {
         }
         if (needs_from || (groups && !is_grouped_by(item)) || contains(call, is_aggregate_call))
             return tree_.error(call.token, concat("beside an aggregate, OVER or another array, write ", call.text,
-                                                  "() in FROM: FROM t, ", call.text, "(t.items) AS item"));
+                                                  "() in FROM: FROM t, ", call.text,
+                                                  "(t.items) AS item. To pair two arrays, give each WITH ORDINALITY AS "
+                                                  "a(item, place), and compare the places"));
         for (const syntax::Item& other : select_.items)
             if (other.value != nullptr && tree_.text(other.span) == tree_.text(call.span)) name_item(other, call.text);
         const std::size_t end = tree_.tokens[(select_.from.empty() ? select_.items_end : select_.from_end) - 1].end();
@@ -124,15 +136,20 @@ class Unnester {
     }
 
     Status respell_table(const syntax::Table& table, const FindShape* find) {
-        if (table.columns.size() > 1)
+        const bool is_numbered = has_ordinality(table);
+        if (table.columns.size() > (is_numbered ? 2U : 1U))
             return tree_.error(table.span.first,
-                               concat(table.name, "() has one column. For the positions, read the key of json_each()"));
+                               concat(table.name, "() has one column, and WITH ORDINALITY adds one for the position"));
         const std::string qualifier = table.qualifier(), alias = quoted_name(qualifier);
         const bool is_value = table.columns.empty() && lower_ascii(table.name).starts_with("json");
         const std::string name = !table.columns.empty() ? table.columns[0] : is_value ? "value" : qualifier;
         const std::string element = concat(alias, ".", find != nullptr ? "value" : quoted_name(name));
+        const std::string position_name = table.columns.size() > 1 ? table.columns[1] : "ordinality";
+        const std::string position = concat(
+            "(CAST(", alias, ".", find != nullptr ? "key" : quoted_name(qualifier + " key"), " AS INTEGER) + 1)");
+        const std::size_t call_end = tree_.tokens[table.span.last - (is_numbered ? 3 : 1)].end();
         edits_.push_back(replacing(tree_, {table.span.first, table.span.first + 1}, "json_each"));
-        edits_.push_back({Edit::Order::closes, tree_.end(table.span), tree_.tokens[table.end - 1].end(),
+        edits_.push_back({Edit::Order::closes, call_end, tree_.tokens[table.end - 1].end(),
                           find != nullptr ? " AS " + alias
                                           : concat(" AS ", alias, "(", quoted_name(qualifier + " key"), ", ",
                                                    quoted_name(name), ", ", quoted_name(qualifier + " type"), ")")});
@@ -142,11 +159,15 @@ class Unnester {
             const std::string& first = used->path[0].text;
             const syntax::Table* owner = owner_of(first, from, table);
             const bool sees_table = used->span.first < table.span.first || used->span.first >= table.span.last;
-            const bool is_element =
-                used->path.size() == 1
-                    ? owner == nullptr && (same_word(first, qualifier) || is_own(*used, name))
-                    : used->path.size() == 2 && same_word(first, qualifier) && same_word(used->path[1].text, name);
-            if (is_element && sees_table)
+            // In GROUP BY, an item's alias comes first in a view. In a query, it only does so if the function's columns
+            // have no list, because users rarely know that the element is called `value`.
+            const bool is_taken =
+                owner != nullptr || ((find == nullptr || table.columns.empty()) && grouped_item(*used) != nullptr);
+            const bool is_element = names_column(*used, table, name, is_taken) ||
+                                    (used->path.size() == 1 && owner == nullptr && same_word(first, qualifier));
+            if (is_numbered && sees_table && names_column(*used, table, position_name, is_taken))
+                replace_name(*used, position);
+            else if (is_element && sees_table)
                 replace_name(*used, element);
             else if (find != nullptr && from.qualifying(*used) == nullptr &&
                      types::has_word("key value type atom id parent fullkey path json root", lower_ascii(first)))
@@ -154,7 +175,9 @@ class Unnester {
             else if (const syntax::Item* item = grouped_item(*used); item != nullptr && find == nullptr && is_value)
                 replace_by_number(*used, *item);
         }
-        return write_stars(&table, concat(element, " AS ", quoted_name(name)));
+        return write_stars(&table,
+                           concat(element, " AS ", quoted_name(name),
+                                  is_numbered ? concat(", ", position, " AS ", quoted_name(position_name)) : ""));
     }
 
     // Also those in subqueries that lack such a column. A view's planner finds those by itself.
@@ -187,11 +210,6 @@ class Unnester {
             inner_names_.insert(inner_names_.end(), inner.begin(), inner.end());
         }
         return names;
-    }
-
-    // In GROUP BY, an item's alias comes before the element, because users rarely know that it is called `value`.
-    bool is_own(const syntax::Expr& used, const std::string& name) const {
-        return same_word(used.path[0].text, name) && grouped_item(used) == nullptr;
     }
 
     const syntax::Item* grouped_item(const syntax::Expr& used) const {
@@ -249,6 +267,13 @@ class Unnester {
 };
 
 }  // namespace
+
+bool is_unnest_name(std::string_view name) {
+    return types::has_word(
+        "unnest arrayjoin explode json_array_elements jsonb_array_elements json_array_elements_text "
+        "jsonb_array_elements_text",
+        lower_ascii(name));
+}
 
 Result<std::vector<Edit>> respell_unnest(const syntax::Tree& tree, const FindShape* find) {
     for (const syntax::Query& query : tree.queries) {

@@ -7,6 +7,7 @@
 #include "syntax/tree.h"
 
 #include <cstddef>
+#include <string_view>
 #include <vector>
 
 namespace weir::sql {
@@ -15,6 +16,7 @@ namespace weir::sql {
 // an alias can name the columns of json_each(). Errors: invalid_argument with position.
 Result<std::vector<Edit>> respell_unnest(const syntax::Tree& tree, const FindShape* find);
 
+bool is_unnest_name(std::string_view name);
 std::ptrdiff_t count_unnests(const syntax::Tree& tree);
 
 }  // namespace weir::sql
