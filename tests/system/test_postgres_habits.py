@@ -22,7 +22,12 @@ def test_postgres_habits_concatenate_jsonb() -> None:
                 ("'[' || (j -> 'a') || ']'", '[{"x":1}]'),
                 ("j || NULL::jsonb", None), ("'a: ' || (j -> 'a')", 'a: {"x":1}')):
             assert rows(session, f"SELECT {expression} FROM t") == [(want,)], expression
-        assert session.execute("SELECT %s || (j -> 'a') FROM t", ['{"k": 2}']).fetchall() == [({"k": 2, "x": 1},)]
+        for given, want in (('{"k": 2}', '{"k":2,"x":1}'), ("a: ", 'a: {"x":1}'), (None, None)):
+            got = session.execute("SELECT %s || (j -> 'a') FROM t", [given]).fetchall()
+            assert got == [(want,)], got
+        session.execute("UPDATE t SET j = %s || j", ['{"a": 0, "k": 2}'])
+        kept["k"] = 2
+        assert rows(session, "SELECT j FROM t") == [({"a": {"x": 1}, **kept},)]
         session.execute("""INSERT INTO t VALUES (1, '{"a": 2}') ON CONFLICT (id) DO UPDATE SET j = t.j || excluded.j""")
         assert rows(session, "SELECT j FROM t") == [({"a": 2, **kept},)]
 

@@ -68,13 +68,13 @@ std::optional<std::string> constant_in_json(const Value& element) {
     return record::is_json(out) ? std::optional(std::move(out)) : std::nullopt;
 }
 
-// A literal or parameter beside jsonb is jsonb too. A prefix such as '[' stays text, where PostgreSQL refuses it.
+// A literal beside jsonb is jsonb too. A prefix such as '[' stays text, where PostgreSQL refuses it.
 bool concatenates_jsonb(const Value& left, const Value& right) {
     if (left.type == Type::jsonb) return right.type == Type::jsonb || right.type == Type::unknown;
-    if (left.type != Type::unknown || right.type != Type::jsonb) return false;
+    if (left.type != Type::unknown || left.parameter != 0 || right.type != Type::jsonb) return false;
     const std::string text = left.constant.value_or("");
     const std::size_t first = text.find_first_not_of(" \t\r\n");
-    return left.parameter != 0 || (record::is_json(text) && (text[first] == '{' || text[first] == '['));
+    return record::is_json(text) && (text[first] == '{' || text[first] == '[');
 }
 
 }  // namespace
@@ -435,6 +435,12 @@ Value Translator::binary(const Expr& expr, Values args) {
                 return made(fill("json(weir_json_concat($1, $2))",
                                  {coerce(left, Type::jsonb).sql, coerce(right, Type::jsonb).sql}),
                             Type::jsonb);
+            // Released programs pass a prefix here, and a result's type cannot depend on a parameter's value.
+            if (left.parameter != 0 && (left.type == Type::unknown || left.type == Type::text) &&
+                right.type == Type::jsonb)
+                return made(fill("iif(json_valid($1) AND ltrim($1) GLOB '[[{]*', weir_json_concat($1, $2), $1 || $3)",
+                                 {convert(left, Type::text).sql, right.sql, convert(right, Type::text).sql}),
+                            Type::text);
             if (is_array(left.type) || is_array(right.type) || (is_json(left.type) && category_of(right.type) != 'S'))
                 return lack(
                     expr.token, "0A000",
