@@ -38,6 +38,7 @@ const text = {
   },
 };
 
+const { compilerOptions } = JSON.parse(fs.readFileSync(path.join(here, "tsconfig.json"), "utf8"));
 const result = await build({
   absWorkingDir: here,
   entryPoints: { app: "src/main.tsx" },
@@ -46,8 +47,9 @@ const result = await build({
   splitting: true,
   format: "esm",
   target: "es2022",
-  jsx: "automatic",
-  jsxImportSource: "preact",
+  // tsconfig.json names the automatic runtime, which only the type check uses.
+  tsconfigRaw: { compilerOptions: { ...compilerOptions, jsx: "react", jsxFactory: "jsxElement", jsxFragmentFactory: "JsxFragment" } },
+  inject: ["src/jsx.ts"],
   minify: true,
   legalComments: "none",
   chunkNames: "[name]-[hash]",
