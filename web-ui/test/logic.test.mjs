@@ -155,6 +155,13 @@ test("what is typed into the filter is a condition, or a text to search for", as
   f("status=500 path=/a", "status = 500 AND path = '/a'");
   f("status > 1 + 2 AND path = error");
   f("path:500", "path = '500'");
+  f(String.raw`eth1\/0 run\(2\)`, `${word(String.raw`eth1\\?/0`)} AND ${word(String.raw`run\\?\(2\\?\)`)}`);
+  f(String.raw`path:"web\-1"`, String.raw`regexp_like(path, '^web\\?-1$', 'i')`);
+  f(String.raw`path:12\:30`, "path = '12:30'");
+  f(String.raw`C:\logs\.old\*`, word(String.raw`C:\\logs\\\.old\\`));
+  f("a && b || c", `${word("a")} AND ${word("b")} OR ${word("c")}`);
+  f("-_exists_:path", not("path IS NOT NULL"));
+  f("path:200.1.17.9/20", "(path = '200.1.17.9/20' OR inet(path) BETWEEN inet('200.1.16.0') AND inet('200.1.31.255'))");
   f("path:*a*", "regexp_like(path, '(?s)^.*a.*$', 'i')"); // also in a value of several lines
   assert.equal(filterSql("err_msg:refused", [{ name: "err_msg", type: "TEXT", sql: "err_msg" }]), "regexp_like(err_msg, 'refused', 'i')");
   f('path = "it\'s"', "path = 'it''s'");

@@ -11,7 +11,9 @@ import { levelTermSql } from "./levels.ts";
 
 const sqlSigns = /[=<>]|(?<![\w.])(?!(AND|OR|NOT)\()\w+\(|\b(IS (NOT )?(NULL\b|TRUE\b|FALSE\b|DISTINCT\b|['\d])|(I?LIKE|GLOB|REGEXP) ?'|IN ?\(|BETWEEN ('|-?\d|ago\())/i;
 const phrase = /"(?:[^"\\]|\\.)+"/g;
-const escaped = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+// Lucene's users write 1\/0 for 1/0. A log may also contain that backslash, so patterns match with and without it.
+const luceneEscape = /\\(?=[-+/:!&|~^?()[\]{}])/g;
+const escaped = (text: string) => text.split(luceneEscape).map((part) => part.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")).join("\\\\?");
 const columnOf = (field: Field) => (/^\w+$/.test(field.name) && !field.isLevel && !field.needsPath ? ident(field.name) : field.sql);
 
 // `text` is one of AND, OR, NOT, ( and ), or else a value. `field` and `op` stand before it.
@@ -41,6 +43,7 @@ function tokensOf(typed: string, fields: Field[]): Token[] {
       tokens.push({ text: "NOT" });
       rest = rest.slice(1);
     }
+    rest = rest.replace(/^_exists_:([^\s()]+)/, "$1:*");
     const named = fieldAt(rest, fields);
     rest = rest.slice(named?.length ?? 0);
     const range = named && /^([[{])(\S+) TO (\S+?)([\]}])/.exec(rest);
@@ -50,7 +53,7 @@ function tokensOf(typed: string, fields: Field[]): Token[] {
       rest = rest.slice(range[0].length).trimStart();
       continue;
     }
-    const [all, double, single] = (named ? /^(?:"((?:[^"\\]|\\.)*)"|'((?:[^']|'')*)'|[()]|[^\s()]+)/ : /^(?:"((?:[^"\\]|\\.)+)"|[()]|[^\s()]+)/).exec(rest)!;
+    const [all, double, single] = (named ? /^(?:"((?:[^"\\]|\\.)*)"|'((?:[^']|'')*)'|[()]|(?:\\[()]|[^\s()])+)/ : /^(?:"((?:[^"\\]|\\.)+)"|[()]|(?:\\[()]|[^\s()])+)/).exec(rest)!;
     const quoted = double?.replace(/\\(["\\])/g, "$1") ?? single?.replaceAll("''", "'");
     tokens.push({ text: quoted ?? all, isQuoted: quoted !== undefined, field: named?.field, op: named?.op });
     rest = rest.slice(all.length).trimStart();
@@ -59,6 +62,7 @@ function tokensOf(typed: string, fields: Field[]): Token[] {
   return tokens.map((token, i) => {
     const [before, after] = [tokens[i - 1], tokens[i + 1]];
     if (token.field || token.isQuoted || !after) return token;
+    if (before && /^(&&|\|\|)$/.test(token.text)) return { text: token.text === "&&" ? "AND" : "OR" };
     const isOperator = /^(and|or)$/i.test(token.text) ? before : /^not$/i.test(token.text) && (after.field || isSign(after, "(") || /^(and|or)$/i.test(before?.text ?? ""));
     return isOperator ? { text: token.text.toUpperCase() } : token;
   });
@@ -84,10 +88,17 @@ function termSql(token: Token, field: Field | undefined, op: string): string {
   const ofLevel = field.isLevel && !isQuoted && levelTermSql(left, field, op, text);
   if (ofLevel) return ofLevel;
   const matches = (pattern: string) => `regexp_like(${left}, ${literal(pattern)}, 'i')`;
-  const value = field.type !== "TEXT" && /^(-?\d+(\.\d+)?|true|false)$/i.test(text) ? text : literal(text);
+  const value = field.type !== "TEXT" && /^(-?\d+(\.\d+)?|true|false)$/i.test(text) ? text : literal(text.replace(luceneEscape, ""));
   if (op !== ":") return `${left} ${op} ${value}`;
   if (text === "*" && !isQuoted) return `${left} IS NOT NULL`;
   if ((field.isMessage || (field.type === "TEXT" && /(message|msg|exception|stack(_?trace)?)$/i.test(field.name))) && text !== "") return matches(inside(token));
+  const [, network, bits] = /^((?:\d+\.){3}\d+)\\?\/([12]?\d|3[0-2])$/.exec(text) ?? [];
+  if (network) {
+    const size = 2 ** (32 - Number(bits));
+    const first = Math.floor(network.split(".").reduce((sum, part) => sum * 256 + Number(part), 0) / size) * size;
+    const address = (n: number) => `inet('${[24, 16, 8, 0].map((shift) => (n >>> shift) & 255).join(".")}')`;
+    return `(${left} = ${value} OR inet(${left}) BETWEEN ${address(first)} AND ${address(first + size - 1)})`;
+  }
   if (text.includes("*") && !isQuoted) return matches(`(?s)^${text.split("*").map(escaped).join(".*")}$`);
   return field.type === "TEXT" && !field.isIdentity && text.toLowerCase() !== text.toUpperCase() ? matches(`^${escaped(text)}$`) : `${left} = ${value}`;
 }
@@ -188,7 +199,7 @@ export function hitsOf(conditions: string[]): RegExp | undefined {
       if (token.startsWith("'")) pattern = token.slice(1, -1).replaceAll("''", "'");
       else if (token.endsWith("(")) negated.push((negated.at(-1) ?? false) !== token.length > 1);
       else if (!negated.pop() && token.length > 1)
-        for (const piece of pattern.split("\\S*")) if (/^(?!\\s)(?:[^\\^$.*+?()[\]{}|]|\\[\\^$.*+?()[\]{}|]|\\s\+(?!\\s|\s))+$/.test(piece)) pieces.add(piece);
+        for (const piece of pattern.split(/\\S\*|\\\\\?/)) if (/^(?!\\s)(?:[^\\^$.*+?()[\]{}|]|\\[\\^$.*+?()[\]{}|]|\\s\+(?!\\s|\s))+$/.test(piece)) pieces.add(piece);
     }
   }
   return pieces.size > 0 ? new RegExp(`(${[...pieces].sort((a, b) => b.length - a.length).join("|")})`, "iu") : undefined;
