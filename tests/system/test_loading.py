@@ -234,6 +234,37 @@ def test_loading_takes_the_events_out_of_an_envelope():
         assert server.sql("SELECT event_name, sum(n) FROM s GROUP BY 1") == [["Get", 3]]
 
 
+def test_loading_declares_columns_that_fit_all_files():
+    with Server() as server, tempfile.TemporaryDirectory() as folder:
+
+        def files(*contents):
+            for n, content in enumerate(contents):
+                put_file(f"{folder}/{n}", content)
+            return [f"{folder}/{n}" for n in range(len(contents))]
+
+        paths = files(b'{"code":7,"n":1}', b"", b'{"code":"x7","n":1.5,"added":true}\n')
+        code, said = produce(server, "lines", "", *paths, "--declare")
+        assert code == 0 and "added BOOLEAN" in said, said
+        assert server.sql("SELECT code, n FROM lines ORDER BY n") == [["7", 1], ["x7", 1.5]]
+
+        code, said = produce(server, "s", "", *files(*[b'{"rows":[{"a":1},{"a":2},{"a":3}]}'] * 2), "--declare")
+        assert code == 1 and "--each '$.rows'" in said, said
+
+        queries = "SELECT 7 AS code, 1 AS n", "SELECT '007' AS code, 1.5 AS n"
+        paths = files(*(server.cli("sql", query, "-o", "parquet").stdout for query in queries))
+        code, said = produce(server, "typed", "", *paths, "--declare", "--format", "parquet")
+        assert code == 0, said
+        assert server.sql("SELECT code, n FROM typed ORDER BY n") == [["7", 1], ["007", 1.5]]
+
+
+def test_loading_says_why_huge_integers_are_text():
+    with Server() as server:
+        code, said = produce(server, "s", '{"n":9}\n{"n":20000000000000000001}\n', "--declare")
+        assert code == 0 and "do not fit in 64 bits" in said, said
+        server.sql("ALTER STREAM s ALTER COLUMN n TYPE DECIMAL")
+        assert server.sql("SELECT CAST(max(n) AS TEXT) FROM s") == [["20000000000000000001"]]
+
+
 def test_loading_reads_parquet_in_the_client_and_for_the_page():
     rows = [
         {

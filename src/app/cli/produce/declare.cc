@@ -7,6 +7,7 @@
 #include "sql/tokens.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <utility>
 
 namespace weir::cli {
@@ -16,10 +17,64 @@ struct SentSample {
     std::string type = "application/x-ndjson", query, body;
 };
 
+// Adds the events of a file's beginning to `lines`.
+Status read_beginning(const EventInput::Beginning& beginning, InputOptions options, EventLines& lines) {
+    options.names_file = false;
+    FormatReader reader(options, lines);
+    TRY(reader.feed(beginning.text));
+    return beginning.is_whole ? reader.finish() : reader.settle();
+}
+
+// Combines the types that two Parquet files state. Where they conflict, "" lets the values decide.
+std::string merged_types(const std::string& earlier, const std::string& later) {
+    Json merged = parse_or_null(earlier);
+    const Json added = parse_or_null(later);
+    if (!merged.is_object() || !added.is_object()) return earlier;
+    for (const auto& entry : added.items()) {
+        const std::string known = string_of(member(merged, entry.key().c_str())), type = string_of(entry.value());
+        if (!merged.contains(entry.key()) || type == known || type == "TEXT")
+            merged[entry.key()] = type;
+        else if (known != "TEXT")
+            merged[entry.key()] = known.starts_with("DECIMAL") && type.starts_with("DECIMAL") ? "DECIMAL" : "";
+    }
+    return to_text(merged);
+}
+
+// Returns the first events of a file, at most `bytes_max` of them, and merges its stated types into `types`.
+Result<std::string> sample_of_file(const std::string& path, const InputOptions& options, std::size_t bytes_max,
+                                   std::string& types) {
+    EventInput input = TRY(EventInput::open({path}, options));
+    const EventInput::Beginning beginning = TRY(input.peek(bytes_max));
+    EventLines lines;
+    TRY(read_beginning(beginning, options, lines));
+    types = merged_types(types, beginning.types);
+    std::string events = lines.take(SIZE_MAX, bytes_max, true).body;
+    if (events.size() > bytes_max) events.clear();
+    return events;
+}
+
+// Fills up to half of the sample from evenly spaced files, including the last. A pipe can be read only once, so it is
+// skipped. A broken file is reported when it is sent.
+std::string sample_of_later_files(const std::vector<std::string>& files, const InputOptions& options,
+                                  std::string& types) {
+    constexpr std::size_t files_max = 31;
+    const std::size_t count = std::min(files.size(), files_max);
+    std::string events;
+    for (std::size_t i = 1; i <= count; ++i) {
+        const std::string& path = files[(i * files.size() / count) - 1];
+        if (std::error_code ignored; path == "-" || !std::filesystem::is_regular_file(path, ignored)) continue;
+        const Result<std::string> more =
+            sample_of_file(path, options, record::proposal_sample_bytes / 2 / count, types);
+        if (more) events += more.value();
+    }
+    return events;
+}
+
 // A table goes as it is, with what the flags say about it. Anything else goes as the events that will be sent.
 Result<SentSample> sample_to_send(const Declaration& wanted, EventInput& input, const InputOptions& options) {
     const EventInput::Beginning beginning = TRY(input.peek(record::proposal_sample_bytes));
     SentSample sample;
+    std::string types = beginning.types;
     bool is_cut = !beginning.is_whole || wanted.has_more;
     if (is_table(options.format)) {
         const record::CsvOptions& table = options.table;
@@ -32,13 +87,15 @@ Result<SentSample> sample_to_send(const Declaration& wanted, EventInput& input, 
         if (table.has_header) sample.type += *table.has_header ? "; header=present" : "; header=absent";
         sample.body = beginning.text;
     } else {
-        InputOptions unnamed = options;
-        unnamed.names_file = false;
         EventLines lines;
-        FormatReader reader(unnamed, lines);
-        TRY(reader.feed(beginning.text));
-        TRY(beginning.is_whole ? reader.finish() : reader.settle());
-        sample.body = lines.take(SIZE_MAX, record::proposal_sample_bytes, true).body;
+        TRY(read_beginning(beginning, options, lines));
+        const std::string later = sample_of_later_files(wanted.later_files, options, types);
+        sample.body = lines.take(SIZE_MAX, record::proposal_sample_bytes - later.size(), true).body;
+        // The server recognizes an envelope only if it is alone.
+        const bool may_be_envelope = options.format == EventFormat::ndjson && options.each.empty() &&
+                                     (beginning.is_whole ? !lines.envelope().empty() : sample.body.empty());
+        if (!may_be_envelope && sample.body.size() + later.size() <= record::proposal_sample_bytes)
+            sample.body += later;
         is_cut = is_cut || !lines.empty();
         // A log may still be empty, and lines of text always have this column.
         if (sample.body.empty() && options.format == EventFormat::raw) sample.body = "{\"message\":\"text\"}\n";
@@ -49,8 +106,8 @@ Result<SentSample> sample_to_send(const Declaration& wanted, EventInput& input, 
             is_cut = true;
         }
     }
-    if (!beginning.types.empty()) sample.body.insert(0, beginning.types + '\n');
-    sample.query = concat("?cut=", is_cut ? "true" : "false", beginning.types.empty() ? "" : "&types=true",
+    if (!types.empty()) sample.body.insert(0, types + '\n');
+    sample.query = concat("?cut=", is_cut ? "true" : "false", types.empty() ? "" : "&types=true",
                           wanted.follows ? "&follow=true" : "", "&date_order=", wanted.date_order,
                           "&text_column=", options.names_file ? file_member : "", sample.query);
     if (wanted.wants_dates) sample.query += "&dates=true";

@@ -7,6 +7,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace weir::cli {
 
@@ -20,6 +21,7 @@ struct Declaration {
     bool dry_run = false;  // the statement is only printed
     bool wants_dates = false;
     std::string time_zone = {};  // of times without an offset; "": UTC
+    std::vector<std::string> later_files = {};
 };
 
 // Returns an exit code if the command ends here, and has then said why. A stream that exists stays as it is. `options`

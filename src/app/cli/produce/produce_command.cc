@@ -136,7 +136,7 @@ Result<Exit> do_produce(const Call& call, const ProduceWords& words, const Serve
     if (words.declare) {
         Client client(server);
         const Declaration wanted{options.stream,  words.date_order, files.size() > 1, false,
-                                 options.dry_run, words.dates,      words.time_zone};
+                                 options.dry_run, words.dates,      words.time_zone,  {files.begin() + 1, files.end()}};
         if (const auto ended = declare_stream_for(call.console, client, wanted, input, reading)) return *ended;
     }
     if (is_table(reading.format)) {

@@ -315,6 +315,8 @@ void note_why_text(const SampledField& field, bool is_table, const ProposedColum
                                   R"(\d{1,4}[-/](?:\d\d?|\pL{3,9})[-/]\d{2,4}$|[0-3]\d\.[01]\d\.\d\d$))");
     static const TextPattern year(R"((?:^|\D)((?:19|20)\d\d|1\d{9}|1\d{12})(?:\D|$))");
     static const TextPattern quantity(R"(^((?:-?\d[\d,]*[.,]\d+ ?|\d+ )\pL{1,3}|P(?:\d+D)?T[\d.HMS]+)$)");
+    static const TextPattern integer(R"(^(0|-?[1-9]\d*)$)");
+    const auto is_huge = [](const std::string& text) { return !number_from<std::int64_t>(text); };
     const std::vector<std::string> texts = present_texts(field, is_table);
     const std::string& first = texts.at(0);
     if (first.size() > time_bytes_max) return;
@@ -333,6 +335,10 @@ void note_why_text(const SampledField& field, bool is_table, const ProposedColum
     else if (date.find(first) || (names_time(field.label) && all_match(year)))
         notes.push_back(concat("column ", column.name, " is TEXT, although \"", first,
                                "\" looks like a time. To read it as one, declare a TIMESTAMP with a FORMAT"));
+    else if (all_match(integer) && std::ranges::any_of(texts, is_huge))
+        notes.push_back(concat("column ", column.name,
+                               " is TEXT, because some of its numbers do not fit in 64 bits. It sorts as text, so 9 "
+                               "comes after 10. If they are quantities, declare it as DECIMAL or REAL"));
     else if (all_match(quantity))
         notes.push_back(concat("column ", column.name, " is TEXT, because values such as \"", first,
                                "\" have a unit or other letters. To read a number in them, add a column with MATCH"));
