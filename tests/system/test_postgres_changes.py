@@ -397,6 +397,37 @@ def test_postgres_changes_for_update_loses_no_update() -> None:
             assert failure(one, "SELECT * FROM s " + rest).startswith("0A000"), rest
 
 
+def test_postgres_changes_for_update_protects_rows_that_it_does_not_change() -> None:
+    with PostgresServer() as server, connect(server.postgres) as one, connect(server.postgres) as other:
+        server.sql("CREATE TABLE s (id INTEGER PRIMARY KEY, n INTEGER)")
+        one.execute("INSERT INTO s VALUES (1, 10), (2, 20), (3, 30)")
+        for change in "UPDATE s SET n = 0 WHERE id = 2", "INSERT INTO s VALUES (4, 0)":
+            one.execute("BEGIN; SELECT n FROM s WHERE id = 1 FOR UPDATE")
+            other.execute("UPDATE s SET n = n + 1 WHERE id = 1")
+            one.execute(change)
+            assert failure(one, "COMMIT").startswith("40001"), change
+        one.execute("BEGIN; SELECT n FROM s WHERE id = 1 FOR UPDATE")
+        other.execute("UPDATE s SET n = 31 WHERE id = 3")
+        one.execute("UPDATE s SET n = 21 WHERE id = 2; COMMIT")
+        assert numbers(server) == [12, 21, 31]
+
+
+def test_postgres_changes_update_from_takes_all_values_from_one_match() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        columns = "a INTEGER, b INTEGER, j JSON, t TIMESTAMP(6), d DECIMAL(30, 2), f BOOLEAN, y BYTEA"
+        server.sql(f"CREATE TABLE s (id INTEGER PRIMARY KEY, {columns})")
+        server.sql(f"CREATE STREAM o (id INTEGER, {columns})")
+        session.execute("INSERT INTO s (id) VALUES (1)")
+        session.execute("""INSERT INTO o VALUES (1, 1, 9, '{"k": 1}', '2026-01-01 00:00:00.000001',
+                           12345678901234567890.12, true, '\\x00ff'), (1, 9, 1, NULL, NULL, NULL, NULL, NULL)""")
+        assert session.execute("UPDATE s SET a = o.a, b = o.b FROM (SELECT id, a, b FROM o GROUP BY 1, 2, 3) o "
+                               "WHERE s.id = o.id RETURNING a, b").fetchall() == [(1, 9)]
+        session.execute("UPDATE s SET a = s.a * o.a, j = o.j, t = o.t, d = o.d, f = o.f, y = o.y FROM o "
+                        "WHERE s.id = o.id")
+        assert (session.execute("SELECT * FROM s").fetchall()
+                == session.execute("SELECT * FROM o WHERE a = 1").fetchall())
+
+
 def test_postgres_changes_update_from_and_delete_using() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         server.sql("CREATE TABLE s (id INTEGER PRIMARY KEY, n INTEGER, note TEXT)")

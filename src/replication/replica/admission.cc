@@ -556,8 +556,13 @@ std::int64_t Admission::release_answers(std::int64_t now_us) {
 
 // True: the request has been told that it must read its rows again.
 bool Admission::refuses_outdated(const StreamState& state, IngestRequest& request) {
-    const LogIndex changed = row_changes_.last_change(*request.stream, *request.events, raw_clock_.monotonic_us());
-    if (request.read_at >= changed && request.stream->version == state.stream->version) return false;
+    const std::uint64_t sent = request.read_at.value_or(LogIndex()).value;
+    const LogIndex read_at(sent & ~read_all_rows_bit);
+    const LogIndex changed =
+        (sent & read_all_rows_bit) != 0
+            ? row_changes_.last_change_of_any_row(request.stream->id)
+            : row_changes_.last_change(*request.stream, *request.events, raw_clock_.monotonic_us());
+    if (read_at >= changed && request.stream->version == state.stream->version) return false;
     IngestOutcome outcome =
         outcome_of(options_.shard, Error{Errc::conflict, "a row has changed since it was read; nothing was stored"});
     outcome.is_outdated = true;

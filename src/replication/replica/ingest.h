@@ -187,4 +187,7 @@ struct IngestRequest {
     std::optional<LogIndex> read_at = std::nullopt;
 };
 
+// With this bit in IngestRequest::read_at, a later change of any row of the table refuses the request.
+inline constexpr std::uint64_t read_all_rows_bit = std::uint64_t{1} << 63;
+
 }  // namespace weir::replica

@@ -11,6 +11,7 @@
 #include "record/json.h"
 #include "record/stream.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <unordered_map>
@@ -32,6 +33,7 @@ class RowChanges {
     void forget(ObjectId table) { tables_.erase(table); }
     // Returns the last entry that may have changed a row with the key of one of the events, and watches the table.
     LogIndex last_change(const record::Stream& table, const record::DecodedEvents& events, std::int64_t now_us);
+    LogIndex last_change_of_any_row(ObjectId table) { return std::max(unlisted_, tables_[table].changed); }
 
   private:
     struct Table {

@@ -57,6 +57,25 @@ bool replace_using(std::vector<Token>& tokens, std::size_t at) {
     return true;
 }
 
+// A value of UPDATE ... FROM that is computed from the matching row.
+struct MatchedValue {
+    std::size_t at = 0;  // its place in the SET clause
+    std::string sql;
+};
+
+// Each value is a subquery with its own plan. They all sort the matches alike, so that they read the same row.
+void insert_matched_values(std::string& set, const std::vector<MatchedValue>& values, const std::string& matches) {
+    std::string items, order;
+    for (std::size_t i = 0; i < values.size(); ++i) {
+        append_all(items, i == 0 ? "" : ", ", values[i].sql, " AS \"value ", i, "\"");
+        append_all(order, i == 0 ? " ORDER BY " : ", ", i + 1);
+    }
+    for (std::size_t i = values.size(); i-- > 0;)
+        set.insert(values[i].at, values.size() == 1 ? concat("(SELECT ", values[i].sql, matches, " LIMIT 1)")
+                                                    : concat("(SELECT \"value ", i, "\" FROM (SELECT ", items, matches,
+                                                             order, " LIMIT 1) AS \"first match\")"));
+}
+
 // DELETE FROM t WHERE c is parsed as SELECT FROM t WHERE c.
 Result<Change> read_delete(std::vector<Token>& tokens, syntax::Tree& tree, std::size_t verb) {
     Change change{.is_explained = verb > 0};
@@ -390,6 +409,7 @@ std::string Translator::set_clause(const Change& change, const Relation& target)
     const syntax::Select* others = change.set.from;
     const std::string matches = others == nullptr ? "" : matching_rows(others->from, others->where, scope);
     std::string sql;
+    std::vector<MatchedValue> matched;
     for (const SetClause::Item& item : change.set.items) {
         const Column column = column_named(target, syntax::token_value(tree_.tokens[item.token]));
         const std::string name = syntax::quoted_name(column.name);
@@ -406,8 +426,12 @@ std::string Translator::set_clause(const Change& change, const Relation& target)
         if (others != nullptr && scope.has_aggregate)
             fail(item.value->span.first, "42803", "aggregate functions are not allowed in UPDATE");
         const std::string text = assigned(value, column.type);
-        sql += others == nullptr || value.constant ? text : concat("(SELECT ", text, matches, " LIMIT 1)");
+        if (others == nullptr || value.constant)
+            sql += text;
+        else
+            matched.push_back({sql.size(), text});
     }
+    insert_matched_values(sql, matched, matches);
     if (others != nullptr) append_all(sql, " WHERE EXISTS (SELECT 1", matches, ")");
     if (change.set.condition != nullptr) append_all(sql, " WHERE ", condition(*change.set.condition, scope));
     return sql;

@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 namespace weir::statement {
@@ -30,9 +31,10 @@ record::Fingerprint row_fingerprint(const Run& run, ValueSpan row) {
 }
 
 Error changed_before_commit(const record::Stream& table) {
-    return with_reason(Reason::row_changed,
-                       make_error(Errc::conflict, "could not serialize access: another client has changed a row of ",
-                                  table.name, " that this transaction changes. Run the transaction again"));
+    return with_reason(
+        Reason::row_changed,
+        make_error(Errc::conflict, "could not serialize access: another client has changed a row of ", table.name,
+                   " that this transaction changes or has selected FOR UPDATE. Run the transaction again"));
 }
 
 // Returns the index at which the table still had the rows that were seen.
@@ -45,12 +47,31 @@ Result<LogIndex> check_seen(const Run& run, const record::Stream& table, const H
     return read_at;
 }
 
+// Whether a row that was seen has no event, as after SELECT ... FOR UPDATE. The leader does not get such a row's key.
+Result<bool> has_unchanged_rows(const Run& run, const record::StreamPtr& table, const HeldRows& held) {
+    const DecodedRows decoded = TRY(decode_rows(run.context, table, held.lines));
+    std::set<std::string> changed;
+    for (const std::vector<query::OwnedValue>& row : decoded.rows)
+        changed.insert(packed_key(*table, borrowed_row(row)));
+    for (WireReader in(held.seen); in.ok() && !in.at_end();) {
+        std::string key;
+        for (std::size_t c = 0; c < table->primary_key.size(); ++c)
+            pack_value(key, unpack_value(in));
+        if (!changed.contains(key)) return true;
+        (void)in.u64();  // the two halves of the fingerprint
+        (void)in.u64();
+    }
+    return false;
+}
+
 Result<replica::IngestOutcome> send_until_checked(const Run& run, const record::StreamPtr& table,
                                                   const HeldRows& rows) {
     if (table->version != rows.version) return changed_before_commit(*table);
+    const std::uint64_t all_rows = TRY(has_unchanged_rows(run, table, rows)) ? replica::read_all_rows_bit : 0;
     LogIndex read_at = rows.read_at;
     for (int attempt = 0;; ++attempt) {  // wait_to_retry() ends it
-        replica::IngestOutcome outcome = run.context.replace_rows(table, rows.lines, read_at);
+        replica::IngestOutcome outcome =
+            run.context.replace_rows(table, rows.lines, LogIndex(read_at.value | all_rows));
         if (!outcome.is_outdated) return outcome;
         TRY(wait_to_retry(run, *table, outcome.applied_index, attempt));
         read_at = TRY(check_seen(run, *table, rows));
