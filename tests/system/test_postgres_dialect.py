@@ -183,7 +183,7 @@ def test_postgres_dialect_takes_the_names_of_dbt() -> None:
             assert "scan numbers" in session.execute("EXPLAIN " + question).fetchall()[0][0]
         assert state(session, "EXPLAIN SELECT nothing FROM public.numbers") == "42703"
         assert state(session, "EXPLAIN (FORMAT JSON) SELECT 1") == "0A000"
-        assert state(session, 'CREATE VIEW "public"."x" AS SELECT 1') == "0A000"
+        assert state(session, 'CREATE VIEW "weir"."public"."x" AS SELECT 1') == "0A000"
         assert session.execute("DELETE FROM weir.public.numbers WHERE id = 3").rowcount == 1
 
 

@@ -190,3 +190,30 @@ def test_postgres_habits_rename_under_plain_views() -> None:
         session.execute("ALTER VIEW p RENAME TO q")
         assert rows(session, "SELECT n, m FROM q, a") == [(4, 8)]
         assert state(session, "SELECT * FROM p") == "42P01"
+
+
+def test_postgres_habits_keep_null_beside_a_default() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        for name, key in ("t", "PRIMARY KEY"), ("s", ""):
+            session.execute(f"""CREATE TABLE IF NOT EXISTS "public"."{name}" (id INT {key}, n INT DEFAULT -5 NULL,
+                s TEXT DEFAULT 'a,b'::character varying, d NUMERIC(20, 2) DEFAULT '123456789012345678.25',
+                ok BOOLEAN DEFAULT true, at TIMESTAMPTZ DEFAULT now(), day DATE DEFAULT '2026-03-01')""")
+            session.execute(f"ALTER TABLE public.{name} ADD j JSONB DEFAULT '[1]'::jsonb -- the last one")
+            session.execute(f"INSERT INTO {name} VALUES (1{', NULL' * 7}), (2{', DEFAULT' * 7})")
+            session.execute(f"INSERT INTO {name} (id) VALUES (3)")
+            defaults = (-5, "a,b", "123456789012345678.25", True, True, "2026-03-01", [1])
+            query = f"SELECT n, s, d::text, ok, at > '2026-01-01', day::text, j FROM {name} ORDER BY id"
+            assert rows(session, query) == [(None,) * 7, defaults, defaults], rows(session, query)
+        session.execute("INSERT INTO t (id, n) VALUES (1, DEFAULT), (2, NULL), (4, NULL) "
+                        "ON CONFLICT (id) DO UPDATE SET n = excluded.n")
+        session.execute("UPDATE t SET n = NULL WHERE id = 3")
+        assert rows(session, "SELECT n FROM t ORDER BY id") == [(-5,), (None,), (None,), (None,)]
+        session.execute("CREATE OR REPLACE VIEW public.v AS SELECT count(*) AS n FROM public.t")
+        assert rows(session, "SELECT n FROM v") == [(4,)]
+
+
+def test_postgres_habits_advise_null_for_nan() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute("CREATE TABLE t (price DOUBLE PRECISION)")
+        message = failure(session, "INSERT INTO t VALUES ('NaN')")
+        assert "send NULL" in message and "TYPE TEXT" not in message, message

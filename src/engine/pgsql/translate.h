@@ -61,6 +61,8 @@ struct Session {
     // Returns a subquery that FROM reads in the place of a stream, table or view, or nothing to read it as it is. The
     // subquery has no hidden columns, so the function is told whether the query may name one.
     std::function<std::optional<std::string>(const Relation& relation, bool names_hidden)> substitute = {};
+    // Returns our SQL for the word DEFAULT in an INSERT's VALUES, or empty text if NULL gives the column its default.
+    std::function<std::string(const Relation& relation, const Column& column)> default_of = {};
 };
 
 struct Parameter {

@@ -101,7 +101,7 @@ Checked<pgsql::Translation> Session::translate_change(const Prepared& prepared,
     const Command& command = prepared.command;
     pgsql::Translation translation;
     std::string text = command.text;
-    if (command.tag.starts_with("CREATE")) {
+    if (command.tag.starts_with("CREATE") || command.tag == "ALTER TABLE") {
         const Job job = TRY(begin_job());
         text = engine_->own_text(job, command);
     } else if (command.is_translated) {

@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
@@ -277,14 +278,15 @@ class CommandParser {
             return {};
         }
         command_.text = text_;
-        const bool had_schema = (verb == "drop" || verb == "alter" || verb == "describe") && blank_out_qualifiers();
-        if (verb == "create" || ((verb == "drop" || verb == "alter") && !had_schema)) TRY(check_no_schema());
+        const bool defines = verb == "create" || verb == "drop" || verb == "alter";
+        const bool had_schema = (defines || verb == "describe") && blank_out_qualifiers();
+        if (defines && !had_schema) TRY(check_no_schema());
         const bool is_read =
             verb == "show" || (verb == "explain" && !in_.is("delete")) || verb == "describe" || verb == "desc";
         command_.kind = is_read ? Kind::own_read : Kind::own_change;
         command_.is_destructive = verb == "drop" || verb == "alter" || command_.changes_rows();
         if (in_.take("or")) command_.is_destructive = in_.take("replace");
-        if (verb == "create" || verb == "drop" || verb == "alter") {
+        if (defines) {
             if (in_.take("materialized")) command_.tag += " MATERIALIZED";
             command_.tag += ' ' + upper_ascii(in_.next());
         }
@@ -353,7 +355,7 @@ class CommandParser {
     // Puts spaces in the place of ONLY and `public.` before the statement's name. Returns whether the schema was there.
     bool blank_out_qualifiers() {
         Words words = in_;
-        while (words.take_any({"materialized", "view", "table", "stream", "if", "exists"})) {
+        while (words.take_any({"or", "replace", "materialized", "view", "table", "stream", "if", "not", "exists"})) {
         }
         // No table inherits from another, so ONLY changes nothing. A table may also be called `only`.
         if (command_.tag == "ALTER" && words.is("only") && !sql::parse(text_)) {
@@ -722,7 +724,82 @@ std::optional<std::string> stream_for_keyless_table(std::string_view statement) 
     return std::nullopt;
 }
 
+// Moves past a cast that leaves a string as it is. The column's type reads the string.
+void skip_text_cast(Words& in) {
+    Words ahead = in;
+    if (!ahead.take(":") || !ahead.take(":")) return;
+    if (ahead.take("character") ? ahead.take("varying") : ahead.take_any({"text", "varchar", "json", "jsonb"}))
+        in = ahead;
+}
+
+// Moves past one token, or past a whole group if the token opens one.
+void skip_group(Words& in) {
+    int depth = 0;
+    do {
+        depth += in.is("(") ? 1 : in.is(")") ? -1 : 0;
+        in.next();
+    } while (depth > 0 && !in.at_end());
+}
+
+// Reads one column or one action of an ALTER TABLE. Returns where its DEFAULT ends, if the column can be NULL and the
+// DEFAULT would replace a NULL.
+std::optional<std::size_t> end_of_nullable_default(Words& in) {
+    const auto is_at_last = [&in] { return in.at_end() || in.is_any({",", ")"}); };
+    std::optional<std::size_t> end;
+    bool is_excluded = false;
+    while (!is_at_last()) {
+        if (in.take_any({"set", "drop"})) {
+            in.take("default");
+        } else if (in.take("not")) {
+            is_excluded |= in.is("null");
+        } else if (in.take("primary")) {
+            is_excluded |= in.is("key");
+        } else if (in.take("default")) {
+            is_excluded |= in.is("null") || is_at_last();
+            while (!is_at_last() && !in.is_any({"not", "null", "check", "primary", "unique", "references", "constraint",
+                                                "from", "if", "number", "was"}))
+                skip_group(in);
+            is_excluded |= in.is("if");
+            end = in.position();
+        } else {
+            skip_group(in);
+        }
+    }
+    return is_excluded ? std::nullopt : end;
+}
+
+// Puts spaces in the place of the cast in DEFAULT 'new'::text, which is how PostgreSQL's tools write a constant.
+void blank_out_default_casts(std::string& statement) {
+    const std::string written = statement;
+    for (Words in(written); !in.at_end();) {
+        const bool is_default = in.is("default");
+        in.next();
+        if (!is_default || in.sort() != Words::Sort::string) continue;
+        in.next();
+        const std::size_t begin = in.position();
+        skip_text_cast(in);
+        statement.replace(begin, in.position() - begin, in.position() - begin, ' ');
+    }
+}
+
 }  // namespace
+
+std::string with_defaults_if_absent(const Command& command) {
+    Words in(command.text);
+    if (command.tag == "CREATE TABLE")
+        while (!in.at_end() && !in.take("("))
+            in.next();
+    std::string text;
+    std::size_t copied = 0;
+    do {
+        if (const std::optional<std::size_t> end = end_of_nullable_default(in)) {
+            // The line break ends a comment.
+            append_all(text, command.text.substr(copied, *end - copied), "\nIF ABSENT ");
+            copied = *end;
+        }
+    } while (in.take(","));
+    return text + command.text.substr(copied);
+}
 
 std::size_t statement_size(std::string_view script) {
     Words in(script);
@@ -740,6 +817,7 @@ bool is_blank(std::string_view script) {
 
 Checked<Command> parse_command(std::string_view statement) {
     Command command = TRY(CommandParser(statement).parse());
+    if (command.tag.ends_with(" TABLE")) blank_out_default_casts(command.text);
     if (command.tag != "CREATE TABLE" || command.has_subquery) return command;
     if (std::optional<std::string> stream = stream_for_keyless_table(command.text)) {
         command.text = std::move(*stream);
@@ -751,20 +829,13 @@ Checked<Command> parse_command(std::string_view statement) {
 
 std::vector<std::string> halves_of_insert(std::string_view statement) {
     Words in(statement);
-    const auto skip_group = [&in] {  // or one token, if it is no parenthesis
-        int depth = 0;
-        do {
-            depth += in.is("(") ? 1 : in.is(")") ? -1 : 0;
-            in.next();
-        } while (depth > 0 && !in.at_end());
-    };
     while (!in.at_end() && !in.take("values"))
-        skip_group();
+        skip_group(in);
     std::vector<std::size_t> begins, ends;
     do {
         if (!in.is("(")) return {};
         begins.push_back(in.position());
-        skip_group();
+        skip_group(in);
         ends.push_back(in.position());
     } while (in.take(","));
     if (!(in.at_end() || in.is("on")) || begins.size() < 2) return {};

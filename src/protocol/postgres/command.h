@@ -104,6 +104,8 @@ Checked<Command> parse_command(std::string_view statement);
 // Returns two INSERTs that have the rows of this INSERT ... VALUES between them. None: it has only one row, or a clause
 // other than ON CONFLICT after its rows.
 std::vector<std::string> halves_of_insert(std::string_view statement);
+// Returns the text of a CREATE or ALTER TABLE in which no new column's DEFAULT replaces a NULL, as in PostgreSQL.
+std::string with_defaults_if_absent(const Command& command);
 // Puts blanks in the place of `public.` before each table of a query with our meaning for which `is_ours` says true.
 std::string without_public(std::string statement, const std::function<bool(const std::string&)>& is_ours);
 

@@ -3,6 +3,7 @@
 #include "base/reason.h"
 #include "pgsql/reasons.h"
 #include "query/row_source.h"
+#include "record/now_default.h"
 #include "sql/script.h"
 #include "sql/tokens.h"
 #include "sql/topic.h"
@@ -196,6 +197,28 @@ bool computes_from_rows(const sql::Statement& statement) {
            !std::ranges::all_of(insert->on_conflict->assignments, &sql::Assignment::is_excluded);
 }
 
+// Returns the SQL of a column's DEFAULT, or empty text if the column is known to take its DEFAULT for a NULL.
+Checked<std::string> inserted_default(const statement::Context& context, const Job& job, const std::string& table,
+                                      const pgsql::Column& column) {
+    const auto snapshot = context.catalog.snapshot();
+    std::string value;
+    if (const record::StreamPtr stream = snapshot->stream(table)) {
+        const record::Column* own = sql::find_named(stream->schema.columns, column.name, &record::Column::name);
+        if (own != nullptr && own->default_keeps_null) value = own->default_sql;
+    } else if (snapshot->format >= Format::v6) {
+        JobSink sink(job, [&value](const JobSink::Row& row) {
+            value = row[0].text;
+            return Checked<>();
+        });
+        TRY(look_up(context, job,
+                    concat(R"(SELECT default_value FROM sys.columns WHERE default_value IS NOT NULL AND "table" = )",
+                           sql::quote_string(table), R"( AND "column" = )", sql::quote_string(column.name)),
+                    sink));
+    }
+    // Beside a TIMESTAMP, the text of another row would be read as a time in UTC.
+    return value == record::now_default ? concat("rfc3339(", value, ")") : value;
+}
+
 }  // namespace
 
 Checked<> check_ours_instead(const std::string& text, const Problem& problem) {
@@ -280,8 +303,15 @@ Checked<pgsql::Translation> Engine::translate(const Job& job, const Command& com
         if (!searched) undescribed = searched.error();
         return !searched || sink.rows > 0;
     };
+    std::optional<Problem> no_default;
+    session.default_of = [&](const pgsql::Relation& target, const pgsql::Column& column) {
+        Checked<std::string> found = inserted_default(context_, job, target.name, column);
+        if (!found) no_default = found.error();
+        return found ? found.value() : "";
+    };
     pgsql::Translation translation = command.is_translated ? pgsql::translate_change(command.text, session, parameters)
                                                            : pgsql::translate(command.text, session, parameters);
+    if (no_default) return *no_default;
     if (read && !*read) {
         // An INSERT or DELETE needs only the relations that it names, so its other errors count.
         if (!has_own_shard || (translation.error && (!command.is_translated || translation.error->state == "42P01")))
@@ -303,6 +333,11 @@ Checked<pgsql::Relation> Engine::relation(const Job& job, std::string_view name)
 std::string Engine::own_text(const Job& job, const Command& command) {
     const bool defines_query = command.tag == "CREATE VIEW" || (command.tag.starts_with("CREATE") &&
                                                                 command.tag != "CREATE SOURCE" && command.has_subquery);
+    // CREATE OR REPLACE is our own statement, and cannot add IF ABSENT to a table's columns.
+    const bool adds_columns =
+        command.tag == "ALTER TABLE" || (command.tag == "CREATE TABLE" && !command.is_destructive);
+    if (adds_columns && !defines_query && context_.catalog.snapshot()->format >= Format::v6)
+        return with_defaults_if_absent(command);
     if (!defines_query) return command.text;
     return without_public(
         command.text, [&](const std::string& name) { return relation(job, name) && !relation(job, "public." + name); });

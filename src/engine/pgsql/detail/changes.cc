@@ -14,6 +14,7 @@
 #include "syntax/parser.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 namespace weir::pgsql::detail {
@@ -478,12 +479,20 @@ std::string Translator::inserted_rows(const Change& change, const Relation& targ
     const syntax::Select& first = *change.query->selects[0];
     if (is_only_values(*change.query)) {
         Scope scope;
+        std::map<std::size_t, std::string> defaults;
+        const auto value_at = [&](const Expr& value, std::size_t i) {
+            if (i < columns.size() && session_.default_of &&
+                std::ranges::binary_search(change.default_tokens, value.span.first)) {
+                if (!defaults.contains(i)) defaults[i] = session_.default_of(target, columns[i]);
+                if (!defaults[i].empty()) return defaults[i];
+            }
+            return assigned(expression(value, scope), type_at(i));
+        };
         head += " VALUES ";
         for (const std::vector<const Expr*>& row : first.rows) {
             head += &row == first.rows.data() ? "(" : ",(";
             for (std::size_t i = 0; i < row.size(); ++i)
-                if (is_written(i))
-                    append_all(head, head.ends_with('(') ? "" : ",", assigned(expression(*row[i], scope), type_at(i)));
+                if (is_written(i)) append_all(head, head.ends_with('(') ? "" : ",", value_at(*row[i], i));
             head += ')';
             if (!is_within_limits(row[0]->span.first, 0) || head.size() > limits::sql_bytes_max) break;
         }

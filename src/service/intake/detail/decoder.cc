@@ -421,7 +421,7 @@ void Decoder::warn_of_unread_values(Work& work) {
             concat("column ", column.name, " is ", column.declared_type(),
                    ", and is NULL for values that do not fit. Their events are stored. To read them, run ALTER STREAM ",
                    sql::quoted_if_needed(work.stream->name), " ALTER COLUMN ", sql::quoted_if_needed(column.name),
-                   " TYPE ", unread.fitting_type);
+                   " TYPE ", unread.fitting_type.empty() ? "TEXT" : unread.fitting_type);
         if (!work.plan.dry_run) log_once(work, "unread_value", message);
         work.warnings.push_back({"unread_value", std::move(message), unread.count});
         work.has_member_warnings = true;

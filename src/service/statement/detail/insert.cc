@@ -105,7 +105,8 @@ std::vector<std::size_t> microseconds_cast_places(std::string_view query,
 // PostgreSQL's upsert would store the NULL, and ours would store the DEFAULT.
 Status check_upsert_nulls(std::span<const record::Column* const> columns, const std::vector<Value>& row) {
     for (std::size_t c = 0; c < row.size(); ++c)
-        if (row[c].type == ValueType::null && !columns[c]->default_sql.empty())
+        if (row[c].type == ValueType::null && !columns[c]->default_sql.empty() &&
+            (!columns[c]->default_keeps_null || columns[c]->not_null))
             return make_error(Errc::unsupported, "ON CONFLICT DO UPDATE cannot write NULL or DEFAULT to column ",
                               columns[c]->name, ", because its DEFAULT would replace a NULL. Give a value, or leave ",
                               "the column out of the INSERT's column list to get the default. To store NULL, use ",

@@ -70,7 +70,12 @@ std::string got(std::string_view text, const char* at) {
 }
 
 // What to do about text that a column of numbers has refused; empty: it is no amount or percentage.
+bool is_not_finite(std::string_view text) {
+    return text == "NaN" || text == "Infinity" || text == "-Infinity";
+}
+
 std::string number_advice(const Column& column, std::string_view text) {
+    if (is_not_finite(text)) return ": a number column cannot store NaN or infinity; send NULL instead";
     for (const NumberFormat format : {NumberFormat::money, NumberFormat::percent}) {
         if (digits_of_formatted(text).empty() && format != column.number_format) continue;
         if (!formatted_number(format, text, '.')) continue;
@@ -270,6 +275,7 @@ std::string fitting_type(const Column& column, const Token& token) {
                       has_zone ? " ZONE '" + column.time_rule->zone() + "'" : "");
     }
     if (column.written_type() != ColumnType::integer && column.written_type() != ColumnType::real) return "TEXT";
+    if (is_not_finite(text)) return {};
     // A REAL would round an integer that is too long.
     if (column.written_type() == ColumnType::integer && text.find('.') != text.npos && number_of_text(text))
         return "REAL";
