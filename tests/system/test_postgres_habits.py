@@ -71,6 +71,7 @@ def test_postgres_habits_name_a_way_out() -> None:
                 ("ALTER TABLE t ADD COLUMN at TEXT DEFAULT now()", "needs a TIMESTAMP"),
                 ("CREATE TABLE u (at TIMESTAMP DEFAULT now() PRIMARY KEY)", "Send the value"),
                 ("CREATE UNIQUE INDEX ON t (id)", "PRIMARY KEY"),
+                ("CREATE TABLE u (id BIGINT, UNIQUE (id))", "PRIMARY KEY"),
                 ("TRUNCATE s", "DELETE FROM s WHERE true"),
                 ("DROP TABLE s", "use DROP STREAM"),
                 ("ALTER TABLE t ADD COLUMN u UUID DEFAULT gen_random_uuid()", "send the value"),

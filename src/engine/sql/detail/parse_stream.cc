@@ -209,6 +209,9 @@ class StreamParser {
         const std::size_t named = cursor_.sees({"CONSTRAINT"}) ? 2 : 0;
         if (cursor_.peek(named).is_word("FOREIGN") && cursor_.peek(named + 1).is_word("KEY"))
             return cursor_.unsupported(no_foreign_keys);
+        if (cursor_.peek(named).is_word("UNIQUE") && cursor_.peek(named + 1).is("("))
+            return cursor_.unsupported(
+                "UNIQUE is not supported: declare a table's PRIMARY KEY or a stream's DEDUP KEY");
         // The name of a key is not kept. Without the parenthesis, this is a column called `constraint`.
         if (stream_.is_table && cursor_.sees({"CONSTRAINT"}) && cursor_.peek(1).is_name() &&
             cursor_.peek(2).is_word("PRIMARY") && cursor_.peek(4).is("("))
