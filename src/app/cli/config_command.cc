@@ -64,7 +64,7 @@ Json choices_of(const server::SettingRecord& record) {
 
 Json schema_of_hook() {
     Json schema = json_or_null<Json>(R"({"type": "object", "additionalProperties": false, "properties": {
-        "scheme": {"enum": ["standard", "stripe", "github", "shopify", "sendgrid", "slack", "hmac"]},
+        "scheme": {"enum": ["standard", "stripe", "github", "shopify", "sendgrid", "slack", "twilio", "hmac"]},
         "hash": {"enum": ["sha1", "sha256", "sha384", "sha512"]}, "encoding": {"enum": ["hex", "base64"]},
         "events_per_second": {"type": "integer"}, "bytes_per_second": {"type": ["integer", "string"]}},
         "required": ["stream", "scheme"]})");

@@ -80,19 +80,13 @@ Result<auth::Hook> read_hook(const FileItem& table) {
     if (hook.stream.empty()) return bad_hook("stream is missing");
     if (const Status good = sql::check_name(hook.stream); !good)
         return bad_hook("stream: " + printable(good.error().detail));
-    const std::map<std::string, auth::HmacFormat> presets{{"slack", auth::slack_format()},
-                                                          {"twilio", auth::twilio_format()}};
-    const bool is_preset = presets.contains(texts["scheme"]);
-    const auto scheme = parse_enum<auth::HookScheme>(is_preset ? "hmac" : texts["scheme"]);
+    const auto scheme = parse_enum<auth::HookScheme>(texts["scheme"]);
     if (!scheme) return bad_hook("scheme must be standard, stripe, github, shopify, sendgrid, slack, twilio or hmac");
     hook.scheme = *scheme;
     for (const char* key : {"header", "prefix", "hash", "encoding"})
-        if ((is_preset || hook.scheme != auth::HookScheme::hmac) && texts.contains(key))
+        if (hook.scheme != auth::HookScheme::hmac && texts.contains(key))
             return bad_hook(concat("only the scheme hmac can have ", key));
-    if (is_preset)
-        hook.format = presets.at(texts["scheme"]);
-    else if (hook.scheme == auth::HookScheme::hmac)
-        hook.format = TRY(read_hmac_format(texts));
+    if (hook.scheme == auth::HookScheme::hmac) hook.format = TRY(read_hmac_format(texts));
     hook.secrets[0] = TRY(read_hook_secret(texts, "secret", hook.scheme));
     hook.secrets[1] = TRY(read_hook_secret(texts, "second_secret", hook.scheme));
     if (hook.secrets[0].empty()) return bad_hook("secret_file or secret is missing");

@@ -406,8 +406,8 @@ void Node::make_services(const Opening& opening) {
                                  bool is_dry_run) {
         return intake::insert({*catalog_, *metrics_, clock()}, stream, std::move(body), from, is_dry_run);
     };
-    statements_->replace_rows = [this](const record::StreamPtr& table, std::string lines, LogIndex read_at) {
-        return intake::replace_rows({*catalog_, *metrics_, clock()}, table, std::move(lines), read_at);
+    statements_->replace_rows = [this](const record::StreamPtr& table, std::string lines, replica::RowsRead read) {
+        return intake::replace_rows({*catalog_, *metrics_, clock()}, table, std::move(lines), read);
     };
     statements_->decode = [this](const record::StreamPtr& stream, std::string lines) {
         return intake::decode_lines({*catalog_, *metrics_, clock()}, stream, std::move(lines), true);

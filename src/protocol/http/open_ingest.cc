@@ -280,7 +280,7 @@ std::optional<Problem> OpenIngest::begin_hook(Connection& c, const AccessRules& 
     Result<auth::HookSignature> signature = auth::read_signature(*hook, fields);
     if (!signature) return refuse_signature(c, OpenOutcome::no_signature, signature.error().detail);
     c.open->signature = std::move(signature).value();
-    if (auth::is_twilio(*hook)) c.open->signature.signed_front += c.parser->head().target;
+    if (hook->scheme == auth::HookScheme::twilio) c.open->signature.signed_front += c.parser->head().target;
     const Result<os::SocketAddress> sender = sender_of(c.link->peer(), fields, rules.proxies);
     if (!sender) return problem_of(sender.error());
     c.open->sender = os::subscriber_of(sender.value());
@@ -358,7 +358,7 @@ std::optional<Problem> OpenIngest::verify(Connection& c, const AccessRules& rule
     if (hook == nullptr) return no_hook_problem();
     const std::int64_t now_ms = clock_.wall_ms();
     const auth::HookVerdict verdict = auth::verify_signature(*hook, request.signature, c.parser->body(), now_ms);
-    if (verdict == auth::HookVerdict::wrong && auth::is_twilio(*hook))
+    if (verdict == auth::HookVerdict::wrong && hook->scheme == auth::HookScheme::twilio)
         return refuse_signature(c, OpenOutcome::wrong_signature,
                                 "the signature does not match the form, the URL and the hook's secret; nothing was "
                                 "stored. The URL must begin with https://, and a proxy must keep its host and path");
@@ -432,7 +432,7 @@ bool Loop::verify_open_body(Connection& c) {
         return false;
     }
     const auth::Hook* hook = c.open->is_hook ? hook_named(*rules_, c.open->name) : nullptr;
-    if (hook == nullptr || !auth::is_slack(*hook)) return true;
+    if (hook == nullptr || hook->scheme != auth::HookScheme::slack) return true;
     const std::optional<std::string> echo = slack_challenge_of(c.parser->body());
     if (echo) answer(c, json_answer({{"challenge", *echo}}));
     return !echo;

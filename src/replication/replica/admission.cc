@@ -556,13 +556,11 @@ std::int64_t Admission::release_answers(std::int64_t now_us) {
 
 // True: the request has been told that it must read its rows again.
 bool Admission::refuses_outdated(const StreamState& state, IngestRequest& request) {
-    const std::uint64_t sent = request.read_at.value_or(LogIndex()).value;
-    const LogIndex read_at(sent & ~read_all_rows_bit);
+    const RowsRead read = request.rows_read.value_or(RowsRead());
     const LogIndex changed =
-        (sent & read_all_rows_bit) != 0
-            ? row_changes_.last_change_of_any_row(request.stream->id)
-            : row_changes_.last_change(*request.stream, *request.events, raw_clock_.monotonic_us());
-    if (read_at >= changed && request.stream->version == state.stream->version) return false;
+        read.is_whole_table ? row_changes_.last_change_of_any_row(request.stream->id)
+                            : row_changes_.last_change(*request.stream, *request.events, raw_clock_.monotonic_us());
+    if (read.at >= changed && request.stream->version == state.stream->version) return false;
     IngestOutcome outcome =
         outcome_of(options_.shard, Error{Errc::conflict, "a row has changed since it was read; nothing was stored"});
     outcome.is_outdated = true;
@@ -603,7 +601,7 @@ void Admission::admit(IngestRequest&& request) {
     if (request.dry_run) return try_out(*state, std::move(request));
     if (board_->is_held) return refuse(std::move(request), {Errc::recovering, held_detail});
     if (request.key && was_answered(request)) return;
-    if (request.read_at && refuses_outdated(*state, request)) return;
+    if (request.rows_read && refuses_outdated(*state, request)) return;
     // Views mostly write far less than they might.
     if (const std::uint64_t copies = writes_for(request, false); copies > disk_room_)
         return refuse(
@@ -633,7 +631,7 @@ void Admission::admit(IngestRequest&& request) {
     if (pending_) {
         pending_->bytes_max += entry_bytes;
         pending_writes_ += writes;
-        pending_->has_checked_rows |= request.read_at.has_value();
+        pending_->has_checked_rows |= request.rows_read.has_value();
     }
     const bool has_dead_letters =
         waiter.outcome.rejected > 0 && waiter.outcome.fault == BatchFault::none && !refuses_bad_events(request);

@@ -107,7 +107,7 @@ struct IngestOutcome {
     // Of a request whose key is known already: nothing was done, as the first one with it ...
     std::int64_t answered_at = -1;  // >= 0: has its answer at this offset of the answers, once applied_index is visible
     bool in_progress = false;       // or has none yet
-    // Of a request with `read_at`, which was refused: one of its rows may have changed, in `applied_index` or before.
+    // Of a request with `rows_read`, which was refused: one of its rows may have changed, in `applied_index` or before.
     bool is_outdated = false;
     // Of a dry run: the counts say what would be, and these are the verdicts on the first limits::answer_list_max
     // events. Nothing is in `partitions`.
@@ -170,6 +170,13 @@ struct SourcePosition {
 // hold twice its bytes until the views have it.
 constexpr std::size_t carried_bytes_max = 8 * limits::mib;
 
+// A request's events are rows of a table that were computed from its rows as of the index `at`. The leader stores them
+// only if no later entry changes a row with one of their keys.
+struct RowsRead {
+    LogIndex at = {};
+    bool is_whole_table = false;  // a later change of any other row refuses them too
+};
+
 struct IngestRequest {
     record::StreamPtr stream;                          // as validated; an ALTER may come before admission does
     std::string body;                                  // what the slices of `events` point into
@@ -181,13 +188,8 @@ struct IngestRequest {
     std::optional<Relay> relay = std::nullopt;         // of another node
     std::function<void(IngestOutcome&&)> done;         // exactly once, on a thread of the shard: must only hand over
     std::unique_ptr<ClientBatch> batch = nullptr;
-    std::int64_t arrived_us = 0;  // at the shard; monotonic
-    // Set if the events are rows of a table that were computed from its rows as of this index. The leader stores them
-    // only if no later entry changes a row with one of their keys. Needs format 6.
-    std::optional<LogIndex> read_at = std::nullopt;
+    std::int64_t arrived_us = 0;                       // at the shard; monotonic
+    std::optional<RowsRead> rows_read = std::nullopt;  // needs format 6
 };
-
-// With this bit in IngestRequest::read_at, a later change of any row of the table refuses the request.
-inline constexpr std::uint64_t read_all_rows_bit = std::uint64_t{1} << 63;
 
 }  // namespace weir::replica

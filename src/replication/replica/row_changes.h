@@ -1,5 +1,5 @@
 // Which rows of tables recent entries have changed, also entries that are not applied yet. Admission checks
-// IngestRequest::read_at against it.
+// IngestRequest::rows_read against it.
 //
 // It may report a change that did not happen, and never misses one. The sender then reads its rows again. So it keeps
 // only hashes of keys, only a bounded number of them, and only for tables that recently had such a request.

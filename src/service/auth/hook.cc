@@ -103,7 +103,7 @@ Result<HookSignature> read_sendgrid(const HeaderFields& fields) {
 
 Result<HookSignature> read_slack(const HeaderFields& fields) {
     constexpr std::string_view time_header = "X-Slack-Request-Timestamp";
-    HookSignature signature = TRY(read_hmac(slack_format(), fields));
+    HookSignature signature = TRY(read_hmac({.header = "X-Slack-Signature", .prefix = "v0="}, fields));
     const std::string_view seconds = TRY(only_field(fields, time_header));
     signature.timestamp_s = TRY(signed_seconds(seconds, time_header));
     signature.signed_front = concat("v0:", seconds, ':');
@@ -112,7 +112,7 @@ Result<HookSignature> read_slack(const HeaderFields& fields) {
 
 // A proxy may have ended TLS, so the connection does not show the URL's scheme.
 Result<HookSignature> read_twilio(const HeaderFields& fields) {
-    HookSignature signature = TRY(read_hmac(twilio_format(), fields));
+    HookSignature signature = TRY(read_hmac({.header = "X-Twilio-Signature", .is_base64 = true}, fields));
     const std::string_view host = TRY(only_field(fields, "Host"));
     if (host.find_first_of("/?") != std::string_view::npos) return bad_hook_header("Host", "is not a host");
     signature.signed_front = concat("https://", host);
@@ -133,7 +133,8 @@ bool is_signed_with(const Hook& hook, std::string_view key, std::string_view byt
     if (hook.scheme == HookScheme::sendgrid)
         return std::ranges::any_of(signature.digests,
                                    [&](const std::string& der) { return os::is_signed_by_der_p256(key, bytes, der); });
-    const std::string right = os::hmac_of(hook.format.hash, key, bytes);
+    const std::string right =
+        os::hmac_of(hook.scheme == HookScheme::twilio ? os::Hash::sha1 : hook.format.hash, key, bytes);
     return std::ranges::any_of(signature.digests,
                                [&right](const std::string& digest) { return os::same_secret(digest, right); });
 }
@@ -146,22 +147,6 @@ std::optional<std::string> key_of_secret(HookScheme scheme, std::string_view sec
 }
 
 }  // namespace
-
-HmacFormat slack_format() {
-    return {.header = "X-Slack-Signature", .prefix = "v0="};
-}
-
-bool is_slack(const Hook& hook) {
-    return hook.format == slack_format();
-}
-
-HmacFormat twilio_format() {
-    return {.header = "X-Twilio-Signature", .hash = os::Hash::sha1, .is_base64 = true};
-}
-
-bool is_twilio(const Hook& hook) {
-    return hook.format == twilio_format();
-}
 
 Status check_hook_secret(HookScheme scheme, std::string_view secret) {
     const std::optional<std::string> key = key_of_secret(scheme, secret);
@@ -185,17 +170,21 @@ Result<HookSignature> read_signature(const Hook& hook, const HeaderFields& field
             return read_hmac({.header = "X-Shopify-Hmac-Sha256", .is_base64 = true}, fields);
         case HookScheme::sendgrid:
             return read_sendgrid(fields);
+        case HookScheme::slack:
+            return read_slack(fields);
+        case HookScheme::twilio:
+            return read_twilio(fields);
         case HookScheme::hmac:
             break;
     }
-    if (is_twilio(hook)) return read_twilio(fields);
-    return is_slack(hook) ? read_slack(fields) : read_hmac(hook.format, fields);
+    return read_hmac(hook.format, fields);
 }
 
 HookVerdict verify_signature(const Hook& hook, const HookSignature& signature, std::string_view body,
                              std::int64_t now_ms) {
-    const std::string form = is_twilio(hook) ? twilio_signed_fields(body) : "";
-    if (is_twilio(hook)) {
+    std::string form;
+    if (hook.scheme == HookScheme::twilio) {
+        form = twilio_signed_fields(body);
         if (form.empty()) return HookVerdict::wrong;  // the signature would not cover the body
         body = form;
     }

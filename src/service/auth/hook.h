@@ -31,9 +31,9 @@ namespace weir::auth {
 inline constexpr std::size_t hooks_max = 100;
 inline constexpr std::int64_t hook_tolerance_s = 300;  // between a signed timestamp and the node's clock
 
-enum class HookScheme : std::uint8_t { standard, stripe, github, shopify, hmac, sendgrid };
+enum class HookScheme : std::uint8_t { standard, stripe, github, shopify, sendgrid, slack, twilio, hmac };
 constexpr auto enum_names(HookScheme /*unused*/) {
-    return std::array{"standard", "stripe", "github", "shopify", "hmac", "sendgrid"};
+    return std::array{"standard", "stripe", "github", "shopify", "sendgrid", "slack", "twilio", "hmac"};
 }
 
 // How a signature of the body alone is sent.
@@ -53,13 +53,6 @@ struct Hook {
     bool operator==(const Hook&) const = default;
 };
 
-// The settings' scheme `slack` is `hmac` in this format. Such a hook also checks Slack's timestamp.
-HmacFormat slack_format();
-bool is_slack(const Hook& hook);
-// The scheme `twilio` is `hmac` in this format. The caller appends the request's target to `signed_front`.
-HmacFormat twilio_format();
-bool is_twilio(const Hook& hook);
-
 // Errors: invalid_argument, which does not repeat the secret.
 Status check_hook_secret(HookScheme scheme, std::string_view secret);
 
@@ -69,7 +62,7 @@ using HeaderFields = std::vector<std::pair<std::string_view, std::string_view>>;
 struct HookSignature {
     std::string header;                     // the name of the one that has the signatures
     std::string id = {};                    // of the delivery, if it is signed
-    std::string signed_front = {};          // the signed bytes before the body
+    std::string signed_front = {};          // the signed bytes before the body. The caller adds twilio's target
     std::vector<std::string> digests = {};  // one of them must be right
     std::int64_t timestamp_s = -1;          // -1: the scheme has none that must be recent
 };

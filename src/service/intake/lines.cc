@@ -85,7 +85,7 @@ Result<std::vector<replica::IngestRequest>> spread(const Parts& parts, const rec
 
 struct InsertMode {
     bool is_dry_run = false;
-    std::optional<LogIndex> read_at = std::nullopt;
+    std::optional<replica::RowsRead> rows_read = std::nullopt;
 };
 
 Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::string body,
@@ -104,7 +104,7 @@ Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::str
     for (replica::IngestRequest& request : requests) {
         const auto promise = std::make_shared<std::promise<replica::IngestOutcome>>();
         std::future<replica::IngestOutcome> future = promise->get_future();
-        request.read_at = mode.read_at;
+        request.rows_read = mode.rows_read;
         request.done = [promise](replica::IngestOutcome&& outcome) { promise->set_value(std::move(outcome)); };
         if (!parts.catalog.shard_of(*stream).submit(std::move(request))) {
             status = Error{Errc::overloaded, "the ingest queue is full"};
@@ -160,9 +160,9 @@ replica::IngestOutcome insert(const Parts& parts, const record::StreamPtr& strea
 }
 
 replica::IngestOutcome replace_rows(const Parts& parts, const record::StreamPtr& table, std::string lines,
-                                    LogIndex read_at) {
+                                    replica::RowsRead read) {
     replica::IngestOutcome all;
-    all.status = insert_into(parts, table, std::move(lines), {}, {.read_at = read_at}, all);
+    all.status = insert_into(parts, table, std::move(lines), {}, {.rows_read = read}, all);
     return all;
 }
 

@@ -27,8 +27,8 @@ Result<std::string> masked_event(const record::Schema& schema, std::uint64_t sec
 // NDJSON stores nothing. The outcome has counts, errors, duplicates, a status and an index.
 replica::IngestOutcome insert(const Parts& parts, const record::StreamPtr& stream, std::string body,
                               std::span<const PartitionNo> partitions, bool is_dry_run);
-// The same for NDJSON with replica::IngestRequest::read_at.
+// The same for NDJSON with replica::IngestRequest::rows_read.
 replica::IngestOutcome replace_rows(const Parts& parts, const record::StreamPtr& table, std::string lines,
-                                    LogIndex read_at);
+                                    replica::RowsRead read);
 
 }  // namespace weir::intake

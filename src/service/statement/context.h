@@ -72,7 +72,7 @@ struct Context {
     std::function<Result<std::optional<replica::IngestRequest>>(const record::StreamPtr&, std::string lines)> decode =
         {};
     // intake::replace_rows(). It is set if `insert` is.
-    std::function<replica::IngestOutcome(const record::StreamPtr&, std::string lines, LogIndex read_at)> replace_rows =
+    std::function<replica::IngestOutcome(const record::StreamPtr&, std::string lines, replica::RowsRead)> replace_rows =
         {};
     // For DELETE; both may be empty.
     std::function<std::vector<ConnectorCopies>(ObjectId relation)> connectors_of = {};

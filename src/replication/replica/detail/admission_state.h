@@ -98,7 +98,7 @@ struct Admission::Pending {
     std::size_t bytes_max = 0;  // of the entry, at most
     std::size_t carried_bytes = 0;
     bool closed = false;  // nothing more may join (a catalog entry)
-    // It has rows that were checked against read_at. Apply takes control sections first, so none may change those.
+    // It has rows that were checked against rows_read. Apply takes control sections first, so none may change those.
     bool has_checked_rows = false;
 
     bool keeps_out(const message::Control& control) const {

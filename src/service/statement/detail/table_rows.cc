@@ -67,14 +67,12 @@ Result<bool> has_unchanged_rows(const Run& run, const record::StreamPtr& table, 
 Result<replica::IngestOutcome> send_until_checked(const Run& run, const record::StreamPtr& table,
                                                   const HeldRows& rows) {
     if (table->version != rows.version) return changed_before_commit(*table);
-    const std::uint64_t all_rows = TRY(has_unchanged_rows(run, table, rows)) ? replica::read_all_rows_bit : 0;
-    LogIndex read_at = rows.read_at;
+    replica::RowsRead read{rows.read_at, TRY(has_unchanged_rows(run, table, rows))};
     for (int attempt = 0;; ++attempt) {  // wait_to_retry() ends it
-        replica::IngestOutcome outcome =
-            run.context.replace_rows(table, rows.lines, LogIndex(read_at.value | all_rows));
+        replica::IngestOutcome outcome = run.context.replace_rows(table, rows.lines, read);
         if (!outcome.is_outdated) return outcome;
         TRY(wait_to_retry(run, *table, outcome.applied_index, attempt));
-        read_at = TRY(check_seen(run, *table, rows));
+        read.at = TRY(check_seen(run, *table, rows));
     }
 }
 

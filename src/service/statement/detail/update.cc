@@ -85,7 +85,7 @@ Result<query::QuerySummary> store_edit(const Run& run, const TableEdit& edit, qu
         }
         if (summary.rows == 0) return summary;
         const std::size_t bytes = rows.lines.size();
-        replica::IngestOutcome outcome = run.context.replace_rows(edited.table, std::move(rows.lines), read_at);
+        replica::IngestOutcome outcome = run.context.replace_rows(edited.table, std::move(rows.lines), {read_at});
         if (outcome.is_outdated) {
             TRY(wait_to_retry(run, *edited.table, outcome.applied_index, attempt));
             continue;
