@@ -162,6 +162,12 @@ test("what is typed into the filter is a condition, or a text to search for", as
   f("a && b || c", `${word("a")} AND ${word("b")} OR ${word("c")}`);
   f("-_exists_:path", not("path IS NOT NULL"));
   f("path:200.1.17.9/20", "(path = '200.1.17.9/20' OR inet(path) BETWEEN inet('200.1.16.0') AND inet('200.1.31.255'))");
+  f("path:2001:DB8:f::/33", "(path = '2001:DB8:f::/33' OR inet(path) BETWEEN inet('2001:db8:0:0:0:0:0:0') AND inet('2001:db8:7fff:ffff:ffff:ffff:ffff:ffff'))");
+  f('path:"::1/128"', "(path = '::1/128' OR inet(path) BETWEEN inet('0:0:0:0:0:0:0:1') AND inet('0:0:0:0:0:0:0:1'))");
+  f("/time(d )?out/ /api/", `${word("time(d )?out")} AND ${word("/api/")}`);
+  f("(path:/a|b/)", String.raw`(regexp_like(path, '(?s)^(?:a|b|/a\|b/)$', 'i'))`);
+  f("path:/1 OR path:/", "path = '/1' OR path = '/'");
+  assert.equal(filterSql("msg:/a.c/", [{ name: "msg", type: "TEXT", sql: "msg" }]), "regexp_like(msg, 'a.c', 'i')");
   f("path:*a*", "regexp_like(path, '(?s)^.*a.*$', 'i')"); // also in a value of several lines
   assert.equal(filterSql("err_msg:refused", [{ name: "err_msg", type: "TEXT", sql: "err_msg" }]), "regexp_like(err_msg, 'refused', 'i')");
   f('path = "it\'s"', "path = 'it''s'");

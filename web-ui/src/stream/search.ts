@@ -3,6 +3,7 @@
 //   fatal allocator          both, in any case and order     level:error   path:/cart*   user:*   status:>=500
 //   "out of memory"          a phrase                        AND, OR, NOT and parentheses combine them
 //   -debug                   NOT debug                       status:[400 TO 499]   service=api status=500
+//   message:/time(d )?out/   a regular expression            ip:10.0.0.0/8   ip:2001:db8::/32
 //
 // SQL passes as it is. Of words, only escaped literals reach the SQL.
 import { ident } from "../sql/ident.ts";
@@ -13,6 +14,12 @@ const sqlSigns = /[=<>]|(?<![\w.])(?!(AND|OR|NOT)\()\w+\(|\b(IS (NOT )?(NULL\b|T
 const phrase = /"(?:[^"\\]|\\.)+"/g;
 // Lucene's users write 1\/0 for 1/0. A log may also contain that backslash, so patterns match with and without it.
 const luceneEscape = /\\(?=[-+/:!&|~^?()[\]{}])/g;
+// The end excludes `path:/a OR path:/`. Without a column, a text such as /api/ is a path, unless it has a special character.
+const regex = /^\/((?:[^/\\]|\\.)+)(?<![\s:=(])\/(?=[\s)]|$)/;
+const regexAt = (text: string, isNamed: unknown) => {
+  const found = regex.exec(text);
+  return found && (isNamed || /[\\^$*+?([{|]/.test(found[1]!)) ? found : null;
+};
 const escaped = (text: string) => text.split(luceneEscape).map((part) => part.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")).join("\\\\?");
 const columnOf = (field: Field) => (/^\w+$/.test(field.name) && !field.isLevel && !field.needsPath ? ident(field.name) : field.sql);
 
@@ -22,6 +29,7 @@ interface Token {
   isQuoted?: boolean;
   field?: Field;
   op?: string;
+  pattern?: string; // of /pattern/
 }
 const isSign = (token: Token | undefined, sign: string) => token?.text === sign && !token.isQuoted;
 
@@ -53,9 +61,10 @@ function tokensOf(typed: string, fields: Field[]): Token[] {
       rest = rest.slice(range[0].length).trimStart();
       continue;
     }
-    const [all, double, single] = (named ? /^(?:"((?:[^"\\]|\\.)*)"|'((?:[^']|'')*)'|[()]|(?:\\[()]|[^\s()])+)/ : /^(?:"((?:[^"\\]|\\.)+)"|[()]|(?:\\[()]|[^\s()])+)/).exec(rest)!;
+    const slashed = (named?.op ?? ":") === ":" ? regexAt(rest, named) : null;
+    const [all, double, single] = slashed ? [slashed[0]] : (named ? /^(?:"((?:[^"\\]|\\.)*)"|'((?:[^']|'')*)'|[()]|(?:\\[()]|[^\s()])+)/ : /^(?:"((?:[^"\\]|\\.)+)"|[()]|(?:\\[()]|[^\s()])+)/).exec(rest)!;
     const quoted = double?.replace(/\\(["\\])/g, "$1") ?? single?.replaceAll("''", "'");
-    tokens.push({ text: quoted ?? all, isQuoted: quoted !== undefined, field: named?.field, op: named?.op });
+    tokens.push({ text: quoted ?? all, isQuoted: quoted !== undefined, field: named?.field, op: named?.op, pattern: slashed?.[1] });
     rest = rest.slice(all.length).trimStart();
   }
   // In small letters, "not" is mostly a word of the message: "not found".
@@ -69,7 +78,7 @@ function tokensOf(typed: string, fields: Field[]): Token[] {
 }
 
 // Returns the regular expression that finds a word or a phrase inside a text.
-const inside = ({ text, isQuoted }: Token) => (isQuoted ? text.split(/\s+/).map(escaped).join("\\s+") : text.split("*").filter(Boolean).map(escaped).join("\\S*"));
+const inside = ({ text, isQuoted, pattern }: Token) => pattern ?? (isQuoted ? text.split(/\s+/).map(escaped).join("\\s+") : text.split("*").filter(Boolean).map(escaped).join("\\S*"));
 
 // Only the fields of the newest events are known. So `err.code:42` finds both that text and older events with such a field.
 function wordSql(token: Token): string {
@@ -78,7 +87,23 @@ function wordSql(token: Token): string {
   if (!name || token.isQuoted) return inText;
   const member = `iif(json_valid(_value), _value ->> ${literal(`$${name.split(".").map(step).join("")}`)}, NULL)`;
   const field = { name, needsPath: true, sql: op ? member : `CAST(${member} AS TEXT)`, type: op ? "REAL" : "TEXT" } as Field;
-  return `(${inText} OR ${termSql({ text }, field, op ?? ":")})`;
+  return `(${inText} OR ${termSql({ text, pattern: regexAt(text, true)?.[1] }, field, op ?? ":")})`;
+}
+
+// Returns the first and the last address of an IPv4 or IPv6 subnet.
+function subnetEnds(text: string): string[] | undefined {
+  const [, v4, v6, bits] = /^(?:((?:\d+\.){3}\d+)|((?:[\da-f]{0,4}:){2,7}[\da-f]{0,4}))\/(\d+)$/i.exec(text) ?? [];
+  const [width, radix] = v4 ? [8, 10] : [16, 16];
+  const parts = v4?.split(".") ?? v6?.replace("::", ":".repeat(10 - v6.split(":").length)).split(":");
+  if (parts?.length !== width / 2 || Number(bits) > parts.length * width) return undefined;
+  return [0, 1].map((isLast) =>
+    parts
+      .map((part, i) => {
+        const free = (1 << Math.max(0, Math.min(width, (i + 1) * width - Number(bits)))) - 1;
+        return ((parseInt(part || "0", radix) & ~free) + isLast * free).toString(radix);
+      })
+      .join(v4 ? "." : ":"),
+  );
 }
 
 function termSql(token: Token, field: Field | undefined, op: string): string {
@@ -92,13 +117,10 @@ function termSql(token: Token, field: Field | undefined, op: string): string {
   if (op !== ":") return `${left} ${op} ${value}`;
   if (text === "*" && !isQuoted) return `${left} IS NOT NULL`;
   if ((field.isMessage || (field.type === "TEXT" && /(message|msg|exception|stack(_?trace)?)$/i.test(field.name))) && text !== "") return matches(inside(token));
-  const [, network, bits] = /^((?:\d+\.){3}\d+)\\?\/([12]?\d|3[0-2])$/.exec(text) ?? [];
-  if (network) {
-    const size = 2 ** (32 - Number(bits));
-    const first = Math.floor(network.split(".").reduce((sum, part) => sum * 256 + Number(part), 0) / size) * size;
-    const address = (n: number) => `inet('${[24, 16, 8, 0].map((shift) => (n >>> shift) & 255).join(".")}')`;
-    return `(${left} = ${value} OR inet(${left}) BETWEEN ${address(first)} AND ${address(first + size - 1)})`;
-  }
+  const ends = subnetEnds(text.replace(luceneEscape, ""));
+  if (ends) return `(${left} = ${value} OR inet(${left}) BETWEEN inet('${ends[0]}') AND inet('${ends[1]}'))`;
+  // As in Lucene, the pattern must match the whole value. It may also be a path, such as /cart/*/.
+  if (token.pattern) return matches(`(?s)^(?:${token.pattern}|${text.split("*").map(escaped).join(".*")})$`);
   if (text.includes("*") && !isQuoted) return matches(`(?s)^${text.split("*").map(escaped).join(".*")}$`);
   return field.type === "TEXT" && !field.isIdentity && text.toLowerCase() !== text.toUpperCase() ? matches(`^${escaped(text)}$`) : `${left} = ${value}`;
 }
@@ -183,7 +205,7 @@ export function filterSql(written: string, known: Field[]): string {
   const hasField = tokensOf(bare, fields).some((token) => token.op === ":") || /:\s*[<>]|\w:[^\s:]/.test(bare);
   const hasAddress = /(^|\s)\/\S*\?/.test(bare);
   const all = tokensOf(typed, fields);
-  if (!hasField && !hasAddress && !areTerms(all, fields) && sqlSigns.test(typed.replace(phrase, '""'))) return typedSql(typed, fields);
+  if (!hasField && !hasAddress && !tokensOf(bare, fields).some((token) => token.pattern) && !areTerms(all, fields) && sqlSigns.test(typed.replace(phrase, '""'))) return typedSql(typed, fields);
   const tokens = withoutStrays(all);
   return wordsSql(tokens.length > 0 ? tokens : [{ text: typed, isQuoted: true }]);
 }
