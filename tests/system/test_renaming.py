@@ -207,6 +207,32 @@ def test_renaming_a_nested_field_or_its_parent_keeps_a_column():
             assert server.sql(sums) == [[7, 7]] and warnings_of(server, sums) == "", (topic, server.sql(sums))
 
 
+def test_renaming_a_member_of_a_json_column_marks_the_flows_that_miss_it():
+    def avro(name):
+        members = [field(name, "int", aliases=["zip"]), field("city", "int")]
+        return record(field("address", {"type": "record", "name": "A", "fields": members}))
+
+    def view(name, value):
+        server.sql(f"CREATE MATERIALIZED VIEW {name} AS SELECT {value} AS v, count(*) AS n FROM t GROUP BY 1")
+
+    both = "coalesce(address ->> '$.code', address ->> '$.zip')"
+    with KafkaServer() as server:
+        assert Wire(server.kafka).create("t") == 0
+        publish(server, register(server, "t-value", avro("zip")), bytes([2, 4]))
+        for name, value in ("zips", "address ->> 'zip'"), ("cities", "address ->> 'city'"), ("ready", both):
+            view(name, value)
+        server.sql("CREATE STREAM copied AS SELECT t.address -> '$.zip' AS zip FROM t")
+        publish(server, register(server, "t-value", avro("code")), bytes([2, 4]))
+        server.kill()
+        server.start()
+        for name in "zips", "copied":
+            assert both in warnings_of(server, f"SELECT * FROM {name}"), name
+        assert warnings_of(server, "SELECT * FROM t, cities, ready") == ""
+        server.sql("DROP MATERIALIZED VIEW zips")
+        view("zips", both)
+        assert server.sql("SELECT n FROM zips") == [[2]] and warnings_of(server, "SELECT * FROM zips") == ""
+
+
 def test_renaming_earlier_records_have_the_default_of_a_new_proto3_field():
     def schema(more):
         return {"schemaType": "PROTOBUF",

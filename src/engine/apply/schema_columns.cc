@@ -1,5 +1,6 @@
 #include "apply/schema_columns.h"
 
+#include "apply/detail/state.h"
 #include "apply/widening.h"
 #include "base/encodings.h"
 #include "base/limits.h"
@@ -9,6 +10,7 @@
 #include "schemas/json_tree.h"
 #include "sql/alter_columns.h"
 #include "sql/column_paths.h"
+#include "sql/member_reads.h"
 #include "sql/row_plan.h"
 #include "sql/tokens.h"
 
@@ -27,6 +29,13 @@ std::vector<record::PathStep> steps_of_field(const std::string& name) {
 
 std::string path_of_field(const std::string& name) {
     return "$" + schemas::member_step(name);
+}
+
+std::string path_of_steps(const std::vector<record::PathStep>& steps) {
+    std::string text = "$";
+    for (const record::PathStep& step : steps)
+        text += step.index < 0 ? schemas::member_step(step.name) : concat('[', step.index, ']');
+    return text;
 }
 
 const TypedField* find_field(const VersionFields& fields, const std::string& name) {
@@ -158,19 +167,41 @@ std::vector<std::string> renamed_nested_paths(const record::Column& column, cons
     for (const record::ColumnPath& path : column.paths())
         known.push_back(path.steps);
     for (const ColumnMisfit& misfit : misfits) {
-        if (misfit.column != column.number || misfit.kind != ColumnMisfit::Kind::path) continue;
+        if (misfit.column != column.number || misfit.kind != ColumnMisfit::Kind::path || is_of_member(misfit)) continue;
         if (auto steps = record::parse_path(misfit.wanted)) known.push_back(std::move(steps).value());
     }
     std::vector<std::string> paths;
     for (const std::vector<record::PathStep>& steps : known) {
         if (steps.size() < 2) continue;
         const auto renamed = schemas::renamed_path(*change.previous.front().names, *change.fields.front().names, steps);
-        if (renamed == steps) continue;
-        std::string& text = paths.emplace_back("$");
-        for (const record::PathStep& step : renamed)
-            text += step.index < 0 ? schemas::member_step(step.name) : concat('[', step.index, ']');
+        if (renamed != steps) paths.push_back(path_of_steps(renamed));
     }
     return paths;
+}
+
+std::vector<sql::MemberRead> member_reads_of(const Definitions& present, const ViewDefinition& flow) {
+    const sql::FindStream find = [&present](std::string_view name) { return present.source(name); };
+    if (flow.kind == FlowKind::view) {
+        Result<sql::CreateView> view = sql::stored_view(flow.statement);
+        return view ? sql::member_reads(std::move(view).value(), find) : std::vector<sql::MemberRead>();
+    }
+    const Result<sql::CreateStream> create = stored_stream(flow.name, flow.statement);
+    if (!create || !create.value().query) return {};
+    return sql::member_reads(*create.value().query, find);
+}
+
+// Returns the read that gets the same member of `column` in the new version.
+sql::MemberRead renamed_read(const record::Column& column, const VersionChange& change, sql::MemberRead read) {
+    for (const record::ColumnPath& path : column.paths()) {
+        std::vector<record::PathStep> steps = path.steps;
+        steps.insert(steps.end(), read.steps.begin(), read.steps.end());
+        steps = schemas::renamed_path(*change.previous.front().names, *change.fields.front().names, std::move(steps));
+        steps.erase(steps.begin(), steps.begin() + std::ssize(path.steps));
+        if (steps == read.steps) continue;
+        read.steps = std::move(steps);
+        break;
+    }
+    return read;
 }
 
 }  // namespace
@@ -256,6 +287,36 @@ void add_misfits(const record::Schema& schema, const VersionChange& change, cons
             if (schema.keeps_all() && (follows_name || column.has_path(steps_of_field(now.field.name))) &&
                 (old == nullptr || old->type != now.type))
                 add(column, ColumnMisfit::Kind::type, column_of_field_type(now.type).declared_type());
+        }
+    }
+}
+
+void add_member_misfits(const Definitions& present, const record::Stream& stream, const VersionChange& change,
+                        std::int64_t since_ms, std::vector<ColumnMisfit>& misfits) {
+    if (change.previous.empty() || change.fields.empty()) return;
+    for (const auto& named : present.views) {
+        const ViewDefinition& flow = *named.value;
+        const auto is_known = [&flow](const ColumnMisfit& one) {
+            return is_of_member(one) && std::ranges::count(one.flows, flow.id) > 0;
+        };
+        if (std::ranges::count(flow.sources, stream.id) == 0 || std::ranges::any_of(misfits, is_known)) continue;
+        const std::vector<sql::MemberRead> reads = member_reads_of(present, flow);
+        for (const sql::MemberRead& read : reads) {
+            const int index = read.table == stream.name ? stream.schema.column(read.column) : -1;
+            if (index < 0) continue;
+            const record::Column& column = stream.schema.columns[static_cast<std::size_t>(index)];
+            if (column.source != record::ColumnSource::value) continue;
+            const sql::MemberRead renamed = renamed_read(column, change, read);
+            if (std::ranges::count(reads, renamed) > 0) continue;
+            misfits.push_back({.column = column.number,
+                               .version = change.version,
+                               .kind = ColumnMisfit::Kind::path,
+                               .state = ColumnMisfit::State::mended,
+                               .since_ms = since_ms,
+                               .wanted = path_of_steps(renamed.steps),
+                               .obstacle = path_of_steps(read.steps),
+                               .flows = {flow.id}});
+            break;
         }
     }
 }

@@ -45,6 +45,14 @@ void add_field_columns(sql::CreateStream& topic, const VersionChange& change, st
 void add_misfits(const record::Schema& schema, const VersionChange& change, const ColumnMisfit& blank,
                  std::vector<ColumnMisfit>& misfits);
 
+// Adds a misfit for each flow that reads a member of a JSON column only by a name that the new version has changed.
+// The column itself fits, so such a misfit is `mended`. Its `obstacle` is the member's old path, and `wanted` the new.
+void add_member_misfits(const Definitions& present, const record::Stream& stream, const VersionChange& change,
+                        std::int64_t since_ms, std::vector<ColumnMisfit>& misfits);
+inline bool is_of_member(const ColumnMisfit& misfit) {
+    return misfit.state == ColumnMisfit::State::mended && !misfit.obstacle.empty();
+}
+
 // Before format 6 no column followed its schema. This finds the misfits of that time, and gives `put` the bindings.
 Status note_earlier_misfits(const Definitions& present, const std::shared_ptr<const ObjectMap>& objects,
                             const std::function<Status(const log::ObjectPut&)>& put);

@@ -117,6 +117,7 @@ Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
                                    follows ? TRY(fields_of(previous->id)) : VersionFields()};
         if (def->schema.keeps_all()) add_field_columns(next, change, clauses);
         add_misfits(next.schema, change, {.since_ms = append_ms, .events = stream.events_ever()}, binding.misfits);
+        add_member_misfits(present_, *def, change, append_ms, binding.misfits);
     }
     for (const std::int32_t id : of_records)
         if (listed.insert(id).second && !known.contains(id)) binding.versions.push_back({id, ends, false, newest});

@@ -1,7 +1,10 @@
 #include "sql/reads.h"
 
+#include "base/number_text.h"
+#include "record/path.h"
 #include "sql/binder/binder.h"
 #include "sql/detail/edits.h"
+#include "sql/member_reads.h"
 #include "sql/row_plan.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
@@ -216,7 +219,68 @@ FindShape finder_of(const std::vector<TableShape>& shapes) {
     return [&shapes](std::string_view name) { return find_named(shapes, name, &TableShape::name); };
 }
 
+// Returns the steps that the right side of -> stands for. None: it is no constant.
+std::vector<record::PathStep> steps_of_member_key(const syntax::Expr& key) {
+    if (key.kind == syntax::Kind::number) return {{"", leading_number<std::int32_t>(key.text)}};
+    if (key.kind != syntax::Kind::string) return {};
+    if (!key.text.starts_with('$')) return {{key.text, -1}};
+    Result<std::vector<record::PathStep>> steps = record::parse_path(key.text);
+    return steps ? std::move(steps).value() : std::vector<record::PathStep>();
+}
+
+bool takes_a_member(const syntax::Expr& value) {
+    return value.args.size() == 2 &&
+           (value.is(syntax::Op::member) || value.is(syntax::Op::member_value) || value.is_call("json_extract"));
+}
+
+void add_member_reads(const syntax::Tree& tree, const Reads& reads, std::vector<MemberRead>& members) {
+    for (const syntax::Expr& outer : tree.exprs) {
+        std::vector<record::PathStep> steps;
+        const syntax::Expr* value = &outer;
+        for (; takes_a_member(*value); value = &value->args[0]->bare()) {
+            const std::vector<record::PathStep> more = steps_of_member_key(value->args[1]->bare());
+            if (more.empty()) break;
+            steps.insert(steps.begin(), more.begin(), more.end());
+        }
+        if (steps.empty() || value->kind != syntax::Kind::column) continue;
+        for (const ColumnRead& read : reads.columns)
+            if (read.by == By::name && read.name.to == tree.end(value->span))
+                members.push_back({read.table, read.column, steps});
+    }
+}
+
+void add_member_reads(std::string_view text, std::span<const NamedShape> sources, std::vector<MemberRead>& members) {
+    const auto parsed = stored_expression(text);
+    if (!parsed) return;
+    const syntax::Tree& tree = parsed.value().tree;
+    add_member_reads(tree, binder::expression_reads(tree, *parsed.value().root, sources), members);
+}
+
 }  // namespace
+
+std::vector<MemberRead> member_reads(FlowQuery query, const FindStream& find) {
+    std::vector<MemberRead> members;
+    for (FlowQuery* select : query.selects()) {
+        const std::vector<NamedShape> sources = flow_sources(select->stream, select->alias, select->joins, find);
+        for (const std::string* text : texts_of(*select))
+            add_member_reads(*text, sources, members);
+    }
+    return members;
+}
+
+std::vector<MemberRead> member_reads(CreateView view, const FindStream& find) {
+    std::vector<MemberRead> members;
+    if (!view.is_row_view) {
+        const std::vector<NamedShape> sources = flow_sources(view.stream, view.alias, view.joins, find);
+        for (const std::string* text : texts_of(view))
+            add_member_reads(*text, sources, members);
+    } else if (const auto parsed = read_query(view.query.sql, syntax::Grammar::weir)) {
+        const syntax::Tree& tree = parsed.value().tree;
+        const std::vector<TableShape> shapes = planned_shapes(view, find);
+        add_member_reads(tree, binder::query_reads(tree, *parsed.value().root, finder_of(shapes), true), members);
+    }
+    return members;
+}
 
 Result<Reads> query_reads(std::string_view text, const FindShape& find) {
     const auto parsed = TRY(read_query(text, syntax::Grammar::weir));

@@ -1,6 +1,7 @@
 #include "catalog/schema_faults.h"
 
 #include "apply/registry.h"
+#include "apply/schema_columns.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -27,6 +28,17 @@ std::string misfit_advice(const ColumnMisfit& misfit, const record::Stream& stre
                   " and rebuild its readers");
 }
 
+std::string renamed_member_text(const ColumnMisfit& misfit, const std::string& subject, const record::Column& column,
+                                const std::string& flow) {
+    const auto read = [&column](const std::string& path) {
+        return concat(sql::quoted_if_needed(column.name), " ->> ", sql::quote_string(path));
+    };
+    return concat("version ", misfit.version, " of subject ", subject, " has renamed a field, so ", flow,
+                  " gets NULL for ", read(misfit.obstacle),
+                  " in records of that version. Create it again with coalesce(", read(misfit.wanted), ", ",
+                  read(misfit.obstacle), ")");
+}
+
 void add_misfit_faults(const apply::Definitions& present, const record::Stream& stream, const std::string& subject,
                        const ColumnMisfit& misfit, std::vector<Fault>& faults) {
     const int index = stream.schema.numbered(misfit.column);
@@ -40,6 +52,11 @@ void add_misfit_faults(const apply::Definitions& present, const record::Stream& 
     }
     for (const auto& [name, flow] : present.views) {
         if (std::ranges::count(misfit.flows, flow->id) == 0) continue;
+        if (apply::is_of_member(misfit)) {
+            faults.push_back(
+                {name, Health::incomplete, misfit.since_ms, renamed_member_text(misfit, subject, column, name)});
+            continue;
+        }
         faults.push_back({name, Health::incomplete, misfit.since_ms,
                           concat(change, " could not read at first, so ", name, " may have missed some. ",
                                  flow->kind == apply::FlowKind::view

@@ -8,7 +8,8 @@
 
 namespace weir::catalog {
 
-// Adds one for each such column, and one for each flow that has missed values before its column could follow.
+// Adds one for each such column, and one for each flow that has missed values before its column could follow,
+// or that reads a renamed member of a JSON column.
 void add_schema_faults(const apply::Definitions& present, std::vector<Fault>& faults);
 
 }  // namespace weir::catalog

@@ -1,0 +1,22 @@
+// Which members of JSON columns a flow reads by constant paths, as in address ->> 'zip'. Implemented in reads.cc.
+#pragma once
+
+#include "record/schema.h"
+#include "sql/reads.h"
+
+#include <string>
+#include <vector>
+
+namespace weir::sql {
+
+struct MemberRead {
+    std::string table, column;
+    std::vector<record::PathStep> steps;  // inside the column's value
+    bool operator==(const MemberRead&) const = default;
+};
+
+// An expression that does not parse has none.
+std::vector<MemberRead> member_reads(FlowQuery query, const FindStream& find);
+std::vector<MemberRead> member_reads(CreateView view, const FindStream& find);
+
+}  // namespace weir::sql
