@@ -1,4 +1,5 @@
 """Sinks that write files: whole records, and a change of their settings."""
+import pathlib
 import subprocess
 
 from harness import Server
@@ -39,6 +40,19 @@ def test_records_come_back_whole_from_files():
         becomes(lambda: records("back"), records("flights"), "the records")
         assert "lack key" in warnings_of(server, "CREATE SINK plain FROM flights INTO lake('p') FORMAT NDJSON")
         assert "no value for key" in warnings_of(server, "CREATE SOURCE lines FROM lake('p/*') INTO back")
+
+
+def test_records_in_files_respect_masks():
+    with Folder() as files, Server(env=settings(None, lake=files.url)) as server:
+        for name, mask in ("s", "card"), ("back", "mail"):
+            server.sql(f"CREATE STREAM {name} (card TEXT, mail TEXT) MASK ('$.{mask}' AS HASH)")
+        server.sql("CREATE SINK out FROM s INTO lake('f') FORMAT RECORDS EVERY 100ms")
+        server.post("s", '{"card": "secret-card", "mail": "secret-mail"}')
+        written(server, 1)
+        text = "".join(path.read_text() for path in pathlib.Path(files.path).rglob("*.ndjson"))
+        assert "secret-mail" in text and "secret-card" not in text, text
+        server.sql("CREATE SOURCE restore FROM lake('f/**/*.ndjson') INTO back FORMAT RECORDS")
+        becomes(lambda: server.sql("SELECT length(mail), instr(_value, 'secret') FROM back"), [[40, 0]], "the event")
 
 
 def test_a_file_sink_keeps_its_position_with_another_interval():
