@@ -1,9 +1,12 @@
 """Statements that PostgreSQL's users send to create, change and rename things."""
+import hashlib
 import json
+import tempfile
 
 from kafka_port import KafkaServer
+from test_apply import applies
 from test_kafka_produce import batch, new_producer, produce
-from test_postgres_changes import failure
+from test_postgres_changes import failure, notices_of as later_notices_of
 from test_postgres_models import notices_of
 from test_postgres_port import PostgresServer, connect, state
 from test_postgres_tools import rows
@@ -218,3 +221,67 @@ def test_postgres_habits_advise_null_for_nan() -> None:
         session.execute("CREATE TABLE t (price DOUBLE PRECISION)")
         message = failure(session, "INSERT INTO t VALUES ('NaN')")
         assert "send NULL" in message and "TYPE TEXT" not in message, message
+        notices = later_notices_of(session)
+        for value in "%b", "%t::float8":
+            assert "send NULL" in failure(session, f"INSERT INTO t VALUES ({value})", [[float("nan")]])
+        assert notices == []
+        assert session.execute("INSERT INTO t VALUES (%s), (%s)", [1.5, float("nan")]).rowcount == 1
+        assert len(notices) == 1 and "t_dead_letters" in notices[0] and "send NULL" in notices[0], notices
+
+
+def test_postgres_habits_refuse_a_duplicate_key_on_request() -> None:
+    with PostgresServer() as server, connect(server.postgres) as plain, \
+            connect(server.postgres, options="-c weir.unique_keys=on") as session:
+        notices = later_notices_of(plain)
+        plain.execute("CREATE TABLE t (id INT PRIMARY KEY, conflict INT); CREATE TABLE s (id INT)")
+        assert sum("weir.unique_keys" in notice for notice in notices) == 1, notices
+        plain.execute("INSERT INTO t VALUES (1, 0); INSERT INTO t VALUES (1, 1)")
+        for source in ("VALUES (2, 0), (1, 0); -- why", "VALUES (2, 0), (2, 1)", "VALUES (1, 0) RETURNING id",
+                       "SELECT id, conflict FROM t", "SELECT * FROM t"):
+            assert state(session, "INSERT INTO t " + source) == "23505", source
+        assert rows(session, "INSERT INTO t VALUES (2, 2) RETURNING id") == [(2,)]
+        session.execute("INSERT INTO t VALUES (2, 0) ON CONFLICT DO NOTHING; INSERT INTO s VALUES (1), (1)")
+        session.execute("BEGIN; DELETE FROM t WHERE id = 2; INSERT INTO t VALUES (2, 20), (3, 3); SAVEPOINT a")
+        for key in 1, 3:
+            assert state(session, f"INSERT INTO t VALUES ({key}, 0)") == "23505"
+            session.execute("ROLLBACK TO a")
+        session.execute("INSERT INTO s VALUES (1); COMMIT")
+        session.execute("BEGIN; INSERT INTO t VALUES (4, 0)")
+        plain.execute("INSERT INTO t VALUES (4, 4)")
+        assert state(session, "COMMIT") == "40001"
+        assert state(session, "COPY t FROM STDIN") == "0A000"
+        assert rows(plain, "SELECT * FROM t ORDER BY id") == [(1, 1), (2, 20), (3, 3), (4, 4)]
+        assert rows(plain, "SELECT count(*) FROM s") == [(3,)]
+
+
+def test_postgres_habits_declare_the_same_table_as_apply() -> None:
+    table = "CREATE TABLE {} (id INTEGER PRIMARY KEY, n INTEGER DEFAULT 5)"
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute(table.format("a"))
+        assert applies(server, table.format("a")) == []
+        applies(server, table.format("b"))
+        session.execute(table.format("IF NOT EXISTS b"))
+        server.sql(table.format("IF NOT EXISTS a"))
+        assert applies(server, table.format("a") + ";" + table.format("b")) == []
+        applies(server, table.format("a").replace("5", "6, m INTEGER"))
+        session.execute("INSERT INTO a (id, n) VALUES (1, NULL), (2, DEFAULT)")
+        assert rows(session, "SELECT n FROM a ORDER BY id") == [(None,), (6,)]
+
+
+def test_postgres_habits_join_only_the_streams_of_a_key() -> None:
+    keys = {"ops": 'role = "admin"', "shop": 'role = "admin", streams = ["shop*"]'}
+    with tempfile.NamedTemporaryFile("w", suffix=".toml") as config:
+        listed = [f'{{ name = "{name}", sha256 = "{hashlib.sha256(name.upper().encode()).hexdigest()}", {rest} }}'
+                  for name, rest in keys.items()]
+        print(f'[auth]\nkeys = [{", ".join(listed)}]', file=config, flush=True)
+        with PostgresServer(["--config", config.name]) as server, connect(server.postgres, "ops") as ops, \
+                connect(server.postgres, "shop") as shop:
+            for name, n in ("shop1", 1), ("shop2", 2), ("pay", 3):
+                ops.execute(f"CREATE TABLE {name} (id INT PRIMARY KEY, n INT); INSERT INTO {name} VALUES (1, {n})")
+            for statement in ("UPDATE {0} SET n = o.n FROM {1} o WHERE o.id = {0}.id",
+                              "DELETE FROM {0} USING {1} o WHERE o.id = {0}.id AND o.n = 3",
+                              "SELECT n FROM {0} WHERE id IN (SELECT id FROM {1}) FOR UPDATE"):
+                for names in ("shop1", "pay"), ("pay", "shop1"):
+                    assert state(shop, statement.format(*names)) in ("42P01", "42501"), (statement, names)
+                assert state(shop, statement.format("shop1", "shop2")) is None, statement
+            assert rows(ops, "SELECT shop1.n, pay.n FROM shop1, pay") == [(2, 3)]

@@ -41,12 +41,31 @@ Problem too_many_values() {
                             "; send fewer at once")};
 }
 
+// Says where a declared table differs from one of PostgreSQL.
+std::vector<std::string> declaration_notices(const Command& command, bool has_unique_keys) {
+    std::vector<std::string> notices;
+    if (command.is_keyless_table)
+        notices.emplace_back(
+            "a table without a PRIMARY KEY is a stream with RETAIN FOREVER here. It takes INSERT and DELETE, but "
+            "not UPDATE");
+    if (command.declares_key && !command.has_subquery && !has_unique_keys)
+        notices.emplace_back(
+            "an INSERT of an existing key replaces its row here. To get an error instead, SET weir.unique_keys = on");
+    if (command.declares_timestamp)
+        notices.emplace_back(
+            "a timestamp column is a timestamptz here: it reads and shows times in the session's time zone");
+    if (command.loses_microseconds)
+        notices.emplace_back("a timestamp column keeps milliseconds here. For microseconds, declare it TIMESTAMP(6)");
+    return notices;
+}
+
 // Runs the further parts of a long INSERT, and adds their results to those of the first.
 Checked<> run_parts(Engine& engine, const Job& job, const Command& command, OwnStatement own,
                     const std::vector<std::string>& parts, Answer& answer) {
     HeldRows& all = *own.held;
     HeldRows earlier = own.earlier != nullptr ? *own.earlier : HeldRows();
-    if (command.has_conflict_clause) {
+    const bool reads_earlier = command.has_conflict_clause || own.needs_new_keys;
+    if (reads_earlier) {
         append_rows(earlier, all);
         own.earlier = &earlier;
     }
@@ -59,7 +78,7 @@ Checked<> run_parts(Engine& engine, const Job& job, const Command& command, OwnS
         std::ranges::move(more.warnings, std::back_inserter(answer.warnings));
         append_rows(all, rows);
         all.returned += rows.returned;
-        if (command.has_conflict_clause) append_rows(earlier, rows);
+        if (reads_earlier) append_rows(earlier, rows);
         if (std::max(all.lines.size(), all.returned.size()) > HeldRows::bytes_max) return too_many_values();
     }
     return {};
@@ -234,7 +253,9 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     const bool holds_edits = is_in_block || held_.count() > 0 || !portal.further_parts.empty() || command.is_for_update;
     const bool may_hold =
         command.has_values || command.is_returning() || tag == "UPDATE" || (is_in_block && command.changes_rows());
-    const bool may_edit = may_hold && (!command.is_insert() || command.has_conflict_clause);
+    const bool has_unique_keys = variables_.value("weir.unique_keys") == "on";
+    const bool needs_new_keys = has_unique_keys && command.is_insert() && !command.has_conflict_clause;
+    const bool may_edit = may_hold && (!command.is_insert() || command.has_conflict_clause || needs_new_keys);
     HeldRows rows;
     const OwnStatement own{
         .text = command.kind == Command::Kind::own_change ? portal.translation.sql : command.text,
@@ -244,7 +265,8 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
         .returning = portal.returning,
         .must_hold = command.is_returning() || (may_hold && is_in_block) || !portal.further_parts.empty(),
         .holds_edits = may_edit && holds_edits,
-        .earlier = may_edit ? held_.find(command.table) : nullptr};
+        .earlier = may_edit ? held_.find(command.table) : nullptr,
+        .needs_new_keys = needs_new_keys};
     Answer answer = TRY(located(engine.run_own(job, command, own), own.text, portal.prepared->text_character));
     if (!portal.further_parts.empty()) TRY(run_parts(engine, job, command, own, portal.further_parts, answer));
     began_us_.reset();
@@ -252,16 +274,8 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
                              rows.count == 0 && !(may_hold && is_in_block) && !command.is_for_update;
     if (has_changed && !savepoints_.empty())
         notify("NOTICE", "00000", command.tag + " takes effect at once, and ROLLBACK does not undo it");
-    if (command.is_keyless_table)
-        notify("NOTICE", "00000",
-               "a table without a PRIMARY KEY is a stream with RETAIN FOREVER here. It takes INSERT and DELETE, but "
-               "not UPDATE");
-    if (command.declares_timestamp)
-        notify("NOTICE", "00000",
-               "a timestamp column is a timestamptz here: it reads and shows times in the session's time zone");
-    if (command.loses_microseconds)
-        notify("NOTICE", "00000",
-               "a timestamp column keeps milliseconds here. For microseconds, declare it TIMESTAMP(6)");
+    for (const std::string& notice : declaration_notices(command, has_unique_keys))
+        notify("NOTICE", "00000", notice);
     if (command.has_subquery && !command.is_translated) {
         for (std::string& notice : dialect_notices(command, zone))
             notify("NOTICE", "00000", std::move(notice));

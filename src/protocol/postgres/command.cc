@@ -306,7 +306,8 @@ class CommandParser {
         const std::string alias = alias_of_table();
         for (int depth = 0; !in_.at_end(); in_.next()) {
             if (command_.changes_rows() && depth == 0 && in_.is("returning")) break;
-            command_.has_conflict_clause |= verb == "insert" && depth == 0 && in_.is("conflict");
+            command_.has_conflict_clause |= verb == "insert" && depth == 0 && is_at("on", "conflict");
+            command_.declares_key |= command_.tag == "CREATE TABLE" && depth > 0 && is_at("primary", "key");
             command_.has_subquery |= in_.is("select") || (verb == "insert" && in_.is("table"));
             command_.has_subquery |=
                 depth == 0 && (verb == "update" ? in_.is("from") : verb == "delete" && in_.is("using"));
@@ -323,6 +324,12 @@ class CommandParser {
         if (!in_.at_end()) TRY(returning(alias));
         if (command_.deletes_all) command_.text = concat(text_.substr(0, table_end), "\nWHERE true");
         return {};
+    }
+
+    bool is_at(std::string_view first, std::string_view second) const {
+        if (!in_.is(first)) return false;
+        Words ahead = in_;
+        return ahead.take(first) && ahead.is(second);
     }
 
     // In PostgreSQL, such a type has microseconds. A stream's plain TIMESTAMP is our own spelling.
@@ -799,6 +806,13 @@ std::string with_defaults_if_absent(const Command& command) {
         }
     } while (in.take(","));
     return text + command.text.substr(copied);
+}
+
+std::string failing_on_conflict(std::string_view insert) {
+    Words in(insert);
+    while (!in.at_end())
+        in.next();
+    return concat(insert.substr(0, in.position()), "\nON CONFLICT DO FAIL");  // the line break ends a comment
 }
 
 std::size_t statement_size(std::string_view script) {

@@ -63,6 +63,7 @@ struct Command {
     bool declares_timestamp = false;  // CREATE or ALTER TABLE with a column that has no time zone in PostgreSQL
     bool loses_microseconds = false;  // it declares a column that has microseconds only in PostgreSQL
     bool is_keyless_table = false;    // CREATE TABLE without a key; `text` creates a stream instead
+    bool declares_key = false;        // CREATE TABLE with a PRIMARY KEY in its list of columns
     bool deletes_all = false;         // TRUNCATE, or DELETE without WHERE; `text` says WHERE true
     bool is_truncate = false;
     bool is_destructive = false;  // a ROLLBACK would be expected to bring something back
@@ -104,6 +105,8 @@ Checked<Command> parse_command(std::string_view statement);
 // Returns two INSERTs that have the rows of this INSERT ... VALUES between them. None: it has only one row, or a clause
 // other than ON CONFLICT after its rows.
 std::vector<std::string> halves_of_insert(std::string_view statement);
+// Adds ON CONFLICT DO FAIL to an INSERT that has neither ON CONFLICT nor RETURNING.
+std::string failing_on_conflict(std::string_view insert);
 // Returns the text of a CREATE or ALTER TABLE in which no new column's DEFAULT replaces a NULL, as in PostgreSQL.
 std::string with_defaults_if_absent(const Command& command);
 // Puts blanks in the place of `public.` before each table of a query with our meaning for which `is_ours` says true.

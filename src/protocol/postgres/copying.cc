@@ -22,6 +22,14 @@ Checked<> Session::begin_copy(const Command& command) {
     const std::string zone = variables_.zone().name;
     statement::CopyTarget target{.stream = command.table, .columns = {}, .time_zone = zone == "UTC" ? "" : zone};
     std::vector<pgsql::Column> columns = TRY(columns_of_items(command, target.columns));
+    if (variables_.value("weir.unique_keys") == "on") {
+        const auto snapshot = engine_->context().catalog.snapshot();
+        const record::StreamPtr here = snapshot->stream(snapshot->declared_name(command.table));
+        if (here && here->is_table())
+            return Problem{"0A000",
+                           "COPY cannot check that its keys are new: use INSERT, or SET weir.unique_keys = off"};
+        if (!here) notify("WARNING", "01000", "weir.unique_keys does not apply to COPY, which replaces a table's rows");
+    }
     const CopyOptions options = command.copy.value_or(CopyOptions());
     const bool is_binary_copy = options.format == CopyOptions::Format::binary;
     std::string body(1, is_binary_copy ? '\1' : '\0');

@@ -115,6 +115,7 @@ const char* state_of_code(Errc code) {
 
 // `invalid` is for an invalid statement whose reason has no SQLSTATE. Drivers choose their exception by the result.
 std::string state_of_error(const Error& error, const char* invalid = state_of_code(Errc::invalid_argument)) {
+    if (error.code == Errc::already_exists && error.reason == Reason::repeated_key) return "23505";
     // With another code the statement is not at fault, or it was done in part.
     if (error.code != Errc::invalid_argument && error.code != Errc::not_found &&
         error.reason != Reason::has_dependents && error.reason != Reason::row_changed)
@@ -392,7 +393,8 @@ Checked<Answer> Engine::run_own(const Job& job, const Command& command, const Ow
         answer.columns = typed(columns);
         answer.rows = std::make_shared<Spool>(space_, job.memory, columns.size());
     };
-    statement::Request request = request_for(context_, job, own.text);
+    statement::Request request =
+        request_for(context_, job, own.needs_new_keys ? failing_on_conflict(own.text) : own.text);
     request.may_pass = request.has_no_rows = command.kind == Command::Kind::own_change;
     request.time_zone = own.time_zone;
     request.held = own.held;

@@ -52,6 +52,7 @@ struct OwnStatement {
     bool must_hold = false;                        // so the statement fails instead
     bool holds_edits = false;                      // as in statement::Request
     const statement::HeldRows* earlier = nullptr;  // as there
+    bool needs_new_keys = false;                   // weir.unique_keys applies to this INSERT
 };
 
 class Engine {

@@ -63,6 +63,7 @@ constexpr std::array known_variables{
     Variable{"transaction_read_only", "", Rule::boolean},
     Variable{"weir.require_current", "off", Rule::boolean},
     Variable{"weir.text_parameters", "off", Rule::boolean},
+    Variable{"weir.unique_keys", "off", Rule::boolean},
     Variable{"weir.uuid", "off", Rule::boolean},
     Variable{"work_mem", "4MB"},
 };

@@ -428,6 +428,8 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
         return lack(token, Reason::invalid_value,
                     concat("value \"", word, "\" is out of range for type ", name_of(type), ": cast it to bigint"));
     std::string message = concat("invalid input syntax for type ", name_of(type), ": \"", text.substr(0, 200), "\"");
+    if (category_of(type) == 'N' && !is_integer(type) && lower_ascii(word) == "nan")
+        message = "NaN is not supported; send NULL instead";
     if (is_moment(type) || type == Type::interval) return lack(token, "22007", std::move(message));
     // n > '1.5' has a meaning, which PostgreSQL only lacks for an integer.
     const bool has_meaning = type != Type::boolean && number_from<double>(text);

@@ -300,6 +300,19 @@ bool is_spelling_of_postgres(std::string_view text, Type type) {
     return type == Type::date && (last[0] == '+' || last[0] == '-');                        // 2026-03-01 +01, from JDBC
 }
 
+// Says whether it is the literal 'NaN' or a parameter with that value, with or without casts.
+bool is_nan_constant(const Expr& written, std::span<const Parameter> parameters) {
+    const Expr* value = &written.bare();
+    while (value->kind == syntax::Kind::cast)
+        value = &value->args[0]->bare();
+    if (value->kind == syntax::Kind::string) return lower_ascii(value->text) == "nan";
+    if (value->kind != syntax::Kind::parameter) return false;
+    const std::size_t place = number_from<std::size_t>(std::string_view(value->text).substr(1)).value_or(0);
+    if (place == 0 || place > parameters.size()) return false;
+    const std::optional<std::string>& given = parameters[place - 1].value;
+    return given && lower_ascii(*given) == "nan";
+}
+
 }  // namespace
 
 Result<Change> read_change(std::vector<Token>& tokens, syntax::Tree& tree) {
@@ -486,6 +499,8 @@ std::string Translator::inserted_rows(const Change& change, const Relation& targ
                 if (!defaults.contains(i)) defaults[i] = session_.default_of(target, columns[i]);
                 if (!defaults[i].empty()) return defaults[i];
             }
+            // The column rejects only this row, as in a COPY, and the other values keep PostgreSQL's meaning.
+            if (category_of(type_at(i)) == 'N' && is_nan_constant(value, parameters_)) return std::string("'NaN'");
             return assigned(expression(value, scope), type_at(i));
         };
         head += " VALUES ";

@@ -225,7 +225,9 @@ class TableEditor {
             const std::string_view line = lines.substr(0, lines.find('\n') + 1);
             lines.remove_prefix(line.size());
             std::string key = packed_key(table_, borrowed_row(row));
-            if (!keys.insert(key).second) continue;  // with DO NOTHING, the first row of a key wins
+            const bool is_first = keys.insert(key).second;
+            if (!is_first && edit_.needs_new_keys) return refuse_duplicate("two rows of this INSERT have the same key");
+            if (!is_first) continue;  // with DO NOTHING, the first row of a key wins
             bring(std::move(row), std::ssize(proposals_));
             proposals_.push_back({line, std::move(key)});
         }
@@ -320,6 +322,7 @@ class TableEditor {
                 const std::vector<store::Value>& row, bool is_held) {
         const std::string key = packed_key(table_, row);
         if (!is_held && held_keys_.contains(key)) return {};
+        if (edit_.needs_new_keys) return refuse_duplicate("a row with this key already exists");
         if (edit_.kind == EditKind::merge) {
             proposals_.at(static_cast<std::size_t>(row[row.size() - 2].integer)).is_matched = true;
             if (row.back().integer == 0) return {};
@@ -430,6 +433,13 @@ class TableEditor {
             newly_masked_.insert(c);  // the row is older than the MASK
         }
         return {};
+    }
+
+    Error refuse_duplicate(std::string_view why) const {
+        return with_reason(Reason::repeated_key,
+                           make_error(Errc::already_exists, "duplicate key value violates unique constraint \"",
+                                      table_.name, "_pkey\": ", why, ", so nothing was inserted. To replace the row, ",
+                                      "use ON CONFLICT (...) DO UPDATE"));
     }
 
     Error refuse_new_key() const {
