@@ -36,11 +36,11 @@ Result<std::string> read_private_file(const std::string& path, std::size_t bytes
     if (is_private) got = ::read(fd, bytes.data(), bytes.size());
     ::close(fd);
     if (!is_file) return wrong(path, "is not a file");
-    if (!is_private && (facts.st_mode & S_IWUSR) == 0)  // the mode of a container's secret, where chmod fails
-        return wrong(path, "is open to others: chmod 400 it, or mount the secret with mode 0400 or 0440");
-    if (!is_private)
-        return wrong(path, (facts.st_mode & S_IROTH) != 0 ? "can be read by others: chmod 600 it"
-                                                          : "is open to others: chmod 600 it");
+    if (!is_private) {
+        const bool may_be_mounted = (facts.st_mode & S_IWUSR) == 0;  // chmod fails on a container's secret
+        return wrong(path, concat((facts.st_mode & S_IROTH) != 0 ? "can be read by others" : "is open to others",
+                                  ": chmod 600 it", may_be_mounted ? ", or mount the secret with mode 0440" : ""));
+    }
     if (got < 0) return wrong(path, "cannot be read");
     if (got == std::ssize(bytes)) return bytes;
     std::string_view text = trimmed({bytes.data(), static_cast<std::size_t>(got)});
