@@ -403,9 +403,9 @@ class CommandParser {
     Checked<> returning(const std::string& alias) {
         command_.text = text_.substr(0, in_.position());
         in_.next();
-        if (in_.at_end()) return in_.unexpected();
         const Words first = in_;
         if (returned_columns()) return {};
+        if (in_.at_end()) return in_.unexpected();
         for (in_ = first; !in_.at_end(); in_.next())
             if (in_.is_any({"select", "table"}))
                 return in_.here("0A000", "RETURNING cannot have a subquery: send it as a statement of its own");
