@@ -421,7 +421,8 @@ def test_iceberg_is_verified_after_pyarrow_has_rewritten_a_file():
             assert measured_verify(server, "iceberg") == three_differences(
                 f"0:{changed['_offset']}", f"0:{ROWS}", f"0:{missing['_offset']}")
         parquet.write_table(table, path, use_dictionary=False, column_encoding={"n": "DELTA_BINARY_PACKED"})
-        assert b"not supported" in server.cli("sink", "verify", "iceberg").stderr
+        assert measured_verify(server, "iceberg") == three_differences(
+            f"0:{changed['_offset']}", f"0:{ROWS}", f"0:{missing['_offset']}")
 
 
 def test_a_column_named_day_keeps_its_values_in_parquet_files():
