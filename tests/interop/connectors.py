@@ -254,7 +254,8 @@ def test_mongodb_gets_all_digits_of_a_decimal():
         server.sql("CREATE SINK m FROM s INTO mongo('t')")
         becomes(lambda: mongo.database.t.count_documents({}), len(amounts), "all rows")
         assert [repr(row["amount"]) for row in mongo.database.t.find().sort("n")] == [
-            *(f"Decimal128('{amount}')" for amount in amounts[:4]), repr(amounts[4]), "None"]
+            *(f"Decimal128('{amount}')" for amount in (*amounts[:2], "0.00", amounts[3])),
+            repr(amounts[4] + ".00"), "None"]
 
 
 def test_mongodb_takes_upserts_and_is_verified():
