@@ -28,7 +28,7 @@ struct RecordLine {
     Bytes key = {}, value = {};
     std::vector<std::pair<std::string, Bytes>> headers = {};
 
-    static std::optional<RecordLine> parse(std::string_view line);  // nothing: it is no such line
+    static std::optional<RecordLine> parse(std::string_view line);  // empty if the line is not a record
     void add_to(record::BatchBuilder& batch) const;
 };
 

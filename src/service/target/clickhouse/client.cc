@@ -20,7 +20,7 @@ constexpr std::size_t texts_bytes_max = 16 * limits::mib, exception_bytes_max = 
 // The codes of ClickHouse's ErrorCodes.cpp. These say that a value cannot be parsed or converted, or breaks a CHECK.
 constexpr std::array bad_value_codes{6,   25,  26,  27,  38,  41,  69,  72,  117, 130, 131,
                                      153, 349, 376, 395, 407, 467, 469, 632, 675, 676, 691};
-// These errors are temporary: too many queries or parts, a timeout, too little memory, or a failure of Keeper.
+// These errors are temporary: an excess of queries or parts, a timeout, a lack of memory, or a failure of Keeper.
 constexpr std::array passing_codes{159, 202, 209, 210, 225, 241, 242, 252, 319, 999};
 
 // An asynchronous or a queued insert is answered before it is stored.

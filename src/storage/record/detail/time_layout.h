@@ -19,7 +19,7 @@ struct TimeLayout {
 std::optional<TimeLayout> time_layout_of(std::string_view text);
 
 // Returns a regular expression for times like the date and time of day that `text` begins with. It leaves out a final
-// AM, PM or zone. Returns "" if there is no such time, or if its first number could be a day as well as a year.
+// AM, PM or zone. Returns "" if `text` begins with no time, or if the first number could be a day or a year.
 std::string leading_time_pattern(std::string_view text);
 
 }  // namespace weir::record
