@@ -189,10 +189,6 @@ class Trial:
         producer.flush()
         if any(errors):
             raise Refused(next(filter(None, errors)).str())
-        # Kafka's protocol has no warnings, so the server's log has the one that other senders get.
-        with open(self.node.log.name) as log:
-            self.warnings += [line.strip() for line in log
-                              if "kept them all" in line and re.search(rf"\bstream\W+{to.name}\b", line)]
 
     def insert(self, to, rows, form):
         for i, v in rows:
