@@ -215,7 +215,7 @@ def test_statements_rename_warns_of_plain_views() -> None:
         ops.sql("CREATE VIEW recent AS SELECT * FROM Shop_A")
         ops.sql("CREATE VIEW secret AS SELECT * FROM shop_c JOIN pay USING (n)")
         assert "warnings" not in ops.attempt("ALTER STREAM shop_ab RENAME TO shop_x")[1]
-        assert "over shop_a (recent)" in ops.attempt("ALTER STREAM shop_a RENAME TO shop_y")[1]
+        assert "plain views over shop_a (recent) still read" in ops.attempt("ALTER STREAM shop_a RENAME TO shop_y")[1]
         ops.sql("CREATE STREAM shop_a (n INTEGER)")
         ops.sql("INSERT INTO shop_a VALUES (7)")
         assert ops.sql("SELECT n FROM recent") == [[7]]
