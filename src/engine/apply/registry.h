@@ -90,7 +90,7 @@ struct StoredSchema {
 
 // A column that cannot read its field in a later version of the subject (schema_columns.h).
 struct ColumnMisfit {
-    enum class Kind : std::uint8_t { type, path };
+    enum class Kind : std::uint8_t { type, path, member };  // `member`: of a JSON column, see add_member_misfits()
     // `waiting` is tried again after a build. `mended` fits by now, but `flows` may have missed values until then.
     enum class State : std::uint8_t { waiting, blocked, mended };
     std::uint32_t column = 0;  // its number

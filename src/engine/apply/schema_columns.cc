@@ -167,7 +167,7 @@ std::vector<std::string> renamed_nested_paths(const record::Column& column, cons
     for (const record::ColumnPath& path : column.paths())
         known.push_back(path.steps);
     for (const ColumnMisfit& misfit : misfits) {
-        if (misfit.column != column.number || misfit.kind != ColumnMisfit::Kind::path || is_of_member(misfit)) continue;
+        if (misfit.column != column.number || misfit.kind != ColumnMisfit::Kind::path) continue;
         if (auto steps = record::parse_path(misfit.wanted)) known.push_back(std::move(steps).value());
     }
     std::vector<std::string> paths;
@@ -297,7 +297,7 @@ void add_member_misfits(const Definitions& present, const record::Stream& stream
     for (const auto& named : present.views) {
         const ViewDefinition& flow = *named.value;
         const auto is_known = [&flow](const ColumnMisfit& one) {
-            return is_of_member(one) && std::ranges::count(one.flows, flow.id) > 0;
+            return one.kind == ColumnMisfit::Kind::member && std::ranges::count(one.flows, flow.id) > 0;
         };
         if (std::ranges::count(flow.sources, stream.id) == 0 || std::ranges::any_of(misfits, is_known)) continue;
         const std::vector<sql::MemberRead> reads = member_reads_of(present, flow);
@@ -310,7 +310,7 @@ void add_member_misfits(const Definitions& present, const record::Stream& stream
             if (std::ranges::count(reads, renamed) > 0) continue;
             misfits.push_back({.column = column.number,
                                .version = change.version,
-                               .kind = ColumnMisfit::Kind::path,
+                               .kind = ColumnMisfit::Kind::member,
                                .state = ColumnMisfit::State::mended,
                                .since_ms = since_ms,
                                .wanted = path_of_steps(renamed.steps),

@@ -49,9 +49,6 @@ void add_misfits(const record::Schema& schema, const VersionChange& change, cons
 // The column itself fits, so such a misfit is `mended`. Its `obstacle` is the member's old path, and `wanted` the new.
 void add_member_misfits(const Definitions& present, const record::Stream& stream, const VersionChange& change,
                         std::int64_t since_ms, std::vector<ColumnMisfit>& misfits);
-inline bool is_of_member(const ColumnMisfit& misfit) {
-    return misfit.state == ColumnMisfit::State::mended && !misfit.obstacle.empty();
-}
 
 // Before format 6 no column followed its schema. This finds the misfits of that time, and gives `put` the bindings.
 Status note_earlier_misfits(const Definitions& present, const std::shared_ptr<const ObjectMap>& objects,

@@ -63,7 +63,7 @@ Result<ConflictAction> action_in_table(const OnConflict& clause, const Insert& i
 Result<ConflictAction> check_on_conflict(const Insert& insert, const record::Stream& target) {
     if (!insert.on_conflict) return ConflictAction::none;
     // A stream replaces no event, and a row with _deleted is meant for a key that exists.
-    if (fails_on_conflict(insert) && (!target.is_table() || find_named(insert.columns, deleted_column) != nullptr))
+    if (insert.on_conflict->fails && (!target.is_table() || find_named(insert.columns, deleted_column) != nullptr))
         return ConflictAction::none;
     if (target.is_table()) return action_in_table(*insert.on_conflict, insert, target);
     TRY(check_conflict_in_stream(*insert.on_conflict, target));

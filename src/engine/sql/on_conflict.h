@@ -16,14 +16,6 @@ enum class ConflictAction : std::uint8_t {
     merge,           // the result depends on the table's present rows
 };
 
-// ON CONFLICT DO FAIL is the only clause that has a condition without assignments. It is true for each conflict.
-inline OnConflict failing_clause() {
-    return {.condition = {"1 = 1"}};
-}
-inline bool fails_on_conflict(const Insert& insert) {
-    return insert.on_conflict && insert.on_conflict->assignments.empty() && !insert.on_conflict->condition.text.empty();
-}
-
 // Errors: unsupported, and invalid_argument for an unknown column.
 Result<ConflictAction> check_on_conflict(const Insert& insert, const record::Stream& target);
 

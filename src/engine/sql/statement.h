@@ -342,6 +342,7 @@ struct OnConflict {
     std::vector<std::string> key = {};         // empty: the clause names none
     std::vector<Assignment> assignments = {};  // none: DO NOTHING
     WrittenExpression condition = {};
+    bool fails = false;  // DO FAIL, which has nothing else
 };
 
 struct Insert {

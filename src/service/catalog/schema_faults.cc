@@ -52,7 +52,7 @@ void add_misfit_faults(const apply::Definitions& present, const record::Stream& 
     }
     for (const auto& [name, flow] : present.views) {
         if (std::ranges::count(misfit.flows, flow->id) == 0) continue;
-        if (apply::is_of_member(misfit)) {
+        if (misfit.kind == ColumnMisfit::Kind::member) {
             faults.push_back(
                 {name, Health::incomplete, misfit.since_ms, renamed_member_text(misfit, subject, column, name)});
             continue;

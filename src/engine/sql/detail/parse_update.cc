@@ -2,7 +2,6 @@
 
 #include "base/limits.h"
 #include "base/reason.h"
-#include "sql/on_conflict.h"
 #include "types/functions.h"
 
 #include <utility>
@@ -108,7 +107,7 @@ Result<OnConflict> parse_conflict_clause(Cursor& cursor) {
     if (cursor.sees({"WHERE"}))
         return cursor.unsupported("ON CONFLICT does not support WHERE before DO, because a key covers all rows");
     if (cursor.accept({"DO", "NOTHING"})) return clause;
-    if (clause.key.empty() && cursor.accept({"DO", "FAIL"})) return failing_clause();
+    if (clause.key.empty() && cursor.accept({"DO", "FAIL"})) return OnConflict{.fails = true};
     if (!cursor.accept({"DO", "UPDATE", "SET"})) return cursor.error_near("expected DO NOTHING or DO UPDATE SET");
     clause.assignments = TRY(parse_assignments(cursor));
     clause.condition = TRY(parse_row_condition(cursor));

@@ -2,7 +2,6 @@
 #include "auth/meter.h"
 #include "base/number_text.h"
 #include "base/reason.h"
-#include "sql/on_conflict.h"
 #include "sql/tokens.h"
 #include "statement/detail/path_changes.h"
 #include "statement/detail/table_edit.h"
@@ -144,7 +143,7 @@ Outcome merge_into_table(const Run& run, const sql::Insert& insert, std::string 
         run.request, static_cast<std::size_t>(insert.query_position) + insert.query.size(), request.text.size());
     return run_edit({run.context, run.caller, request, run.sink},
                     {TableEdit::Kind::merge, insert.name, insert.alias, clause.assignments, clause.condition,
-                     std::move(proposed), sql::fails_on_conflict(insert)},
+                     std::move(proposed), clause.fails},
                     listed);
 }
 
