@@ -149,6 +149,15 @@ def test_ids_change_under_kafka_clients_and_extra_places_are_logged():
         wait_for(is_logged, "the warning in the log")
 
 
+def test_ids_a_new_decimal_key_says_that_it_does_not_round():
+    with Server() as server:
+        said = ("column amount is a key, so it does not round to the scale of DECIMAL(10, 2). "
+                "A value with more places keeps them all")
+        assert warnings_of(server, "CREATE STREAM s (amount DECIMAL(10, 2), DEDUP KEY (amount) WITHIN 1h)") == said
+        assert warnings_of(server, "CREATE TABLE t (amount DECIMAL(10, 2) PRIMARY KEY)") == said
+        assert warnings_of(server, "CREATE TABLE whole (id NUMERIC(10) PRIMARY KEY, amount DECIMAL(10, 2))") == ""
+
+
 def test_ids_change_on_three_nodes_while_a_sender_goes_on():
     with Cluster() as cluster:
         cluster.start()

@@ -147,6 +147,10 @@ std::vector<std::string> warnings_of_columns(const sql::CreateStream& create, co
                                       " is JSON, and as a key it is compared by its text, so a blank or another order "
                                       "of members makes a second "
                                       "key; use its members as the key, or json_canonical() in a table AS SELECT"));
+        // A Kafka producer cannot be warned of such a value, so the author of the stream is.
+        if (is_key && !create.query && column.is_exact() && column.precision != 0 && column.scale > 0)
+            warnings.push_back(concat("column ", column.name, " is a key, so it does not round to the scale of ",
+                                      column.declared_type(), ". A value with more places keeps them all"));
         if (c < create.schema.columns.size() && create.schema.columns[c].names_uuid &&
             column.subtype != record::Subtype::uuid)
             warnings.push_back(

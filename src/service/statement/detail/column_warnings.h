@@ -8,7 +8,7 @@
 
 namespace weir::statement {
 
-// Warns of JSON columns in a key, and of UUID columns that are held as TEXT. `stream` is the one that was created.
+// Warns of JSON and DECIMAL columns in a key, and of UUID columns that are held as TEXT. `stream` is the new one.
 std::vector<std::string> warnings_of_columns(const sql::CreateStream& create, const record::Stream& stream);
 // Before an ALTER that changes a column's type: warns of the flows that have read some of its stored values as NULL.
 std::vector<std::string> warnings_of_missed_values(const Run& run, const sql::AlterStream& alter);
