@@ -106,18 +106,16 @@ void append_list(std::string& list, std::string_view value) {
 }
 
 // The fields that are kept as they are. The last one of a name counts.
-constexpr std::pair<bhttp::field, std::string_view RequestHead::*> plain_fields[] = {
-    {bhttp::field::expect, &RequestHead::expect},
-    {bhttp::field::sec_websocket_key, &RequestHead::ws_key},
-    {bhttp::field::sec_websocket_version, &RequestHead::ws_version},
-    {bhttp::field::cookie, &RequestHead::cookie},
-    {bhttp::field::origin, &RequestHead::origin},
-    {bhttp::field::access_control_request_headers, &RequestHead::requested_fields},
-    {bhttp::field::accept, &RequestHead::accept},
-    {bhttp::field::accept_encoding, &RequestHead::accept_encoding},
-    {bhttp::field::if_none_match, &RequestHead::if_none_match}};
-// The same for those that Beast has no number for.
-constexpr std::pair<std::string_view, std::string_view RequestHead::*> plain_extensions[] = {
+constexpr std::pair<std::string_view, std::string_view RequestHead::*> plain_fields[] = {
+    {"expect", &RequestHead::expect},
+    {"sec-websocket-key", &RequestHead::ws_key},
+    {"sec-websocket-version", &RequestHead::ws_version},
+    {"cookie", &RequestHead::cookie},
+    {"origin", &RequestHead::origin},
+    {"access-control-request-headers", &RequestHead::requested_fields},
+    {"accept", &RequestHead::accept},
+    {"accept-encoding", &RequestHead::accept_encoding},
+    {"if-none-match", &RequestHead::if_none_match},
     {"weir-stream", &RequestHead::stream},
     {"webhook-request-origin", &RequestHead::webhook_request_origin},
     {"x-forwarded-prefix", &RequestHead::forwarded_prefix},
@@ -173,7 +171,7 @@ struct RequestParser::State {
     }
 
     void read_head();
-    void read_extension(std::string_view name, std::string_view value);
+    void read_by_name(std::string_view name, std::string_view value);
 };
 
 void RequestParser::State::read_head() {
@@ -224,12 +222,8 @@ void RequestParser::State::read_head() {
             case bhttp::field::user_agent:
                 head.has_user_agent = true;
                 break;
-            case bhttp::field::unknown:
-                read_extension(view(field.name_string()), value);
-                break;
             default:
-                for (const auto& [name, member] : plain_fields)
-                    if (name == field.name()) head.*member = value;
+                read_by_name(view(field.name_string()), value);
         }
     }
     if (lengths > 0 && (lengths > 1 || !is_digits(length)))
@@ -253,15 +247,15 @@ void RequestParser::State::read_head() {
     if (head.target.size() > target_bytes_max) fail({414, "target_too_long", "the target is longer than 8 KiB"});
 }
 
-// Fields that Beast has no number for.
-void RequestParser::State::read_extension(std::string_view name, std::string_view value) {
+// Each version of Beast has numbers for more fields, so "unknown" does not tell which fields to look for here.
+void RequestParser::State::read_by_name(std::string_view name, std::string_view value) {
     if (same_text(name, "weir-page")) head.has_page_mark = true;
     if (name.size() > 3 && same_text(name.substr(0, 3), "ce-")) head.cloud_fields.emplace_back(name.substr(3), value);
     if (same_text(name, "idempotency-key")) {
         head.idempotency_key_twice = head.idempotency_key.data() != nullptr;
         head.idempotency_key = value;
     }
-    for (const auto& [known, member] : plain_extensions)
+    for (const auto& [known, member] : plain_fields)
         if (same_text(name, known)) head.*member = value;
 }
 
