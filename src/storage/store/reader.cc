@@ -603,11 +603,13 @@ class SqliteReader final : public Reader {
         const types::Function* function = types::find_function(table, 1);
         if (function != nullptr && function->kind == types::Kind::table) return true;
         // No column of it is read: `count(*)`. SQLite says this of tables of a view that it merged into the statement,
-        // and of a WITH, without telling which. The number of rows of a table that an added view stands on is no
-        // secret.
-        if (!column.empty()) return false;
-        if (is_below_a_view(table)) return true;
-        return !is_main && !internal_tables_.contains(table) && !is_engine_table(table);
+        // without telling which. The number of rows of a table that an added view stands on is no secret.
+        if (column.empty() && is_below_a_view(table)) return true;
+        // What is no table is a subquery or a WITH. SQLite asks about those for `count(*)`, and where an alias stands
+        // for their column, with the schema of some other table. Only in a snapshot are the tables of main certain.
+        if (is_main && sqlite3_get_autocommit(db_.get()) != 0) return false;
+        if (!column.empty() && added != names_.end() && !added->second.in_use) return false;
+        return !internal_tables_.contains(table) && !is_engine_table(table);
     }
 
     std::function<std::int64_t()> now_us_;

@@ -5,6 +5,7 @@
 #include "unit/store/reader_fixture.h"
 
 #include <catch2/catch_test_macros.hpp>
+#include <catch2/generators/catch_generators.hpp>
 
 #include <fstream>
 
@@ -31,6 +32,22 @@ TEST_CASE("a view over an internal table") {
     CHECK(f.run("SELECT * FROM access_1h") == "error: not_found");
     f.add_view();
     CHECK(f.run("SELECT count(*) FROM access_1h") == "3");
+}
+
+TEST_CASE("an alias may stand for a column of a subquery that is joined") {
+    ReaderFixture f;
+    f.add_view();
+    REQUIRE(f.reader->begin_snapshot());
+    const std::string subquery = "(SELECT status AS m FROM access_1h)";
+    for (const std::string& from :
+         {subquery + " y, access_1h", "access_1h, " + subquery + " y", "access_1h, " + subquery,
+          subquery + " y, json_each('[1,2,3]')", subquery + " access_1h, json_each('[1,2,3]')"}) {
+        INFO(from);
+        CHECK(f.run("SELECT m AS k, count(*) FROM " + from + " GROUP BY k ORDER BY k") == "200,6 404,3");
+    }
+    CHECK(f.run("WITH w AS " + subquery + " SELECT m AS k FROM w, json_each('[1]') WHERE k > 200") == "404");
+    CHECK(f.run("SELECT idx AS k FROM main._applied y, json_each('[1]') GROUP BY k") == "error: not_found");
+    f.reader->end_snapshot();
 }
 
 TEST_CASE("names with dots and dashes, and one that shadows an internal table") {
@@ -65,6 +82,7 @@ TEST_CASE("a column keeps its declared type through the view") {
 TEST_CASE("internal tables stay internal, whatever the disguise") {
     ReaderFixture f;
     f.add_view();
+    if (GENERATE(false, true)) REQUIRE(f.reader->begin_snapshot());
     for (const char* sql : {"SELECT * FROM _applied",
                             "SELECT idx FROM main._applied",
                             "SELECT count(*) FROM _applied",
