@@ -35,9 +35,9 @@ Result<std::vector<std::pair<ObjectId, Record>>> read_records(stream::StateStore
 Status Applier::recover() {
     TRY(disk_.make_dirs(options_.dir + "/streams"));
     std::string engine = store::Database::engine_version();
-    const auto applied = TRY(state_.get(applied_key));
-    if (applied) {
-        const auto record = TRY(AppliedRecord::decode(*applied));
+    AppliedRecord record;
+    if (const auto applied = TRY(state_.get(applied_key))) {
+        record = TRY(AppliedRecord::decode(*applied));
         applied_ = checkpointed_ = record.index;
         counters_.checkpoint_index = checkpointed_.value;
         applied_term_ = record.term;
@@ -77,6 +77,9 @@ Status Applier::recover() {
                  {{"checkpoint", engine},
                   {"now", now},
                   {"what", "views keep their rows; to recompute them, DROP and CREATE the views"}});
+        // This version evaluates all that follows, so it may replay that after a crash before the next checkpoint.
+        record.engine = now;
+        TRY(state_.commit({{std::string(applied_key), record.encode()}}));
     }
     TRY(prefixed(database_->undo().roll_back(state_), options_.dir, ": "));
     TRY(ids_->recover_known_ids());

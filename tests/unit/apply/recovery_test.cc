@@ -137,6 +137,16 @@ TEST_CASE("rule: a derived row is the log's alone: the SQLite version stands in 
     set_engine(b, now);
     b.reopen_and_replay();
     CHECK(b.rows("SELECT * FROM \"" + view_table(view) + "\"") == want);
+
+    // A version that has taken over replays its own entries, also if it had written no checkpoint yet.
+    b.checkpoint();
+    set_engine(b, "3.99.9");
+    b.open(applied_record(b).index);
+    b.settle();
+    REQUIRE(b.add({b.batch(id, 0, 15, 5, t0)}));
+    b.settle();
+    b.reopen_and_replay();
+    CHECK(b.rows("SELECT stored FROM _counters") == "20");
 }
 
 TEST_CASE("a view's record lists every SQLite version that evaluated its expressions") {
