@@ -3,6 +3,7 @@ import http.client
 import json
 import re
 import socket
+import sqlite3
 import threading
 from urllib.parse import quote
 
@@ -12,14 +13,16 @@ ENDLESS = "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) SELEC
 # One function call that looks up each of 300,000 members among as many: SQLite checks no deadline for minutes.
 MEMBERS = "'{' || replace(printf('%.*c', 300000, 'x'), 'x', '\"NAME\":1,') || '\"z\":1}'"
 DEAF = f"SELECT length(json_patch({MEMBERS.replace('NAME', 'a')}, {MEMBERS.replace('NAME', 'z')}))"
+IS_OLD_SQLITE = sqlite3.sqlite_version_info < (3, 46)   # that of Debian 12
 RUNS_OUT = {408: {"deadline"}, 413: {"too_large"}}   # which comes first is the machine's affair
+HIDDEN = {400: {"sql_error"}} if IS_OLD_SQLITE else {404: {"not_found"}}
 
 HOSTILE = [
     (ENDLESS, {408: {"deadline"}}),
     (DEAF, {408: {"deadline"}}),
     ("SELECT count(*) FROM hostile a, hostile b, hostile c, hostile d, hostile e", {408: {"deadline"}}),
     ("SELECT count(*) FROM hostile a, hostile b, hostile c CROSS JOIN hostile d ON d.event_id = 'e' || (a.n + b.n * c.n)", {408: {"deadline"}}),
-    ("SELECT length(printf('%.*c', 900000000, 'x'))", RUNS_OUT),
+    *[("SELECT length(printf('%.*c', 900000000, 'x'))", RUNS_OUT)] * IS_OLD_SQLITE,   # a newer one gives NULL at once
     ("SELECT zeroblob(1000000000)", {413: {"too_large"}}),
     ("SELECT hex(zeroblob(16000000))", {413: {"too_large"}}),
     ("SELECT randomblob(1000000000)", {413: {"too_large"}}),
@@ -38,8 +41,8 @@ HOSTILE = [
     ("SELECT readfile('/etc/passwd')", {404: {"not_found"}}),
     ("SELECT fts3_tokenizer('simple')", {400: {"sql_error"}}),
     ("SELECT sqlite_compileoption_used('THREADSAFE')", {400: {"sql_error"}}),
-    ("SELECT * FROM pragma_database_list", {400: {"sql_error"}}),
-    ("SELECT * FROM dbstat", {400: {"sql_error"}}),
+    ("SELECT * FROM pragma_database_list", HIDDEN),
+    ("SELECT * FROM dbstat", HIDDEN),
     ("SELECT * FROM sqlite_schema", {404: {"not_found"}}),
     ("SELECT * FROM temp.sqlite_schema", {404: {"not_found"}}),
     ("SELECT * FROM _objects", {404: {"not_found"}}),

@@ -214,7 +214,7 @@ class Client {
     }
     bool more() {
         char bytes[65536];
-        const ssize_t n = ::recv(fd_, bytes, sizeof bytes, 0);
+        const ssize_t n = TEMP_FAILURE_RETRY(::recv(fd_, bytes, sizeof bytes, 0));  // io_uring interrupts it
         if (n <= 0) return false;
         buffer_.append(bytes, static_cast<std::size_t>(n));
         return true;

@@ -119,7 +119,7 @@ class Peer {
     void end() const { ::shutdown(socket_.descriptor(), SHUT_WR); }
     std::string some() const {  // "" at the end
         std::array<char, 4096> bytes{};
-        const ssize_t size = ::recv(socket_.descriptor(), bytes.data(), bytes.size(), 0);
+        const ssize_t size = TEMP_FAILURE_RETRY(::recv(socket_.descriptor(), bytes.data(), bytes.size(), 0));
         return {bytes.data(), size > 0 ? static_cast<std::size_t>(size) : 0};
     }
     std::string rest() const {

@@ -204,7 +204,7 @@ TEST_CASE("rule: user SQL runs in worker processes: the deadline ends what compu
     CHECK(run(*pool, "SELECT 1") == "1");
     CHECK(children() != worker);  // killed, and another one started
     const std::string printf = run(*pool, request_for("SELECT length(printf('%.*c',900000000,'x'))", 300));
-    CHECK((printf == "deadline" || printf == "too_large"));
+    CHECK((printf == "deadline" || printf == "too_large" || printf == "NULL"));  // SQLite 3.46 gives up at once
     CHECK(run(*pool, "SELECT 1") == "1");
     if (!sanitized) {
         const std::string hungry = run(*pool,

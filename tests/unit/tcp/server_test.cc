@@ -50,7 +50,7 @@ class Client {
         std::string text;
         char c = 0;
         errno = 0;
-        while (::recv(socket_, &c, 1, 0) == 1 && c != '\n')
+        while (TEMP_FAILURE_RETRY(::recv(socket_, &c, 1, 0)) == 1 && c != '\n')
             text += c;
         return errno == EAGAIN ? "(silence)" : text;
     }
