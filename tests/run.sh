@@ -10,7 +10,7 @@ usage: tests/run.sh [--deep | --release | --threads | --minutes N | --part NAME 
 
   no option     the parts unit, system and page
   --deep        all parts but interop and threads
-  --release     --deep and interop. It installs the neighbours' servers, and uses PyPI, npm, Maven and Go's modules
+  --release     --deep and interop. It installs the neighbours' servers, and uses PyPI, npm, Maven, Go's modules and conda-forge
   --threads     --deep and threads
   --minutes N   the parts lint, unit, system, page and clang-tidy. Others are begun until N minutes have passed
   --part NAME   only this part; can be repeated
@@ -142,22 +142,31 @@ script() { # name command...
   failed=$((failed + bad))
   skipped=$((skipped + ${left:-0}))
   [ "$bad" = 0 ] || { grep -E '^ *(FAILED|not ok) |: error: ' "$logs/script.log" || tail -n 5 "$logs/script.log"; } | again "$name"
-  if [ "$code" != 0 ] && [ "$bad" = 0 ]; then fail "$name ended with $code"; fi
+  # A script also ends with 1 if it had to skip all of its tests.
+  if [ "$code" != 0 ] && [ "$bad" = 0 ] && { [ "$good" != 0 ] || [ -z "$left" ]; }; then fail "$name ended with $code"; fi
 }
 
 page_tests() {
   (cd web-ui && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error) && WEIR=build/release/weir node web-ui/test/run.mjs
 }
 
-# What these need from PyPI is installed into build/interop. Each says at its top what else it needs, or is skipped.
+# What these need from PyPI is installed into build/interop, and the servers that Debian lacks into build/servers.
 interop_tests() {
   local name python=$PWD/build/interop/bin/python
+  local PATH=$PATH:$PWD/build/interop/bin:$PWD/build/servers/bin
   say "install the clients"
   { python3 -m venv build/interop && "$python" -m pip install --quiet -r tests/interop/requirements.txt; } ||
     { fail "pip cannot install tests/interop/requirements.txt"; return; }
+  if ! command -v micromamba >/dev/null; then
+    echo "micromamba is not installed, so the tests with MongoDB, S3 and Kubernetes are skipped"
+  elif [ ! -x build/servers/bin/weed ]; then
+    micromamba create --quiet --yes --prefix "$PWD/build/servers" --override-channels --channel conda-forge \
+      mongodb seaweedfs kubernetes-server kubernetes-client kubernetes-helm etcd docker-compose ||
+      { fail "micromamba cannot install the servers from conda-forge"; return; }
+  fi
   script "interop: Kafka's clients" tests/interop/run.sh build/release/weir
   for name in upgrade same_everywhere tpch postgres_clients orms groups connectors warehouses archive dbt_sources debezium containers; do
-    PATH=$PATH:$PWD/build/interop/bin script "interop: $name" "$python" "tests/interop/$name.py" build/release/weir
+    script "interop: $name" "$python" "tests/interop/$name.py" build/release/weir
   done
 }
 

@@ -5,8 +5,7 @@ usage: connectors.py path/to/weir [name-part ...]
 
 It needs `mongod` and SeaweedFS's `weed` in PATH (conda-forge: mongodb, seaweedfs), and from PyPI pymongo, boto3,
 confluent-kafka, pyiceberg[pyarrow], duckdb, duckdb-extension-avro, duckdb-extension-iceberg, duckdb-extensions and
-pytz. KAFKA_LIBS is a folder with the jars of Apache Kafka 4, and SPARK_LIBS one with those of spark-sql and
-iceberg-spark-runtime. What is missing is skipped. All servers are started here, on loopback.
+pytz. Maven fetches Apache Kafka and Spark. What is missing is skipped. All servers are started here, on loopback.
 """
 import contextlib
 import datetime
@@ -25,6 +24,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 import harness  # noqa: E402
 import run as runner  # noqa: E402
 from harness import Server, Skip, free_ports  # noqa: E402
+from jars import java  # noqa: E402
 from kafka_port import KafkaServer  # noqa: E402
 from neighbours import program  # noqa: E402
 from networks import FlakyHttp, FlakyTcp  # noqa: E402
@@ -42,12 +42,6 @@ def module(name):
         return importlib.import_module(name)
     except ImportError:
         raise Skip(f"the Python module {name} is not installed") from None
-
-
-def java(variable):
-    if variable not in os.environ:
-        raise Skip(f"{variable} is not set")
-    return [program("java", "default-jdk-headless"), "-XX:TieredStopAtLevel=1", "-cp", os.environ[variable] + "/*"]
 
 
 class Mongo(Program):
@@ -141,7 +135,7 @@ class Kafka(Program):
     refuses = False
 
     def __init__(self):
-        self.java, self.clients = java("KAFKA_LIBS"), module("confluent_kafka")
+        self.java, self.clients = java("kafka"), module("confluent_kafka")
         super().__init__()
         self.address, controller = f"127.0.0.1:{self.port}", f"127.0.0.1:{free_ports(1)[0]}"
         self.url = "kafka://" + self.address
@@ -505,7 +499,7 @@ def test_pyiceberg_and_spark_read_a_table_after_1000_commits():
             with open(folder + "/Count.java", "w") as file:
                 file.write(SPARK_PROGRAM)
             opens = [f"--add-opens=java.base/{name}=ALL-UNNAMED" for name in ("java.lang", "java.nio", "sun.nio.ch")]
-            done = subprocess.run([*java("SPARK_LIBS"), *opens, "Count.java", files.url + "/t"], cwd=folder, text=True,
+            done = subprocess.run([*java("spark"), *opens, "Count.java", files.url + "/t"], cwd=folder, text=True,
                                   capture_output=True, env=dict(os.environ, SPARK_LOCAL_IP="127.0.0.1"))
             want = [f"[{commits},{sum(range(commits))},1]", f"[{early}]"]
             assert done.stdout.split()[-2:] == want, done.stdout[-1000:] + done.stderr[-3000:]
@@ -536,7 +530,7 @@ def spark_shell(warehouse):
     with tempfile.TemporaryDirectory() as folder, open(folder + "/log", "w+") as log:
         with open(folder + "/Shell.java", "w") as file:
             file.write(SPARK_SHELL)
-        with subprocess.Popen([*java("SPARK_LIBS"), *opens, "Shell.java", warehouse], cwd=folder, text=True,
+        with subprocess.Popen([*java("spark"), *opens, "Shell.java", warehouse], cwd=folder, text=True,
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log,
                               env=dict(os.environ, SPARK_LOCAL_IP="127.0.0.1")) as spark:
             def run(statement):

@@ -3,8 +3,7 @@
 
 usage: debezium.py path/to/weir
 
-DEBEZIUM_LIBS is a folder with these jars from Maven Central and what they need: org.apache.kafka:connect-runtime and
-connect-json 4.3.1, io.debezium:debezium-connector-postgres 3.6.1.Final, and org.slf4j:slf4j-simple.
+It needs PostgreSQL, Java and Maven.
 """
 import os
 import subprocess
@@ -47,7 +46,7 @@ def test_debezium_keeps_a_table_current():
         query = "SELECT id, country FROM customers ORDER BY id"
         becomes(lambda: server.sql(query), postgres.table(query), when)
 
-    command = [*java("DEBEZIUM_LIBS"), "org.apache.kafka.connect.cli.ConnectStandalone", "properties", "properties"]
+    command = [*java("debezium"), "org.apache.kafka.connect.cli.ConnectStandalone", "properties", "properties"]
     with LogicalPostgres() as postgres, KafkaServer() as server:
         port, own_port = free_ports(2)
         postgres.run("pg_ctl", "restart", "-l", "log", "-o",

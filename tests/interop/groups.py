@@ -3,8 +3,7 @@
 
 usage: groups.py path/to/weir [name-part ...]
 
-It needs Go and its module proxy, and confluent-kafka 2.12 or later from PyPI. KAFKA_LIBS is a folder with the jars that
-kafka-java/prepare.sh fetches. What is missing is skipped.
+It needs Java, Maven, Go and its module proxy, and confluent-kafka 2.12 or later from PyPI. What is missing is skipped.
 
 A member is a process with the arguments NAME PROTOCOL BROKER..., where the protocol is consumer, eager or cooperative.
 It reads the topic s in the group g, and leaves when its input ends. All members append to one file, which therefore has
@@ -20,7 +19,8 @@ import sys
 import tempfile
 from typing import Any
 
-from connectors import java, module
+from connectors import module
+from jars import java
 
 import harness
 import run as runner
@@ -38,7 +38,7 @@ TIMERS = {"WEIR_KAFKA_GROUP_SESSION_TIMEOUT": "15s", "WEIR_KAFKA_GROUP_HEARTBEAT
 
 @functools.cache
 def java_member() -> list[str]:
-    *words, jars = java("KAFKA_LIBS")
+    *words, jars = java("kafka")
     source = os.path.join(HERE, "kafka-java", "Member.java")
     subprocess.run([program("javac", "default-jdk-headless"), "-cp", jars, "-d", BUILT.name, source], check=True)
     return [*words, f"{jars}:{BUILT.name}", "Member"]

@@ -32,8 +32,8 @@ done
 kafka=$(sed -nE 's/^  Kafka +//p' "$work/log")
 
 passed=0 failed=0 skipped=0
-for client in */; do
-  client=${client%/}
+for client in */prepare.sh; do
+  client=${client%/*}
   cp -r "$client" "$work/$client"
   (cd "$work/$client" && bash prepare.sh) >"$work/$client.log" 2>&1
   code=$?

@@ -1,7 +1,6 @@
 """ClickHouse's engine behind an HTTP front, and Apache Iceberg's REST catalog. Both are targets as in targets.py.
 
-The first needs chdb from PyPI. The second needs Java, pyiceberg[pyarrow], and the jars of iceberg-catalog/pom.xml: in
-the folder ICEBERG_LIBS, or else Maven fetches them into build/iceberg-catalog.
+The first needs chdb from PyPI. The second needs Java, Maven and pyiceberg[pyarrow].
 """
 import base64
 import contextlib
@@ -10,14 +9,13 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import tempfile
 import threading
 import urllib.parse
 import uuid
 
 from connectors import module
-from neighbours import program
+from jars import java
 from networks import Http, forward
 from targets import Program, Redis, Target
 
@@ -119,19 +117,11 @@ class ClickHouse(Http, Target):
         return dict(self.sql("SELECT g, events FROM counts FINAL"))
 
 
-def catalog_jars():
-    folder = os.environ.get("ICEBERG_LIBS", HERE + "/../../build/iceberg-catalog")
-    if not os.path.exists(folder):
-        subprocess.run([program("mvn", "maven"), "-q", "-B", "-f", HERE + "/iceberg-catalog/pom.xml",
-                        "dependency:copy-dependencies", "-DoutputDirectory=" + os.path.abspath(folder)], check=True)
-    return folder
-
-
 class IcebergCatalog(Program):
     """Its tables are in `warehouse`, by default a folder. `access`: what a reader needs to reach them."""
 
     def __init__(self, warehouse=None, access=None):
-        self.java, self.jars = program("java", "default-jdk-headless"), catalog_jars()
+        self.java = java("iceberg-catalog")
         super().__init__()
         self.warehouse = warehouse or "file://" + self.folder
         self.start()
@@ -139,8 +129,7 @@ class IcebergCatalog(Program):
                                                                    **(access or {}))
 
     def command(self):
-        return [self.java, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", self.jars + "/*",
-                HERE + "/iceberg-catalog/Catalog.java", str(self.port), self.warehouse]
+        return [*self.java, "-XX:+UseSerialGC", HERE + "/iceberg-catalog/Catalog.java", str(self.port), self.warehouse]
 
     def records(self, table):
         return self.client.load_table(table).scan().to_arrow().to_pylist()

@@ -23,11 +23,12 @@ VALUES: dict[str, Any] = {
     "NumPartitions": -1, "ReplicationFactor": -1, "TimeoutMs": 30000, "TransactionalId": None, "Count": 1,
     "AllowAutoTopicCreation": True, "IncludeSynonyms": True, "Configs": [], "Assignments": [],
 }
+FETCHED: dict[str, Any] = {}  # the topic's id, by which newer versions fetch
 EXPECTED = {"Produce": {2, 87}, "JoinGroup": {79}, "SyncGroup": {25}, "Heartbeat": {25}, "LeaveGroup": {25},
             "CreateTopics": {36}, "DeleteTopics": {3}, "DeleteGroups": {69}, "SaslAuthenticate": {34},
             "CreatePartitions": {37, 39}, "OffsetDelete": {69}, "DescribeAcls": {54}, "CreateAcls": {54},
             "DeleteAcls": {54}, "AddPartitionsToTxn": {49}, "AddOffsetsToTxn": {49}, "EndTxn": {49},
-            "TxnOffsetCommit": {49}, "DescribeTransactions": {105}}
+            "TxnOffsetCommit": {49}, "DescribeTransactions": {105}, "AlterPartitionReassignments": {39}}
 
 
 def holds(versions: str, version: int) -> bool:
@@ -59,10 +60,12 @@ class Codec:
     def write(self, kind: str, value: Any, is_given: bool = False) -> bytes:
         if kind.startswith("[]"):
             return self.length("i", len(value or [])) + b"".join(self.write(kind[2:], one) for one in value or [])
+        if kind == "uuid":
+            return bytes(value if is_given else 16)
         if kind in NUMBERS:
             number = {"true": 1, "false": 0, "none": 0}.get(str(value).lower())
             number = int(str(value), 0) if number is None else number
-            return struct.pack(">" + NUMBERS[kind], b"" if kind == "uuid" else number)
+            return struct.pack(">" + NUMBERS[kind], number)
         data = value.encode() if isinstance(value, str) else value or b""
         return self.length("h" if kind == "string" else "i", -1 if is_given and value is None else len(data)) + data
 
@@ -91,6 +94,8 @@ class Codec:
 def ask(request: Any, response: Any, version: int) -> io.BytesIO:
     name = request["name"].removesuffix("Request")
     values = {**VALUES, "Name": "none", "TopicNames": ["none"]} if name == "DeleteTopics" else VALUES
+    if name == "Fetch":
+        values = {**VALUES, **FETCHED}
     if name == "JoinGroup":
         values = {**VALUES, "GroupId": f"join-{version}"}
     if "Txn" in name or name == "DescribeTransactions":
@@ -118,6 +123,7 @@ def main() -> None:
             message = json.loads(re.sub(r"^\s*//.*", "", file.read_text(), flags=re.M))
             known[message.get("apiKey"), message["type"]] = message
     ask(known[3, "request"], known[3, "response"], 4)  # creates the topic
+    FETCHED["TopicId"] = ask(known[3, "request"], known[3, "response"], 12).read().partition(b"versions")[2][:16]
     table = ask(known[18, "request"], known[18, "response"], 0).read()[6:]
     asked = 0
     for key, low, high in struct.iter_unpack(">hhh", table):
