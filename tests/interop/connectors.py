@@ -598,7 +598,7 @@ def test_spark_reads_a_mirror_and_the_sink_undoes_its_changes():
         for rows in mirror_in_iceberg(files, server, postgres):
             assert spark("SELECT count(*) AS n, coalesce(sum(id), 0) AS ids, count(name) AS names FROM lake.db.t") == [
                 {"n": len(rows), "ids": sum(row[0] for row in rows), "names": sum(bool(row[1]) for row in rows)}]
-        spark("INSERT INTO lake.db.t (id) VALUES (1)")
+        spark("INSERT INTO lake.db.t VALUES (1, NULL, NULL, NULL, NULL, NULL, NULL)")
         becomes(lambda: spark("SELECT id FROM lake.db.t"), [], "the sink has written its own rows again")
 
 
