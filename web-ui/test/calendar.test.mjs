@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import test from "node:test";
 import { Node, noFaults, shot, tab, visit } from "./harness.mjs";
+import { postgres } from "./postgres.mjs";
 
 const zones = ["America/Los_Angeles", "Europe/Berlin", "Asia/Kolkata", "Pacific/Auckland"];
 const labels = { day: "YYYY-MM-DD", month: "YYYY-MM", year: "YYYY" };
@@ -35,7 +36,7 @@ async function barsOf(page, heading, name) {
   return page.locator(".chart-table tbody tr").evaluateAll((rows) => rows.map((row) => [...row.cells].map((cell) => cell.textContent.trim()).join(" ")));
 }
 
-test("each bar has PostgreSQL's label and value for the browser's zone", async () => {
+test("each bar has PostgreSQL's label and value for the browser's zone", { skip: postgres.absence }, async () => {
   const want = barsOfPostgres();
   for (const zone of zones) {
     const page = await tab(`${node.url}/s/visits?from_ms=${Date.parse("2025-03-01")}`, { zone });

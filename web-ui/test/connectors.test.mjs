@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import http from "node:http";
 import net from "node:net";
 import os from "node:os";
 import path from "node:path";
 import test from "node:test";
-import { fileURLToPath } from "node:url";
 import { looks, Node, noFaults, tab } from "./harness.mjs";
+import { postgres } from "./postgres.mjs";
 
 test("a sink shows its progress and its error; it is paused and dropped, and its connection is tested", async (t) => {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "weir-sink-"));
@@ -36,11 +36,9 @@ test("a sink shows its progress and its error; it is paused and dropped, and its
   await page.context().close();
 });
 
-const postgres = spawnSync("python3", [fileURLToPath(new URL("../../tests/system/neighbours.py", import.meta.url)), "postgres"], { encoding: "utf8" });
-
 // A PostgreSQL of its own, which only has a socket in its folder. Returns its URL, and a function that runs statements.
 function startPostgres(t) {
-  const programs = postgres.stdout.trim();
+  const { programs } = postgres;
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "weir-postgres-"));
   const uid = process.getuid() === 0 ? Number(execFileSync("id", ["-u", "postgres"])) : process.getuid(); // it refuses to run as root
   fs.chownSync(folder, uid, -1);
@@ -55,7 +53,7 @@ function startPostgres(t) {
   return { url, there: (statements) => run("psql", url, "-X", "-c", statements) };
 }
 
-test("a source of many tables is created, and shows the state of each", { skip: postgres.status !== 0 && postgres.stderr.trim() }, async (t) => {
+test("a source of many tables is created, and shows the state of each", { skip: postgres.absence }, async (t) => {
   const { url, there } = startPostgres(t);
   const numbered = Array.from({ length: 10 }, (_, n) => `CREATE TABLE t${n} (id int PRIMARY KEY); INSERT INTO t${n} SELECT generate_series(1, 25);`);
   there(`${numbered.join("")} CREATE TABLE "<b>log" (line text); ANALYZE`);
