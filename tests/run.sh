@@ -142,8 +142,7 @@ script() { # name command...
   failed=$((failed + bad))
   skipped=$((skipped + ${left:-0}))
   [ "$bad" = 0 ] || { grep -E '^ *(FAILED|not ok) |: error: ' "$logs/script.log" || tail -n 5 "$logs/script.log"; } | again "$name"
-  # A script also ends with 1 if it had to skip all of its tests.
-  if [ "$code" != 0 ] && [ "$bad" = 0 ] && { [ "$good" != 0 ] || [ -z "$left" ]; }; then fail "$name ended with $code"; fi
+  if [ "$code" != 0 ] && [ "$bad" = 0 ]; then fail "$name ended with $code"; fi
 }
 
 page_tests() {
@@ -158,7 +157,7 @@ interop_tests() {
   { python3 -m venv build/interop && "$python" -m pip install --quiet -r tests/interop/requirements.txt; } ||
     { fail "pip cannot install tests/interop/requirements.txt"; return; }
   if ! command -v micromamba >/dev/null; then
-    echo "micromamba is not installed, so the tests with MongoDB, S3 and Kubernetes are skipped"
+    echo "micromamba is not installed, so MongoDB, SeaweedFS and Kubernetes must be in PATH"
   elif [ ! -x build/servers/bin/weed ]; then
     micromamba create --quiet --yes --prefix "$PWD/build/servers" --override-channels --channel conda-forge \
       mongodb seaweedfs kubernetes-server kubernetes-client kubernetes-helm etcd docker-compose ||

@@ -3,6 +3,7 @@
 #include "base/sanitizer.h"
 #include "os/clock.h"
 #include "pool_user.h"
+#include "store/database.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -204,7 +205,10 @@ TEST_CASE("rule: user SQL runs in worker processes: the deadline ends what compu
     CHECK(run(*pool, "SELECT 1") == "1");
     CHECK(children() != worker);  // killed, and another one started
     const std::string printf = run(*pool, request_for("SELECT length(printf('%.*c',900000000,'x'))", 300));
-    CHECK((printf == "deadline" || printf == "too_large" || printf == "NULL"));  // SQLite 3.46 gives up at once
+    if (store::Database::engine_version() < "3.46")
+        CHECK((printf == "deadline" || printf == "too_large"));
+    else
+        CHECK(printf == "NULL");  // it gives up at once
     CHECK(run(*pool, "SELECT 1") == "1");
     if (!sanitized) {
         const std::string hungry = run(*pool,
