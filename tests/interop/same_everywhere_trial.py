@@ -22,6 +22,7 @@ from targets import range_files
 PATIENCE = 90  # seconds
 ZONE = "America/New_York"  # Every session on the PostgreSQL port has this zone.
 NO_EXCUSE = "as duplicates|_dead_letters|WHERE leaves changes out"  # These warnings explain no difference.
+FOR_KAFKA = "does not round to the scale"  # This one counts only where the sender cannot be warned.
 
 
 class Refused(Exception):
@@ -121,7 +122,8 @@ class Trial:
             told = "\n".join(map(str, rows + said))
             self.is_unreached = bool(re.search(rf"\b(f{self.n}_\d|sink{self.n})\b[^\n]*ot reached", told))
         else:
-            self.warnings += [warning for warning in said if not re.search(NO_EXCUSE, warning)]
+            ignored = NO_EXCUSE if self.case.way_in == "kafka-producer" else f"{NO_EXCUSE}|{FOR_KAFKA}"
+            self.warnings += [warning for warning in said if not re.search(ignored, warning)]
         return rows
 
     def first_row(self, text):
