@@ -49,8 +49,8 @@ print(", ".join(f"{name} {result[name]:,}" for name in sys.argv[1].split(",")))'
 
 part_ingest() { run "$here/ingest.py" sustained "$weir" --events "$(size 3000000 100000)"; }
 part_kafka() { run env SIZES="events 250" "$here/kafka.sh" $quick "$weir"; }
-part_queries() { run "$here/queries.py" "$weir" --events "$(size 500000 10000)" --runs "$(size 3 1)"; }
-part_tpch() { run "$here/tpch.py" "$weir" --scale "$(size 0.05 0.002)" --runs "$(size 3 1)"; }
+part_queries() { run "$here/queries.py" "$weir" --events "$(size 5000000 10000)" --runs "$(size 3 1)"; }
+part_tpch() { run "$here/tpch.py" "$weir" --scale "$(size 1 0.002)" --runs "$(size 3 1)"; }
 part_peers_1() { run "$here/peers.sh" $quick --nodes 1 "$weir"; }
 part_peers_3() { run "$here/peers.sh" $quick --nodes 3 "$weir"; }
 part_failover() { run "$here/failover.py" "$weir" "$(size 10 1)"; }

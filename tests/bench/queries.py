@@ -28,7 +28,7 @@ Request = tuple[str, str, str, str, str]  # MEMBERS, as JSON text
 Questions = dict[str, tuple[str, str]]  # name: (ours, DuckDB's if that differs)
 TARGETS = {"dashboard": (1.0, 4.0), "analyst": (2.0, 10.0)}  # times DuckDB's CPU time: the geometric mean, the worst
 BYTES_MAX = 140
-FLOOR_S = 0.010  # added to both sides of a ratio, so that a few milliseconds decide nothing
+SHORT_S = 0.010  # added to both times of a query if both are shorter, so that a few milliseconds decide nothing
 START_MS, DAY_MS = 1_772_323_200_000, 86_400_000
 STREAM = """CREATE STREAM access (event_id TEXT, event_type TEXT, user_id TEXT, ts TIMESTAMP FROM '$.timestamp',
   method TEXT FROM '$.properties.method', path TEXT FROM '$.properties.path', status INTEGER FROM '$.properties.status',
@@ -268,6 +268,11 @@ class Ratios:
     wall: float = math.inf
 
 
+def ratio_of(ours: float, theirs: float) -> float:
+    added = SHORT_S if max(ours, theirs) < SHORT_S else 0
+    return (ours + added) / (theirs + added)
+
+
 def print_heading() -> None:
     print(f"{'':26}{'CPU ms':>9}{'DuckDB':>9}{'ratio':>7}{'wall ms':>11}{'DuckDB':>9}{'ratio':>7}")
 
@@ -289,7 +294,7 @@ def compare(server: Any, duck: Any, runs: int, name: str, texts: tuple[str, str]
         print(f"{name:26}failed: {str(error)[:200]}", flush=True)
         return Ratios()
     is_right = is_same(got, want)
-    ratios = Ratios((cpu + FLOOR_S) / (their_cpu + FLOOR_S), (wall + FLOOR_S) / (their_wall + FLOOR_S))
+    ratios = Ratios(ratio_of(cpu, their_cpu), ratio_of(wall, their_wall))
     print(f"{name:26}{cpu * 1000:9.0f}{their_cpu * 1000:9.0f}{ratios.cpu:7.1f}{wall * 1000:11.0f}"
           f"{their_wall * 1000:9.0f}{ratios.wall:7.1f}", "" if is_right else "another answer", flush=True)
     return ratios if is_right else Ratios()
