@@ -15,9 +15,9 @@ test_packages=(libhttp-parser-dev python3 strace zsh
 # For `tests/run.sh --deep`. Its findings and its layout belong to this version of clang, which only Debian 12 has.
 clang_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev)
 # Servers that some tests run next to Weirhouse. Debian also starts them as services, so they are only installed on request.
-# The clients of tests/interop need python3-venv.
+# The clients of tests/interop need python3-venv, Maven and a JDK.
 neighbour_packages=(nginx-light rsyslog rsyslog-elasticsearch rsyslog-openssl bsdutils postgresql redis-server prometheus
-  python3-venv)
+  python3-venv maven default-jdk-headless)
 test_backports_packages=(catch2)
 package_packages=(dpkg-dev git python3)
 cross_packages=(g++-aarch64-linux-gnu qemu-user)

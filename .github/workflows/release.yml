@@ -19,10 +19,16 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0
+      # It installs the servers that Debian lacks, such as MongoDB.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: ${{ runner.temp }}/micromamba
+          init-shell: none
       # Tests mount small disks, and make network namespaces.
       - name: Run all tests
         run: |
           docker run --rm --init --privileged -v "$PWD:/source" -w /source \
+            -v "$RUNNER_TEMP/micromamba:/usr/local/bin/micromamba:ro" \
             -e GIT_CONFIG_COUNT=1 -e GIT_CONFIG_KEY_0=safe.directory -e GIT_CONFIG_VALUE_0=/source \
             debian:12 tests/run.sh --release
 
