@@ -7,8 +7,9 @@
 # The scripts beside this file start their own servers. `tests/run.sh --part interop` runs them too, except keycloak.mjs,
 # openapi.py and senders.py, which are run by themselves.
 set -uo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")"
-weir=$(realpath "${1:-../../build/release/weir}")
+here=$(dirname "${BASH_SOURCE[0]}")
+weir=$(realpath -m "${1:-$here/../../build/release/weir}")
+cd "$here" || exit 1
 [ -x "$weir" ] || { echo "no weir at $weir: build it first"; echo "0 passed, 1 failed, 0 skipped"; exit 1; }
 
 work=$(mktemp -d)
