@@ -15,9 +15,9 @@ test_packages=(libhttp-parser-dev python3 strace zsh
 # For `tests/run.sh --deep`. Its findings and its layout belong to this version of clang, which only Debian 12 has.
 clang_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev)
 # Servers that some tests run next to Weirhouse. Debian also starts them as services, so they are only installed on request.
-# The clients of tests/interop need python3-venv, Maven and a JDK.
-neighbour_packages=(nginx-light rsyslog rsyslog-elasticsearch rsyslog-openssl bsdutils postgresql redis-server prometheus
-  python3-venv maven default-jdk-headless)
+neighbour_packages=(nginx-light rsyslog rsyslog-elasticsearch rsyslog-openssl bsdutils postgresql redis-server prometheus)
+# For the clients of tests/interop.
+client_packages=(python3-venv maven default-jdk-headless ruby-activerecord ruby-pg)
 test_backports_packages=(catch2)
 package_packages=(dpkg-dev git python3)
 cross_packages=(g++-aarch64-linux-gnu qemu-user)
@@ -46,16 +46,18 @@ if [ "${1:-}" = --libraries ]; then  # their names, for a build that needs them 
   exit 0
 fi
 
-usage="usage: packaging/install-deps.sh [--tests] [--package] [--cross] [--neighbours]"
+usage="usage: packaging/install-deps.sh [--tests] [--package] [--cross] [--neighbours] [--clients]"
 tests=0
 packaging=0
 cross=0
 neighbours=0
+clients=0
 for argument in "$@"; do
   case "$argument" in
     --tests) tests=1 ;;
     --package) packaging=1 ;;
     --neighbours) neighbours=1 ;;
+    --clients) clients=1 ;;
     --cross) cross=1 ;;
     -h | --help) echo "$usage"; exit 0 ;;
     *) echo "$usage" >&2; exit 2 ;;
@@ -68,6 +70,7 @@ release=${system##*:}
 packages=("${build_packages[@]}" "${run_packages[@]}")
 backports=("${backports_packages[@]}")
 [ "$neighbours" = 0 ] || packages+=("${neighbour_packages[@]}")
+[ "$clients" = 0 ] || packages+=("${client_packages[@]}")
 [ "$packaging" = 0 ] || packages+=("${package_packages[@]}")
 [ "$cross" = 0 ] || packages+=("${cross_packages[@]}")
 if [ "$tests" = 1 ]; then

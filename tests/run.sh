@@ -149,13 +149,17 @@ page_tests() {
   (cd web-ui && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error) && WEIR=build/release/weir node web-ui/test/run.mjs
 }
 
-# What these need from PyPI is installed into build/interop, and the servers that Debian lacks into build/servers.
+# What these need from PyPI and npm is installed into build/interop, and the servers that Debian lacks into build/servers.
 interop_tests() {
   local name python=$PWD/build/interop/bin/python
   local PATH=$PATH:$PWD/build/interop/bin:$PWD/build/servers/bin
+  local -x NODE_PATH=$PWD/build/interop/node_modules
   say "install the clients"
   { python3 -m venv build/interop && "$python" -m pip install --quiet -r tests/interop/requirements.txt; } ||
     { fail "pip cannot install tests/interop/requirements.txt"; return; }
+  npm install --prefix build/interop --ignore-scripts --no-audit --no-fund --loglevel=error \
+    sequelize pg drizzle-kit drizzle-orm prisma@6 @prisma/client@6 @prisma/adapter-pg@6 ||
+    { fail "npm cannot install the clients"; return; }
   if ! command -v micromamba >/dev/null; then
     echo "micromamba is not installed, so MongoDB, SeaweedFS and Kubernetes must be in PATH"
   elif [ ! -x build/servers/bin/weed ]; then
@@ -210,7 +214,7 @@ cpu_seconds() { sed 's/.*) //' "/proc/$$/stat" | awk -v ticks="$(getconf CLK_TCK
 say "install what is missing"
 needed=(--tests)
 [[ " ${wanted[*]} ${optional[*]} " != *" packages "* ]] || needed+=(--package)
-[[ " ${wanted[*]} " != *" interop "* ]] || needed+=(--neighbours)
+[[ " ${wanted[*]} " != *" interop "* ]] || needed+=(--neighbours --clients)
 packaging/install-deps.sh "${needed[@]}" || { echo "0 passed, 1 failed"; exit 1; }
 
 times=()
