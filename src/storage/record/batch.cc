@@ -370,9 +370,10 @@ std::optional<std::string> compress_batch(std::string_view batch) {
     CHECK(may_compress_batch(batch));
     const std::string_view records = batch.substr(batch_header_bytes);
     std::string out;
-    // The beginning of a large batch shows at little cost whether it shrinks.
+    // The beginning of a large batch shows at little cost whether it shrinks. It must reach the half by itself,
+    // or events with much random text, which just miss it, would all be compressed in vain.
     if (const std::string_view probe = records.substr(0, compressed_batch_bytes_min);
-        batch.size() >= probed_batch_bytes_min && !append_zstd_frame_within(probe, out, probe.size() / 8 * 5))
+        batch.size() >= probed_batch_bytes_min && !append_zstd_frame_within(probe, out, probe.size() / 2))
         return std::nullopt;
     out.resize(batch_header_bytes);
     if (!append_zstd_frame_within(records, out, records.size() / 2)) return std::nullopt;

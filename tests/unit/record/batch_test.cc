@@ -386,3 +386,16 @@ TEST_CASE("random damage to a batch never does harm") {
         }
     }
 }
+
+TEST_CASE("the beginning of a large batch decides whether all of it is compressed") {
+    // The rest of each batch is one repeated letter, so the whole would always shrink to less than half.
+    const auto begins_with_random = [](std::string_view alphabet) {
+        Prng prng(1);
+        std::string value(250 * limits::kib, 'x');
+        for (std::size_t i = 0; i < 16 * limits::kib; i++)
+            value[i] = alphabet[prng.below(alphabet.size())];
+        return build({{0, std::nullopt, value, {}}}, 0, 0, Codec::none);
+    };
+    CHECK(compress_batch(begins_with_random("0123456789")));                // these shrink to 0.43
+    CHECK_FALSE(compress_batch(begins_with_random("abcdefghijklmnopqr")));  // these shrink to 0.53
+}
