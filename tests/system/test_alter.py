@@ -16,7 +16,7 @@ from test_kafka_produce import TOPIC, batch, new_producer, produce
 from test_keys import Client, keys_variable
 from test_postgres_port import PostgresServer, connect, state
 from test_scans import files, send
-from three_nodes import PATIENCE
+from three_nodes import PATIENCE, Cluster
 
 
 def refusal(server: Any, statement: str, status: int = 409) -> str:
@@ -277,3 +277,26 @@ def test_alter_works_through_a_follower_and_another_shard() -> None:
         follower.sql("ALTER STREAM near RENAME TO nearer")
         wait_for(lambda: home.sql_answer("CREATE STREAM pay (n INTEGER) SHARD 0")[0] == 200, "the old name", PATIENCE)
         assert cluster.same_rows(question + "paid") == cluster.same_rows(question + "nearer") == want
+
+
+def test_alter_and_drop_count_on_every_node_once_they_are_answered() -> None:
+    with Cluster() as cluster:
+        cluster.start()
+        leader = cluster.leader()
+        one, other = cluster.others(leader)
+
+        def accepted(node: Any, event: dict[str, Any]) -> int:
+            _, answer = node.post("s", json.dumps(event))
+            assert "accepted" in answer, answer
+            return int(answer["accepted"])
+
+        for changer, sender in [(leader, one), (one, leader), (one, other)] * 8:
+            changer.sql("CREATE STREAM s (n INTEGER)")
+            assert accepted(sender, {"n": 0.5}) == 0
+            changer.sql("ALTER STREAM s ALTER n TYPE REAL")
+            assert accepted(sender, {"n": 0.5}) == 1
+            changer.sql("DROP STREAM s")
+        with other.suspended():
+            leader.sql("CREATE STREAM s (n INTEGER)")
+            leader.sql("ALTER STREAM s ALTER n TYPE REAL")
+            assert accepted(one, {"n": 0.5}) == 1

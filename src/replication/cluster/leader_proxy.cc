@@ -4,6 +4,7 @@
 #include "os/free_memory.h"
 #include "os/inbox.h"
 #include "os/progress.h"
+#include "os/task_pool.h"
 #include "os/thread.h"
 
 #include <algorithm>
@@ -20,12 +21,14 @@ namespace {
 constexpr std::chrono::milliseconds try_again{10};
 constexpr std::chrono::milliseconds look_every{250};
 constexpr std::chrono::milliseconds confirm_max{500};
+constexpr std::chrono::milliseconds catch_up_max{3000};
 constexpr std::int64_t patience_us = 25'000'000;      // below what doors wait for
 constexpr std::int64_t refuse_after_us = 500'000;     // without a majority: a link that breaks is usually back by then
 constexpr std::int64_t give_up_after_us = 3'000'000;  // without a majority: writes that were sent are "unknown" then
 constexpr std::int64_t stale_after_us = 1'000'000;    // without a majority: reads stop waiting for one
 constexpr std::int64_t unready_after_ms = 3'000;      // without a leader: longer than an election takes
 constexpr std::int64_t last_try_us = 1'000'000;       // before a request's time is over
+constexpr std::size_t catch_ups_max = 64;
 constexpr std::size_t waiting_bytes_max = 96 * limits::mib;
 constexpr std::size_t large_call_bytes = 4 * limits::mib;
 constexpr std::size_t resent_bytes_per_us = 32;  // a leader without room is not flooded with what it has refused
@@ -98,6 +101,7 @@ class Relaying final : public LeaderProxy {
     }
     void stop() override {
         inbox_.close();
+        catch_ups_.stop();
         if (thread_.joinable()) thread_.join();
     }
 
@@ -121,6 +125,7 @@ class Relaying final : public LeaderProxy {
     Result<LogIndex> read_index(std::chrono::milliseconds timeout) override;
     bool knows_read_index() const override { return false; }
     std::int64_t stale_ms() const override;
+    void let_others_catch_up() override;
     void ask_for_copy(std::string_view request, const std::function<void(Result<std::string>)>& answer) override {
         shard_->ask_for_copy(request, answer);
     }
@@ -142,6 +147,7 @@ class Relaying final : public LeaderProxy {
     std::function<void(replica::IngestOutcome&&)> answer_or_retry(const OpenPtr& open);
     Result<replica::IngestRequest> request_of(std::string_view bytes, LogIndex seen) const;
     Result<LogIndex> ask_read_index(std::chrono::milliseconds timeout);
+    void answer_after_catching_up(const IncomingCall& call);
     void run();
     void on_message(RelayMessage&& message, std::vector<OpenPtr>& due);
     void give_up_sent(const WriteHealth& health);
@@ -168,6 +174,7 @@ class Relaying final : public LeaderProxy {
     std::map<std::string, Callers> callers_;  // the thread weir-links', as are the next two
     os::FreeMemory free_memory_;
     std::weak_ptr<int> large_call_;  // lives until all large calls are answered
+    os::TaskPool catch_ups_{"weir-catch-up", {.cost_max = catch_ups_max}};
     std::jthread thread_;
 };
 
@@ -454,9 +461,34 @@ Result<LogIndex> Relaying::ask_read_index(std::chrono::milliseconds timeout) {
     return Error{Errc::deadline, "no majority confirmed in time that this node leads"};
 }
 
+void Relaying::let_others_catch_up() {
+    std::vector<std::future<void>> asked;
+    for (const SeenNode& node : peers_.seen()) {
+        if (!node.is_reachable) continue;
+        const auto answered = std::make_shared<std::promise<void>>();
+        std::future<void> answer = answered->get_future();
+        if (peers_.links().call(node.name, link_message(LinkKind::catch_up, {}), catch_up_max.count(),
+                                [answered](const Result<std::string>&) { answered->set_value(); }))
+            asked.push_back(std::move(answer));
+    }
+    for (const std::future<void>& answer : asked)
+        answer.wait();
+}
+
+// A node that takes no writes may be far behind, and must not hold up every statement.
+void Relaying::answer_after_catching_up(const IncomingCall& call) {
+    const auto answer = [this, call] { peers_.links().answer(call, std::string()); };
+    const bool is_posted = catch_ups_.post([this, answer] {
+        if (serves_writes()) (void)catch_up(catch_up_max);
+        answer();
+    });
+    if (!is_posted) answer();
+}
+
 void Relaying::called(IncomingCall call) {
     const std::string bytes = std::exchange(call.request.bytes, {});
     const auto kind = static_cast<LinkKind>(call.request.kind);
+    if (kind == LinkKind::catch_up) return answer_after_catching_up(call);
     Callers& callers = callers_[call.link.peer];
     if (std::exchange(callers.session, call.link.session) != call.link.session)
         callers.earlier.push_back(std::exchange(callers.token, std::make_shared<int>()));

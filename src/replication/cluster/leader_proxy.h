@@ -47,7 +47,7 @@ class LeaderProxy : public shard::Handle {
     // From the shard's apply thread.
     virtual void on_relayed(const log::Relayed& relayed, LogIndex index, const Status& status) = 0;
     virtual void on_term(Term term) = 0;
-    virtual void called(IncomingCall call) = 0;  // LinkKind::ingest, control or read
+    virtual void called(IncomingCall call) = 0;  // LinkKind::ingest, control, read or catch_up
 };
 
 }  // namespace weir::cluster

@@ -39,7 +39,8 @@ enum class LinkKind : std::uint8_t {
     copy,
     raft_lz4,
     shard_status,
-    shard_call
+    shard_call,
+    catch_up  // nodes before version 0.5 answer not_leader
 };
 
 inline Message link_message(LinkKind kind, std::string bytes) {

@@ -76,6 +76,8 @@ class Handle {
     virtual std::int64_t stale_ms() const { return 0; }
     // Waits until this node shows all that was committed anywhere before the call. False: `timeout` passed first.
     Result<bool> catch_up(std::chrono::milliseconds timeout) { return wait_visible(TRY(read_index(timeout)), timeout); }
+    // Asks the shard's other nodes to catch_up(), and waits a few seconds at most for those that take writes.
+    virtual void let_others_catch_up() {}
     // Answers a request for a copy (copy.h), on another thread. Errors: as CopyServer::answer().
     virtual void ask_for_copy(std::string_view /*request*/, const std::function<void(Result<std::string>)>& answer) {
         answer(Error{Errc::unsupported, "this shard makes no copies"});

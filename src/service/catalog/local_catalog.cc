@@ -386,6 +386,13 @@ bool has_lapsed(const Result<Changed>& changed, std::uint64_t epoch) {
     return epoch != 0 && !changed && changed.error().code == Errc::cancelled;
 }
 
+// Each node checks events against its own copy of a stream's definition. A name that it does not know is no such case,
+// because it then catches up by itself.
+bool outdates_a_stream(const log::Section& section) {
+    return std::holds_alternative<log::DefineStream>(section) || std::holds_alternative<log::RenameStream>(section) ||
+           std::holds_alternative<log::DropStream>(section) || std::holds_alternative<log::Undo>(section);
+}
+
 Error server_is_stopping() {
     return {Errc::shutting_down, "the server is stopping"};
 }
@@ -531,6 +538,7 @@ Result<Changed> LocalCatalog::change(const log::Section& section, ObjectId id, c
                      "you repeat it"};
     }
     Result<Changed> outcome = future.get();
+    if (outcome && outdates_a_stream(section)) shard_->let_others_catch_up();
     if (outcome) return outcome;
     Error error = std::move(outcome).error();
     error.position = -1;  // it counts in the log's text, not in the sender's
