@@ -386,8 +386,8 @@ bool has_lapsed(const Result<Changed>& changed, std::uint64_t epoch) {
     return epoch != 0 && !changed && changed.error().code == Errc::cancelled;
 }
 
-// Each node checks events against its own copy of a stream's definition. A name that it does not know is no such case,
-// because it then catches up by itself.
+// Each node checks events against its own copy of a stream's definition, and these sections make that copy wrong.
+// Creating a stream does not, because a node catches up by itself when it meets an unknown name.
 bool outdates_a_stream(const log::Section& section) {
     return std::holds_alternative<log::DefineStream>(section) || std::holds_alternative<log::RenameStream>(section) ||
            std::holds_alternative<log::DropStream>(section) || std::holds_alternative<log::Undo>(section);
