@@ -178,6 +178,20 @@ test("a resting pointer holds the rows, and a click opens the one below it", asy
   await page.context().close();
 });
 
+test("a click opens its event although the row is drawn again while the button is down", async () => {
+  await node.send("redrawn", [{ said: "pressed" }]);
+  const page = await tab(`${node.url}/s/redrawn`);
+  await page.locator(".bars i:visible").first().waitFor();
+  await page.getByRole("option", { name: /pressed/ }).hover();
+  await page.mouse.down();
+  await page.keyboard.press("v");
+  await page.getByRole("option", { name: /"said":"pressed"/ }).waitFor();
+  await page.mouse.up();
+  await page.locator(".tree").getByText('"pressed"').waitFor();
+  noFaults(page);
+  await page.context().close();
+});
+
 test("after a lost connection the tail goes on from its cursor: nothing missed, nothing twice", async () => {
   let mortal = await Node.start();
   await mortal.send("t", [{ event_id: "0" }]);

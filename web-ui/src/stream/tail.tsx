@@ -239,7 +239,8 @@ class Engine {
     this.size.observe(fold);
     box.addEventListener("scroll", this.onScroll, { passive: true });
     box.addEventListener("wheel", this.onWheel, { passive: true });
-    space.addEventListener("pointerdown", this.onPress);
+    document.addEventListener("pointerdown", this.onPress);
+    space.addEventListener("mouseup", this.onRelease);
     space.addEventListener("click", this.onClick);
     space.addEventListener("pointermove", this.onPoint);
     box.addEventListener("pointerleave", this.onLeave);
@@ -331,7 +332,8 @@ class Engine {
     this.size.disconnect();
     this.box.removeEventListener("scroll", this.onScroll);
     this.box.removeEventListener("wheel", this.onWheel);
-    this.space.removeEventListener("pointerdown", this.onPress);
+    document.removeEventListener("pointerdown", this.onPress);
+    this.space.removeEventListener("mouseup", this.onRelease);
     this.space.removeEventListener("click", this.onClick);
     this.space.removeEventListener("pointermove", this.onPoint);
     this.box.removeEventListener("pointerleave", this.onLeave);
@@ -461,24 +463,31 @@ class Engine {
 
   // The event of the row that it is about, or -1.
   private at(event: Event) {
-    const box = (event.target as HTMLElement).closest<HTMLElement>("[role=option]");
-    return this.rows.find((r) => r.box === box)?.index ?? -1;
+    return this.rows.find((r) => r.box.contains(event.target as Node))?.index ?? -1;
   }
 
   private onPress = (event: Event) => {
     this.pressed = this.at(event);
   };
 
-  // Meant is what was there when the button went down: until it is up, other rows may lie under the pointer. A click
-  // without a button, a screen reader's, is about its row.
+  // Opens the event on which the button went down, because rows may be drawn again before it is up. A browser sends no
+  // click if that replaces the pressed element. A tap also ends with this event.
+  private onRelease = (event: MouseEvent) => {
+    if (event.button === 0) this.openAt(this.pressed);
+  };
+
+  // A screen reader clicks without a button.
   private onClick = (event: MouseEvent) => {
-    const index = event.detail === 0 ? this.at(event) : this.pressed;
+    if (event.detail === 0) this.openAt(this.at(event));
+  };
+
+  private openAt(index: number) {
     if (index < 0 || getSelection()?.toString()) return;
     this.pause(true, "you chose an event");
     this.current = index;
     this.showCurrent();
     this.openCurrent();
-  };
+  }
 
   // Rows stay under a mouse. Rows that were stored before must still appear, and a finger does not rest.
   private onPoint = (event: PointerEvent) => {
