@@ -16,7 +16,7 @@ import tempfile
 import time
 
 import harness
-from harness import Server, preloaded
+from harness import Server, becomes_true, preloaded
 from targets import settings
 from test_apply import matches_its_definitions
 from three_nodes import Cluster
@@ -29,6 +29,8 @@ WITH_ARCHIVE = os.path.join(harness.ROOT, "tests", "system", "released", "14ec06
 
 # Answers that a later change altered on purpose: statement -> (the rows now, why).
 CHANGED = {}
+# A node carries out a replayed compaction in the background. Until then, this query also shows older records of a key.
+COMPACTED = "SELECT _offset, sku, pieces FROM stock ORDER BY 1"
 
 # Puts the wall clock back by so many seconds: to when the data were written, before their events and ids expire.
 CLOCK_SOURCE = r"""
@@ -87,6 +89,8 @@ def serves(release, folder, age, answers, keyed_at, is_held=False):
 def gives_the_recorded_answers(server, answers=None):
     for statement, rows in (answers or recorded("answers.json.gz")).items():
         rows, why = CHANGED.get(statement, (rows, "unchanged"))
+        if statement == COMPACTED:
+            becomes_true(lambda: server.sql(statement) == rows, 20)
         given = server.sql(statement)
         assert given == rows, f"{statement} ({why})\n{given}\nand not\n{rows}"
 
