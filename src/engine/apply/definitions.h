@@ -26,6 +26,13 @@ constexpr const char* flow_kind_name(FlowKind kind) {
     return kind == FlowKind::view ? "view" : kind == FlowKind::stream ? "stream" : "table";
 }
 
+// A column of a view that has NULL for some groups, because their values are above a limit.
+struct OversizedColumn {
+    std::string name;  // empty: such values also decide which rows the view has
+    std::int64_t since_ms = 0;
+    bool operator==(const OversizedColumn&) const = default;
+};
+
 // A flow. A derived stream or a table is also a stream, with the same name and id.
 struct ViewDefinition {
     ObjectId id;
@@ -43,6 +50,7 @@ struct ViewDefinition {
     // Of a view: when its rows were first computed, and the start of the first window that KEEP HISTORY has not kept.
     std::int64_t created_at_ms = 0;
     std::int64_t kept_before_ms = INT64_MIN;
+    std::vector<OversizedColumn> oversized = {};
 };
 using ViewPtr = std::shared_ptr<const ViewDefinition>;
 

@@ -190,6 +190,7 @@ struct IngestRequest {
     std::unique_ptr<ClientBatch> batch = nullptr;
     std::int64_t arrived_us = 0;                       // at the shard; monotonic
     std::optional<RowsRead> rows_read = std::nullopt;  // needs format 6
+    bool is_public = false;                            // anybody can have sent it. Only format 7 tells the leader
 };
 
 }  // namespace weir::replica

@@ -186,6 +186,7 @@ struct Schema {
     // none.
     int event_clock = -1;
     std::shared_ptr<const TimeRule> event_zone = {};  // null: UTC
+    bool trusts_clocks = true;                        // false: no event moves a watermark beyond its time of arrival
 
     // Returns the TIMESTAMP column whose value is the event time, or -1. A column that has only its day is not one.
     int time_column() const {
