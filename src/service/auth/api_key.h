@@ -34,6 +34,7 @@ struct ApiKey {
     sql::StreamScope groups = {};  // the consumer groups that it may use
     RateLimit limit = {};
     std::string scram = {};  // its verifier (scram.h); "": it cannot log in with SCRAM
+    bool is_strict = false;  // its PostgreSQL sessions begin with weir.strict on
     bool operator==(const ApiKey&) const = default;
 };
 

@@ -37,6 +37,7 @@ struct Fault {
     std::string column = {};    // only readers of this column are affected; empty: all readers
     std::string origin = {};    // the relation upstream that it comes from; empty: this one
     bool has_no_rows = false;   // a view that stopped before its first build had ended
+    bool is_copying = false;    // a source has not copied all of it yet. Other shards are not told
 
     std::string message() const;  // "revenue has been behind since TIME, because ..."
     // The same without any name or cause, for limited keys and shared dashboards.

@@ -114,6 +114,7 @@ struct Column {
     // Where an event has no value at `path`, the first of these that has one counts (sql/column_paths.h).
     std::vector<ColumnPath> further_paths = {};
     bool default_keeps_null = false;  // DEFAULT ... IF ABSENT: an event's own null stays NULL
+    std::uint8_t integer_bits = 0;    // INTEGER BITS 16 or 32: new events must be in that range. 0: it is not said
 
     std::vector<ColumnPath> paths() const;  // `path` and the further ones; none if its source is not the value
     bool has_path(const std::vector<PathStep>& steps) const;
