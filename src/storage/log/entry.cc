@@ -219,7 +219,12 @@ struct SectionFields {
         refuse_if(!s.cuts_last_segment, "an entry of retention has a flag that is not set");
     }
     void operator()(Of<Tick>& s) { wire(s.stream); }
-    void operator()(Of<Flush>& s) { wire(s.view); }
+    void operator()(Of<Flush>& s) {
+        wire(s.view);
+        if (!follows(s.closes_all)) return;
+        wire(s.closes_all);
+        refuse_if(!s.closes_all, "an entry of a flush has a flag that is not set");
+    }
     void operator()(Of<ViewLive>& s) { wire(s.view); }
     void operator()(Of<ObjectPut>& s) {
         if (type == save_query_type) return wire(s.name, s.body[0], s.body[1]);

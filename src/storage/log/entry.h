@@ -180,6 +180,7 @@ struct Tick {
 };
 struct Flush {
     ObjectId view;
+    bool closes_all = false;  // also the last window. Only `weir test` writes it, into data that it then removes
 };
 // With a null id it follows such an entry, and makes apply retry the changes that have waited for a build.
 struct ViewLive {
