@@ -20,7 +20,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 EVENTS = os.path.join(ROOT, "examples", "events.ndjson.gz")
 ACCESS_SQL = os.path.join(ROOT, "examples", "access.sql")
 WEIR = None
-FORMAT = 6  # the newest data format
+FORMAT = 7  # the newest data format
 
 
 class Skip(Exception):

@@ -19,9 +19,10 @@ enum class Format : std::uint32_t {
     v3 = 3,  // version 0.2
     v4 = 4,  // version 0.3
     v5 = 5,  // version 0.4
-    v6 = 6,
+    v6 = 6,  // version 0.5
+    v7 = 7,
 };
-constexpr Format format_newest = Format::v6;
+constexpr Format format_newest = Format::v7;
 
 inline std::string format_text(Format format) {
     return concat("format ", static_cast<std::uint32_t>(format));
