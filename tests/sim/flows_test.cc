@@ -6,6 +6,7 @@
 #include "record/batch.h"
 #include "sim/checks.h"
 #include "sim/one_node.h"
+#include "sql/statement.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -7,6 +7,7 @@
 #include "sql/alter_columns.h"
 #include "sql/alter_view.h"
 #include "sql/settle_stream.h"
+#include "sql/statement.h"
 
 #include <algorithm>
 #include <memory>

@@ -2,7 +2,7 @@
 
 #include "record/time.h"
 #include "server/root_key.h"
-#include "sql/statement.h"
+#include "sql/relation_statements.h"
 
 #include <algorithm>
 #include <optional>

@@ -8,7 +8,7 @@
 #include "server/server_tables.h"
 #include "server/setting_values.h"
 #include "server/settings_parts.h"
-#include "sql/statement.h"
+#include "sql/relation_statements.h"
 
 #include <algorithm>
 #include <cmath>

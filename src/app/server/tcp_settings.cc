@@ -2,7 +2,7 @@
 #include "base/number_text.h"
 #include "base/text.h"
 #include "server/settings_parts.h"
-#include "sql/statement.h"
+#include "sql/relation_statements.h"
 
 #include <algorithm>
 #include <utility>

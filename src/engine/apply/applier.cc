@@ -15,7 +15,6 @@
 #include "os/thread.h"
 #include "record/batch.h"
 #include "record/identity.h"
-#include "sql/statement.h"
 
 #include <algorithm>
 #include <utility>

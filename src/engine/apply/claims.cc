@@ -7,7 +7,7 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/number_text.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -39,9 +39,8 @@ Companions claimed_companions(const ObjectMap& objects, const std::string& name)
 
 Companions defined_companions(log::ObjectKind kind, const std::string& statement) {
     if (kind == log::ObjectKind::view) return companions_of(NameType::view);
-    const auto parsed = sql::parse(statement);
-    const auto* create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
-    return companions_of(NameType::stream, create != nullptr && create->query);
+    const auto create = sql::parse_as<sql::CreateStream>(statement);
+    return companions_of(NameType::stream, create && create.value().query);
 }
 
 CatalogKind directory_kind(const char* name, const char* noun, const char* nouns, std::size_t count_max,

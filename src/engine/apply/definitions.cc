@@ -11,8 +11,9 @@
 #include "base/limits.h"
 #include "base/reason.h"
 #include "sql/alter_columns.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
 #include "sql/tokens.h"
+#include "sql/view_statements.h"
 
 #include <algorithm>
 #include <utility>
@@ -24,9 +25,8 @@ namespace {
 // A view that takes the place of one: from this entry on the name is its own.
 bool is_replacement(const log::CatalogPut& put) {
     if (put.kind != log::ObjectKind::view) return false;
-    const auto parsed = sql::parse(put.statement);
-    const auto* view = parsed ? std::get_if<sql::CreateView>(&parsed.value()) : nullptr;
-    return view != nullptr && view->or_replace;
+    const auto view = sql::parse_as<sql::CreateView>(put.statement);
+    return view && view.value().or_replace;
 }
 
 // Recurses as deep as a chain of flows is long.
@@ -56,10 +56,7 @@ constexpr const char* put_object_row =
 }  // namespace
 
 Result<sql::CreateStream> stored_stream(const std::string& name, const std::string& statement) {
-    sql::Statement parsed = TRY(sql::parse(statement));
-    auto* create = std::get_if<sql::CreateStream>(&parsed);
-    if (create == nullptr) return make_error(Errc::corrupt, "the definition of ", name, " is not CREATE STREAM");
-    return std::move(*create);
+    return prefixed(sql::parse_as<sql::CreateStream>(statement), "the definition of ", name, ": ");
 }
 
 std::shared_ptr<record::Stream> stream_of(const log::DefineStream& define, const sql::CreateStream& create,

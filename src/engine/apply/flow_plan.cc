@@ -638,8 +638,7 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
     }
     TRY(plan_flow(statement, find));
     if (semantics >= 4) {  // by the text that apply will read
-        query.printed =
-            TRY(plan_flow(std::get<sql::CreateStream>(TRY(sql::parse(sql::canonical(statement)))), find)).printed;
+        query.printed = TRY(plan_flow(TRY(sql::parse_as<sql::CreateStream>(sql::canonical(statement))), find)).printed;
     }
     TRY(sql::check_length(sql::canonical(statement), "with its columns written out"));
     return statement;

@@ -103,8 +103,8 @@ class MigrationPlanner {
     }
 
     Result<sql::CreateStream> bound_anew(const sql::CreateStream& flow, const sql::FindStream& find) const {
-        const sql::Statement written = TRY(sql::parse(sql::written_text(flow, false)));
-        return settle_flow(std::get<sql::CreateStream>(written), nullptr, find, present_.format);
+        const auto written = TRY(sql::parse_as<sql::CreateStream>(sql::written_text(flow, false)));
+        return settle_flow(written, nullptr, find, present_.format);
     }
 
     Result<std::string> stream_text(const ViewDefinition& flow) const {

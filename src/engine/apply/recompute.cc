@@ -12,7 +12,8 @@
 #include "record/batch.h"
 #include "record/exact_number.h"
 #include "record/time.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
+#include "sql/view_statements.h"
 #include "stream/aggregation.h"
 #include "stream/state_store.h"
 
@@ -487,15 +488,13 @@ Result<RecordedPlan> plan_of_record(ObjectId id, const ViewRecord& view, const S
             continue;
         }
         if (stored == streams.end()) return make_error(Errc::corrupt, "a stream of ", view.name, " is missing");
-        auto parsed = TRY(sql::parse(stored->second.statement));
-        auto* create = std::get_if<sql::CreateStream>(&parsed);
-        if (create == nullptr)
-            return make_error(Errc::corrupt, "the definition of ", stored->second.name, " is invalid");
-        auto def = std::make_shared<record::Stream>(sql::stream_of(*create, stored->second.statement));
+        auto create = TRY(prefixed(sql::parse_as<sql::CreateStream>(stored->second.statement), "the definition of ",
+                                   stored->second.name, ": "));
+        auto def = std::make_shared<record::Stream>(sql::stream_of(create, stored->second.statement));
         def->id = stream;
         if (view_db != nullptr) def->schema.registered = TRY(schemas_of_stream(find_in(*view_db), stream));
         last = by_name[def->name] = def;
-        last_statement = std::move(*create);
+        last_statement = std::move(create);
     }
     const sql::FindStream find = [&by_name](std::string_view name) {
         const auto found = by_name.find(std::string(name));

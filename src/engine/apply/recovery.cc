@@ -8,7 +8,7 @@
 #include "apply/tables.h"
 #include "dedup/run.h"
 #include "obs/log.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
 
 #include <algorithm>
 #include <functional>
@@ -92,14 +92,13 @@ Status Applier::recover_streams() {
     const auto folders = TRY(disk_.list(options_.dir + "/streams"));
     const log::Leaps leaps = log::followed(leaps_, last_append_ms_);
     for (auto& [id, record] : records) {
-        const sql::Statement parsed = TRY(
-            prefixed(sql::parse(record.statement), "the definition of stream ", record.name, " in the checkpoint: "));
-        const auto* create = std::get_if<sql::CreateStream>(&parsed);
-        if (create == nullptr || static_cast<std::size_t>(create->schema.partitions) != record.partitions.size()) {
+        const auto create = TRY(prefixed(sql::parse_as<sql::CreateStream>(record.statement),
+                                         "the definition of stream ", record.name, " in the checkpoint: "));
+        if (static_cast<std::size_t>(create.schema.partitions) != record.partitions.size()) {
             return make_error(Errc::corrupt, "the checkpoint's record of stream ", record.name,
                               " contradicts its definition");
         }
-        const auto def = stream_of({id, record.version, record.name, record.statement}, *create, record.created_at_ms);
+        const auto def = stream_of({id, record.version, record.name, record.statement}, create, record.created_at_ms);
         def->schema.registered = TRY(schemas_of_stream(find_in(objects_.snapshot()), id));
 
         auto stream = std::make_unique<Stream>();

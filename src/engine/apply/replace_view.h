@@ -7,7 +7,7 @@
 #include "base/format.h"
 #include "base/result.h"
 #include "log/entry.h"
-#include "sql/statement.h"
+#include "sql/view_statements.h"
 
 #include <cstddef>
 #include <string_view>

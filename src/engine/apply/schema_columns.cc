@@ -123,9 +123,9 @@ std::string name_for(const record::Schema& present, const TypedField& typed, std
 
 // False: no column can be like this.
 bool add_column(sql::CreateStream& topic, const std::string& column, std::string& clauses) {
-    const auto alter = sql::parse("ALTER STREAM s ADD COLUMN " + column);
+    const auto alter = sql::parse_as<sql::AlterStream>("ALTER STREAM s ADD COLUMN " + column);
     if (!alter) return false;
-    auto altered = sql::altered(topic, std::get<sql::AlterStream>(alter.value()));
+    auto altered = sql::altered(topic, alter.value());
     if (!altered) return false;
     topic = std::move(altered).value();
     clauses += (clauses.empty() ? " ADD COLUMN " : ", ADD COLUMN ") + column;

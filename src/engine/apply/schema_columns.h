@@ -10,7 +10,7 @@
 #include "record/schema.h"
 #include "schemas/member_names.h"
 #include "schemas/schema.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
 
 #include <cstdint>
 #include <functional>

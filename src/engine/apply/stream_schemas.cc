@@ -8,7 +8,7 @@
 #include "apply/schema_columns.h"
 #include "apply/tables.h"
 #include "base/utf8.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -86,10 +86,10 @@ Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
     const Subject subject = Subject::of(TRY(find({subject_kind_name, binding.subject})).get());
     const std::set<std::int32_t> of_records = record_schema_ids(*objects_.snapshot(), *def, format());
     if (before == nullptr && subject.versions.empty() && of_records.empty() && def->schema.subject.empty()) return {};
-    const auto parsed = sql::parse(def->statement);
-    if (!parsed || !std::holds_alternative<sql::CreateStream>(parsed.value())) return {};
+    const auto parsed = sql::parse_as<sql::CreateStream>(def->statement);
+    if (!parsed) return {};
 
-    sql::CreateStream next = std::get<sql::CreateStream>(parsed.value());
+    sql::CreateStream next = parsed.value();
     std::string clauses;
     std::vector<std::int64_t> ends;
     ends.reserve(stream.partitions.size());

@@ -6,7 +6,7 @@
 #include "apply/recompute.h"
 #include "apply/tables.h"
 #include "dedup/known_ids.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
 #include "stream/aggregation.h"
 
 #include <algorithm>
@@ -260,9 +260,8 @@ class Comparison {
             told[read->column(0).integer] = read->column(1).text;
         for (const auto& [id, stream] : records_.streams) {
             const auto row = told.extract(static_cast<std::int64_t>(id.packed()));
-            const auto parsed = sql::parse(stream.statement);
-            const auto* create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
-            if (id.is_null() || create == nullptr || create->schema.dedup_key.empty()) continue;
+            const auto create = sql::parse_as<sql::CreateStream>(stream.statement);
+            if (id.is_null() || !create || create.value().schema.dedup_key.empty()) continue;
             if (row.empty())
                 note("_known_ids, " + stream.name + ": the row is missing, but the checkpoint has it");
             else if (!is_known(row.mapped(), stream))

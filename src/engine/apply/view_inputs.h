@@ -4,7 +4,7 @@
 
 #include "apply/definitions.h"
 #include "base/ids.h"
-#include "sql/statement.h"
+#include "sql/view_statements.h"
 
 #include <cstdint>
 #include <functional>

@@ -5,7 +5,7 @@
 #include "record/stream.h"
 #include "sql/flow_expressions.h"
 #include "sql/rewrite.h"
-#include "sql/statement.h"
+#include "sql/view_statements.h"
 #include "stream/aggregation.h"
 
 #include <string>

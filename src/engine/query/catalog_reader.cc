@@ -14,6 +14,7 @@
 #include "query/view_db.h"
 #include "sql/joined_row.h"
 #include "sql/row_plan.h"
+#include "sql/stream_statements.h"
 #include "sql/tokens.h"
 #include "store/database.h"
 
@@ -32,11 +33,11 @@ using sql::late_suffix;
 
 // The first and the last stream of a derived stream with this definition; nothing: it has no late events.
 std::optional<std::pair<std::string, std::string>> joined_streams(const std::string& statement) {
-    const auto parsed = sql::parse(statement);
-    const auto* create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
-    if (create == nullptr || !create->query || !create->query->lateness_ms) return std::nullopt;
-    return std::pair(create->query->stream,
-                     create->query->joins.empty() ? create->query->stream : create->query->joins[0].name);
+    const auto create = sql::parse_as<sql::CreateStream>(statement);
+    if (!create || !create.value().query || !create.value().query->lateness_ms) return std::nullopt;
+    return std::pair(create.value().query->stream, create.value().query->joins.empty()
+                                                       ? create.value().query->stream
+                                                       : create.value().query->joins[0].name);
 }
 
 // "access" for "access_late"; empty: another kind of name.
@@ -196,11 +197,10 @@ Result<std::optional<CatalogReader::Object>> CatalogReader::object_where(const s
 Result<record::StreamPtr> CatalogReader::stream_of(const Object& object) {
     const auto known = streams_.find(object.id);
     if (known != streams_.end() && known->second->version == object.version) return known->second;
-    auto parsed = sql::parse(object.statement);
-    auto* create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
-    if (create == nullptr)
+    const auto create = sql::parse_as<sql::CreateStream>(object.statement);
+    if (!create)
         return make_error(Errc::corrupt, "the definition of stream ", object.name, " is not readable by this version");
-    auto stream = std::make_shared<record::Stream>(sql::stream_of(*create, object.statement));
+    auto stream = std::make_shared<record::Stream>(sql::stream_of(create.value(), object.statement));
     stream->id = object.id;
     stream->name = object.name;
     stream->version = object.version;

@@ -16,7 +16,7 @@
 #include "sql/joined_row.h"
 #include "sql/pushdown.h"
 #include "sql/rewrite.h"
-#include "sql/statement.h"
+#include "sql/view_statements.h"
 #include "store/reader.h"
 
 #include <cstdint>

@@ -5,8 +5,9 @@
 #include "query/view_db.h"
 #include "record/time.h"
 #include "sql/row_plan.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
 #include "sql/tokens.h"
+#include "sql/view_statements.h"
 
 #include <algorithm>
 #include <optional>
@@ -197,47 +198,46 @@ Status CatalogReader::explain_joins(ObjectId id, const std::vector<sql::Join>& j
 
 Result<std::vector<std::string>> CatalogReader::explain_flow(const Table& table) {
     const Object& flow = table.object;
-    const sql::Statement parsed = TRY(sql::parse(flow.statement));
-    const auto* create = std::get_if<sql::CreateStream>(&parsed);
-    if (create == nullptr) return make_error(Errc::corrupt, "the definition of ", flow.name, " is not readable");
+    const auto create =
+        TRY(prefixed(sql::parse_as<sql::CreateStream>(flow.statement), "the definition of ", flow.name, ": "));
     std::string head = state_text(flow.name, flow.state, flow.progress);
-    head += create->is_table ? ", a table" : ", a derived stream";
-    if (create->query) {
-        for (const sql::FlowQuery* select : create->query->selects())
-            head += (select == &*create->query ? " over stream " : " and stream ") + select->stream;
+    head += create.is_table ? ", a table" : ", a derived stream";
+    if (create.query) {
+        for (const sql::FlowQuery* select : create.query->selects())
+            head += (select == &*create.query ? " over stream " : " and stream ") + select->stream;
     }
     std::vector<std::string> lines{head, flow.statement};
-    if (create->query && !create->query->unions.empty())
-        lines.push_back(concat("UNION ALL: each SELECT has its own share of the ", create->schema.partitions,
+    if (create.query && !create.query->unions.empty())
+        lines.push_back(concat("UNION ALL: each SELECT has its own share of the ", create.schema.partitions,
                                " partitions, in this order, so a quiet stream holds back the watermark of all"));
-    if (create->is_table) {
+    if (create.is_table) {
         std::string key;
-        for (const int column : create->primary_key)
-            key += (key.empty() ? "" : ", ") + create->schema.columns[static_cast<std::size_t>(column)].name;
-        const char* const winner = !create->query                 ? "the last row that was sent"
-                                   : create->query->is_from_topic ? "the last record in the log wins"
-                                                                  : "the change with the latest event time wins";
+        for (const int column : create.primary_key)
+            key += (key.empty() ? "" : ", ") + create.schema.columns[static_cast<std::size_t>(column)].name;
+        const char* const winner = !create.query                 ? "the last row that was sent"
+                                   : create.query->is_from_topic ? "the last record in the log wins"
+                                                                 : "the change with the latest event time wins";
         lines.push_back(concat("one row for each (", key, "): ", winner));
-    } else if (create->query) {
-        lines.emplace_back(create->query->is_whole_event() ? "events keep their bytes"
-                                                           : "events are JSON objects of the columns");
+    } else if (create.query) {
+        lines.emplace_back(create.query->is_whole_event() ? "events keep their bytes"
+                                                          : "events are JSON objects of the columns");
     }
     constexpr const char* counts =
         "SELECT row_count, seen, filtered, coalesce(dead_lettered, 0) FROM main._views LEFT JOIN main._counters ON "
         "stream = view WHERE view = ?1";
     for (const OwnedRow& row : TRY(select_rows(reader_, counts, {id_value(flow.id)}))) {
-        lines.push_back(concat(create->is_table ? "rows: " : "events written: ", row[0].integer, "; seen ",
+        lines.push_back(concat(create.is_table ? "rows: " : "events written: ", row[0].integer, "; seen ",
                                row[1].integer, ", filtered ", row[2].integer));
         if (row[3].integer > 0)
             lines.push_back(concat("dead letters: ", row[3].integer, ", in ", flow.name, "_dead_letters"));
     }
-    if (create->query && create->query->lateness_ms) {
+    if (create.query && create.query->lateness_ms) {
         constexpr const char* waiting =
             "SELECT open_groups, late, unmatched FROM main._views JOIN main._flows ON id = view WHERE id = ?1";
         for (const OwnedRow& row : TRY(select_rows(reader_, waiting, {id_value(flow.id)})))
-            (create->query->joins.empty() ? explain_over : explain_stream_join)(flow.name, *create->query, row, lines);
-    } else if (create->query) {
-        TRY(explain_joins(flow.id, create->query->joins, lines));
+            (create.query->joins.empty() ? explain_over : explain_stream_join)(flow.name, *create.query, row, lines);
+    } else if (create.query) {
+        TRY(explain_joins(flow.id, create.query->joins, lines));
     }
     return lines;
 }

@@ -511,10 +511,10 @@ bool has_earlier_defaults(const record::Schema& schema) {
     return false;
 }
 
-bool may_read_before_format_5(const Statement& flow, std::string_view statement, std::string_view column) {
-    const auto* derived = std::get_if<CreateStream>(&flow);
-    return derived != nullptr && derived->query ? mentions(query_text(*derived->query), column)
-                                                : mentions(statement, column);
+bool may_read_before_format_5(std::string_view statement, std::string_view column) {
+    const auto derived = parse_as<CreateStream>(statement);
+    return derived && derived.value().query ? mentions(query_text(*derived.value().query), column)
+                                            : mentions(statement, column);
 }
 
 }  // namespace weir::sql

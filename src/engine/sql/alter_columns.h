@@ -6,7 +6,7 @@
 #include "record/schema.h"
 #include "record/stream.h"
 #include "sql/reads.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -51,7 +51,7 @@ bool has_earlier_defaults(const record::Schema& schema);
 
 // Whether version 0.3 takes a flow's statement to read this column. It goes by the words. Until format 5 every node
 // must refuse the same changes, so this must never change.
-bool may_read_before_format_5(const Statement& flow, std::string_view statement, std::string_view column);
+bool may_read_before_format_5(std::string_view statement, std::string_view column);
 
 // For a migration that changes the key. Between these two calls, the key's columns can change as any others.
 void remove_primary_key(CreateStream& table);

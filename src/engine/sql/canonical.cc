@@ -5,8 +5,9 @@
 #include "sql/detail/parsers.h"
 #include "sql/detail/view_aggregates.h"
 #include "sql/row_plan.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
 #include "sql/tokens.h"
+#include "sql/view_statements.h"
 
 #include <algorithm>
 #include <utility>
@@ -277,11 +278,9 @@ void settle(CreateView& statement, int semantics) {
 }
 
 Result<CreateView> stored_view(std::string_view text) {
-    Statement parsed = TRY(parse(text));
-    auto* view = std::get_if<CreateView>(&parsed);
-    if (view == nullptr) return Error{Errc::corrupt, "the definition of a view is another statement"};
-    settle(*view, 1);
-    return std::move(*view);
+    auto view = TRY(parse_as<CreateView>(text));
+    settle(view, 1);
+    return view;
 }
 
 }  // namespace weir::sql

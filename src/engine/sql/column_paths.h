@@ -6,7 +6,8 @@
 
 #include "base/result.h"
 #include "record/schema.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
+#include "sql/view_statements.h"
 
 #include <cstddef>
 #include <string>

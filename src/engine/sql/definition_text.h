@@ -3,7 +3,8 @@
 #pragma once
 
 #include "record/schema.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
+#include "sql/view_statements.h"
 
 #include <string>
 #include <vector>

@@ -4,7 +4,7 @@
 
 #include "base/result.h"
 #include "record/schema.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
 
 #include <functional>
 #include <string>

@@ -7,7 +7,7 @@
 #include "sql/flow.h"
 #include "sql/joined_row.h"
 #include "sql/rewrite.h"
-#include "sql/statement.h"
+#include "sql/view_statements.h"
 
 #include <cstddef>
 #include <string>

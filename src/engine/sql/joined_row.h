@@ -5,7 +5,7 @@
 #include "base/result.h"
 #include "record/stream.h"
 #include "sql/flow.h"
-#include "sql/statement.h"
+#include "sql/view_statements.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -3,7 +3,7 @@
 
 #include "base/result.h"
 #include "record/stream.h"
-#include "sql/statement.h"
+#include "sql/change_statements.h"
 
 #include <cstdint>
 

@@ -472,4 +472,15 @@ Result<std::pair<std::string, bool>> parse_new_name(Cursor& cursor, std::string_
     return std::pair(name, if_not_exists);
 }
 
+template <class Kind>
+Result<Kind> parse_as(std::string_view text) {
+    Statement parsed = TRY(parse(text));
+    Kind* wanted = std::get_if<Kind>(&parsed);
+    if (wanted == nullptr) return Error{Errc::corrupt, "the stored text is another kind of statement"};
+    return std::move(*wanted);
+}
+template Result<CreateStream> parse_as(std::string_view);
+template Result<AlterStream> parse_as(std::string_view);
+template Result<CreateView> parse_as(std::string_view);
+
 }  // namespace weir::sql

@@ -5,7 +5,7 @@
 #include "base/result.h"
 #include "sql/joined_row.h"
 #include "sql/rewrite.h"
-#include "sql/statement.h"
+#include "sql/view_statements.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -5,8 +5,8 @@
 #include "record/exact_number.h"
 #include "record/schema.h"
 #include "sql/places.h"
-#include "sql/statement.h"
 #include "sql/time_bucket.h"
+#include "sql/view_statements.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "sql/rows/planner.h"
+#include "sql/stream_statements.h"
 #include "syntax/parser.h"
 #include "types/type.h"
 

@@ -8,7 +8,7 @@
 #include "record/stream.h"
 #include "sql/joined_row.h"
 #include "sql/rewrite.h"
-#include "sql/statement.h"
+#include "sql/view_statements.h"
 
 #include <array>
 #include <cstddef>

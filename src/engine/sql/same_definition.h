@@ -6,7 +6,7 @@
 #pragma once
 
 #include "sql/flow.h"
-#include "sql/statement.h"
+#include "sql/view_statements.h"
 
 #include <cstdint>
 

@@ -4,7 +4,7 @@
 // interval do not count either. Other texts that only compute the same, such as a + b and b + a, are different.
 #pragma once
 
-#include "sql/statement.h"
+#include "sql/view_statements.h"
 
 #include <string>
 #include <string_view>

@@ -5,7 +5,7 @@
 #include "base/format.h"
 #include "base/result.h"
 #include "record/schema.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
 
 #include <string_view>
 

@@ -8,7 +8,7 @@
 #include "base/format.h"
 #include "base/result.h"
 #include "record/stream.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -11,7 +11,7 @@
 #include "http/live/ws_handshake.h"
 #include "http/routes/page_route.h"
 #include "http/serving/token_check.h"
-#include "sql/statement.h"
+#include "sql/relation_statements.h"
 #include "tls/session.h"
 
 #include <algorithm>

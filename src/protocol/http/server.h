@@ -20,6 +20,7 @@
 #include "query/short_reads.h"
 #include "record/fingerprint.h"
 #include "replica/ingest.h"
+#include "sql/connector_statements.h"
 
 #include <cstdint>
 #include <functional>

@@ -19,7 +19,7 @@
 #include "query/pool.h"
 #include "query/tables.h"
 #include "shard/handle.h"
-#include "sql/statement.h"
+#include "sql/saved_statements.h"
 #include "statement/context.h"
 
 #include <cstdint>

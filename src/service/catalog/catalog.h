@@ -13,8 +13,9 @@
 #include "log/entry.h"
 #include "record/stream.h"
 #include "shard/handle.h"
-#include "sql/statement.h"
 #include "sql/stream_scope.h"
+#include "sql/stream_statements.h"
+#include "sql/view_statements.h"
 
 #include <cstdint>
 #include <memory>

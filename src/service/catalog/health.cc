@@ -6,7 +6,7 @@
 #include "catalog/schema_faults.h"
 #include "record/time.h"
 #include "sql/reads.h"
-#include "sql/statement.h"
+#include "sql/relation_statements.h"
 
 #include <algorithm>
 #include <utility>

@@ -309,10 +309,8 @@ Status settle_earlier_defaults(sql::CreateStream& statement) {
 
 // What a statement of the log defines, to compare with another.
 std::string definition_of(const std::string& statement) {
-    auto parsed = sql::parse(statement);
-    if (!parsed) return {};
-    auto* stream = std::get_if<sql::CreateStream>(&parsed.value());
-    return stream == nullptr ? std::string() : sql::definition(std::move(*stream));
+    auto stream = sql::parse_as<sql::CreateStream>(statement);
+    return stream ? sql::definition(std::move(stream).value()) : std::string();
 }
 
 // Whether a view's definition is what the statement says, by the defaults that it was created with.
@@ -326,10 +324,7 @@ bool is_unchanged(const CatalogSnapshot& catalog, const std::string& definition,
 
 // The statement that a stream of the snapshot was made by, or altered to.
 Result<sql::CreateStream> stream_of(const record::Stream& stream) {
-    sql::Statement parsed = TRY(sql::parse(stream.statement));
-    auto* create = std::get_if<sql::CreateStream>(&parsed);
-    if (create == nullptr) return make_error(Errc::corrupt, "the definition of ", stream.name, " is not CREATE STREAM");
-    return std::move(*create);
+    return prefixed(sql::parse_as<sql::CreateStream>(stream.statement), "the definition of ", stream.name, ": ");
 }
 
 // It does not name the view's stream, which the sender's key may not be allowed to know.
@@ -514,9 +509,8 @@ void LocalCatalog::resume(const CatalogSnapshot& present, const std::vector<Loos
         }
         ObjectId stream;
         if (loose.kind == log::ObjectKind::view) {
-            const auto parsed = sql::parse(loose.statement);
-            const auto* view = parsed ? std::get_if<sql::CreateView>(&parsed.value()) : nullptr;
-            const auto of = view != nullptr ? present.root_stream(view->stream) : nullptr;
+            const auto view = sql::parse_as<sql::CreateView>(loose.statement);
+            const auto of = view ? present.root_stream(view.value().stream) : nullptr;
             if (of == nullptr) {
                 finish_drop(loose.id);  // its stream went away in between
                 continue;

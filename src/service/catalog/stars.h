@@ -2,7 +2,7 @@
 #pragma once
 
 #include "catalog/catalog.h"
-#include "sql/statement.h"
+#include "sql/view_statements.h"
 
 namespace weir::catalog {
 

@@ -18,7 +18,7 @@
 #include "os/disk.h"
 #include "query/tables.h"
 #include "shard/handle.h"
-#include "sql/statement.h"
+#include "sql/connector_statements.h"
 #include "statement/context.h"
 
 #include <cstdint>

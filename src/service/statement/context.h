@@ -8,6 +8,8 @@
 #include "cluster/state.h"
 #include "os/disk.h"
 #include "query/pool.h"
+#include "sql/connector_statements.h"
+#include "sql/saved_statements.h"
 
 #include <atomic>
 #include <functional>

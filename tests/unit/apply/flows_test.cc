@@ -1,6 +1,7 @@
 // Derived streams, tables and joins: what depends on the place in the log. tests/system/test_flows.py has the rest.
 #include "apply/flow_plan.h"
 #include "apply/table_key.h"
+#include "sql/statement.h"
 #include "unit/apply/bench.h"
 
 #include <catch2/catch_test_macros.hpp>

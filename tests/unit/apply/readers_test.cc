@@ -1,6 +1,7 @@
 // Flows that follow tables and views: what depends on the place in the log. tests/system/test_row_views.py has the
 // rest.
 #include "apply/flow_plan.h"
+#include "sql/statement.h"
 #include "unit/apply/bench.h"
 
 #include <catch2/catch_test_macros.hpp>

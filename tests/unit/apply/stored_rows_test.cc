@@ -1,6 +1,7 @@
 // Tables from format 6 on, whose rows are only in view.db: replays, the cache, the migration and the limits.
 #include "apply/flow_plan.h"
 #include "base/prng.h"
+#include "sql/statement.h"
 #include "unit/apply/bench.h"
 
 #include <catch2/catch_test_macros.hpp>

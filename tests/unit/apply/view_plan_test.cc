@@ -1,6 +1,7 @@
 #include "apply/view_plan.h"
 
 #include "sql/row_plan.h"
+#include "sql/statement.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -3,6 +3,7 @@
 #include "connect/detail/channel.h"
 #include "connect/detail/recent_tables.h"
 #include "connect/memory_budget.h"
+#include "sql/statement.h"
 #include "support/ok.h"
 
 #include <catch2/catch_test_macros.hpp>

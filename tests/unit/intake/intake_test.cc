@@ -1,6 +1,7 @@
 #include "intake/intake.h"
 
 #include "record/batch.h"
+#include "sql/statement.h"
 #include "sql/topic.h"
 #include "support/fake_catalog.h"
 #include "support/packed.h"

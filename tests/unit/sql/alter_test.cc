@@ -245,9 +245,7 @@ TEST_CASE("alter: an earlier DEFAULT is forgotten when no stored event has it") 
 
 TEST_CASE("alter: before format 5, a flow reads each column that one of its words spells") {
     const std::string view = "CREATE MATERIALIZED VIEW v AS SELECT ts::date AS day, count(*) AS n FROM s GROUP BY 1";
-    const auto reads = [&view](const char* column) {
-        return may_read_before_format_5(parse(view).value(), view, column);
-    };
+    const auto reads = [&view](const char* column) { return may_read_before_format_5(view, column); };
     CHECK((reads("ts") && reads("DATE")));
     CHECK((!reads("day") && !reads("count") && !reads("other")));
 }

@@ -1,5 +1,7 @@
 #include "sql/difference.h"
 
+#include "sql/statement.h"
+
 #include <catch2/catch_test_macros.hpp>
 
 #include <string>

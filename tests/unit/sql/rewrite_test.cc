@@ -1,6 +1,7 @@
 #include "sql/rewrite.h"
 
 #include "base/prng.h"
+#include "sql/statement.h"
 
 #include <catch2/catch_test_macros.hpp>
 

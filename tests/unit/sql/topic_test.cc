@@ -2,6 +2,7 @@
 
 #include "record/time.h"
 #include "sql/settle_stream.h"
+#include "sql/statement.h"
 #include "sql/tokens.h"
 
 #include <catch2/catch_test_macros.hpp>

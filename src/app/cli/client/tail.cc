@@ -8,7 +8,7 @@
 #include "cli/detail/json.h"
 #include "cli/shell/sql_command.h"
 #include "record/time.h"
-#include "sql/statement.h"
+#include "sql/relation_statements.h"
 
 #include <algorithm>
 #include <charconv>

@@ -4,7 +4,7 @@
 #include "cli/produce/produce.h"
 #include "cli/produce/stream_columns.h"
 #include "record/path.h"
-#include "sql/statement.h"
+#include "sql/relation_statements.h"
 
 #include <algorithm>
 #include <filesystem>

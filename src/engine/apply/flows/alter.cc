@@ -13,6 +13,7 @@
 #include "sql/alter_columns.h"
 #include "sql/column_paths.h"
 #include "sql/reads.h"
+#include "sql/statement.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -126,8 +127,7 @@ Result<std::string> Applier::Flows::obstacle_in(const View& reader, const Altera
     const auto* derived = std::get_if<sql::CreateStream>(&parsed);
     if (self_.format() < Format::v5) {
         for (std::size_t c = 0; now.revision != old.revision && c < old.columns.size(); ++c)
-            if (change.fates[c].is_changed &&
-                sql::may_read_before_format_5(parsed, reader.statement, old.columns[c].name))
+            if (change.fates[c].is_changed && sql::may_read_before_format_5(reader.statement, old.columns[c].name))
                 return concat(reader.name, " reads the column ", old.columns[c].name);
         return std::string();
     }

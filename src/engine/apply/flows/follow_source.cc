@@ -41,7 +41,7 @@ Status check_sinks_follow(const ObjectMap& objects, const record::Stream& before
 Result<log::DefineStream> planned_change(const Definitions& present, const ObjectMap& objects,
                                          const record::Stream& def, const std::vector<std::string>& clauses) {
     const std::string text = concat("ALTER STREAM ", sql::quoted_if_needed(def.name), ' ', join_with(clauses, ", "));
-    auto alter = std::get<sql::AlterStream>(TRY(sql::parse(text)));
+    auto alter = TRY(sql::parse_as<sql::AlterStream>(text));
     alter.keeps_numbers = true;
     const std::string statement =
         sql::definition(TRY(sql::altered(TRY(stored_stream(def.name, def.statement)), alter)));
@@ -154,7 +154,7 @@ Status Applier::Flows::extend_topic_tables(const Stream& stream) {
                                         sql::quoted_if_needed(stream.def->name));
         Status extended = [&]() -> Status {
             const sql::CreateStream present = TRY(stored_stream(def->name, def->statement));
-            const auto sent = std::get<sql::CreateStream>(TRY(sql::parse(text)));
+            const auto sent = TRY(sql::parse_as<sql::CreateStream>(text));
             log::DefineStream define{def->id, def->version + 1, def->name,
                                      sql::definition(TRY(settle_flow(sent, &present, find_by_name(), self_.format())))};
             define.author.text = text + " -- to follow its stream";

@@ -3,7 +3,8 @@
 #include "apply/replace_view.h"
 #include "apply/tables.h"
 #include "base/limits.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
+#include "sql/view_statements.h"
 
 #include <algorithm>
 #include <utility>

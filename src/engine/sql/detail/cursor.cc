@@ -6,7 +6,7 @@
 #include "base/reason.h"
 #include "base/text.h"
 #include "record/time.h"
-#include "sql/statement.h"
+#include "sql/view_statements.h"
 #include "syntax/parser.h"
 
 #include <algorithm>

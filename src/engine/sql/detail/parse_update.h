@@ -4,8 +4,8 @@
 #pragma once
 
 #include "base/result.h"
+#include "sql/change_statements.h"
 #include "sql/detail/cursor.h"
-#include "sql/statement.h"
 
 #include <vector>
 

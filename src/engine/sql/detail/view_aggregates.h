@@ -3,7 +3,7 @@
 
 #include "base/result.h"
 #include "sql/detail/cursor.h"
-#include "sql/statement.h"
+#include "sql/view_statements.h"
 
 #include <cstdint>
 #include <optional>

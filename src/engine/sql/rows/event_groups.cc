@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "sql/detail/view_aggregates.h"
 #include "sql/rows/planner.h"
+#include "sql/statement.h"
 #include "types/type.h"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 
 #include "http/detail/ingest_plan.h"
 #include "http/detail/media_type.h"
-#include "sql/statement.h"
+#include "sql/relation_statements.h"
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 #include "http/detail/json_object.h"
 #include "http/detail/problem.h"
 #include "record/time.h"
-#include "sql/statement.h"
+#include "sql/relation_statements.h"
 
 #include <algorithm>
 #include <initializer_list>

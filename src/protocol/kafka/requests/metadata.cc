@@ -3,7 +3,7 @@
 #include "kafka/detail/broker.h"
 #include "kafka/detail/topics.h"
 #include "kafka/requests/readers.h"
-#include "sql/statement.h"
+#include "sql/relation_statements.h"
 
 #include <algorithm>
 #include <map>

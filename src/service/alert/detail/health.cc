@@ -3,6 +3,7 @@
 #include "apply/connector_state.h"
 #include "cluster/shards.h"
 #include "query/groups.h"
+#include "sql/statement.h"
 #include "statement/groups.h"
 #include "store/reader.h"
 

@@ -11,7 +11,7 @@
 
 #include "apply/catalog_kind.h"
 #include "catalog/catalog.h"
-#include "sql/statement.h"
+#include "sql/saved_statements.h"
 #include "sql/stream_scope.h"
 
 #include <cstddef>

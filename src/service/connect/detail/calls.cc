@@ -4,6 +4,7 @@
 #include "connection/webhook.h"
 #include "record/time.h"
 #include "sql/settle_stream.h"
+#include "sql/statement.h"
 #include "sql/tokens.h"
 
 #include <algorithm>

@@ -7,6 +7,7 @@
 #include "query/view_rows.h"
 #include "sql/reads.h"
 #include "sql/settle_stream.h"
+#include "sql/statement.h"
 #include "sql/tokens.h"
 
 #include <algorithm>

@@ -4,6 +4,7 @@
 #include "base/ids.h"
 #include "base/json.h"
 #include "record/time.h"
+#include "sql/statement.h"
 #include "sql/tokens.h"
 
 #include <variant>

@@ -15,7 +15,7 @@
 #include "apply/connector_state.h"
 #include "base/format.h"
 #include "catalog/catalog.h"
-#include "sql/statement.h"
+#include "sql/connector_statements.h"
 #include "target/target.h"
 
 #include <cstddef>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "sql/statement.h"
+#include "sql/connector_statements.h"
 
 #include <string>
 #include <vector>

@@ -4,7 +4,7 @@
 
 #include "connect/detail/dead_letter.h"
 #include "connection/webhook.h"
-#include "sql/statement.h"
+#include "sql/connector_statements.h"
 #include "target/target.h"
 
 #include <cstdint>

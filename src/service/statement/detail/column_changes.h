@@ -2,7 +2,8 @@
 #pragma once
 
 #include "base/result.h"
-#include "sql/statement.h"
+#include "sql/stream_statements.h"
+#include "sql/view_statements.h"
 #include "statement/detail/run.h"
 
 #include <string>

@@ -1,0 +1,59 @@
+// The statements about sinks and sources, as plain values.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::sql {
+
+// RETURNING INTO of a sink, which calls a service for each event.
+struct CallClauses {
+    using Named = std::vector<std::pair<std::string, std::string>>;  // columns, each with its name in the request
+    std::string stream;                                              // of the answers; empty: the sink makes no calls
+    bool uses_get = false;
+    std::vector<std::string> path = {};
+    Named query = {}, members = {};  // QUERY (...), BODY (...)
+    std::string body = {};           // BODY column. Without any BODY, a POST has the event
+    std::int64_t concurrency = 8, attempts = 8, timeout_ms = 30'000;
+    std::int64_t rate = 0, rate_per_ms = 1000, cache_ms = 0;  // 0: no limit, no cache
+};
+// What ALTER SINK ... SET can change. That statement has -1 for those that it does not name.
+inline constexpr std::array call_limits{&CallClauses::concurrency, &CallClauses::attempts,    &CallClauses::timeout_ms,
+                                        &CallClauses::rate,        &CallClauses::rate_per_ms, &CallClauses::cache_ms};
+
+// CREATE, DROP, PAUSE or RESUME of a sink or a source; ALTER, to verify it or for a sink's dead letters.
+struct ChangeConnector {
+    enum class Verb : std::uint8_t { create, drop, pause, resume, resend, discard, verify, alter } verb = Verb::create;
+    bool is_source = false;
+    bool is_optional = false;  // IF EXISTS, IF NOT EXISTS
+    std::string name;
+    std::string relation;  // what a sink reads, or the stream that a source fills
+    std::string connection;
+    std::string target;         // within the connection: a table, key, path or topic
+    std::string format;         // in lower case; empty: not said
+    std::int64_t every_ms = 0;  // 0: not said
+    enum class From : std::uint8_t { unsaid, beginning, now, time } from = From::unsaid;
+    std::int64_t from_ms = 0;
+    bool follows = false;                                            // a source reads what is appended to its files
+    bool overwrites = false, stops_on_error = false, skips = false;  // OVERWRITE, ON ERROR STOP, SKIP
+    std::vector<std::string> key;                                    // KEY: an event replaces the row of these columns
+    bool deletes_on_tombstone = false;                               // with KEY: a null value deletes that row
+    std::int64_t max_length = 0, ttl_ms = 0;                         // MAXLEN and TTL; 0: not said
+    // A PostgreSQL source without INTO has these in the place of `target` and `relation`: names, or "schema.*".
+    std::vector<std::string> tables, excepted;
+    std::string prefix;
+    std::int32_t shard = -1;  // as in CreateStream
+    std::string shard_of;
+    std::string publication;                   // empty: the source has its own
+    bool continues_on_error = false;           // ON ERROR CONTINUE
+    std::optional<bool> copies_replaced = {};  // ON REPLACE COPY or STOP
+    // ALTER SOURCE removes these from its two lists, and then adds `tables` and `excepted`.
+    std::vector<std::string> dropped_tables = {}, dropped_exceptions = {};
+    CallClauses call = {};
+};
+
+}  // namespace weir::sql

@@ -1,0 +1,48 @@
+// What the statements about streams, tables and views have in common: names, their sender, and DROP.
+#pragma once
+
+#include "base/result.h"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::sql {
+
+// Who sent a statement, and its text as it was sent, for the stream's list of changes. parse() leaves it empty.
+struct Sent {
+    std::string key;  // its name; "": unknown, or the server has no keys
+    std::string text;
+    std::string owner = {};  // of a new stream: see log::CatalogPut
+};
+
+struct DropObject {
+    bool is_view = false;  // DROP STREAM / DROP MATERIALIZED VIEW (DROP VIEW too)
+    std::string name;
+    bool if_exists = false;
+    bool cascade = false;  // what depends on it goes too
+    Sent sent = {};
+    bool is_table = false;  // DROP TABLE
+};
+
+// Why DROP STREAM does nothing while these views read the stream, and what to do. `views` not empty.
+std::string depends_text(const std::string& stream, std::vector<std::string> views, bool is_table = false,
+                         bool are_all_views = true);
+
+// As parse() in statement.h, for a text that must be a CreateStream, an AlterStream or a CreateView.
+// Errors: those of parse(); corrupt: it is another statement.
+template <class Kind>
+Result<Kind> parse_as(std::string_view text);
+
+// Whether a canonical text can be parsed again, as a start must: it may be longer than what came, `because` says of
+// what. Errors: too_large.
+Status check_length(std::string_view canonical_text, std::string_view because);
+
+// A stream name, view name: [A-Za-z0-9_][A-Za-z0-9_.-]{0,248}. Names of tables that come by themselves (sys, sys.*,
+// sqlite_*, *_dead_letters, *_late) are refused too. Errors: invalid_argument, says what is wrong.
+Status check_name(std::string_view name);
+// A stream's dead letters and a view's late rows are tables whose names end in these: its companions.
+inline constexpr std::string_view dead_letters_suffix = "_dead_letters", late_suffix = "_late";
+std::string_view companion_suffix(std::string_view name);  // the one that it ends in, in any case; "": neither
+
+}  // namespace weir::sql
