@@ -10,6 +10,7 @@
 #include "apply/purge.h"
 #include "apply/registry.h"
 #include "apply/tables.h"
+#include "base/check.h"
 #include "record/batch.h"
 
 #include <algorithm>
@@ -160,6 +161,7 @@ Status Applier::Undo::advance(const UndoStep& step, const log::Undo& section) {
 }
 
 Result<Applier::Stream*> Applier::Undo::hidden_stream(const UndoRecord& record) const {
+    CHECK(record.state == UndoRecord::State::filling);  // once it has its name, only admission appends to it
     const auto found = self_.streams_.find(record.id);
     if (found == self_.streams_.end()) return bad_undo_step("the object has no events");
     return found->second.get();
@@ -203,6 +205,7 @@ Status Applier::Undo::add_events(const UndoRecord& record, const UndoEvents& eve
 }
 
 Status Applier::Undo::add_entry(Stream& stream, const UndoEvents::Entry& entry, std::vector<log::Remove>& gaps) {
+    CHECK(gaps.size() == stream.partitions.size() + 1);  // the dead letters come first
     const log::JournalRecord& journal = entry.record;
     const auto is_partition = [&stream](PartitionNo p) {
         return p >= dead_letter_partition && p < stream.def->schema.partitions;
@@ -232,6 +235,7 @@ Status Applier::Undo::add_entry(Stream& stream, const UndoEvents::Entry& entry, 
 }
 
 Status Applier::Undo::add_rows(const UndoRecord& record, const UndoRows& rows) {
+    CHECK(record.state == UndoRecord::State::filling);
     const auto columns = static_cast<std::size_t>(record.progress.at(saved_columns_at));
     std::vector<store::Value> values;
     for (const UndoRows::Row& row : rows.rows) {
@@ -315,12 +319,14 @@ Status Applier::Undo::show_stream(const std::string& name, const UndoRecord& rec
 
 // Gives the stream what its events do not say.
 Status Applier::Undo::take_over(Stream& stream, const StreamRecord& former) {
+    CHECK(former.partitions.size() == stream.partitions.size());
     TRY(self_.flush_logs());
     View reader;
     reader.inputs = {&stream};
     (void)self_.rewrites_->finish_for(reader);  // one that fails is tried again later, as after a DELETE
     for (PartitionNo p = dead_letter_partition; p < stream.def->schema.partitions; p++) {
         log::PartitionLog& partition = stream.partition(p);
+        CHECK(partition.end_offset() == former.partition(p).end_offset);  // no offset is given out twice
         const log::PartitionState& state = former.partition(p);
         if (state.rewrites.sealed_below > 0) {
             TRY(partition.seal());
@@ -379,6 +385,7 @@ void Applier::Undo::restore_changes(ObjectId stream, const std::vector<UndoShow:
 // The flow gets the id of this entry, as with CREATE.
 Status Applier::Undo::show_flow(const std::string& name, UndoRecord& record, const UndoShow& show,
                                 const log::Undo& section) {
+    CHECK(!self_.streams_.contains(record.id));  // it would stay hidden for ever
     const ObjectId id{self_.options_.shard, self_.applied_};
     const FlowStart start{show.after, show.kept_before_ms,
                           static_cast<std::size_t>(record.progress.at(saved_columns_at))};

@@ -2,6 +2,7 @@
 
 #include "apply/detail/view_database.h"
 #include "apply/flows/row_values.h"
+#include "base/check.h"
 #include "base/wire.h"
 
 #include <memory>
@@ -19,6 +20,7 @@ Error malformed_undo() {
 }
 
 Status remove_undo_below(store::Database& database, std::uint64_t number) {
+    CHECK(number > 0);  // the record before it will stand for the removed ones
     std::string drops;
     const auto retired = TRY(database.prepare(concat("SELECT retired FROM _undo WHERE number < ", number)));
     while (TRY(retired->step()))
@@ -31,6 +33,7 @@ Status remove_undo_below(store::Database& database, std::uint64_t number) {
 }  // namespace
 
 Status TableUndo::roll_back(stream::StateReader& checkpoint) {
+    CHECK(next_ == 0);  // nothing was recorded since the start
     if (const auto stored = TRY(checkpoint.get(table_undo_key))) {
         WireReader in(*stored);
         next_ = collected_ = in.u64();
@@ -83,15 +86,19 @@ Status TableUndo::restore_rows(const std::string& table, std::string_view rows) 
 }
 
 Status TableUndo::add(const std::string& table, std::string_view rows, std::string_view retired) {
+    CHECK(database_.in_transaction());
+    CHECK(!table.empty());  // that would mark a gap
     return database_.statements().put_undo->run(next_++, table, retired, store::Value::of_blob(rows));
 }
 
 Status TableUndo::add_rows(const std::string& table, std::string_view rows, std::uint64_t count) {
+    CHECK(rows.empty() == (count == 0));
     rows_ += count;
     return add(table, rows, "");
 }
 
 Status TableUndo::add_retired(const std::string& table, const std::string& retired) {
+    CHECK(!retired.empty());
     return add(table, "", retired);
 }
 
@@ -104,6 +111,7 @@ bool TableUndo::needs_checkpoint() const {
 }
 
 Status TableUndo::collect_checkpoint(stream::StateChanges& changes) {
+    CHECK(collected_ <= next_);
     rows_ = 0;
     if (std::exchange(collected_, next_) == next_) return {};
     return changes.add({std::string(table_undo_key), std::string(bytes_of(le64(next_)))});
@@ -111,6 +119,7 @@ Status TableUndo::collect_checkpoint(stream::StateChanges& changes) {
 
 // The next row commit removes the records. One always comes before view.db is rewritten for a DELETE.
 void TableUndo::checkpoint_done() {
+    CHECK(removed_below_ <= collected_);
     if (std::exchange(removed_below_, collected_) == collected_) return;
     database_.write_later(
         [number = collected_](store::Database& database) { return remove_undo_below(database, number); });

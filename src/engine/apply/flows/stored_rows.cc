@@ -57,6 +57,7 @@ StoredRows::StoredRows(record::StreamPtr table, Options options)
 }
 
 StoredRows::~StoredRows() {
+    CHECK(options_.shared_cache->holders > 0);
     --options_.shared_cache->holders;
     options_.shared_cache->bytes -= allowed_bytes_;
 }
@@ -80,6 +81,7 @@ Result<std::unique_ptr<StoredRows>> StoredRows::recover(const record::StreamPtr&
 
 Status StoredRows::collect_checkpoint(stream::StateChanges& changes) const {
     CHECK(dirty_keys_.empty());
+    CHECK(earlier_.empty());
     std::string totals;
     WireWriter out(totals);
     out.u64(rows_);
@@ -119,6 +121,7 @@ Status StoredRows::prepare() {
 }
 
 Status StoredRows::write(std::string_view key, std::string_view item) {
+    CHECK(options_.database->in_transaction());  // a row is committed together with its undo record
     if (item.empty()) return statements_.remove->run(store::Value::of_blob(key));
     TRY(row_.read_item(*table_, item));
     for (std::size_t c = 0; c < row_.values.size(); ++c)
@@ -151,6 +154,7 @@ Status StoredRows::for_each(const OnItem& on_item) {
 // The new rows need no undo records, because a start puts the retired table back.
 Status StoredRows::rewrite(record::StreamPtr table,
                            const std::function<Status(std::string_view old, std::string& item)>& convert) {
+    CHECK(table->id == table_->id);
     TRY(flush());
     cache_.clear();
     statements_ = {};
@@ -209,6 +213,7 @@ Result<std::unique_ptr<StoredRows>> StoredRows::begin_migration(const record::St
 
 // Empty: the row has changed since the format was raised, or there was none.
 Result<std::string_view> StoredRows::old_item(std::string_view key) {
+    CHECK(is_migrating());
     const TableKey parts = split_key(key);
     const auto found = TRY(old_rows_->at_or_before(parts.bytes, parts.moment));
     return found && found->moment == parts.moment ? found->value : std::string_view();
@@ -216,6 +221,7 @@ Result<std::string_view> StoredRows::old_item(std::string_view key) {
 
 // It changes no item, so it needs no undo records.
 Status StoredRows::migrate_slice() {
+    CHECK(is_migrating());
     TRY(options_.database->begin());
     TRY(prepare());
     const std::string before = migrated_key_;
@@ -283,6 +289,7 @@ Result<std::string_view> StoredRows::find(std::string_view key) {
 }
 
 Result<std::optional<stream::Timeline::Item>> StoredRows::at_or_before(std::string_view key) {
+    CHECK(key.size() >= sizeof(beu64));
     TRY(flush());
     TRY(prepare());
     TRY(options_.database->begin_reading());
@@ -315,6 +322,7 @@ Status StoredRows::keep_earlier(std::string_view key, std::string_view item) {
 }
 
 Status StoredRows::put(std::string_view key, std::string_view item) {
+    CHECK(key.size() >= sizeof(beu64));
     RowCache::Entry* entry = TRY(load(key));
     if (entry == nullptr) entry = &cache_.add(key, {});
     if (!std::exchange(entry->is_dirty, true)) {
@@ -334,6 +342,7 @@ Status StoredRows::put(std::string_view key, std::string_view item) {
 
 Status StoredRows::flush() {
     if (dirty_keys_.empty()) return {};
+    CHECK(!earlier_.empty());  // no row changes without its earlier version
     TRY(options_.database->begin());
     TRY(prepare());
     for (const EarlierRows& earlier : std::exchange(earlier_, {}))
@@ -349,10 +358,12 @@ Status StoredRows::flush() {
         if (i + 2 * prefetched_rows < keys.size()) __builtin_prefetch(keys[i + 2 * prefetched_rows].key.data());
         if (i + prefetched_rows < keys.size()) cache_.prefetch_slot(keys[i + prefetched_rows].key);
         const std::string_view key = keys[i].key;
-        RowCache::Entry& entry = *cache_.find(key);
-        entry.is_dirty = false;
-        options_.on_written(key, !entry.item().empty());
-        TRY(write(key, entry.item()));
+        RowCache::Entry* const entry = cache_.find(key);
+        CHECK(entry != nullptr);  // the cache is only cleared after a flush
+        CHECK(entry->is_dirty);   // each key is listed once
+        entry->is_dirty = false;
+        options_.on_written(key, !entry->item().empty());
+        TRY(write(key, entry->item()));
     }
     return {};
 }
