@@ -1,0 +1,1 @@
+fuzz_target(pgsql SOURCE pgsql.cc USES pgsql record base)

@@ -1,0 +1,1 @@
+fuzz_target(token SOURCE token.cc USES auth os sql base)
