@@ -11,6 +11,9 @@ import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SRC = os.path.join(ROOT, "src")
+# A home folder, or this checkout. One directly below the root, as in a container, has too common a name to look for.
+CHECKOUT = [re.escape(ROOT)] if ROOT.count("/") > 1 else []
+MACHINE_PATH = re.compile(r"(?<![\w.}])(" + "|".join([r"/(home|Users)/\w+", "/root", *CHECKOUT]) + ")/")
 
 # From the bottom up. A room uses only rooms of its own group and of the groups before it.
 GROUPS = ["platform", "storage", "engine", "replication", "service", "protocol", "app"]
@@ -176,7 +179,7 @@ def check_files(cmake):
             for number, line in enumerate(text.split("\n"), 1):
                 if len(line) > 140:
                     fail(f"{shown}:{number}", f"{len(line)} columns")
-                if re.search(r"/(work|farm)/", line):
+                if MACHINE_PATH.search(line):
                     fail(f"{shown}:{number}", "a path of some machine")
                 if re.search(r"NOLINT(?!END)", line) and not re.search(r"NOLINT\w*(\([\w.,-]+\))?: \w", line):
                     fail(f"{shown}:{number}", "a NOLINT without its reason: 'NOLINT(check): why'")
@@ -326,7 +329,7 @@ def check_tests_mirror(cmake):
             if name.endswith("_test.cc") and name not in read(os.path.join(where, "CMakeLists.txt")).split():
                 fail(shown, "no program is built of it: its folder's CMakeLists.txt does not name it")
             for number, line in enumerate(read(path).split("\n"), 1):
-                if re.search(r"/(work|farm)/", line) and "re.search" not in line:
+                if MACHINE_PATH.search(line):
                     fail(f"{shown}:{number}", "a path of some machine")
                 if name.endswith(".cc") and re.search(r"\b(REQUIRE|CHECK)\((true|1)\)|sleep_for|usleep\(", line):
                     fail(f"{shown}:{number}", "asserts nothing, or sleeps")
