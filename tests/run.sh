@@ -6,13 +6,13 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 
 usage() {
   cat <<'TEXT'
-usage: tests/run.sh [--deep | --release | --threads | --minutes N | --part NAME ...]
+usage: tests/run.sh [--deep | --release | --threads | --ci | --part NAME ...]
 
   no option     the parts unit, system and page
   --deep        all parts but interop and threads
-  --release     --deep and interop. It installs the neighbours' servers, and uses PyPI, npm, Maven, Go's modules and conda-forge
+  --release     all parts. It installs the neighbours' servers, and uses PyPI, npm, Maven, Go's modules and conda-forge
   --threads     --deep and threads
-  --minutes N   the parts lint, unit, system, page and clang-tidy. Others are begun until N minutes have passed
+  --ci          the parts lint, unit, system, page, clang-tidy and asan-sim, and one other of --deep, which the commit picks
   --part NAME   only this part; can be repeated
 
   lint          the house style, the linters and the type checkers
@@ -34,30 +34,21 @@ TEXT
 }
 
 usual=(unit system page)
-always=(lint "${usual[@]}" clang-tidy)
+always=(lint "${usual[@]}" clang-tidy asan-sim)
 others=(slow packages tsan asan-storage asan-engine asan-service fuzz)
-deep=("${always[@]}" asan-sim "${others[@]}")
+deep=("${always[@]}" "${others[@]}")
 wanted=()
-optional=()
-minutes=0
 while [ $# -gt 0 ]; do
   case "$1" in
     --deep) wanted=("${deep[@]}") ;;
-    --release) wanted=("${deep[@]}" interop) ;;
+    --release) wanted=("${deep[@]}" threads interop) ;;
     --threads) wanted=("${deep[@]}" threads) ;;
     --quick) ;;  # the default, under its earlier name
     --part)
       [[ " ${deep[*]} interop threads " == *" ${2:-} "* ]] || { usage >&2; exit 2; }
       wanted+=("$2")
       shift ;;
-    --minutes)
-      [[ ${2:-} =~ ^[1-9][0-9]*$ ]] || { usage >&2; exit 2; }
-      minutes=$2
-      wanted=("${always[@]}")
-      # The commit picks which part follows the simulation, so that each has its turn when the time is short.
-      first=$((16#$(git rev-parse HEAD | cut -c 1-7) % ${#others[@]}))
-      optional=(asan-sim "${others[@]:first}" "${others[@]:0:first}")
-      shift ;;
+    --ci) wanted=("${always[@]}" "${others[16#$(git rev-parse HEAD | cut -c 1-7) % ${#others[@]}]}") ;;
     -h | --help) usage; exit 0 ;;
     *) usage >&2; exit 2 ;;
   esac
@@ -196,7 +187,7 @@ run_part() {
     # Only rooms in which threads meet. The preset leaves out tests that are [one-thread], or [large]: megabytes take
     # minutes there, and smaller tests go the same ways.
     tsan) unit_tests tsan os_test tls_test net_test obs_test ;;
-    threads) unit_tests tsan query_test cluster_test shard_test intake_test feed_test tcp_test http_test ;;
+    threads) unit_tests tsan query_test cluster_test shard_test intake_test feed_test tcp_test http_test connect_test statement_test alert_test ;;
     # Clang's build serves the tests and the fuzz targets with the same objects, under ASan and UBSan both.
     asan-storage) tests_of_groups platform storage && unit_tests fuzz "${programs[@]}" ;;
     asan-engine) tests_of_groups engine replication && unit_tests fuzz "${programs[@]}" ;;
@@ -213,15 +204,15 @@ cpu_seconds() { sed 's/.*) //' "/proc/$$/stat" | awk -v ticks="$(getconf CLK_TCK
 
 say "install what is missing"
 needed=(--tests)
-[[ " ${wanted[*]} ${optional[*]} " != *" packages "* ]] || needed+=(--package)
+[[ " ${wanted[*]} " != *" packages "* ]] || needed+=(--package)
 [[ " ${wanted[*]} " != *" interop "* ]] || needed+=(--neighbours --clients)
 packaging/install-deps.sh "${needed[@]}" || { echo "0 passed, 1 failed"; exit 1; }
 
 times=()
 left_out=()
 stopped=0
-for part in "${wanted[@]}" "${optional[@]}"; do
-  if [ "$stopped" = 1 ] || { [[ " ${optional[*]} " == *" $part "* ]] && ((SECONDS >= minutes * 60)); }; then
+for part in "${wanted[@]}"; do
+  if [ "$stopped" = 1 ]; then
     left_out+=("$part")
     continue
   fi
