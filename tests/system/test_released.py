@@ -26,6 +26,7 @@ WITH_CLUSTERS = os.path.join(harness.ROOT, "tests", "system", "released", "533dc
 WITH_FLOWS = os.path.join(harness.ROOT, "tests", "system", "released", "ab9975a")
 WITH_DELETIONS = os.path.join(harness.ROOT, "tests", "system", "released", "d9b18bf")
 WITH_ARCHIVE = os.path.join(harness.ROOT, "tests", "system", "released", "14ec06f")
+WITH_STORED_TABLES = os.path.join(harness.ROOT, "tests", "system", "released", "44fb55e")
 
 # Answers that a later change altered on purpose: statement -> (the rows now, why).
 CHANGED = {}
@@ -142,6 +143,7 @@ def test_released_clean_data_open_with_the_same_answers():
     opens(WITH_FLOWS, "clean", "0:98")
     opens(WITH_DELETIONS, "clean", "0:98")
     opens(WITH_ARCHIVE, "clean", "0:99")
+    opens(WITH_STORED_TABLES, "clean", "0:99")
 
 
 def test_released_killed_data_open_with_the_same_answers():
@@ -151,6 +153,7 @@ def test_released_killed_data_open_with_the_same_answers():
     opens(WITH_FLOWS, "killed", "0:97", "answers.killed.json.gz")
     opens(WITH_DELETIONS, "killed", "0:97", "answers.killed.json.gz")
     opens(WITH_ARCHIVE, "killed", "0:100", "answers.killed.json.gz")
+    opens(WITH_STORED_TABLES, "killed", "0:100", "answers.killed.json.gz")
 
 
 def restores(release, keyed_at):
@@ -185,14 +188,20 @@ def test_released_backup_is_restored_with_the_same_answers():
     restores(WITH_FLOWS, "0:101")
     restores(WITH_DELETIONS, "0:102")
     restores(WITH_ARCHIVE, "0:103")
+    restores(WITH_STORED_TABLES, "0:104")
+
+
+def restores_its_archive(release, keyed_at):
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
+        age = unpack(release, "archive", folder)
+        restore = [harness.WEIR, "archive", "restore", "vault", "--data", os.path.join(folder, "d")]
+        subprocess.run(restore, env={**os.environ, **settings(None, vault=f"file://{folder}/vault")}, capture_output=True, check=True)
+        serves(release, folder, age, recorded("answers.archive.json.gz", release), keyed_at, is_held=True)
 
 
 def test_released_archive_is_restored_with_the_same_answers():
-    with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
-        age = unpack(WITH_ARCHIVE, "archive", folder)
-        restore = [harness.WEIR, "archive", "restore", "vault", "--data", os.path.join(folder, "d")]
-        subprocess.run(restore, env={**os.environ, **settings(None, vault=f"file://{folder}/vault")}, capture_output=True, check=True)
-        serves(WITH_ARCHIVE, folder, age, recorded("answers.archive.json.gz", WITH_ARCHIVE), "0:100", is_held=True)
+    restores_its_archive(WITH_ARCHIVE, "0:100")
+    restores_its_archive(WITH_STORED_TABLES, "0:101")
 
 
 def test_released_cluster_starts_with_the_same_answers():
@@ -200,11 +209,12 @@ def test_released_cluster_starts_with_the_same_answers():
     starts_as_a_cluster(WITH_FLOWS, "0:101")
     starts_as_a_cluster(WITH_DELETIONS, "0:102")
     starts_as_a_cluster(WITH_ARCHIVE, "0:103")
+    starts_as_a_cluster(WITH_STORED_TABLES, "0:104")
 
 
 def test_released_commands_and_flags_are_still_known():
     now = {command["name"]: command for command in json.loads(subprocess.run([harness.WEIR, "--help=json"], capture_output=True, check=True).stdout)["commands"]}
-    for command in (command for release in (RELEASED, WITH_CLUSTERS, WITH_FLOWS, WITH_DELETIONS, WITH_ARCHIVE) for command in recorded("help.json.gz", release)["commands"]):
+    for command in (command for release in (RELEASED, WITH_CLUSTERS, WITH_FLOWS, WITH_DELETIONS, WITH_ARCHIVE, WITH_STORED_TABLES) for command in recorded("help.json.gz", release)["commands"]):
         assert command["name"] in now, command["name"]
         options = {name: option for option in now[command["name"]]["options"] for name in option["names"]}
         for option in command["options"]:
