@@ -369,7 +369,7 @@ record::StreamPtr Node::stream() const {
     return definitions && !definitions->streams.empty() ? definitions->streams.begin()->value : nullptr;
 }
 
-void Node::send(const std::string& ndjson, Answer answer, std::string_view to) {
+void Node::send(const std::string& ndjson, Answer answer, std::string_view to, std::optional<replica::RowsRead> read) {
     auto def = to.empty() ? stream() : definitions->stream(to);
     std::string body = ndjson;
     body.reserve(body.size() + record::JsonDecoder::padding_bytes);
@@ -384,6 +384,7 @@ void Node::send(const std::string& ndjson, Answer answer, std::string_view to) {
     request.body = std::move(body);
     request.events = std::move(events);
     request.content_type = "application/x-ndjson";
+    request.rows_read = read;
     request.done = std::move(answer);
     to_admission.push_back(std::move(request));
 }

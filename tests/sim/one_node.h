@@ -133,7 +133,9 @@ struct Node {
     // Nothing is on its way, what is committed is visible, and no view is being built.
     bool quiet() const;
     record::StreamPtr stream() const;
-    void send(const std::string& ndjson, Answer answer, std::string_view to = {});  // empty: to stream()
+    // `to` empty: to stream(). An UPDATE says in `read` when it has read its rows.
+    void send(const std::string& ndjson, Answer answer, std::string_view to = {},
+              std::optional<replica::RowsRead> read = {});
     void control(const log::Section& section, bool alone = false);
     // Takes the catalog's part: proposes the definitions of what is in the catalog and not there yet.
     void define_loose();

@@ -1,4 +1,4 @@
-// A table that outgrows both caches, with power cuts before, during and after its migration to format 6.
+// Tables through power cuts: one that outgrows both caches while it migrates to format 6, and one under racing UPDATEs.
 #include "obs/log.h"
 #include "sim/checks.h"
 #include "sim/one_node.h"
@@ -9,16 +9,20 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace weir::sim {
 namespace {
 
-constexpr std::uint64_t large_table_keys = 4000;
+constexpr std::uint64_t large_table_keys = 4000, raced_keys = 3;
 
-class LargeTableHistory {
+class TableHistory {
   public:
-    explicit LargeTableHistory(std::uint64_t seed)
+    explicit TableHistory(std::uint64_t seed)
         : seed_(seed), world_(seed, {.sector_survival = 0.5, .name_survival = 0.5}) {
         world_.tune = [](auto&, log::WalOptions& wal, apply::ApplyOptions& apply) {
             wal = {.file_bytes = 256 * 1024, .wal_bytes = 4096 * 1024};
@@ -62,7 +66,71 @@ class LargeTableHistory {
         return cuts_;
     }
 
+    // Each client reads a counter, and sends it back increased by one, as `SET n = n + 1` does. Between the two, other
+    // clients write and the power fails. Returns how many of them had to read again.
+    int race_updates() {
+        restart();
+        node_->control(log::RaiseFormat{}, true);
+        create("CREATE TABLE t (k INTEGER PRIMARY KEY, n INTEGER)");
+        for (std::uint64_t k = 0; k < raced_keys; ++k)
+            store("t", concat("{\"k\":", k, ",\"n\":0}\n"));
+        wait_until([this] { return node_->quiet(); });
+        std::vector<std::optional<Reading>> clients(4);
+        for (int turn = 0; turn < 150; ++turn) {
+            std::optional<Reading>& client = clients[world_.prng.below(clients.size())];
+            if (client) increase(*client);
+            client = client ? std::nullopt : std::optional(read_counter(world_.prng.below(raced_keys)));
+            if (world_.prng.chance(0.1)) node_->applier->want_checkpoint();
+            if (world_.prng.chance(0.1)) world_.cut_at = world_.real_disk.operations() + world_.prng.below(6) + 1;
+            std::uint64_t steps = world_.prng.below(16);
+            while (steps > 0 && node_->step(world_.prng.next()))
+                --steps;
+            if (world_.power_is_cut()) {
+                restart();
+                wait_until([this] { return node_->quiet(); });
+            }
+            world_.cut_at = 0;
+        }
+        wait_until([this] { return node_->quiet(); });
+        std::uint64_t total = 0;
+        for (std::uint64_t k = 0; k < raced_keys; ++k)
+            total += read_counter(k).n;
+        CHECK(increased_.size() > 10);
+        CHECK(total >= increased_.size());
+        CHECK(total <= increased_.size() + unanswered_);
+        CHECK(check_replica(*node_, seed_, node_->applier->digest().value()) == "");
+        return outdated_;
+    }
+
   private:
+    struct Reading {
+        std::uint64_t k = 0, n = 0;
+        LogIndex at;
+    };
+
+    static std::string shown(std::uint64_t number) {
+        return concat("|", static_cast<int>(store::ValueType::integer), ":", number, ":0.000000:");
+    }
+
+    Reading read_counter(std::uint64_t k) {
+        const std::string rows = rows_in_digest(node_->applier->digest().value(), node_->definitions->flow("t")->id);
+        std::uint64_t n = 0;
+        while (rows.find(shown(k) + shown(n)) == std::string::npos)
+            if (++n > 150) FAIL("row " << k << " is missing");
+        return {k, n, node_->applier->applied()};
+    }
+
+    void increase(const Reading& read) {
+        ++unanswered_;
+        const auto on_answer = [this, read](replica::IngestOutcome&& outcome) {
+            if (outcome.status || outcome.is_outdated) --unanswered_;
+            if (outcome.is_outdated) ++outdated_;
+            if (outcome.status) CHECK(increased_.emplace(read.k, read.n).second);
+        };
+        node_->send(concat("{\"k\":", read.k, ",\"n\":", read.n + 1, "}\n"), on_answer, "t",
+                    replica::RowsRead{read.at, world_.prng.chance(0.1)});
+    }
+
     void check(const std::string& tables) {
         const auto rows_of = [&](const char* name) {
             return rows_in_digest(tables, node_->definitions->flow(name)->id);
@@ -74,9 +142,6 @@ class LargeTableHistory {
             ++count;
             total += partner->second;
         }
-        const auto shown = [](std::uint64_t number) {
-            return concat("|", static_cast<int>(store::ValueType::integer), ":", number, ":0.000000:");
-        };
         CHECK(rows_of("joined").find(shown(count) + shown(total)) != std::string::npos);
         const std::string rows = rows_of("t"), seen = rows_of("seen");
         for (const auto& [k, n] : rows_)
@@ -154,7 +219,9 @@ class LargeTableHistory {
     std::unique_ptr<Node> node_;
     std::map<std::uint64_t, std::uint64_t> rows_;  // n by k
     std::uint64_t visits_ = 0;
-    int cuts_ = 0;
+    std::set<std::pair<std::uint64_t, std::uint64_t>> increased_;  // k, and the n that an acknowledged UPDATE had read
+    std::uint64_t unanswered_ = 0;
+    int cuts_ = 0, outdated_ = 0;
 };
 
 }  // namespace
@@ -164,9 +231,17 @@ TEST_CASE("a large table, its migration and its joins survive power cuts") {
     int cuts = 0;
     for (std::uint64_t seed = 1; seed <= 3; seed++) {
         INFO("seed " << seed);
-        cuts += LargeTableHistory(seed).run();
+        cuts += TableHistory(seed).run();
     }
     CHECK(cuts > 20);
+}
+
+TEST_CASE("racing UPDATEs lose no increment through power cuts") {
+    obs::set_log_level(obs::Level::error);
+    for (std::uint64_t seed = 1; seed <= 5; seed++) {
+        INFO("seed " << seed);
+        CHECK(TableHistory(seed).race_updates() > 0);
+    }
 }
 
 }  // namespace weir::sim
