@@ -425,6 +425,7 @@ void take_whole_schema(record::Schema& schema, const record::Schema& source) {
     schema.dedup_within_ms = 0;
     for (record::Column& column : schema.columns) {
         column.check_sql.clear();
+        column.integer_bits = 0;
         column.check_semantics = record::Column().check_semantics;
         if (column.is_exact() && column.keeps_places) column.precision = 0;  // it may be no key here
     }

@@ -265,8 +265,9 @@ std::string partitions_fault(const record::Schema& schema, std::int32_t count) {
 }
 
 bool same_column(const record::Column& a, const record::Column& b) {
-    return a.name == b.name && a.not_null == b.not_null && a.check_sql == b.check_sql &&
-           a.check_semantics == b.check_semantics && reads_alike(a, b) && !gains_paths(a, b);
+    return a.name == b.name && a.not_null == b.not_null && a.integer_bits == b.integer_bits &&
+           a.check_sql == b.check_sql && a.check_semantics == b.check_semantics && reads_alike(a, b) &&
+           !gains_paths(a, b);
 }
 
 // `before`: the column's rule so far, or null. A column keeps its table of time zones until it is told otherwise.
@@ -332,7 +333,8 @@ Status settle_uuid(record::Column& column, const record::Column* before, Format 
     return column.subtype == record::Subtype::uuid ? require_format(in_force, Format::v5, "UUID EXACT") : Status();
 }
 
-Status check_format_6_parts(const record::Column& column, Format in_force) {
+Status check_newer_parts(const record::Column& column, Format in_force) {
+    if (column.integer_bits != 0) TRY(require_format(in_force, Format::v7, "an integer of 16 or 32 bits"));
     if (!column.further_paths.empty()) TRY(require_format(in_force, Format::v6, "a column with several paths"));
     if (column.source == record::ColumnSource::match) TRY(require_format(in_force, Format::v6, "MATCH"));
     if (column.source == record::ColumnSource::key && !column.header.empty())
@@ -351,7 +353,7 @@ Status keep_gained_paths(record::Schema& schema, const record::Schema& present) 
 }
 
 Status check_source(const record::Column& column, Format in_force) {
-    TRY(check_format_6_parts(column, in_force));
+    TRY(check_newer_parts(column, in_force));
     if (column.subtype != record::Subtype::none)
         TRY(require_format(in_force, Format::v4, "the type " + column.declared_type()));
     if (column.number_format != record::NumberFormat::plain)
@@ -442,7 +444,7 @@ Status settle_stream(AlterStream& statement, Format in_force) {
         TRY(require_format(in_force, Format::v4, "changing a column"));
         if (change.from_now) TRY(require_format(in_force, Format::v5, "a DEFAULT with FROM NOW"));
         if (change.kind == AlterStream::ColumnChange::Kind::path) TRY(require_format(in_force, Format::v6, "ADD FROM"));
-        TRY(check_format_6_parts(change.to.column, in_force));
+        TRY(check_newer_parts(change.to.column, in_force));
         TRY(settle_time_rule(change.to.column, nullptr, in_force));
         TRY(settle_exactness(change.to.column, nullptr, in_force));
         TRY(settle_uuid(change.to.column, nullptr, in_force));

@@ -125,11 +125,18 @@ std::string table_change_fault(const record::Column& column, const AlterStream::
     return {};
 }
 
+// If so, no stored event has a DEFAULT in the place of its null, and IF ABSENT changes none of them.
+bool has_had_no_default(const record::Column& column) {
+    return column.default_sql.empty() &&
+           std::ranges::all_of(column.earlier_defaults, &std::string::empty, &record::EarlierDefault::sql);
+}
+
 // Whether `b` is `a`, except that it may have got another DEFAULT with FROM NOW.
 bool reads_stored_alike(const record::Column& a, record::Column b) {
     if (!b.earlier_defaults.empty() && b.earlier_defaults != a.earlier_defaults) {
         b.default_sql = b.earlier_defaults.back().sql;
         b.earlier_defaults = a.earlier_defaults;
+        if (has_had_no_default(a)) b.default_keeps_null = a.default_keeps_null;
     }
     return reads_alike(a, b) && a.rounds() == b.rounds();
 }
@@ -366,6 +373,12 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
         return error_at(change.to.position, why, Errc::conflict);
     switch (change.kind) {
         case ChangeKind::type:
+            if (to.integer_bits != 0 && (column.integer_bits == 0 || column.integer_bits > to.integer_bits))
+                return error_at(change.to.position,
+                                concat("the stored values of column ", column.name, " may not fit ",
+                                       int{to.integer_bits}, " bits: use BIGINT, or add another column"),
+                                Errc::conflict);
+            column.integer_bits = to.integer_bits;
             column.type = to.type;
             column.subtype = to.subtype;
             column.precision = to.precision;
@@ -394,10 +407,11 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
                 column.earlier_defaults.clear();
             column.default_sql = to.default_sql;
             if (!change.from_now) column.default_keeps_null = to.default_keeps_null;
+            if (stream.is_table && has_had_no_default(before)) column.default_keeps_null |= to.default_keeps_null;
             if (to.default_keeps_null && !column.default_keeps_null)
                 return error_at(change.to.position,
                                 "IF ABSENT also applies to the DEFAULTs of stored events, so it cannot be added by "
-                                "FROM NOW or in a table: add another column");
+                                "FROM NOW or in a table whose column has had a DEFAULT: add another column");
             stream.default_places[c] = change.to.default_places;
             break;
         case ChangeKind::check:
@@ -430,6 +444,16 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
         return error_at(change.to.position, concat("column ", before.name, " is ", role, advice), Errc::conflict);
     }
     return change.kind == ChangeKind::drop ? drop_column(stream, index, change.to.position) : Status();
+}
+
+Status check_kept_nulls(const record::Schema& from, const record::Schema& to, Format in_force) {
+    for (const record::Column& column : to.columns) {
+        const auto old = std::ranges::find(from.columns, column.number, &record::Column::number);
+        if (old != from.columns.end() && old->default_keeps_null != column.default_keeps_null &&
+            !column.earlier_defaults.empty())
+            return require_format(in_force, Format::v7, "adding IF ABSENT to a table's column");
+    }
+    return {};
 }
 
 bool reads_alike(const record::Column& a, const record::Column& b) {

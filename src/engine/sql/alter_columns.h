@@ -59,4 +59,7 @@ Status set_primary_key(CreateStream& table, const std::vector<std::string>& name
 bool has_new_primary_key(const record::Stream& from, const record::Stream& to);
 std::string follow_migrations_text(bool follows);  // the clause, with a space in front
 
+// Before format 7, IF ABSENT cannot come with a DEFAULT that leaves the stored events as they are.
+Status check_kept_nulls(const record::Schema& from, const record::Schema& to, Format in_force);
+
 }  // namespace weir::sql

@@ -745,6 +745,7 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
     if (as_written.compacts) return change(log::Compact{stream->id});
     if (!as_written.new_name.empty()) return rename(*stream, as_written);
     auto next = TRY(sql::altered(TRY(stream_of(*stream)), as_written));
+    TRY(sql::check_kept_nulls(stream->schema, next.schema, snapshot()->format));
     TRY(settle_defaults(next));
     TRY(settle_earlier_defaults(next));
     TRY(check_checks(next));

@@ -9,7 +9,7 @@
 
 namespace weir::record {
 
-// Returns null_violation, check_violation or invalid_value. `message` is that of the Rejection.
+// Returns null_violation, check_violation, numeric_overflow or invalid_value. `message` is that of the Rejection.
 Reason reason_of_rejection(const Schema& schema, Reject reject, std::string_view message);
 
 }  // namespace weir::record

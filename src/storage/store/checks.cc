@@ -141,8 +141,12 @@ Result<std::unique_ptr<record::ColumnCheck>> compile_checks(const record::Schema
     std::map<Semantics, std::vector<std::int32_t>> owners;
     for (std::size_t i = 0; i < schema.columns.size(); ++i) {
         const record::Column& column = schema.columns[i];
-        if (column.check_sql.empty()) continue;
         const auto owner = static_cast<std::int32_t>(i);
+        if (column.integer_bits != 0) {
+            const std::int64_t half = std::int64_t{1} << (column.integer_bits - 1);
+            check->native.push_back({i, -half, half - 1, false, owner});
+        }
+        if (column.check_sql.empty()) continue;
         if (const auto terms = native_terms(schema, column.check_sql, owner)) {
             check->native.insert(check->native.end(), terms->begin(), terms->end());
             continue;

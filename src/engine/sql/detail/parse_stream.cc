@@ -95,6 +95,10 @@ Status parse_column_type(Cursor& cursor, record::Column& column) {
     if (column.names_uuid && cursor.accept({"EXACT"})) column.subtype = record::Subtype::uuid;
     if (name.is_word("double")) cursor.accept({"PRECISION"});
     if (name.is_word("character") || name.is_word("char")) cursor.accept({"VARYING"});
+    if (*type == types::Type::integer && cursor.accept({"BITS"})) {
+        if (cursor.peek().text != "16" && cursor.peek().text != "32") return cursor.error_near("BITS is 16 or 32");
+        column.integer_bits = cursor.next().text == "16" ? 16 : 32;
+    }
     const bool has_length = *type == types::Type::text || *type == types::Type::integer || *type == types::Type::real;
     if (!has_length || !cursor.accept_op("(")) return {};
     TRY(cursor.integer(concat(name.text, "("), 1, INT32_MAX));  // it limits nothing

@@ -335,7 +335,8 @@ Step Decoder::with_stream(Work& work, Result<record::StreamPtr> stream) {
 
 Result<record::ColumnCheck*> Decoder::checks_of(const record::StreamPtr& stream) {
     const auto& columns = stream->schema.columns;
-    if (std::none_of(columns.begin(), columns.end(), [](const record::Column& c) { return !c.check_sql.empty(); }))
+    if (std::none_of(columns.begin(), columns.end(),
+                     [](const record::Column& c) { return !c.check_sql.empty() || c.integer_bits != 0; }))
         return static_cast<record::ColumnCheck*>(nullptr);
     const std::uint64_t id = stream->id.packed();
     const auto known = checks_.find(id);

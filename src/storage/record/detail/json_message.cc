@@ -2,6 +2,7 @@
 
 #include "base/encodings.h"
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "base/reason.h"
 #include "base/utf8.h"
 #include "record/detail/decimal.h"
@@ -291,7 +292,16 @@ static std::string table_null_message(const Column& column) {
     return within_limit(where(column) + ": NOT NULL, but it has no value");
 }
 
+static std::string out_of_range_message(const Column& column) {
+    return within_limit(
+        concat(where(column), ": the value is out of range for an integer of ", int{column.integer_bits}, " bits"));
+}
+
 std::string check_message(const Column& column, std::optional<std::string_view> value) {
+    if (value && column.integer_bits != 0 &&
+        !(column.integer_bits == 16 ? number_from<std::int16_t>(*value).has_value()
+                                    : number_from<std::int32_t>(*value).has_value()))
+        return out_of_range_message(column);
     std::string_view check = column.stated_check();
     // A deletion has only the key, so the parser puts the NOT NULL of a table's column in front of its CHECK.
     for (const std::string_view quote : {"", "\""}) {
@@ -315,6 +325,8 @@ Reason reason_of_rejection(const Schema& schema, Reject reject, std::string_view
     // A table's NOT NULL is a CHECK, and the log and the dead letters call it check_failed. Only its message differs.
     // That message quotes no value, and all of it is compared, so an event cannot imitate it.
     const auto is_null = [message](const Column& column) { return message == detail::table_null_message(column); };
+    const auto overflows = [message](const Column& column) { return message == detail::out_of_range_message(column); };
+    if (std::ranges::any_of(schema.columns, overflows)) return Reason::numeric_overflow;
     return std::ranges::any_of(schema.columns, is_null) ? Reason::null_violation : Reason::check_violation;
 }
 
