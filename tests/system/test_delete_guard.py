@@ -86,13 +86,13 @@ def test_delete_guard_is_reported_by_explain() -> None:
         assert "refused" not in str(answer_of(server, "EXPLAIN DELETE FROM u WHERE user IS NOT NULL"))
 
 
-def test_delete_guard_says_what_to_write_in_place_of_an_alias() -> None:
+def test_delete_guard_also_sees_names_behind_an_alias() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         fill(server)
         for alias in "AS x", "x":
-            statement = f"DELETE FROM u {alias} WHERE x.id = 1"
+            statement = f"DELETE FROM u {alias} WHERE x.usr IS NULL"
             for said in refusal(server, statement, 400), failure(session, statement):
-                assert "alias" in said and "DELETE FROM u WHERE" in said, said
-        server.sql("DELETE FROM u WHERE u.id = 1")
-        session.execute("DELETE FROM u WHERE u.id = 2")
+                assert "did you mean user?" in said, said
+        server.sql("DELETE FROM u x WHERE x.id = 1")
+        session.execute("DELETE FROM u AS x WHERE x.id = 2")
         assert left(server) == [[1, 2, 3], [3]]

@@ -234,7 +234,7 @@ def test_postgres_habits_refuse_a_duplicate_key_on_request() -> None:
             connect(server.postgres, options="-c weir.unique_keys=on") as session:
         notices = later_notices_of(plain)
         plain.execute("CREATE TABLE t (id INT PRIMARY KEY, conflict INT); CREATE TABLE s (id INT)")
-        assert sum("weir.unique_keys" in notice for notice in notices) == 1, notices
+        assert sum("replaces its row" in notice and "weir.strict" in notice for notice in notices) == 1, notices
         plain.execute("INSERT INTO t VALUES (1, 0); INSERT INTO t VALUES (1, 1)")
         for source in ("VALUES (2, 0), (1, 0); -- why", "VALUES (2, 0), (2, 1)", "VALUES (1, 0) RETURNING id",
                        "SELECT id, conflict FROM t", "SELECT * FROM t"):

@@ -151,8 +151,6 @@ def test_update_changes_all_rows_or_none():
         assert failure(session, "UPDATE latest SET id = 1") == failure(session, "INSERT INTO latest VALUES (1)")
         assert failure(session, "UPDATE stock SET n = 0 WHERE id = 2 OR 3").startswith("42804")
         assert failure(session, 'UPDATE stock SET n = 0 WHERE "nme" <> \'x\'').startswith("42703")
-        assert b"subqueries" in server.sql_answer("UPDATE stock SET n = k FROM other")[2]
-        assert b"only columns" in server.sql_answer("UPDATE stock SET n = 1 RETURNING n + 1")[2]
         assert "cannot have a subquery" in failure(session, "UPDATE stock SET n = 1 RETURNING (SELECT 1)")
         merged = "ARRAY[1] || ARRAY[2]"
         for statement in "UPDATE stock", "INSERT INTO stock VALUES (1, '', 1) ON CONFLICT (id) DO UPDATE":

@@ -221,6 +221,7 @@ TOKENIZERS = {
     "engine/query/explain.cc": "parses EXPLAIN and DESCRIBE",
     "engine/query/short_reads.cc": "parses pages of views, without the cost of a tree",
     "engine/pgsql/detail/lexer.cc": "is the tokenizer of PostgreSQL's dialect",
+    "engine/pgsql/outline.cc": "parses a change that only our own grammar has",
     "protocol/postgres/command.cc": "parses the commands of a session",
     "engine/sql/definition_text.cc": "lays out stored definitions",
     "service/statement/detail/plain_views.cc": "puts views in front of a query that may not parse",

@@ -516,6 +516,8 @@ constexpr std::array records{
     SettingRecord{"postgres", "auth", SettingType::choice, "", "", "password",
                   "how PostgreSQL clients prove their API key", "password or scram", apply_postgres_auth,
                   [](const Settings& s) { return std::string(s.postgres.uses_scram ? "scram" : "password"); }},
+    switch_record<&Settings::postgres, &postgres::Listener::is_strict>(
+        "postgres", "strict", "", "false", "begin each PostgreSQL session with weir.strict on"),
     SettingRecord{"postgres", "timeout", SettingType::text, "", "", "1m",
                   "time limit of a statement on the PostgreSQL port", "a duration from 100ms to 1d",
                   apply_postgres_timeout,

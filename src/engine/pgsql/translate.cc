@@ -22,10 +22,7 @@ Problem problem_at(std::int64_t position, Reason reason, std::string message) {
 }
 
 Translation refusal(const Error& error, std::span<const syntax::Token> tokens = {}) {
-    if (error.reason == Reason::syntax_error || error.reason == Reason::missing_expression)
-        if (std::optional<Problem> missing = detail::missing_syntax(tokens, error.position))
-            return {std::move(missing)};
-    return {problem_at(error.position, error.reason, error.detail)};
+    return {detail::syntax_problem(error, tokens)};
 }
 
 // Parses the statement, and gives its tree and its root to `use`.
@@ -38,7 +35,7 @@ Translation with_tree(std::string_view text, bool is_change, const auto& use) {
     if (!tokens) return refusal(tokens.error());
     syntax::Tree tree(tokens.value());
     if (is_change) {
-        const Result<detail::Change> change = detail::read_change(tokens.value(), tree);
+        const Result<syntax::Change> change = syntax::parse_change(tree, syntax::Grammar::postgres);
         return change ? use(tree, change.value()) : refusal(change.error(), tokens.value());
     }
     const Result<const syntax::Query*> root = syntax::parse_query(tree, syntax::Grammar::postgres);
@@ -84,17 +81,29 @@ bool may_be_ours(std::string_view query) {
 
 namespace detail {
 
-Translation Translator::run(const syntax::Query& root) {
-    root_ = &root;
-    Selected whole = query(root, nullptr);
+Problem syntax_problem(const Error& error, std::span<const syntax::Token> tokens) {
+    if (error.reason == Reason::syntax_error || error.reason == Reason::missing_expression)
+        if (std::optional<Problem> missing = missing_syntax(tokens, error.position)) return std::move(*missing);
+    return problem_at(error.position, error.reason, error.detail);
+}
+
+std::vector<Column> Translator::result_columns(Selected& whole) {
     settle(whole);
-    Translation out;
+    std::vector<Column> columns;
     for (Field& item : whole.items) {
         const Type type = item.value.type;
         if (type == Type::regclass || type == Type::regtype || type == Type::regproc) item.value = as_text(item.value);
-        out.columns.push_back(
+        columns.push_back(
             {item.name, type == Type::span ? Type::interval : item.value.type, item.value.shown_modifier()});
     }
+    return columns;
+}
+
+Translation Translator::run(const syntax::Query& root) {
+    root_ = &root;
+    Selected whole = query(root, nullptr);
+    Translation out;
+    out.columns = result_columns(whole);
     out.sql = whole.sql();
     // The engine wants as many arguments as the highest number that is left in the SQL.
     if (arguments_.empty()) return finished(std::move(out));
@@ -144,8 +153,8 @@ void Translator::notice(std::string_view text) {
     if (std::ranges::count(notices_, text) == 0) notices_.emplace_back(text);
 }
 
-bool Translator::shows_uuids() const {
-    const std::string* value = setting("weir.uuid");
+bool Translator::is_on(std::string_view name) const {
+    const std::string* value = setting(name);
     return value != nullptr && *value == "on";
 }
 
@@ -178,8 +187,9 @@ const Relation* Translator::find_relation(std::string_view name) {
 void add_column(std::vector<Relation>& relations, std::string_view table, std::string_view kind,
                 std::string_view column, std::string_view type, bool is_uuid) {
     if (relations.empty() || relations.back().name != table)
-        relations.push_back({std::string(table), {}, kind == "stream"});
-    relations.back().columns.push_back({std::string(column), type_of_column(type), modifier_of_column(type), is_uuid});
+        relations.push_back({std::string(table), {}, kind == "stream", kind == "table"});
+    relations.back().columns.push_back(
+        {std::string(column), type_of_column(type), modifier_of_column(type), is_uuid, type_of_column(type, true)});
 }
 
 Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters) {

@@ -22,6 +22,11 @@ struct Column {
     Type type = Type::text;
     std::int32_t modifier = -1;  // as in pg_attribute.atttypmod
     bool is_uuid = false;        // its type is text, unless the session has set weir.uuid
+    Type strict_type = type;     // with weir.strict: int2 or int4 for a column with that range
+
+    Type shown_type(bool shows_uuids, bool is_strict) const {
+        return is_uuid && shows_uuids ? Type::uuid : is_strict ? strict_type : type;
+    }
 };
 
 // A stream, table or view, or a table of `sys`.
@@ -29,6 +34,7 @@ struct Relation {
     std::string name;  // "access", "sys.streams"
     std::vector<Column> columns;
     bool has_hidden_columns = false;  // _offset and the others of a stream
+    bool is_table = false;
 };
 
 // Run this with our own meaning and the caller's key, and give each row, to add_column() in order.
@@ -61,8 +67,6 @@ struct Session {
     // Returns a subquery that FROM reads in the place of a stream, table or view, or nothing to read it as it is. The
     // subquery has no hidden columns, so the function is told whether the query may name one.
     std::function<std::optional<std::string>(const Relation& relation, bool names_hidden)> substitute = {};
-    // Returns our SQL for the word DEFAULT in an INSERT's VALUES, or empty text if NULL gives the column its default.
-    std::function<std::string(const Relation& relation, const Column& column)> default_of = {};
 };
 
 struct Parameter {
@@ -97,6 +101,7 @@ struct Translation {
     std::vector<Signal> signals{};
     bool reads_streams = false;            // or tables or views, apart from an INSERT's target
     std::vector<std::string> arguments{};  // the texts for ?1, ?2 ... in the SQL of a query, which are long arrays
+    std::size_t returning_position = 0;    // of a change: where RETURNING stands in `sql`, or would
 };
 
 // `text` is one SELECT, VALUES, WITH or TABLE, also in parentheses, with or without ';'. `parameters` may be fewer
@@ -104,8 +109,8 @@ struct Translation {
 // our own SQL has.
 Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters = {});
 
-// The same for INSERT, UPDATE, DELETE and EXPLAIN DELETE, which have no columns. An INSERT gives a time without an
-// offset as text, so it must run with the session's zone. A parameter that is a whole value of an INSERT learns its
+// The same for a change of rows (syntax/change.h), whose columns are those of RETURNING. An INSERT gives a time without
+// an offset as text, so it must run with the session's zone. A parameter that is a whole value of an INSERT learns its
 // column's type only while it has no value: text is left to the column, which reads more forms than the type has.
 Translation translate_change(std::string_view text, const Session& session, std::span<const Parameter> parameters = {});
 

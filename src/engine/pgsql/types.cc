@@ -36,10 +36,19 @@ constexpr TypeRow type_rows[] = {
     {Type::jsonb, 3807, "jsonb", "jsonb", -1, 'U'},
 };
 
-constexpr ColumnType column_type_rows[] = {
-    {"INTEGER", Type::int8}, {"REAL", Type::float8},     {"BOOLEAN", Type::boolean}, {"TIMESTAMP", Type::timestamptz},
-    {"JSON", Type::jsonb},   {"BLOB", Type::bytea},      {"DATE", Type::date},       {"INTERVAL", Type::interval},
-    {"TIME", Type::time},    {"NUMERIC", Type::numeric}, {"DECIMAL", Type::numeric}};
+constexpr ColumnType column_type_rows[] = {{"INTEGER", Type::int8},
+                                           {"REAL", Type::float8},
+                                           {"BOOLEAN", Type::boolean},
+                                           {"TIMESTAMP", Type::timestamptz},
+                                           {"JSON", Type::jsonb},
+                                           {"BLOB", Type::bytea},
+                                           {"DATE", Type::date},
+                                           {"INTERVAL", Type::interval},
+                                           {"TIME", Type::time},
+                                           {"NUMERIC", Type::numeric},
+                                           {"DECIMAL", Type::numeric},
+                                           {"INTEGER BITS 16", Type::int8, Type::int2},
+                                           {"INTEGER BITS 32", Type::int8, Type::int4}};
 
 }  // namespace
 
@@ -111,9 +120,9 @@ std::int32_t modifier_of_column(std::string_view declared) {
     return digits && digits->precision != 0 ? digits->precision * 65536 + digits->scale + 4 : -1;
 }
 
-Type type_of_column(std::string_view declared) {
+Type type_of_column(std::string_view declared, bool is_strict) {
     for (const ColumnType& row : column_type_rows)
-        if (row.declared == declared.substr(0, declared.find('('))) return row.type;
+        if (row.declared == declared.substr(0, declared.find('('))) return is_strict ? row.strict_type : row.type;
     return Type::text;
 }
 

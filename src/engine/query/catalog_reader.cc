@@ -500,7 +500,7 @@ Status CatalogReader::add_source(const std::string& name, const std::string& sho
 Status CatalogReader::add_rows(const std::string& name, const TableColumns& columns, OwnedRows rows) {
     std::vector<store::SourceColumn> source;
     for (const auto& [column, type] : columns)
-        source.push_back({column, type, false});
+        source.push_back({column, type == sql::some_uuid ? "TEXT" : type, false});
     return reader_.add_source(name, make_row_source(std::move(source), std::move(rows)));
 }
 

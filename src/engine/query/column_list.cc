@@ -38,6 +38,7 @@ struct ColumnFacts {
     std::optional<std::int64_t> since_ms = {}, key_position = {};
     std::string_view definition = {};  // a view's query; only the row of its first column shows it
     std::string default_sql = {};
+    int integer_bits = 0;
 };
 
 void add_column_row(OwnedRows& rows, const std::string& table, const std::string& kind, const std::string& name,
@@ -47,11 +48,13 @@ void add_column_row(OwnedRows& rows, const std::string& table, const std::string
     constexpr std::uint32_t oid_min = 16'384;
     const std::uint32_t oid = oid_min + crc32c(0, lower_ascii(table)) % (INT32_MAX - oid_min);
     const std::int64_t position = !rows.empty() && rows.back()[0].text == table ? rows.back()[2].integer + 1 : 1;
-    rows.push_back({text_or_null(table), text_or_null(name), number_or_null(position), text_or_null(exact_type(type)),
-                    number_or_null(facts.is_not_null ? 1 : 0), text_or_null(kind), number_or_null(oid),
-                    number_or_null(facts.since_ms), number_or_null(facts.key_position),
-                    number_or_null(type == sql::some_uuid ? 1 : 0),
-                    text_or_null(std::string(position == 1 ? facts.definition : "")), text_or_null(facts.default_sql)});
+    rows.push_back(
+        {text_or_null(table), text_or_null(name), number_or_null(position),
+         text_or_null(facts.integer_bits != 0 ? concat("INTEGER BITS ", facts.integer_bits) : exact_type(type)),
+         number_or_null(facts.is_not_null ? 1 : 0), text_or_null(kind), number_or_null(oid),
+         number_or_null(facts.since_ms), number_or_null(facts.key_position),
+         number_or_null(type == sql::some_uuid ? 1 : 0),
+         text_or_null(std::string(position == 1 ? facts.definition : "")), text_or_null(facts.default_sql)});
 }
 
 // Finds the types that the columns of plain views have now. Version 0.3 stored only those that results show.
@@ -124,7 +127,8 @@ Result<OwnedRows> CatalogReader::column_rows() {
                            {!table.object.is_view && is_never_null(*table.stream, i),
                             sql::history_of(view, table.shape.columns[i].first).since_ms,
                             table.object.is_view ? std::nullopt : place_in_key(*table.stream, i), view.query.sql,
-                            table.object.is_view ? "" : table.stream->schema.columns[i].default_sql});
+                            table.object.is_view ? "" : table.stream->schema.columns[i].default_sql,
+                            table.object.is_view ? 0 : table.stream->schema.columns[i].integer_bits});
     }
     const OwnedRows views = TRY(plain_views_in_scope(find_stored_table("sys.plain_views")->select));
     PlainShapes shapes(views, [this](std::string_view name) { return find(name); });

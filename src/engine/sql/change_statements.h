@@ -1,17 +1,29 @@
-// INSERT, UPDATE and DELETE, as plain values.
+// INSERT, UPDATE and DELETE, as plain values. They are the parts of a syntax::Change, from which queries are composed.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::sql {
 
-// An expression as it was written, and where it begins in the statement that was parsed.
+// A part of a statement as it was written, and where it begins there.
 struct WrittenExpression {
     std::string text = {};  // empty: there is none
     std::int64_t position = 0;
+
+    std::int64_t end() const { return position + std::ssize(text); }
+    WrittenExpression between(std::int64_t from, std::int64_t to) const {  // both count in the statement
+        return {text.substr(static_cast<std::size_t>(from - position), static_cast<std::size_t>(to - from)), from};
+    }
+};
+
+struct WrittenParameter {
+    WrittenExpression written;
+    std::size_t number = 0;  // from 1 on
 };
 
 // SET column = value
@@ -21,10 +33,36 @@ struct Assignment {
     bool is_excluded = false;      // the value is EXCLUDED.column
 };
 
-// An item of RETURNING.
-struct ReturnedColumn {
-    std::string name;  // empty: *
-    std::string alias = {};
+struct ReturnedItem {
+    struct Name {
+        WrittenExpression written;
+        std::vector<std::string> path;
+    };
+    WrittenExpression value;
+    std::optional<std::string> alias = {};
+    std::optional<std::string> star = {};  // the t of t.*; empty for * alone
+    std::vector<Name> names = {};          // of the columns and members that it reads, in the order of the text
+
+    bool is_name() const { return names.size() == 1 && names[0].written.text == value.text; }
+};
+
+// The other clauses of a SELECT ... FOR UPDATE, whose items are those of RETURNING.
+struct Selection {
+    WrittenExpression head = {};  // from SELECT to the last item
+    WrittenExpression order_by = {}, limit = {}, offset = {};
+    bool merges_rows = false;  // by DISTINCT, an aggregate or a window function
+};
+
+// What the three have in common.
+struct RowChange {
+    std::string name = {}, alias = {};
+    WrittenExpression from = {}, where = {};  // an INSERT has neither. `from` is also USING
+    std::vector<ReturnedItem> returning = {};
+    std::size_t returning_position = 0;             // where that clause stands, or would
+    std::optional<Selection> selection = {};        // the statement changes nothing
+    std::vector<WrittenParameter> parameters = {};  // in the order of the text
+
+    const std::string& qualifier() const { return alias.empty() ? name : alias; }
 };
 
 struct OnConflict {
@@ -34,34 +72,37 @@ struct OnConflict {
     bool fails = false;  // DO FAIL, which has nothing else
 };
 
-struct Insert {
-    std::string name;
+struct Insert : RowChange {
+    // Where VALUES says DEFAULT. `query` has this text there, which is as long.
+    static constexpr std::string_view default_text = "NULL   ";
+    struct Default {
+        std::size_t row = 0, column = 0, position = 0;  // the last is in `query`
+    };
     std::vector<std::string> columns;  // empty: all
     std::string query;
     std::int64_t query_position = 0;  // in the statement that was parsed
+    std::vector<Default> defaults;    // in the order of the text
     // Set if it names no columns, and the query is no more than SELECT * FROM source [WHERE condition].
     std::string source, condition;
-    std::string alias = {};
-    std::optional<OnConflict> on_conflict = {};
-    std::vector<ReturnedColumn> returning = {};
+    std::optional<OnConflict> on_conflict;
 };
 
-struct Update {
-    std::string name;
-    std::string alias = {};
-    std::vector<Assignment> assignments = {};
-    WrittenExpression condition = {};
-    std::vector<ReturnedColumn> returning = {};
+// Also SELECT ... FOR UPDATE, which assigns nothing.
+struct Update : RowChange {
+    std::vector<Assignment> assignments;
 };
 
-struct DeleteRows {
-    std::string name;
-    std::string condition;
-    std::int64_t condition_position = 0;  // in the statement that was parsed
+struct DeleteRows : RowChange {
+    std::string condition;                // over the target alone: WHERE, and with USING an EXISTS around it
+    std::int64_t condition_position = 0;  // added to a position in its WHERE, it gives the one in the statement
     bool cascade = false;
     bool is_explained = false;  // EXPLAIN DELETE only counts
     bool forgets_ids = false;   // FORGET IDS: the events can be sent again
-    std::vector<ReturnedColumn> returning = {};
+    bool allows_stale = false;  // ALLOW STALE: what it reads may have any health
 };
+
+// Reads the name and FORGET IDS of a DELETE that without_literals() has recorded. Such a text may not parse, as with
+// `INTERVAL ?`. Nothing: it is no DELETE.
+std::optional<DeleteRows> recorded_deletion(std::string_view text);
 
 }  // namespace weir::sql

@@ -2,14 +2,13 @@
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "sql/detail/cursor.h"
-#include "sql/detail/parse_update.h"
 #include "sql/detail/parsers.h"
+#include "sql/detail/row_change.h"
 #include "sql/rewrite.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
-#include <array>
 
 namespace weir::sql {
 namespace {
@@ -171,84 +170,6 @@ Result<Statement> parse_cancel(Cursor& cursor) {
     return Statement(CancelQuery{*id});
 }
 
-// INSERT INTO name [AS alias] [(columns)] query [ON CONFLICT ...] [RETURNING ...]. The query is bound when it runs, and
-// check_on_conflict() then compares the clause with the stream or table.
-Result<Insert> parse_insert(Cursor& cursor) {
-    Insert insert;
-    TRY(cursor.expect({"INTO"}));
-    if (cursor.peek(1).is(".") && cursor.accept({"public"})) cursor.next();
-    insert.name = TRY(cursor.name("a stream or table after INSERT INTO"));
-    if (cursor.accept({"AS"})) insert.alias = TRY(cursor.name("an alias after AS"));
-    if (cursor.peek().is("(") && !(begins_query(cursor) && !cursor.peek(2).is(",") && !cursor.peek(2).is(")")))
-        for (const NameAt& column : TRY(cursor.names("INSERT", "a column", "the columns of INSERT")))
-            insert.columns.push_back(column.name);
-    if (!begins_query(cursor)) return cursor.unexpected({"SELECT", "WITH", "VALUES"});
-    const std::size_t first = cursor.at();
-    const bool is_star = insert.columns.empty() && cursor.sees({"SELECT"}) && cursor.peek(1).is("*") &&
-                         cursor.peek(2).is_word("FROM") && cursor.peek(3).is_name();
-    constexpr auto clauses = std::to_array<std::string_view>(
-        {"group", "having", "window", "qualify", "order", "limit", "offset", "fetch", "union", "except", "intersect"});
-    bool has_clause = false;
-    int depth = 0;
-    for (; !cursor.at_end(); cursor.next()) {
-        const Token& token = cursor.peek();
-        depth += token.is("(") ? 1 : token.is(")") ? -1 : 0;
-        if (depth < 0) return cursor.error(token, "')' without '('");
-        if (depth > 0) continue;
-        if (token.is_word("RETURNING") || begins_conflict_clause(cursor)) break;
-        has_clause = has_clause || token.is_one_of(clauses);
-    }
-    insert.query = cursor.written_since(cursor.token(first));
-    insert.query_position = static_cast<std::int64_t>(cursor.token(first).position);
-    const std::size_t count = cursor.at() - first;
-    const bool has_condition = count > 5 && cursor.token(first + 4).is_word("WHERE");
-    if (is_star && !has_clause && (count == 4 || has_condition)) {
-        insert.source = token_value(cursor.token(first + 3));
-        if (has_condition) insert.condition = cursor.written_since(cursor.token(first + 5));
-    }
-    if (begins_conflict_clause(cursor)) insert.on_conflict = TRY(parse_conflict_clause(cursor));
-    insert.returning = TRY(parse_returning(cursor));
-    return insert;
-}
-
-// The condition is checked by the queries that it becomes part of. It will stand in parentheses there.
-Result<Statement> parse_delete(Cursor& cursor) {
-    DeleteRows deletion;
-    deletion.is_explained = cursor.accept({"EXPLAIN"});
-    TRY(cursor.expect({"DELETE", "FROM"}));
-    if (cursor.peek(1).is(".") && cursor.accept({"public"})) cursor.next();
-    deletion.name = TRY(cursor.name("a stream, table or view after DELETE FROM"));
-    if (cursor.sees({"AS"}) ||
-        (!cursor.sees({"WHERE"}) && cursor.peek().is_name() && cursor.peek(1).is_word("WHERE"))) {
-        const std::string name = quoted_if_needed(deletion.name);
-        return cursor.error_near(concat("DELETE takes no alias. Write DELETE FROM ", name,
-                                        " WHERE ..., and qualify its columns as ", name, ".column"));
-    }
-    if (!cursor.accept({"WHERE"})) return cursor.error_near("DELETE needs WHERE and a condition");
-    const auto is_end = [](const Token& token) { return token.kind == TokenKind::end || token.is(";"); };
-    const Token& first = cursor.peek();
-    int depth = 0;
-    const auto ends_condition = [&] {
-        std::size_t ahead = cursor.sees({"CASCADE"}) ? 1 : 0;
-        if (cursor.peek(ahead).is_word("FORGET") && cursor.peek(ahead + 1).is_word("IDS")) ahead += 2;
-        return is_end(cursor.peek(ahead)) || (depth == 0 && cursor.peek(ahead).is_word("RETURNING"));
-    };
-    for (; !ends_condition(); cursor.next()) {
-        depth += cursor.peek().is("(") ? 1 : cursor.peek().is(")") ? -1 : 0;
-        if (depth < 0) return cursor.error("')' without '('");
-    }
-    if (depth > 0) return cursor.error("'(' without ')'");
-    if (&first == &cursor.peek()) return cursor.error_near("expected a condition after WHERE");
-    deletion.condition = cursor.written_since(first);
-    deletion.condition_position = static_cast<std::int64_t>(first.position);
-    deletion.cascade = cursor.accept({"CASCADE"});
-    deletion.forgets_ids = cursor.accept({"FORGET", "IDS"});
-    if (deletion.is_explained && cursor.sees({"RETURNING"}))
-        return cursor.error_near("EXPLAIN DELETE has no RETURNING");
-    deletion.returning = TRY(parse_returning(cursor));
-    return Statement(std::move(deletion));
-}
-
 // Up to the ';' or the end; SQLite parses the rest.
 Result<Statement> parse_query(Cursor& cursor) {
     const Token& first = cursor.peek();
@@ -275,12 +196,9 @@ Result<Statement> parse_first(Cursor& cursor) {
     if (cursor.accept({"CREATE"})) return parse_create(cursor);
     if (cursor.accept({"ALTER"})) return parse_alter(cursor);
     if (cursor.accept({"DROP"})) return parse_drop(cursor);
-    if (cursor.accept({"INSERT"})) return Statement(TRY(parse_insert(cursor)));
-    if (cursor.accept({"UPDATE"})) return Statement(TRY(parse_update(cursor)));
     if (cursor.accept({"SHOW"})) return parse_show(cursor);
     if (cursor.accept({"CANCEL"})) return parse_cancel(cursor);
     if (cursor.accept({"FLUSH"})) return Statement(FlushView{TRY(cursor.name("a view after FLUSH"))});
-    if (cursor.sees({"DELETE"}) || cursor.sees({"EXPLAIN", "DELETE"})) return parse_delete(cursor);
     if (begins_query(cursor) || cursor.sees_any({"EXPLAIN", "DESCRIBE"})) return parse_query(cursor);
     const std::string word = upper_ascii(cursor.peek().text);
     if (cursor.sees_any({"BEGIN", "COMMIT", "ROLLBACK", "SAVEPOINT"}))
@@ -325,6 +243,7 @@ Result<Statement> parse_text(std::string_view text, bool is_saved) {
         return error_at(path->position, concat(path->text, " cannot be saved: write a path as in doc ->> '$.a.b'"));
     const std::optional<std::string> plain = TRY(respell_foreign_tokens(text, tokens));
     if (plain) tokens = TRY(tokenize(*plain));
+    if (is_row_change(tokens)) return row_change_of(tokens);
     Cursor cursor(std::move(tokens));
     if (cursor.sees_any({"CREATE", "ALTER"})) TRY(check_nesting(cursor));
     Statement statement = TRY(parse_first(cursor));

@@ -36,10 +36,10 @@ Result<Statement> parse_whole(std::string_view text) {
     Statement statement = TRY(parse(text));
     const auto check_parts = [text](const auto& one) -> Status {
         constexpr syntax::Grammar grammar = syntax::Grammar::weir;
-        if constexpr (requires { one.query_position; }) {
+        if constexpr (requires { one.returning; }) {
+            return {};  // parse() has read all of it
+        } else if constexpr (requires { one.query_position; }) {
             if (!one.query.empty()) return syntax_within(syntax::read_query(one.query, grammar), one.query_position);
-        } else if constexpr (requires { one.condition_position; }) {
-            return syntax_within(syntax::read_expression(one.condition, grammar), one.condition_position);
         }
         Token first = next_token(text, 0);
         while (first.is_one_of({"explain", "query", "plan", "describe"}))

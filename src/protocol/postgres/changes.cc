@@ -2,7 +2,6 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "postgres/session.h"
-#include "sql/flow.h"
 #include "sql/tokens.h"
 #include "statement/held_query.h"
 #include "statement/packed_values.h"
@@ -42,15 +41,18 @@ Problem too_many_values() {
 }
 
 // Says where a declared table differs from one of PostgreSQL.
-std::vector<std::string> declaration_notices(const Command& command, bool has_unique_keys) {
+std::vector<std::string> declaration_notices(const Command& command, const Variables& variables) {
     std::vector<std::string> notices;
     if (command.is_keyless_table)
         notices.emplace_back(
             "a table without a PRIMARY KEY is a stream with RETAIN FOREVER here. It takes INSERT and DELETE, but "
             "not UPDATE");
-    if (command.declares_key && !command.has_subquery && !has_unique_keys)
-        notices.emplace_back(
-            "an INSERT of an existing key replaces its row here. To get an error instead, SET weir.unique_keys = on");
+    if (command.tag == "CREATE TABLE" && !command.has_subquery && !variables.is_on("weir.strict"))
+        notices.push_back(
+            concat(command.declares_key && !variables.is_on("weir.unique_keys")
+                       ? "an INSERT of an existing key replaces its row here, and every integer is a bigint"
+                       : "every integer is a bigint here",
+                   ". For PostgreSQL's meaning, which ORMs need, SET weir.strict = on before CREATE TABLE"));
     if (command.declares_timestamp)
         notices.emplace_back(
             "a timestamp column is a timestamptz here: it reads and shows times in the session's time zone");
@@ -64,7 +66,7 @@ Checked<> run_parts(Engine& engine, const Job& job, const Command& command, OwnS
                     const std::vector<std::string>& parts, Answer& answer) {
     HeldRows& all = *own.held;
     HeldRows earlier = own.earlier != nullptr ? *own.earlier : HeldRows();
-    const bool reads_earlier = command.has_conflict_clause || own.needs_new_keys;
+    const bool reads_earlier = own.holds_edits;
     if (reads_earlier) {
         append_rows(earlier, all);
         own.earlier = &earlier;
@@ -86,33 +88,6 @@ Checked<> run_parts(Engine& engine, const Job& job, const Command& command, OwnS
 
 }  // namespace
 
-Checked<std::vector<pgsql::Column>> Session::columns_of_items(const Command& command, std::vector<std::string>& names) {
-    const Job job = TRY(begin_job());
-    const pgsql::Relation relation = TRY(engine_->relation(job, command.table));
-    std::vector<pgsql::Column> columns;
-    for (const Command::Item& item : command.items) {
-        std::span<const pgsql::Column> meant = relation.columns;
-        const pgsql::Column deleted{std::string(sql::deleted_column), pgsql::Type::boolean};  // a table hides it
-        if (!item.name.empty()) {
-            const auto exact = std::ranges::find(meant, item.name, &pgsql::Column::name);
-            const pgsql::Column* one =
-                exact != meant.end() ? &*exact : sql::find_named(meant, item.name, &pgsql::Column::name);
-            if (one == nullptr && item.name != deleted.name)
-                return Problem{"42703",
-                               concat("column \"", item.name, "\" of relation \"", relation.name, "\" does not exist")};
-            meant = {one != nullptr ? one : &deleted, 1};
-        }
-        for (const pgsql::Column& column : meant) {
-            names.push_back(column.name);
-            columns.push_back(
-                {item.alias.empty() ? column.name : item.alias, column.type, column.modifier, column.is_uuid});
-            if (column.is_uuid && variables_.value("weir.uuid") == "on") columns.back().type = pgsql::Type::uuid;
-        }
-        if (columns.size() > 2 * limits::columns_max) return Problem{"54011", "the statement lists too many columns"};
-    }
-    return columns;
-}
-
 // If the translation keeps its error, the statement is as the client wrote it, and runs with our meaning.
 Checked<pgsql::Translation> Session::translate_change(const Prepared& prepared,
                                                       std::span<const pgsql::Parameter> parameters,
@@ -125,18 +100,13 @@ Checked<pgsql::Translation> Session::translate_change(const Prepared& prepared,
         text = engine_->own_text(job, command);
     } else if (command.is_translated) {
         const Job job = TRY(begin_job());
-        if (command.deletes_all) TRY(engine_->check_deletes_all(job, command));
+        if (command.change.deletes_all) TRY(engine_->check_deletes_all(job, command));
         translation = TRY(engine_->translate(job, command, dialect_session(), parameters));
         if (!translation.error) return translation;
-        if (command.is_for_update)
-            return located<pgsql::Translation>(*translation.error, command.text, prepared.text_character);
         if (translation.error->state == "54000" && command.has_only_values())
             if (auto first = TRY(translate_in_parts(command, parameters, further))) return std::move(*first);
         TRY(located(check_ours_instead(command.text, *translation.error), command.text, prepared.text_character));
-        translation.notices.push_back(
-            concat("this statement has Weirhouse's meaning, in which LIKE ignores case and a condition's times are in "
-                   "UTC, because it has none in PostgreSQL: ",
-                   translation.error->message));
+        return with_our_meaning(command, parameters, std::move(*translation.error));
     }
     translation.sql = TRY(with_literals(text, parameters));
     return translation;
@@ -149,7 +119,7 @@ Checked<std::optional<pgsql::Translation>> Session::translate_in_parts(Command c
     std::vector<std::string> waiting;  // the last one is next
     std::size_t bytes = 0;
     const auto divide = [&] {
-        std::vector<std::string> halves = halves_of_insert(command.text);
+        std::vector<std::string> halves = pgsql::halves_of_insert(command.text);
         std::move(halves.rbegin(), halves.rend(), std::back_inserter(waiting));
         return !halves.empty();
     };
@@ -176,23 +146,36 @@ Checked<std::optional<pgsql::Translation>> Session::translate_in_parts(Command c
     return first;
 }
 
-Checked<pgsql::Translation> Session::translate_returning(const Command& command,
-                                                         std::span<const pgsql::Parameter> parameters) {
-    const Job job = TRY(begin_job());
-    const Command query{.kind = Command::Kind::query, .text = command.returning_query, .table = command.table};
-    pgsql::Translation translation = TRY(engine_->translate(job, query, dialect_session(), parameters));
-    if (translation.error)
-        return Problem{translation.error->state,
-                       (command.is_for_update ? "" : "in RETURNING: ") + translation.error->message};
-    if (!translation.signals.empty() || !translation.settings.empty())
-        return Problem{"0A000", "RETURNING cannot call a function that changes a session"};
-    return translation;
+Checked<pgsql::Translation> Session::with_our_meaning(const Command& command,
+                                                      std::span<const pgsql::Parameter> parameters, Problem why) {
+    const pgsql::Outline& change = command.change;
+    pgsql::Translation out;
+    if (change.returns_rows) {
+        // The client needs the types of the results first, so RETURNING keeps PostgreSQL's meaning.
+        const Job job = TRY(begin_job());
+        const Command alone{
+            .text = concat("DELETE FROM ", sql::quoted_name(change.table), " AS ", sql::quoted_name(change.alias), " ",
+                           command.text.substr(change.returning_position)),
+            .is_translated = true};
+        out = TRY(engine_->translate(job, alone, dialect_session(), parameters));
+        if (out.error) return Problem{out.error->state, "in RETURNING: " + out.error->message};
+    }
+    const bool needs_new_keys =
+        command.is_insert() && !change.has_conflict_clause && variables_.is_on("weir.unique_keys");
+    const std::string head = TRY(with_literals(command.text.substr(0, change.returning_position), parameters));
+    // The line break ends a comment.
+    out.sql = concat(head, needs_new_keys ? "\nON CONFLICT DO FAIL" : "", out.sql.substr(out.returning_position));
+    out.notices.push_back(
+        concat("this statement has Weirhouse's meaning, in which LIKE ignores case and a condition's times are in "
+               "UTC, because it has none in PostgreSQL: ",
+               why.message));
+    out.error = std::move(why);
+    return out;
 }
 
 Checked<> Session::describe_parameters(Prepared& prepared) {
     std::vector<pgsql::Type>& types = prepared.parameters;
-    types.resize(std::max(
-        {types.size(), count_parameters(prepared.command.text), count_parameters(prepared.command.returning_query)}));
+    types.resize(std::max(types.size(), count_parameters(prepared.command.text)));
     std::vector<pgsql::Parameter> parameters;
     for (pgsql::Type& type : types) {
         if (type == type_named_unknown) type = pgsql::Type::unknown;
@@ -200,16 +183,12 @@ Checked<> Session::describe_parameters(Prepared& prepared) {
         parameters.push_back({type});
     }
     std::vector<pgsql::Type> learned;
-    std::vector<std::string> further;
-    if (std::ranges::count(prepared.is_open, true) > 0 && variables_.value("weir.text_parameters") == "off")
-        learned = TRY(translate_change(prepared, parameters, further)).parameters;
-    if (!prepared.command.returning_query.empty()) {
-        // A parameter is text in the part that does not use it.
-        learned.resize(types.size(), pgsql::Type::text);
-        pgsql::Translation computed = TRY(translate_returning(prepared.command, parameters));
-        for (std::size_t i = 0; i < std::min(learned.size(), computed.parameters.size()); ++i)
-            if (learned[i] == pgsql::Type::text) learned[i] = computed.parameters[i];
-        prepared.columns = std::move(computed.columns);
+    const bool learns = std::ranges::count(prepared.is_open, true) > 0 && !variables_.is_on("weir.text_parameters");
+    if (learns || prepared.command.change.returns_rows) {
+        std::vector<std::string> further;
+        pgsql::Translation translation = TRY(translate_change(prepared, parameters, further));
+        if (learns) learned = std::move(translation.parameters);
+        if (prepared.command.change.returns_rows) prepared.columns = std::move(translation.columns);
     }
     for (std::size_t i = 0; i < types.size(); ++i)
         if (prepared.is_open[i]) types[i] = i < learned.size() ? learned[i] : pgsql::Type::text;
@@ -218,10 +197,11 @@ Checked<> Session::describe_parameters(Prepared& prepared) {
 
 Checked<> Session::check_may_change(const Command& command, bool has_constant_query) const {
     // Whether the rows of a DELETE can wait for COMMIT is known only when it runs.
-    const bool can_hold = command.is_insert() ? command.has_values || has_constant_query : command.changes_rows();
-    const std::string verb = command.is_insert()     ? "INSERT"  // its tag has a number
-                             : command.is_for_update ? "SELECT FOR UPDATE"
-                                                     : command.tag;
+    const bool can_hold =
+        command.is_insert() ? command.change.has_values || has_constant_query : command.changes_rows();
+    const std::string verb = command.is_insert()       ? "INSERT"  // its tag has a number
+                             : command.is_for_update() ? "SELECT FOR UPDATE"
+                                                       : command.tag;
     if (command.kind != Command::Kind::own_read && command.tag != "CANCEL" &&
         variables_.value("transaction_read_only") == "on")
         return Problem{"25006", "cannot execute " + verb + " in a read-only transaction"};
@@ -238,64 +218,69 @@ Checked<> Session::check_may_change(const Command& command, bool has_constant_qu
 Checked<> Session::run_own(Portal& portal, std::string& tag) {
     const Command& command = portal.prepared->command;
     TRY(check_may_change(command, !portal.translation.error && !portal.translation.reads_streams));
-    const bool is_quick =
-        tag == "SHOW" || tag == "CANCEL" || (command.has_only_values() && command.returning_query.empty());
+    const bool is_quick = tag == "SHOW" || tag == "CANCEL" || command.has_only_values();
     const Job job = TRY(begin_job(!is_quick));
     Engine& engine = *std::exchange(engine_, nullptr);
     for (const std::string& notice : portal.translation.notices)
         notify("NOTICE", "00000", notice);
-    if (command.has_subquery && (!command.is_insert() || command.has_values) &&
-        (command.changes_rows() || command.is_for_update))
+    if (command.change.reads_others && (!command.is_insert() || command.change.has_values) &&
+        (command.changes_rows() || command.is_for_update()))
         notify_of_held_rows();
     const std::string zone = variables_.zone().name;
     const bool is_in_block = !savepoints_.empty();
     // Outside a block, an edit is stored at once if it can be, because only then can it be repeated after a conflict.
-    const bool holds_edits = is_in_block || held_.count() > 0 || !portal.further_parts.empty() || command.is_for_update;
-    const bool may_hold =
-        command.has_values || command.is_returning() || tag == "UPDATE" || (is_in_block && command.changes_rows());
-    const bool has_unique_keys = variables_.value("weir.unique_keys") == "on";
-    const bool needs_new_keys = has_unique_keys && command.is_insert() && !command.has_conflict_clause;
-    const bool may_edit = may_hold && (!command.is_insert() || command.has_conflict_clause || needs_new_keys);
+    const bool holds_edits =
+        is_in_block || held_.count() > 0 || !portal.further_parts.empty() || command.is_for_update();
+    const pgsql::Outline& change = command.change;
+    bool may_hold =
+        change.has_values || change.returns_rows || tag == "UPDATE" || (is_in_block && command.changes_rows());
+    if (!may_hold && job.is_strict && tag == "DELETE" && !command.is_truncate() && !change.must_erase)
+        may_hold = TRY(engine.is_declared_table(job, change.table));
+    const bool may_edit =
+        may_hold && (!command.is_insert() || change.has_conflict_clause || variables_.is_on("weir.unique_keys"));
     HeldRows rows;
-    const OwnStatement own{
-        .text = command.kind == Command::Kind::own_change ? portal.translation.sql : command.text,
-        .is_translated = command.is_translated && !portal.translation.error,
-        .time_zone = zone == "UTC" ? "" : zone,
-        .held = may_hold ? &rows : nullptr,
-        .returning = portal.returning,
-        .must_hold = command.is_returning() || (may_hold && is_in_block) || !portal.further_parts.empty(),
-        .holds_edits = may_edit && holds_edits,
-        .earlier = may_edit ? held_.find(command.table) : nullptr,
-        .needs_new_keys = needs_new_keys};
-    Answer answer = TRY(located(engine.run_own(job, command, own), own.text, portal.prepared->text_character));
+    OwnStatement own{.text = command.kind == Command::Kind::own_change ? portal.translation.sql : command.text,
+                     .is_translated = command.is_translated && !portal.translation.error,
+                     .time_zone = zone == "UTC" ? "" : zone,
+                     .held = may_hold ? &rows : nullptr,
+                     .must_hold = change.returns_rows || (may_hold && is_in_block) || !portal.further_parts.empty(),
+                     .holds_edits = may_edit && holds_edits,
+                     .earlier = may_edit ? held_.find(change.table) : nullptr};
+    Checked<Answer> ran = engine.run_own(job, command, own);
+    // Only the table's shard knows whether SET DEFAULT can add IF ABSENT.
+    if (!ran && tag == "ALTER TABLE" && ran.error().state != "40003" && own.text == engine.own_text(job, command)) {
+        if (std::string plain = engine.own_text(job, command, false); plain != own.text) {
+            const std::string why = ran.error().message;
+            own.text = std::move(plain);
+            ran = engine.run_own(job, command, own);
+            if (ran) notify("NOTICE", "00000", "this DEFAULT may also replace an explicit NULL: " + why);
+        }
+    }
+    Answer answer = TRY(located(std::move(ran), own.text, portal.prepared->text_character));
     if (!portal.further_parts.empty()) TRY(run_parts(engine, job, command, own, portal.further_parts, answer));
     began_us_.reset();
     const bool has_changed = command.kind == Command::Kind::own_change && tag != "CANCEL" && tag != "EXPLAIN" &&
-                             rows.count == 0 && !(may_hold && is_in_block) && !command.is_for_update;
+                             rows.count == 0 && !(may_hold && is_in_block) && !command.is_for_update();
     if (has_changed && !savepoints_.empty())
         notify("NOTICE", "00000", command.tag + " takes effect at once, and ROLLBACK does not undo it");
-    for (const std::string& notice : declaration_notices(command, has_unique_keys))
+    for (const std::string& notice : declaration_notices(command, variables_))
         notify("NOTICE", "00000", notice);
-    if (command.has_subquery && !command.is_translated) {
+    if (command.has_subquery) {
         for (std::string& notice : dialect_notices(command, zone))
             notify("NOTICE", "00000", std::move(notice));
     }
     for (std::string& warning : answer.warnings)
         notify("NOTICE", "00000", std::move(warning));
     if (has_changed) note_done(command.is_insert() ? "INSERT" : tag, answer.changed);
-    if (!command.returning_query.empty())
-        portal.rows = TRY(engine.run_returning(job, command, portal.computed, std::exchange(rows.returned, {})));
-    else if (command.is_returning())
-        portal.rows = TRY(spooled(commons_.space, memory_, portal.returning.size(), std::exchange(rows.returned, {})));
-    if (command.is_for_update) {
-        // Only what the statement has seen is kept, for the check at COMMIT.
-        rows.lines = std::string();
-        rows.count = 0;
+    if (const std::size_t width = std::max<std::size_t>(portal.translation.columns.size(), 1); change.returns_rows)
+        portal.rows = TRY(spooled(commons_.space, memory_, width, std::exchange(rows.returned, {})));
+    if (command.is_for_update()) {
+        // It has only what it has seen, for the check at COMMIT.
         if (is_in_block && !rows.seen.empty()) TRY(hold(engine, job, std::move(rows)));
         return {};
     }
     if (rows.count > 0) answer.changed = TRY(hold(engine, job, std::move(rows))).value_or(answer.changed);
-    if (command.changes_rows()) tag = command.is_truncate ? "TRUNCATE TABLE" : concat(tag, ' ', answer.changed);
+    if (command.changes_rows()) tag = command.is_truncate() ? "TRUNCATE TABLE" : concat(tag, ' ', answer.changed);
     if (command.kind != Command::Kind::own_read) return {};
     if (portal.columns && !have_same_types(*portal.columns, answer.columns)) return changed_columns();
     portal.columns = std::move(answer.columns);

@@ -148,8 +148,7 @@ class CommandParser {
 
     Checked<Command> parse() {
         if (in_.at_end()) return Command();
-        if (in_.is("select"))
-            if (std::optional<Command> command = CommandParser(text_).select_for_update()) return std::move(*command);
+        if (is_at_change()) return change();
         if (in_.is_any({"select", "with", "values", "table", "("}))
             return Command{.kind = Kind::query, .tag = "SELECT", .text = std::string(text_)};
         if (in_.is("merge")) return in_.here("0A000", "MERGE is not supported: use INSERT ... ON CONFLICT DO UPDATE");
@@ -183,7 +182,6 @@ class CommandParser {
         if (verb == "deallocate") return named(Kind::deallocate, true, "prepare");
         if (verb == "unlisten") return named(Kind::nothing, true);
         if (verb == "copy") return copy();
-        if (verb == "truncate") return truncate();
         if ((verb == "create" || verb == "drop") && in_.is_any({"index", "unique"})) return index(verb == "create");
         if (verb != "discard") return own(verb);
         if (!in_.is_any({"all", "plans", "sequences", "temp", "temporary"})) return in_.unexpected();
@@ -192,59 +190,23 @@ class CommandParser {
         return {};
     }
 
-    // Moves to the first of these words that is outside of parentheses, or to the end. Returns its position.
-    std::size_t skip_to_clause(std::initializer_list<std::string_view> words) {
-        bool is_in_term = false;  // as FROM is in IS DISTINCT FROM, and a name after a dot
-        for (int depth = 0; !in_.at_end() && (depth > 0 || is_in_term || !in_.is_any(words)); in_.next()) {
-            depth += in_.is("(") ? 1 : in_.is(")") ? -1 : 0;
-            command_.has_subquery |= in_.is("select");
-            is_in_term = in_.is_any({"distinct", ".", "as"});
-        }
-        return in_.position();
+    bool is_at_change() const {
+        if (!in_.is("select"))
+            return in_.is_any({"insert", "update", "delete", "truncate"}) || is_at("explain", "delete");
+        for (Words ahead = in_; !ahead.at_end(); ahead.next())
+            if (ahead.take("for") && (ahead.is("update") || (ahead.take("no") && ahead.is("key")))) return true;
+        return false;
     }
 
-    // Nothing: it is not a query of one table with FOR UPDATE. The parser of queries refuses other locking clauses.
-    std::optional<Command> select_for_update() {
-        in_.next();
-        const std::size_t items = in_.position(), from = skip_to_clause({"from"});
-        if (command_.has_subquery || !in_.take("from")) return std::nullopt;
-        Checked<std::string> table = table_name();
-        if (!table) return std::nullopt;
-        const auto is_at_clause = [this] { return in_.is_any({"where", "order", "limit", "offset", "fetch", "for"}); };
-        const std::string alias = in_.take("as") || (in_.is_name() && !is_at_clause()) ? in_.next() : table.value();
-        if (!is_at_clause()) return std::nullopt;
-        const std::size_t rest = skip_to_clause({"order", "limit", "offset", "fetch", "for"});
-        const std::size_t clause = skip_to_clause({"for"});
-        if (!in_.take("for") || (in_.take("no") && !in_.take("key")) || !in_.take("update")) return std::nullopt;
-        if (in_.take("of") && in_.next() != alias) return std::nullopt;
-        if (!in_.at_end() && !in_.is_any({"limit", "offset", "fetch"})) return std::nullopt;
+    Checked<Command> change() {
+        command_.change = pgsql::outline_of(text_);
+        if (command_.change.error) return *command_.change.error;
         command_.kind = Kind::own_change;
-        command_.tag = "SELECT";
-        command_.is_for_update = command_.is_translated = true;
-        command_.table = std::move(table.value());
-        command_.text = std::string(text_.substr(0, rest)).replace(items, from - items, from - items, ' ');
-        command_.items = {Command::Item()};
-        command_.returning_query =
-            concat(text_.substr(0, from), "FROM ", returned_table, " AS ", sql::quoted_name(alias), " ",
-                   text_.substr(rest, clause - rest), text_.substr(in_.position()));
+        command_.tag = in_.is("insert") ? "INSERT 0" : command_.is_truncate() ? "DELETE" : upper_ascii(in_.next());
+        command_.text = text_;
+        command_.is_translated = true;
+        command_.is_destructive = command_.changes_rows();
         return std::move(command_);
-    }
-
-    // There are no sequences and no foreign keys, so its options change nothing.
-    Checked<> truncate() {
-        in_.take("table");
-        in_.take("only");
-        const std::size_t begin = in_.position();
-        command_.table = TRY(table_name());
-        command_.text = concat("DELETE FROM ", text_.substr(begin, in_.position() - begin), "\nWHERE true");
-        if (in_.is(",")) return in_.here("0A000", "TRUNCATE takes one table: send a statement for each");
-        if (in_.take_any({"restart", "continue"})) TRY(in_.expect("identity"));
-        in_.take_any({"cascade", "restrict"});
-        command_.kind = Kind::own_change;
-        command_.tag = "DELETE";
-        command_.text_position = -1;
-        command_.is_truncate = command_.deletes_all = command_.is_destructive = command_.is_translated = true;
-        return {};
     }
 
     Checked<> index(bool creates) {
@@ -281,48 +243,24 @@ class CommandParser {
         const bool defines = verb == "create" || verb == "drop" || verb == "alter";
         const bool had_schema = (defines || verb == "describe") && blank_out_qualifiers();
         if (defines && !had_schema) TRY(check_no_schema());
-        const bool is_read =
-            verb == "show" || (verb == "explain" && !in_.is("delete")) || verb == "describe" || verb == "desc";
+        const bool is_read = verb == "show" || verb == "explain" || verb == "describe" || verb == "desc";
         command_.kind = is_read ? Kind::own_read : Kind::own_change;
-        command_.is_destructive = verb == "drop" || verb == "alter" || command_.changes_rows();
+        command_.is_destructive = verb == "drop" || verb == "alter";
         if (in_.take("or")) command_.is_destructive = in_.take("replace");
         if (defines) {
             if (in_.take("materialized")) command_.tag += " MATERIALIZED";
             command_.tag += ' ' + upper_ascii(in_.next());
         }
-        if (verb == "insert") command_.tag += " 0";
-        command_.is_translated = command_.changes_rows() || (verb == "explain" && !is_read);
-        return read_rest(verb);
-    }
-
-    Checked<> read_rest(const std::string& verb) {
-        bool has_values = false, has_query = false;  // outside of parentheses
-        if (command_.changes_rows() && (verb == "update" || in_.take(verb == "insert" ? "into" : "from"))) {
-            if (verb == "update") in_.take("only");
-            if (Checked<std::string> table = table_name()) command_.table = std::move(table.value());
-            command_.deletes_all = verb == "delete" && (in_.at_end() || in_.is("returning"));
-        }
-        const std::size_t table_end = in_.position();
-        const std::string alias = alias_of_table();
         for (int depth = 0; !in_.at_end(); in_.next()) {
-            if (command_.changes_rows() && depth == 0 && in_.is("returning")) break;
-            command_.has_conflict_clause |= verb == "insert" && depth == 0 && is_at("on", "conflict");
             command_.declares_key |= command_.tag == "CREATE TABLE" && depth > 0 && is_at("primary", "key");
-            command_.has_subquery |= in_.is("select") || (verb == "insert" && in_.is("table"));
-            command_.has_subquery |=
-                depth == 0 && (verb == "update" ? in_.is("from") : verb == "delete" && in_.is("using"));
+            command_.has_subquery |= in_.is("select");
             if (command_.tag.ends_with(" TABLE") && !command_.has_subquery && is_at_plain_timestamp())
                 command_.declares_timestamp = true;
             if ((command_.tag.ends_with(" TABLE") || command_.tag.ends_with(" STREAM")) && !command_.has_subquery &&
                 is_at_timestamp_without_precision())
                 command_.loses_microseconds = true;
             depth += in_.is("(") ? 1 : in_.is(")") ? -1 : 0;
-            has_values |= depth == 0 && in_.is("values");
-            has_query |= depth == 0 && in_.is_any({"select", "table", "union", "except", "intersect"});
         }
-        command_.has_values = verb == "insert" && has_values && !has_query;
-        if (!in_.at_end()) TRY(returning(alias));
-        if (command_.deletes_all) command_.text = concat(text_.substr(0, table_end), "\nWHERE true");
         return {};
     }
 
@@ -338,14 +276,6 @@ class CommandParser {
         if (ahead.take("timestamptz")) return !ahead.is("(");
         if (!ahead.take("timestamp") || ahead.is("(")) return false;
         return ahead.is_any({"with", "without"}) || (command_.tag.ends_with(" TABLE") && is_at_plain_timestamp());
-    }
-
-    // Returns what a change of rows calls its table, whose name has just been read.
-    std::string alias_of_table() const {
-        Words words = in_;
-        const bool has_as = words.take("as"), is_name = words.is_name();
-        std::string name = words.next();
-        return is_name && (has_as || words.is_any({"set", "where", "using"})) ? name : command_.table;
     }
 
     // Returns whether the next words are the type TIMESTAMP, and not TIMESTAMP WITH TIME ZONE or a column of that name.
@@ -398,38 +328,6 @@ class CommandParser {
             name = (is_schema ? "" : name + '.') + TRY(in_.name());
         }
         return name;
-    }
-
-    Checked<> returning(const std::string& alias) {
-        command_.text = text_.substr(0, in_.position());
-        in_.next();
-        const Words first = in_;
-        if (returned_columns()) return {};
-        if (in_.at_end()) return in_.unexpected();
-        for (in_ = first; !in_.at_end(); in_.next())
-            if (in_.is_any({"select", "table"}))
-                return in_.here("0A000", "RETURNING cannot have a subquery: send it as a statement of its own");
-        command_.items = {Command::Item()};
-        command_.returning_query = concat("SELECT ", text_.substr(first.position(), in_.position() - first.position()),
-                                          "\nFROM ", returned_table, " AS ", sql::quoted_name(alias));
-        return {};
-    }
-
-    // False: the list has more than columns and *.
-    bool returned_columns() {
-        do {
-            if (in_.is_any({"true", "false", "null", "not", "current_timestamp", "current_date", "current_user"}))
-                return false;
-            Command::Item& item = command_.items.emplace_back();
-            do {
-                if (!in_.is("*") && !in_.is_name()) return false;
-                item.name = in_.take("*") ? "" : in_.next();
-            } while (!item.name.empty() && in_.take("."));
-            if (item.name.empty() || !(in_.take("as") || in_.is_name())) continue;
-            if (!in_.is_name()) return false;
-            item.alias = in_.next();
-        } while (in_.take(","));
-        return in_.at_end();
     }
 
     Checked<> named(Kind kind, bool may_be_all, std::string_view optional_word = {}) {
@@ -624,12 +522,10 @@ class CommandParser {
         if (in_.take("(")) {
             do {
                 Problem unnamed = in_.unexpected();
-                command_.items.push_back({TRY(in_.name())});
-                if (command_.items.back().name.empty()) return unnamed;
+                command_.columns.push_back(TRY(in_.name()));
+                if (command_.columns.back().empty()) return unnamed;
             } while (in_.take(","));
             TRY(in_.expect(")"));
-        } else {
-            command_.items.emplace_back();
         }
         TRY(in_.expect("from"));
         if (!in_.take("stdin")) return in_.here("0A000", "COPY only reads from STDIN; in psql, use \\copy");
@@ -750,12 +646,12 @@ void skip_group(Words& in) {
 
 // Reads one column or one action of an ALTER TABLE. Returns where its DEFAULT ends, if the column can be NULL and the
 // DEFAULT would replace a NULL.
-std::optional<std::size_t> end_of_nullable_default(Words& in) {
+std::optional<std::size_t> end_of_nullable_default(Words& in, bool includes_set) {
     const auto is_at_last = [&in] { return in.at_end() || in.is_any({",", ")"}); };
     std::optional<std::size_t> end;
     bool is_excluded = false;
     while (!is_at_last()) {
-        if (in.take_any({"set", "drop"})) {
+        if (in.take("drop") || (!includes_set && in.take("set"))) {
             in.take("default");
         } else if (in.take("not")) {
             is_excluded |= in.is("null");
@@ -775,6 +671,16 @@ std::optional<std::size_t> end_of_nullable_default(Words& in) {
     return is_excluded ? std::nullopt : end;
 }
 
+// Moves to the type of a column, or of the column that an action of ALTER TABLE adds or changes.
+void skip_to_type(Words& in, bool is_action) {
+    const bool alters = is_action && in.take("alter");
+    if (is_action && !alters && !in.take("add")) return;
+    if (is_action) in.take("column");
+    if (is_action && in.take("if") && in.take("not")) in.take("exists");
+    in.next();
+    if (alters && (!in.take("set") || in.take("data"))) in.take("type");
+}
+
 // Puts spaces in the place of the cast in DEFAULT 'new'::text, which is how PostgreSQL's tools write a constant.
 void blank_out_default_casts(std::string& statement) {
     const std::string written = statement;
@@ -791,28 +697,32 @@ void blank_out_default_casts(std::string& statement) {
 
 }  // namespace
 
-std::string with_defaults_if_absent(const Command& command) {
+std::string with_column_clauses(const Command& command, ColumnClauses clauses) {
     Words in(command.text);
-    if (command.tag == "CREATE TABLE")
+    const bool has_actions = in.take("alter") && in.take("table");
+    if (has_actions) {
+        if (in.take("if")) in.take("exists");
+        in.next();
+    } else {
         while (!in.at_end() && !in.take("("))
             in.next();
+    }
     std::string text;
     std::size_t copied = 0;
+    const auto insert = [&](std::size_t at, std::string_view words) {
+        append_all(text, command.text.substr(copied, at - copied), "\n", words, " ");  // the line break ends a comment
+        copied = at;
+    };
     do {
-        if (const std::optional<std::size_t> end = end_of_nullable_default(in)) {
-            // The line break ends a comment.
-            append_all(text, command.text.substr(copied, *end - copied), "\nIF ABSENT ");
-            copied = *end;
-        }
+        Words type = in;
+        skip_to_type(type, has_actions);
+        const bool is_small = type.take_any({"smallint", "int2"});
+        if (clauses.bits && (is_small || type.take_any({"integer", "int", "int4"})) && !type.is_any({"bits", "("}))
+            insert(type.position(), is_small ? "BITS 16" : "BITS 32");
+        const std::optional<std::size_t> end = end_of_nullable_default(in, clauses.set_if_absent);
+        if (end && *end >= copied && clauses.if_absent) insert(*end, "IF ABSENT");
     } while (in.take(","));
     return text + command.text.substr(copied);
-}
-
-std::string failing_on_conflict(std::string_view insert) {
-    Words in(insert);
-    while (!in.at_end())
-        in.next();
-    return concat(insert.substr(0, in.position()), "\nON CONFLICT DO FAIL");  // the line break ends a comment
 }
 
 std::size_t statement_size(std::string_view script) {
@@ -839,24 +749,6 @@ Checked<Command> parse_command(std::string_view statement) {
         command.is_keyless_table = true;
     }
     return command;
-}
-
-std::vector<std::string> halves_of_insert(std::string_view statement) {
-    Words in(statement);
-    while (!in.at_end() && !in.take("values"))
-        skip_group(in);
-    std::vector<std::size_t> begins, ends;
-    do {
-        if (!in.is("(")) return {};
-        begins.push_back(in.position());
-        skip_group(in);
-        ends.push_back(in.position());
-    } while (in.take(","));
-    if (!(in.at_end() || in.is("on")) || begins.size() < 2) return {};
-    const std::string_view conflict_clause = in.at_end() ? "" : statement.substr(in.position());
-    const std::size_t middle = begins.size() / 2;
-    return {concat(statement.substr(0, ends[middle - 1]), conflict_clause),
-            concat(statement.substr(0, begins[0]), statement.substr(begins[middle]))};
 }
 
 std::string without_public(std::string statement, const std::function<bool(const std::string&)>& is_ours) {

@@ -2,6 +2,7 @@
 // other statements pass as they are. Positions count bytes from the statement's beginning.
 #pragma once
 
+#include "pgsql/outline.h"
 #include "pgsql/translate.h"
 #include "postgres/problem.h"
 
@@ -18,9 +19,6 @@
 namespace weir::postgres {
 
 inline constexpr std::int64_t all_rows = INT64_MAX;
-
-// The rows that a statement has changed, for Command::returning_query.
-inline constexpr std::string_view returned_table = "sys.returned_rows";
 
 struct CopyOptions {
     enum class Format : std::uint8_t { text, csv, binary } format = Format::text;
@@ -64,25 +62,13 @@ struct Command {
     bool loses_microseconds = false;  // it declares a column that has microseconds only in PostgreSQL
     bool is_keyless_table = false;    // CREATE TABLE without a key; `text` creates a stream instead
     bool declares_key = false;        // CREATE TABLE with a PRIMARY KEY in its list of columns
-    bool deletes_all = false;         // TRUNCATE, or DELETE without WHERE; `text` says WHERE true
-    bool is_truncate = false;
-    bool is_destructive = false;  // a ROLLBACK would be expected to bring something back
-    bool is_translated = false;   // INSERT, UPDATE, DELETE and EXPLAIN DELETE
-    bool has_values = false;      // INSERT ... VALUES, whose rows can be held
-    bool has_conflict_clause = false;
-    // SELECT ... FOR UPDATE. It runs as an UPDATE whose new rows are dropped: `text` has only its FROM and WHERE, and
-    // `returning_query` has the rest.
-    bool is_for_update = false;
+    bool is_destructive = false;      // a ROLLBACK would be expected to bring something back
+    bool is_translated = false;       // it is a change of rows, which `change` describes
+    pgsql::Outline change = {};
     std::optional<CopyOptions> copy = std::nullopt;
 
-    struct Item {
-        std::string name;  // of a column; empty: all of them
-        std::string alias = {};
-    };
-    std::string table = {};        // of INSERT, UPDATE, DELETE and COPY FROM
-    std::vector<Item> items = {};  // the columns of RETURNING, which `text` leaves out, or those of COPY FROM
-    // If RETURNING has expressions: a query that computes them from returned_table. `items` is then all columns.
-    std::string returning_query = {};
+    std::string table = {};                 // of COPY FROM and CREATE INDEX
+    std::vector<std::string> columns = {};  // of COPY FROM; none: all
 
     // Of SET and BEGIN. No value: the default. SET without any is RESET ALL.
     std::vector<std::pair<std::string, std::optional<std::string>>> variables = {};
@@ -92,9 +78,10 @@ struct Command {
     std::int64_t count = 1;                   // of FETCH and MOVE; -1: back to the beginning
 
     bool is_insert() const { return tag.starts_with("INSERT"); }
-    bool is_returning() const { return kind == Kind::own_change && !items.empty(); }
+    bool is_for_update() const { return change.verb == pgsql::Outline::Verb::select; }
+    bool is_truncate() const { return change.verb == pgsql::Outline::Verb::truncate; }
     bool changes_rows() const { return is_insert() || tag == "UPDATE" || tag == "DELETE"; }
-    bool has_only_values() const { return has_values && !has_subquery; }
+    bool has_only_values() const { return change.has_values && !change.reads_others; }
     bool has_query() const { return kind == Kind::query || kind == Kind::copy || kind == Kind::declare; }
 };
 
@@ -102,13 +89,14 @@ struct Command {
 std::size_t statement_size(std::string_view script);
 bool is_blank(std::string_view script);  // it has only white space, comments and semicolons
 Checked<Command> parse_command(std::string_view statement);
-// Returns two INSERTs that have the rows of this INSERT ... VALUES between them. None: it has only one row, or a clause
-// other than ON CONFLICT after its rows.
-std::vector<std::string> halves_of_insert(std::string_view statement);
-// Adds ON CONFLICT DO FAIL to an INSERT that has neither ON CONFLICT nor RETURNING.
-std::string failing_on_conflict(std::string_view insert);
-// Returns the text of a CREATE or ALTER TABLE in which no new column's DEFAULT replaces a NULL, as in PostgreSQL.
-std::string with_defaults_if_absent(const Command& command);
+
+// What the columns of a CREATE or ALTER TABLE need to mean what they mean in PostgreSQL.
+struct ColumnClauses {
+    bool if_absent = false;      // a new column's DEFAULT does not replace a NULL
+    bool set_if_absent = false;  // nor does that of SET DEFAULT
+    bool bits = false;           // `integer` and `smallint` have their ranges
+};
+std::string with_column_clauses(const Command& command, ColumnClauses clauses);
 // Puts blanks in the place of `public.` before each table of a query with our meaning for which `is_ours` says true.
 std::string without_public(std::string statement, const std::function<bool(const std::string&)>& is_ours);
 

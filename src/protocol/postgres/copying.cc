@@ -4,6 +4,8 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "postgres/session.h"
+#include "sql/flow.h"
+#include "sql/tokens.h"
 
 #include <algorithm>
 #include <utility>
@@ -17,12 +19,32 @@ constexpr std::int64_t copy_batch_rows = 50'000;
 
 }  // namespace
 
+Checked<std::vector<pgsql::Column>> Session::copied_columns(const Command& command) {
+    const Job job = TRY(begin_job());
+    pgsql::Relation relation = TRY(engine_->relation(job, command.table));
+    std::vector<pgsql::Column>& all = relation.columns;
+    for (pgsql::Column& column : all)
+        column.type = column.shown_type(variables_.is_on("weir.uuid"), job.is_strict);
+    if (command.columns.empty()) return std::move(all);
+    if (command.columns.size() > 2 * limits::columns_max)
+        return Problem{"54011", "the statement lists too many columns"};
+    all.push_back({std::string(sql::deleted_column), pgsql::Type::boolean});  // a table hides it
+    std::vector<pgsql::Column> columns;
+    for (const std::string& name : command.columns) {
+        const pgsql::Column* column = sql::find_named(all, name, &pgsql::Column::name);
+        if (column == nullptr)
+            return Problem{"42703", concat("column \"", name, "\" of relation \"", relation.name, "\" does not exist")};
+        columns.push_back(*column);
+    }
+    return columns;
+}
+
 Checked<> Session::begin_copy(const Command& command) {
     TRY(check_may_change(command));
     const std::string zone = variables_.zone().name;
     statement::CopyTarget target{.stream = command.table, .columns = {}, .time_zone = zone == "UTC" ? "" : zone};
-    std::vector<pgsql::Column> columns = TRY(columns_of_items(command, target.columns));
-    if (variables_.value("weir.unique_keys") == "on") {
+    std::vector<pgsql::Column> columns = TRY(copied_columns(command));
+    if (variables_.is_on("weir.unique_keys")) {
         const auto snapshot = engine_->context().catalog.snapshot();
         const record::StreamPtr here = snapshot->stream(snapshot->declared_name(command.table));
         if (here && here->is_table())
@@ -38,6 +60,7 @@ Checked<> Session::begin_copy(const Command& command) {
     for (const pgsql::Column& column : columns) {
         put16(body, is_binary_copy ? 1 : 0);
         name_bytes += column.name.size();
+        target.columns.push_back(column.name);
     }
     auto opened = std::make_unique<statement::CopyIn>(engine_->context(), caller_, std::move(target));
     if (const Status status = opened->open(); !status) {

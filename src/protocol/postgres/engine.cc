@@ -2,8 +2,6 @@
 
 #include "base/reason.h"
 #include "pgsql/reasons.h"
-#include "query/row_source.h"
-#include "record/now_default.h"
 #include "sql/script.h"
 #include "sql/tokens.h"
 #include "sql/topic.h"
@@ -11,7 +9,6 @@
 #include "statement/held_query.h"
 #include "statement/held_rows.h"
 #include "statement/other_shards.h"
-#include "statement/packed_values.h"
 
 #include <algorithm>
 #include <functional>
@@ -135,20 +132,21 @@ statement::Request request_for(const statement::Context& context, const Job& job
 }
 
 // Returns the warnings. `is_translated`: the request is a query whose text the client has not written.
+// `change` is set for a change of rows.
 Checked<std::vector<std::string>> run_request(const statement::Context& context, const Job& job,
                                               const statement::Request& request, JobSink& sink, bool is_translated,
-                                              bool must_hold = false) {
+                                              const OwnStatement* change = nullptr) {
     statement::Outcome outcome = statement::execute(context, job.caller, request, sink);
     const bool is_insert = outcome.elsewhere && sql::same_word(sql::first_word(request.text), "INSERT");
-    if (is_insert && must_hold) {
+    if (is_insert && change != nullptr && change->must_hold) {
         const Status can_hold =
             require_format(context.catalog.snapshot()->format, Format::v5,
                            "inside a transaction block or with RETURNING, an INSERT into another shard");
         if (!can_hold) return Problem{"25001", can_hold.error().detail};
     }
     if (const std::optional<ShardId> shard = outcome.elsewhere)
-        outcome.summary = is_insert || request.held != nullptr
-                              ? statement::insert_in_shard(context, *shard, job.caller, request)
+        outcome.summary = change != nullptr
+                              ? statement::change_rows_in_shard(context, *shard, job.caller, request)
                               : statement::change_in_shard(*context.shards, *shard, job.caller, request.text);
     if (sink.problem) return *sink.problem;
     if (!outcome.summary) {
@@ -174,10 +172,12 @@ Checked<bool> look_up(const statement::Context& context, const Job& job, std::st
     request.pool = &context.own_queries;
     request.stays_here = stays_here;
     request.worst_health.reset();
+    bool is_current = true;
+    request.on_read = [&is_current](const statement::Freshness& read, std::int64_t) { is_current = read.is_current(); };
     auth::Caller unmetered = job.caller;
     unmetered.meter = nullptr;
     const Job own{unmetered, job.memory, job.began_us, job.timeout_ms, job.is_cancelled, job.has_left};
-    return TRY(run_request(context, own, request, sink, true)).empty();
+    return TRY(run_request(context, own, request, sink, true)).empty() && is_current;
 }
 
 Checked<pgsql::Relation> describe_relation(const statement::Context& context, const Job& job, std::string_view name) {
@@ -198,36 +198,15 @@ bool computes_from_rows(const sql::Statement& statement) {
            !std::ranges::all_of(insert->on_conflict->assignments, &sql::Assignment::is_excluded);
 }
 
-// Returns the SQL of a column's DEFAULT, or empty text if the column is known to take its DEFAULT for a NULL.
-Checked<std::string> inserted_default(const statement::Context& context, const Job& job, const std::string& table,
-                                      const pgsql::Column& column) {
-    const auto snapshot = context.catalog.snapshot();
-    std::string value;
-    if (const record::StreamPtr stream = snapshot->stream(table)) {
-        const record::Column* own = sql::find_named(stream->schema.columns, column.name, &record::Column::name);
-        if (own != nullptr && own->default_keeps_null) value = own->default_sql;
-    } else if (snapshot->format >= Format::v6) {
-        JobSink sink(job, [&value](const JobSink::Row& row) {
-            value = row[0].text;
-            return Checked<>();
-        });
-        TRY(look_up(context, job,
-                    concat(R"(SELECT default_value FROM sys.columns WHERE default_value IS NOT NULL AND "table" = )",
-                           sql::quote_string(table), R"( AND "column" = )", sql::quote_string(column.name)),
-                    sink));
-    }
-    // Beside a TIMESTAMP, the text of another row would be read as a time in UTC.
-    return value == record::now_default ? concat("rfc3339(", value, ")") : value;
-}
-
 }  // namespace
 
 Checked<> check_ours_instead(const std::string& text, const Problem& problem) {
     const pgsql::Fallback fallback = pgsql::fallback_of(problem.reason);
     if (fallback == pgsql::Fallback::never) return problem;
     const Result<sql::Statement> ours = sql::parse_whole(text);
-    const bool is_deletion = ours && std::holds_alternative<sql::DeleteRows>(ours.value());
-    if (is_deletion && fallback == pgsql::Fallback::not_for_delete) return problem;
+    const auto* deletion = ours ? std::get_if<sql::DeleteRows>(&ours.value()) : nullptr;
+    if (deletion != nullptr && (fallback == pgsql::Fallback::not_for_delete || !deletion->from.text.empty()))
+        return problem;
     if (ours && computes_from_rows(ours.value())) return problem;
     if (ours) return {};
     return ours.error().code == Errc::unsupported ? problem_of(ours.error()) : problem;
@@ -285,10 +264,6 @@ Checked<pgsql::Translation> Engine::translate(const Job& job, const Command& com
     std::optional<Problem> undescribed;
     session.describe = [&](std::string_view name) -> std::optional<pgsql::Relation> {
         if (is_hidden && is_hidden(name)) return std::nullopt;
-        if (name == returned_table && !command.table.empty()) {
-            const pgsql::Relation* changed = sql::find_named(listed(), command.table, &pgsql::Relation::name);
-            if (changed != nullptr) return pgsql::Relation{std::string(name), changed->columns};
-        }
         if (const pgsql::Relation* known = sql::find_named(listed(), name, &pgsql::Relation::name)) return *known;
         auto other = describe_relation(context_, job, name);
         if (other) return std::move(other.value());
@@ -304,15 +279,8 @@ Checked<pgsql::Translation> Engine::translate(const Job& job, const Command& com
         if (!searched) undescribed = searched.error();
         return !searched || sink.rows > 0;
     };
-    std::optional<Problem> no_default;
-    session.default_of = [&](const pgsql::Relation& target, const pgsql::Column& column) {
-        Checked<std::string> found = inserted_default(context_, job, target.name, column);
-        if (!found) no_default = found.error();
-        return found ? found.value() : "";
-    };
     pgsql::Translation translation = command.is_translated ? pgsql::translate_change(command.text, session, parameters)
                                                            : pgsql::translate(command.text, session, parameters);
-    if (no_default) return *no_default;
     if (read && !*read) {
         // An INSERT or DELETE needs only the relations that it names, so its other errors count.
         if (!has_own_shard || (translation.error && (!command.is_translated || translation.error->state == "42P01")))
@@ -331,14 +299,14 @@ Checked<pgsql::Relation> Engine::relation(const Job& job, std::string_view name)
     return described;
 }
 
-std::string Engine::own_text(const Job& job, const Command& command) {
+std::string Engine::own_text(const Job& job, const Command& command, bool set_if_absent) {
     const bool defines_query = command.tag == "CREATE VIEW" || (command.tag.starts_with("CREATE") &&
                                                                 command.tag != "CREATE SOURCE" && command.has_subquery);
     // CREATE OR REPLACE is our own statement, and cannot add IF ABSENT to a table's columns.
     const bool adds_columns =
         command.tag == "ALTER TABLE" || (command.tag == "CREATE TABLE" && !command.is_destructive);
-    if (adds_columns && !defines_query && context_.catalog.snapshot()->format >= Format::v6)
-        return with_defaults_if_absent(command);
+    const bool if_absent = context_.catalog.snapshot()->format >= Format::v6;
+    if (adds_columns && !defines_query) return with_column_clauses(command, {if_absent, set_if_absent, job.is_strict});
     if (!defines_query) return command.text;
     return without_public(
         command.text, [&](const std::string& name) { return relation(job, name) && !relation(job, "public." + name); });
@@ -393,16 +361,14 @@ Checked<Answer> Engine::run_own(const Job& job, const Command& command, const Ow
         answer.columns = typed(columns);
         answer.rows = std::make_shared<Spool>(space_, job.memory, columns.size());
     };
-    statement::Request request =
-        request_for(context_, job, own.needs_new_keys ? failing_on_conflict(own.text) : own.text);
+    statement::Request request = request_for(context_, job, own.text);
     request.may_pass = request.has_no_rows = command.kind == Command::Kind::own_change;
     request.time_zone = own.time_zone;
     request.held = own.held;
-    request.returning = own.returning;
     request.holds_edits = own.holds_edits;
     request.earlier = own.earlier;
     if (is_quick_) request.pool = &context_.own_queries;
-    auto warnings = run_request(context_, job, request, sink, false, own.must_hold);
+    auto warnings = run_request(context_, job, request, sink, false, command.is_translated ? &own : nullptr);
     if (!warnings && own.is_translated) warnings.error().position = -1;
     answer.warnings = TRY(std::move(warnings));
     answer.changed = sink.rows;
@@ -410,39 +376,21 @@ Checked<Answer> Engine::run_own(const Job& job, const Command& command, const Ow
     return answer;
 }
 
-Checked<std::shared_ptr<Spool>> Engine::run_returning(const Job& job, const Command& command,
-                                                      const pgsql::Translation& translation, std::string_view values) {
-    query::TableRows changed{std::string(returned_table), {}, {}};
-    JobSink described(job, [](const JobSink::Row&) { return Checked<>(); });
-    described.on_columns = [&changed](const JobSink::Columns& columns) {
-        for (const query::QueryColumn& column : columns)
-            changed.columns.emplace_back(column.name, column.type);
-    };
-    TRY(look_up(context_, job, "SELECT * FROM " + sql::quoted_name(command.table) + " LIMIT 0", described));
-    for (WireReader in(values); in.ok() && !in.at_end() && !changed.columns.empty();)
-        for (query::OwnedValue& value : changed.rows.emplace_back(changed.columns.size()))
-            value = query::own(statement::unpack_value(in));
-    auto rows = std::make_shared<Spool>(space_, job.memory, translation.columns.size());
-    JobSink sink(job, [&rows](const JobSink::Row& row) { return rows->add(row); });
-    statement::Request request = request_for(context_, job, translation.sql);
-    for (const std::string& argument : translation.arguments)
-        request.parameters.push_back({.type = store::ValueType::text, .text = argument});
-    request.table = &changed;
-    request.stays_here = true;
-    request.logged_text = command.returning_query;
-    TRY(run_request(context_, job, request, sink, true));
-    if (!command.is_for_update && sink.rows != std::ssize(changed.rows))
-        return Problem{"42803", "RETURNING must give one row for each changed row"};
-    TRY(rows->end_block());
-    return rows;
+Checked<bool> Engine::is_declared_table(const Job& job, std::string_view name) {
+    const auto snapshot = context_.catalog.snapshot();
+    if (const record::StreamPtr here = snapshot->stream(snapshot->declared_name(std::string(name))))
+        return here->is_table() && !here->is_derived;
+    TRY(read_relations(job, false));
+    const pgsql::Relation* known = sql::find_named(relations_, name, &pgsql::Relation::name);
+    return known != nullptr && known->is_table;
 }
 
 Checked<> Engine::check_deletes_all(const Job& job, const Command& command) {
-    const pgsql::Relation target = TRY(relation(job, command.table));
+    const pgsql::Relation target = TRY(relation(job, command.change.table));
     const record::StreamPtr stream = context_.catalog.snapshot()->stream(target.name);
     if (stream && !stream->is_derived && (stream->is_table() || sql::is_keyless_table(stream->schema))) return {};
     return Problem{"42809",
-                   concat(command.is_truncate ? "TRUNCATE" : "DELETE without WHERE", " is only for tables",
+                   concat(command.is_truncate() ? "TRUNCATE" : "DELETE without WHERE", " is only for tables",
                           context_.shards != nullptr ? " of this node's shard" : "", ". To delete everything in ",
                           target.name, ", write DELETE FROM ", sql::quoted_if_needed(target.name), " WHERE true")};
 }

@@ -33,6 +33,7 @@ struct Job {
     const std::atomic<bool>& is_cancelled;
     const std::atomic<bool>& has_left;  // the client has closed its connection
     bool requires_current = false;      // weir.require_current
+    bool is_strict = false;             // weir.strict
 };
 
 struct Answer {
@@ -48,11 +49,9 @@ struct OwnStatement {
     bool is_translated = false;           // the client has not written `text`
     std::string time_zone = {};           // as in statement::Request
     statement::HeldRows* held = nullptr;  // as there, but it stays empty if another shard has stored the rows at once
-    std::vector<std::string> returning = {};       // as there
-    bool must_hold = false;                        // so the statement fails instead
-    bool holds_edits = false;                      // as in statement::Request
+    bool must_hold = false;               // so the statement fails instead
+    bool holds_edits = false;             // as in statement::Request
     const statement::HeldRows* earlier = nullptr;  // as there
-    bool needs_new_keys = false;                   // weir.unique_keys applies to this INSERT
 };
 
 class Engine {
@@ -72,17 +71,15 @@ class Engine {
                                           std::span<const pgsql::Parameter> parameters,
                                           const std::function<bool(std::string_view)>& is_hidden = {});
     // Returns the text of one of our own statements. In the query of a CREATE, public.t becomes t, unless a relation
-    // has the former name.
-    std::string own_text(const Job& job, const Command& command);
+    // has the former name. `set_if_absent` is as in ColumnClauses.
+    std::string own_text(const Job& job, const Command& command, bool set_if_absent = true);
     // A quick engine gives up after a second, with an empty problem. `held` is as in statement::held_table().
     Checked<Answer> run_query(const Job& job, const std::string& text, const pgsql::Translation& translation,
                               const std::string& time_zone, std::span<const statement::HeldRows* const> held = {});
     Checked<Answer> run_own(const Job& job, const Command& command, const OwnStatement& own);
-    // Computes Command::returning_query over `values`, which has all columns of the changed rows (packed_values.h).
-    Checked<std::shared_ptr<Spool>> run_returning(const Job& job, const Command& command,
-                                                  const pgsql::Translation& translation, std::string_view values);
-    // Refuses Command::deletes_all for anything but a table. Earlier versions did so, and scripts may rely on that.
+    // Refuses Outline::deletes_all for anything but a table. Earlier versions did so, and scripts may rely on that.
     Checked<> check_deletes_all(const Job& job, const Command& command);
+    Checked<bool> is_declared_table(const Job& job, std::string_view name);
     Checked<> check_held(const statement::HeldRows& rows) const;
     Checked<Answer> store_held(const Job& job, statement::HeldRows rows);
 

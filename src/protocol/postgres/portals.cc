@@ -78,9 +78,9 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
                                                         std::span<const pgsql::Parameter> parameters) {
     const Command& command = prepared->command;
     show_activity(&command);
-    pgsql::Translation translation, computed;
+    pgsql::Translation translation;
     std::optional<Columns> columns = prepared->columns;
-    std::vector<std::string> returning, further_parts;
+    std::vector<std::string> further_parts;
     HeldReads held;
     if (command.has_query()) {
         translation = TRY(translate(*prepared, parameters));
@@ -89,21 +89,14 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
         if (command.kind == Verb::query) columns = translation.columns;
     } else if (command.kind == Verb::own_change) {
         translation = TRY(translate_change(*prepared, parameters, further_parts));
-        if (command.is_returning()) {
-            Columns now = TRY(columns_of_items(command, returning));
-            if (!command.returning_query.empty()) {
-                computed = TRY(translate_returning(command, parameters));
-                now = computed.columns;
-            }
-            if (columns && !have_same_types(*columns, now)) return changed_columns();
-            columns = std::move(now);
-        }
+        if (columns && !have_same_types(*columns, translation.columns)) return changed_columns();
+        if (command.change.returns_rows) columns = translation.columns;
     } else if (!columns) {
         columns = TRY(columns_without_query(command));
     }
-    const std::size_t needed = std::max(translation.parameters.size(), computed.parameters.size());
+    const std::size_t needed = translation.parameters.size();
     if (needed > parameters.size()) return Problem{"42P02", concat("there is no parameter $", needed)};
-    std::size_t sql_bytes = translation.sql.size() + computed.sql.size();
+    std::size_t sql_bytes = translation.sql.size();
     for (const std::string& part : further_parts)
         sql_bytes += part.size();
     Share share = TRY(reserve(sizeof(Portal) + sql_bytes + (columns ? columns->size() * 160 : 0)));
@@ -112,8 +105,6 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
                                            .translation = std::move(translation),
                                            .further_parts = std::move(further_parts),
                                            .columns = std::move(columns),
-                                           .returning = std::move(returning),
-                                           .computed = std::move(computed),
                                            .held = std::move(held),
                                            .number = ++last_number_});
 }

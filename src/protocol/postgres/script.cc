@@ -30,7 +30,7 @@ Checked<> in_script(Checked<> checked, const Command& command, const ScriptCurso
 
 Checked<> check_command(const Command& command) {
     if (command.has_only_values() && command.text.size() > limits::sql_bytes_max) {
-        const std::vector<std::string> halves = halves_of_insert(command.text);
+        const std::vector<std::string> halves = pgsql::halves_of_insert(command.text);
         for (const std::string& half : halves)
             if (Checked<> checked = check_command(TRY(parse_command(half))); !checked)
                 return Problem{checked.error().state, checked.error().message};
@@ -71,8 +71,8 @@ class NameCheck {
             if (!translated) return only_of_names(translated.error());
             const std::optional<Problem>& problem = translated.value().error;
             if (reads_changed) return {};
-            if (problem &&
-                (command.has_query() || command.tag == "UPDATE" || command.is_for_update || problem->state == "42P01"))
+            if (problem && (command.has_query() || command.tag == "UPDATE" || command.is_for_update() ||
+                            problem->state == "42P01"))
                 return only_of_names(*problem);
             if (command.has_query()) return {};
             is_translated_ = !problem;
@@ -206,8 +206,8 @@ class NameCheck {
     }
     Checked<> check_names(const sql::DeleteRows& deletion) {
         if (is_translated_) return {};
-        return compile("DESCRIBE ",
-                       concat("SELECT 1 FROM ", sql::quoted_name(deletion.name), " WHERE ", deletion.condition));
+        return compile("DESCRIBE ", concat("SELECT 1 FROM ", sql::quoted_name(deletion.name), " AS ",
+                                           sql::quoted_name(deletion.qualifier()), " WHERE ", deletion.condition));
     }
     Checked<> check_names(const sql::ChangeConnector& change) {
         if (change.is_optional) return {};
@@ -260,7 +260,7 @@ Checked<> check_syntax(ScriptCursor script) {
         if (kind == Command::Kind::begin || kind == Command::Kind::commit || kind == Command::Kind::rollback) {
             is_in_block = kind == Command::Kind::begin || command.is_chained;
             not_undone.reset();
-        } else if (command.is_destructive && !command.has_values && !is_in_block && !not_undone) {
+        } else if (command.is_destructive && !command.change.has_values && !is_in_block && !not_undone) {
             not_undone = {"25001",
                           concat("the ROLLBACK in this query could not undo the ",
                                  command.is_insert() ? "INSERT" : command.tag, " before it, so nothing has run",

@@ -288,7 +288,11 @@ class Port final : public Server, private net::Protocol {
         backend->database = login.database;
         backend->peer = client.connection->peer().host_port();
         backend->started_at_ms = client.started_at_ms;
-        client.session = std::make_unique<Session>(commons_, std::move(caller), std::move(backend), login.variables);
+        Variables variables = login.variables;
+        const auth::ApiKey* api_key = auth_.key_named(caller.name);
+        if (options_.listener.is_strict || (api_key != nullptr && api_key->is_strict)) variables.begin_strict();
+        client.session =
+            std::make_unique<Session>(commons_, std::move(caller), std::move(backend), std::move(variables));
         list_backends();  // at once, because the session may look for itself
         std::string& out = client.session->output;
         put_message(out, 'R', std::string_view("\0\0\0\0", 4));

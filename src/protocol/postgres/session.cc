@@ -189,8 +189,6 @@ Checked<> Session::on_parse(const Message& message) {
         if (command.kind == Command::Kind::query) prepared->columns = std::move(translation.columns);
     } else if (command.kind == Command::Kind::own_change) {
         TRY(describe_parameters(*prepared));
-        if (std::vector<std::string> names; command.is_returning() && command.returning_query.empty())
-            prepared->columns = TRY(columns_of_items(command, names));
     } else if (command.kind != Command::Kind::fetch) {
         prepared->columns = TRY(columns_without_query(command));
     }
@@ -355,7 +353,8 @@ Checked<Job> Session::begin_job(bool needs_turn) {
                timeout_ms(),
                backend_->is_cancelled,
                has_left,
-               variables_.value("weir.require_current") == "on"};
+               variables_.is_on("weir.require_current"),
+               variables_.is_on("weir.strict")};
 }
 
 Checked<Share> Session::reserve(std::size_t bytes) {

@@ -94,9 +94,7 @@ class Session {
         pgsql::Translation translation = {};
         std::vector<std::string> further_parts = {};  // of a long INSERT, after the one in `translation`
         std::optional<std::vector<pgsql::Column>> columns = std::nullopt;
-        std::vector<std::string> returning = {};  // the stream's names of those columns
-        pgsql::Translation computed = {};         // of Command::returning_query
-        HeldReads held = {};                      // of a query
+        HeldReads held = {};  // of a query
         std::vector<bool> binary = {};
         std::shared_ptr<Spool> rows = nullptr;  // those of a FETCH are its cursor's
         std::int64_t rows_left = all_rows;
@@ -178,8 +176,9 @@ class Session {
     Checked<std::optional<pgsql::Translation>> translate_in_parts(Command command,
                                                                   std::span<const pgsql::Parameter> parameters,
                                                                   std::vector<std::string>& further);
-    Checked<pgsql::Translation> translate_returning(const Command& command,
-                                                    std::span<const pgsql::Parameter> parameters);
+    // For a change that has no meaning in PostgreSQL, because of `why`.
+    Checked<pgsql::Translation> with_our_meaning(const Command& command, std::span<const pgsql::Parameter> parameters,
+                                                 Problem why);
     Checked<> describe_parameters(Prepared& prepared);
     // `has_constant_query`: the query of an INSERT may read no stream, table or view.
     Checked<> check_may_change(const Command& command, bool has_constant_query = true) const;
@@ -196,10 +195,9 @@ class Session {
     void note_done(const std::string& what, std::int64_t rows);
     std::string done_text() const;                     // for the end of an error's message
     void warn_of_changes_after(std::uint64_t number);  // for a ROLLBACK
-    // Looks up Command::items. `names` gets what the stream calls them.
-    Checked<std::vector<pgsql::Column>> columns_of_items(const Command& command, std::vector<std::string>& names);
 
     // copying.cc
+    Checked<std::vector<pgsql::Column>> copied_columns(const Command& command);
     Checked<> begin_copy(const Command& command);
     // Handles the beginning of `bytes`, which is CopyData or a part of it. `size` gets how much that was.
     Checked<> on_copy_data(std::string_view bytes, std::size_t& size);

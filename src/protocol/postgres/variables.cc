@@ -62,9 +62,10 @@ constexpr std::array known_variables{
     Variable{"transaction_isolation", "", Rule::isolation},
     Variable{"transaction_read_only", "", Rule::boolean},
     Variable{"weir.require_current", "off", Rule::boolean},
+    Variable{"weir.strict", "off", Rule::boolean},
     Variable{"weir.text_parameters", "off", Rule::boolean},
-    Variable{"weir.unique_keys", "off", Rule::boolean},
-    Variable{"weir.uuid", "off", Rule::boolean},
+    Variable{"weir.unique_keys", "", Rule::boolean},  // these two are as weir.strict is, until they are set
+    Variable{"weir.uuid", "", Rule::boolean},
     Variable{"work_mem", "4MB"},
 };
 
@@ -216,7 +217,10 @@ const std::string* Variables::find(std::string_view key) const {
 
 std::string Variables::value(std::string_view name) const {
     const std::string key = lower_ascii(name);
-    if (const std::string* found = find(key)) return *found;
+    const std::string* found = find(key);
+    if (is_among(key, {"weir.unique_keys", "weir.uuid"}) && (found == nullptr || found->empty()))
+        return value("weir.strict");
+    if (found != nullptr) return *found;
     if (key.starts_with("transaction_")) return value("default_" + key);
     const Variable* known = find_variable(key);
     return std::string(known != nullptr ? known->initial : "");

@@ -27,11 +27,13 @@ class Variables {
     // No value: the one that the session began with. A local value lasts until end_transaction().
     Checked<> set(std::string_view name, const std::optional<std::string>& value, bool is_local);
     void keep_as_initial() { initial_.merge(session_); }
+    void begin_strict() { initial_.emplace("weir.strict", "on"); }  // unless the client has said otherwise
     void reset_all() { session_.clear(); }
     void end_transaction() { local_.clear(); }
 
     Checked<Pair> show(std::string_view name) const;
     std::string value(std::string_view name) const;  // of a known one
+    bool is_on(std::string_view name) const { return value(name) == "on"; }
     std::vector<Pair> all() const;
     std::vector<Pair> reported() const;  // those whose changes the client is told of
     TimeZone zone() const;

@@ -39,10 +39,12 @@ bool is_affected(const apply::Definitions& present, const apply::ViewDefinition&
 // Keeps the worst fault of each column, and of the whole relation.
 void add_fault(std::vector<Fault>& faults, Fault fault) {
     const auto known = std::ranges::find(faults, fault.column, &Fault::column);
-    if (known == faults.end())
+    if (known == faults.end()) {
         faults.push_back(std::move(fault));
-    else if (is_worse(fault, *known))
-        *known = std::move(fault);
+    } else {
+        fault.is_copying = known->is_copying = fault.is_copying || known->is_copying;
+        if (is_worse(fault, *known)) *known = std::move(fault);
+    }
     std::ranges::stable_sort(faults, is_worse);
 }
 
@@ -126,7 +128,8 @@ HealthReport::ByRelation HealthReport::follow_lineage(const apply::Definitions& 
                                                   .health = fault.health,
                                                   .since_ms = fault.since_ms,
                                                   .why = fault.why,
-                                                  .origin = fault.origin.empty() ? fault.relation : fault.origin});
+                                                  .origin = fault.origin.empty() ? fault.relation : fault.origin,
+                                                  .is_copying = fault.is_copying});
         }
     };
     // Links have no place in the order of flows, so each round may pass only one of them.

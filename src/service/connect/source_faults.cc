@@ -49,7 +49,9 @@ std::optional<Fault> fault_of_source(const SourceView& source, const record::Str
             filled.is_table() && table != nullptr
                 ? concat("the mirror ", filled.name, " of source ", source.name())
                 : concat(definition.noun(), ' ', source.name(), ", which fills ", filled.name, ',');
-        return Fault{filled.name, health, since_ms, concat(subject, ' ', what...)};
+        Fault made{filled.name, health, since_ms, concat(subject, ' ', what...)};
+        made.is_copying = table != nullptr && source.is_copying(*table);
+        return made;
     };
     // A relation has been stale since the first of several troubles that follow each other.
     const auto earliest = [&](std::int64_t fallback_ms) {

@@ -33,7 +33,14 @@ std::optional<auth::ApiKey> key_of(const std::string& name, const apply::ObjectB
     if (!digest || !role || !streams || !groups) return std::nullopt;
     const auth::RateLimit limit{static_cast<std::uint64_t>(leading_number<std::int64_t>(body[4])),
                                 static_cast<std::uint64_t>(leading_number<std::int64_t>(body[5]))};
-    return auth::ApiKey{name, *digest, *role, streams.value(), groups.value(), limit, key_detail(body, "scram")};
+    return auth::ApiKey{name,
+                        *digest,
+                        *role,
+                        streams.value(),
+                        groups.value(),
+                        limit,
+                        key_detail(body, "scram"),
+                        key_detail(body, "strict") == "on"};
 }
 
 std::string digest_of_rights(const std::string& origin, const auth::ApiKey& key) {
@@ -162,7 +169,10 @@ apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, 
             std::to_string(key.limit.events_per_second),
             std::to_string(key.limit.bytes_per_second),
             std::to_string(expires_at_ms),
-            format >= Format::v5 ? json_object({{"made_by", made_by}, {"scram", key.scram}}) : ""};
+            format >= Format::v5
+                ? json_object(
+                      {{"made_by", made_by}, {"scram", key.scram}, JsonMember("strict", "on").only_if(key.is_strict)})
+                : ""};
 }
 
 apply::ObjectBody public_key_body(const auth::PublicKey& key, std::int64_t expires_at_ms, std::string_view made_by) {

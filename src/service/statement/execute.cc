@@ -4,6 +4,7 @@
 #include "query/stored_tables.h"
 #include "query/tables.h"
 #include "statement/detail/placement.h"
+#include "statement/detail/query_health.h"
 #include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
 #include "statement/detail/table_edit.h"
@@ -147,7 +148,9 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     sql::Statement parsed = TRY(parse_one(request.text));
     // Once: nothing is left to respell.
     if (const auto respelled = respelled_query(request, parsed)) return execute(context, caller, *respelled, sink);
-    const Run run{.context = context, .caller = caller, .request = request, .sink = sink, .table = request.table};
+    const std::optional<Request> own = with_rules_of_health(request, parsed);
+    const Run run{
+        .context = context, .caller = caller, .request = own ? *own : request, .sink = sink, .table = request.table};
     if (auto refused = check_role(run, parsed)) return std::move(*refused);
     if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
     TRY(check_names_current(run, parsed));

@@ -18,6 +18,10 @@
 #include <utility>
 #include <vector>
 
+namespace weir::sql {
+struct DeleteRows;
+}
+
 namespace weir::statement {
 
 // Checked events for one stream or table, which are not stored yet (held_rows.h).
@@ -29,7 +33,7 @@ struct HeldRows {
     ObjectId id = {};
     std::string lines = {};  // NDJSON
     std::int64_t count = 0;
-    // For Request::returning, the values of each row that is neither rejected nor a duplicate (packed_values.h).
+    // For RETURNING, the results of each row that is neither rejected nor a duplicate (packed_values.h).
     std::string returned = {};
     // The stored rows that some of the events replace, which must be the same at COMMIT (detail/table_rows.h). If
     // there are any, the next two say when the first was read.
@@ -65,16 +69,16 @@ struct Request {
     // Gets the rows, which are then not stored, and the summary counts those that would be. It stays empty if the
     // statement fails. A statement whose rows are all rejected still stores its dead letters.
     HeldRows* held = nullptr;
-    std::vector<std::string> returning = {};  // with `held`: the columns of RETURNING
     // An edit (detail/table_edit.h) holds its rows only with this flag. Otherwise `held` gets only what it returns.
     bool holds_edits = false;
     const HeldRows* earlier = nullptr;        // what the transaction holds for the same table; an edit sees these rows
     const query::TableRows* table = nullptr;  // a SELECT may read it besides the others
     // A query fails if what it reads has a worse health, and warns if that is not current. Nothing: it does neither.
     std::optional<catalog::Health> worst_health = catalog::Health::stopped;
-    bool hides_causes = false;    // it is told only the health and its time, as a limited key is
-    std::string query_zone = {};  // of what the statement reads (sql/binder/time_zone.h); empty: UTC
-    bool wants_buckets = false;   // see query::QueryColumn
+    bool hides_causes = false;                  // it is told only the health and its time, as a limited key is
+    std::string query_zone = {};                // of what the statement reads (sql/binder/time_zone.h); empty: UTC
+    bool wants_buckets = false;                 // see query::QueryColumn
+    const sql::DeleteRows* deletion = nullptr;  // execute() sets it, because a DELETE has its own rules of health
 
     std::int64_t deadline_us() const { return arrived_us + timeout_ms * 1000; }
 };

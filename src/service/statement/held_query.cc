@@ -22,13 +22,6 @@ std::string held_column(std::size_t part, std::string_view name) {
     return concat("p", part, "_", name);
 }
 
-// The table has a UUID as TEXT, which would compare differently.
-std::string held_value(const record::Schema& schema, std::size_t part, const std::string& name) {
-    const int place = schema.column(name);
-    const bool is_uuid = place >= 0 && schema.columns[static_cast<std::size_t>(place)].subtype == record::Subtype::uuid;
-    return concat(is_uuid ? "CAST(h." : "h.", sql::quoted_name(held_column(part, name)), is_uuid ? " AS UUID)" : "");
-}
-
 // Of a table's rows with the same key, only the last one is returned.
 Result<query::OwnedRows> latest_held_rows(const Context& context, const record::StreamPtr& stream,
                                           const HeldRows& held) {
@@ -52,7 +45,7 @@ std::optional<std::string> held_source(const Context& context, const HeldRows& r
         std::string list;
         for (const std::string& name : names)
             append_all(list, list.empty() ? "" : ", ",
-                       is_held ? held_value(stream->schema, part, name) : "s." + sql::quoted_name(name));
+                       is_held ? "h." + sql::quoted_name(held_column(part, name)) : "s." + sql::quoted_name(name));
         return list;
     };
     const std::string from_held = concat(" FROM ", brought_table, " AS h WHERE h.part = ", part);
@@ -77,7 +70,7 @@ Result<query::TableRows> held_table(const Context& context, std::span<const Held
         if (stream == nullptr) return lost_its_name(parts[part]->stream);
         const auto first = std::ssize(table.columns);
         for (const record::Column& column : stream->schema.columns)
-            table.columns.emplace_back(held_column(part, column.name), result_type(column));
+            table.columns.emplace_back(held_column(part, column.name), brought_type(column));
         query::OwnedRows rows = TRY(latest_held_rows(context, stream, *parts[part]));
         for (std::vector<query::OwnedValue>& row : rows) {
             row.insert(row.begin(), static_cast<std::size_t>(first), query::OwnedValue());

@@ -5,10 +5,12 @@
 //
 // From format 6 on, both may go on with: holds edits u8 | the rows that were seen | read at u64 | version u32.
 // With the step `hold`, the rows of the call are Request::earlier.
+// From format 7 on, RETURNING is a part of the text, and a call may end with: requires current u8.
 #include "statement/held_rows.h"
 
 #include "base/message.h"
 #include "sql/tokens.h"
+#include "statement/detail/older_shards.h"
 #include "statement/detail/run.h"
 #include "statement/detail/table_edit.h"
 #include "statement/other_shards.h"
@@ -26,14 +28,16 @@ struct InsertCall {
     std::vector<std::string> returning = {};
     HeldRows rows = {};
     bool holds_edits = false;
+    bool requires_current = false;
 };
 
 void held_fields(auto& wire, auto& rows) {
     wire(rows.stream, rows.id, rows.lines, rows.count, rows.returned);
 }
 
-void write_edit_fields(MessageWriter& out, bool holds_edits, const HeldRows& rows) {
-    if (holds_edits || !rows.seen.empty()) out(holds_edits, rows.seen, rows.read_at, rows.version);
+void write_edit_fields(MessageWriter& out, bool holds_edits, const HeldRows& rows, bool requires_current = false) {
+    if (holds_edits || !rows.seen.empty() || requires_current) out(holds_edits, rows.seen, rows.read_at, rows.version);
+    if (requires_current) out(requires_current);
 }
 
 bool read_edit_fields(MessageReader& in, HeldRows& rows) {  // returns `holds_edits`
@@ -60,7 +64,7 @@ Result<query::QuerySummary> send_insert(cluster::Shards& shards, ShardId shard, 
     write_caller(out, caller);
     out(call.step);
     insert_call_fields(out, call);
-    write_edit_fields(out, call.holds_edits, call.rows);
+    write_edit_fields(out, call.holds_edits, call.rows, call.requires_current);
     const std::string answer = TRY(ask_to_insert(shards, shard, bytes));
     MessageReader in(answer);
     query::QuerySummary summary;
@@ -100,24 +104,31 @@ Result<query::QuerySummary> store_held(const Context& context, const auth::Calle
     return send_insert(*context.shards, shard, caller, {.step = InsertStep::store, .rows = std::move(rows)}, none);
 }
 
-Result<query::QuerySummary> insert_in_shard(const Context& context, ShardId shard, const auth::Caller& caller,
-                                            const Request& request) {
+Result<query::QuerySummary> change_rows_in_shard(const Context& context, ShardId shard, const auth::Caller& caller,
+                                                 const Request& request) {
     const Format format = context.catalog.snapshot()->format;
+    const bool is_insert = sql::same_word(sql::first_word(request.text), "INSERT");
     // An older node would run a held DELETE at once.
-    if (!sql::same_word(sql::first_word(request.text), "INSERT")) TRY(require_format(format, Format::v6, edit_feature));
-    if (format < Format::v5) {
-        query::QuerySummary summary = TRY(change_in_shard(*context.shards, shard, caller, request.text));
-        if (!request.time_zone.empty())
-            summary.warnings.emplace_back(
-                "until data format 5 is in force, a stream of another shard reads a time without an offset as UTC");
-        return summary;
-    }
-    const auto step = request.held != nullptr ? InsertStep::hold : InsertStep::run;
-    HeldRows none;
-    InsertCall call{step, request.text, request.time_zone, request.timeout_ms, request.returning};
-    call.holds_edits = request.holds_edits && format >= Format::v6;
-    if (call.holds_edits && request.earlier != nullptr) call.rows = *request.earlier;
-    return send_insert(*context.shards, shard, caller, call, request.held != nullptr ? *request.held : none);
+    if (!is_insert && request.held != nullptr) TRY(require_format(format, Format::v6, edit_feature));
+    const SendChange send = [&](std::string text, std::vector<std::string> returned) -> Result<query::QuerySummary> {
+        if (format < (is_insert || request.held != nullptr ? Format::v5 : Format::v7)) {
+            query::QuerySummary summary = TRY(change_in_shard(*context.shards, shard, caller, text));
+            if (is_insert && !request.time_zone.empty())
+                summary.warnings.emplace_back(
+                    "until data format 5 is in force, a stream of another shard reads a time without an offset as UTC");
+            return summary;
+        }
+        const auto step = request.held != nullptr ? InsertStep::hold : InsertStep::run;
+        HeldRows none;
+        InsertCall call{step, std::move(text), request.time_zone, request.timeout_ms, std::move(returned)};
+        call.holds_edits = request.holds_edits && format >= Format::v6;
+        call.requires_current = request.worst_health == catalog::Health::current && format >= Format::v7;
+        if (call.holds_edits && request.earlier != nullptr) call.rows = *request.earlier;
+        return send_insert(*context.shards, shard, caller, call, request.held != nullptr ? *request.held : none);
+    };
+    if (format >= Format::v7) return send(request.text, {});
+    EachRow no_rows;
+    return change_in_older_shard({context, caller, request, no_rows}, send);
 }
 
 Result<std::string> answer_insert(const Context& context, std::string_view bytes) {
@@ -128,18 +139,22 @@ Result<std::string> answer_insert(const Context& context, std::string_view bytes
     if (call.step == InsertStep::copy) return answer_copy(context, caller, in);
     insert_call_fields(in, call);
     call.holds_edits = read_edit_fields(in, call.rows);
+    if (in.goes_on()) in(call.requires_current);
     if (!in.is_whole() || call.step > InsertStep::store) return malformed_call();
+    for (const std::string& name : call.returning)
+        append_all(call.text, &name == call.returning.data() ? "\nRETURNING " : ",", sql::quoted_name(name));
     HeldRows held;
     const Request request{.text = std::move(call.text),
                           .timeout_ms = call.timeout_ms,
                           .arrived_us = context.clock.monotonic_us(),
                           .committed = context.catalog.home().committed(),
                           .has_own_limits = true,
+                          .has_no_rows = true,
                           .time_zone = std::move(call.time_zone),
                           .held = call.step == InsertStep::hold ? &held : nullptr,
-                          .returning = std::move(call.returning),
                           .holds_edits = call.holds_edits,
-                          .earlier = call.step == InsertStep::hold ? &call.rows : nullptr};
+                          .earlier = call.step == InsertStep::hold ? &call.rows : nullptr,
+                          .worst_health = call.requires_current ? catalog::Health::current : catalog::Health::stopped};
     EachRow none;
     const query::QuerySummary summary =
         TRY(call.step == InsertStep::store ? store_here(context, caller, std::move(call.rows))

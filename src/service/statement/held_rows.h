@@ -16,10 +16,10 @@ Result<query::QuerySummary> store_held(const Context& context, const auth::Calle
 // Fails as store_held() would if this node knows that the stream has been dropped or renamed.
 Status check_held(const Context& context, const HeldRows& rows);
 
-// Runs an INSERT or an edit whose Outcome::elsewhere is `shard`, with the request's zone. Before format 5, it stores
+// Runs a change of rows whose Outcome::elsewhere is `shard`, with the request's zone. Before format 5, it stores
 // the rows even with Request::held, and warns that the zone is not applied.
-Result<query::QuerySummary> insert_in_shard(const Context& context, ShardId shard, const auth::Caller& caller,
-                                            const Request& request);
+Result<query::QuerySummary> change_rows_in_shard(const Context& context, ShardId shard, const auth::Caller& caller,
+                                                 const Request& request);
 
 // Answers what these functions send to another shard.
 Result<std::string> answer_insert(const Context& context, std::string_view bytes);

@@ -3,9 +3,11 @@
 #include "syntax/parser.h"
 
 #include "base/ascii.h"
+#include "base/limits.h"
 #include "base/number_text.h"
 #include "base/reason.h"
 #include "record/time_math.h"
+#include "syntax/change.h"
 
 #include <algorithm>
 #include <array>
@@ -144,6 +146,22 @@ bool compares(Op op) {
     return op == Op::equal || op == Op::not_equal || binding_of(op) == Binding::order;
 }
 
+constexpr std::string_view only_locking_clause =
+    "the only locking clause is FOR UPDATE, in a SELECT from one table without subqueries in its list, and without "
+    "NOWAIT or SKIP LOCKED";
+
+// Whether it is one SELECT from one named table, which ends after FROM or WHERE. The query may sort and limit it.
+bool filters_one_table(const Query& query) {
+    const Select& select = *query.selects[0];
+    return query.with.empty() && query.selects.size() == 1 && select.from.size() == 1 &&
+           select.from[0].form == Table::Form::name && select.from[0].columns.empty() && select.from[0].on == nullptr &&
+           std::max(select.where_end, select.from[0].span.last) == select.span.last;
+}
+
+bool has_subquery(const Item& item) {
+    return item.value != nullptr && contains(*item.value, [](const Expr& part) { return part.query != nullptr; });
+}
+
 class Parser {
   public:
     Parser(Tree& tree, Grammar grammar, std::size_t first)
@@ -169,6 +187,26 @@ class Parser {
         if (is_all && peek().kind != TokenKind::end) expected("the end of the expression");
         if (fault_) return std::move(*fault_);
         return whole;
+    }
+
+    Result<Change> whole_change(InsertedRows rows) {
+        Change out;
+        out.is_explained = take("EXPLAIN");
+        if (out.is_explained || sees_keyword("DELETE"))
+            deletion(out);
+        else if (take_keyword("INSERT"))
+            insertion(out, rows);
+        else if (take_keyword("UPDATE"))
+            update(out);
+        else if (take("TRUNCATE"))
+            truncation(out);
+        else
+            select_for_update(out);
+        while (take(";")) {
+        }
+        if (peek().kind != TokenKind::end) expected("the end of the statement");
+        if (fault_) return std::move(*fault_);
+        return out;
     }
 
   private:
@@ -299,6 +337,221 @@ class Parser {
         Parser& parser_;
     };
 
+    // Changes of rows.
+
+    void unsupported(std::size_t token, std::string_view why) {
+        if (fault_) return;
+        fault_ = with_reason(Reason::unsupported_syntax,
+                             error_at(tree_.tokens[token].position, std::string(why), Errc::unsupported));
+    }
+
+    // PostgreSQL's tokens have words such as SET in quotes, because they are names elsewhere.
+    bool sees_keyword(std::string_view word) const {
+        return sees(word) || (is_postgres_ && peek().kind == TokenKind::quoted && same_word(token_value(peek()), word));
+    }
+    bool take_keyword(std::string_view word) { return sees_keyword(word) && take(peek().text); }
+    bool take_both(std::string_view first, std::string_view second) {
+        return sees(second, 1) && take(first) && take(second);
+    }
+    bool sees_end() const { return peek().kind == TokenKind::end || sees(";"); }
+
+    // The ON of a join may stand before a column called `conflict`.
+    bool sees_on_conflict() const {
+        return sees("ON") && sees("CONFLICT", 1) && (sees("(", 2) || sees("DO", 2) || sees("ON", 2));
+    }
+
+    std::string column_name() {
+        if (!peek().is_name()) expected("a column");
+        return token_value(next());
+    }
+    std::vector<std::string> column_names() {
+        expect("(");
+        std::vector<std::string> out = several(&Parser::column_name);
+        expect(")");
+        return out;
+    }
+
+    void target(Table& out) {
+        if (is_identifier(peek(1)) && !sees("\"set\"", 1)) take("ONLY");  // no table inherits from another
+        if (!is_postgres_) take_both("public", ".");
+        out.span.first = at_;
+        do {
+            if (!peek().is_name()) expected("the name of a stream or table");
+            append_all(out.name, out.name.empty() ? "" : ".", token_value(next()));
+        } while (is_postgres_ && take("."));
+        out.span.last = at_;
+        if (take("AS")) out.alias = column_name();
+    }
+
+    const Expr* value_or_default() { return take("DEFAULT") ? nullptr : expression(); }
+
+    std::vector<const Expr*> values_in_parentheses() {
+        expect("(");
+        std::vector<const Expr*> out = several(&Parser::value_or_default);
+        expect(")");
+        return out;
+    }
+
+    // a = x, (b, c) = [ROW] (y, z)
+    void assignments(Change& out) {
+        do {
+            const bool is_list = sees("(");
+            const std::vector<std::string> columns = is_list ? column_names() : std::vector{column_name()};
+            expect("=");
+            if (is_list) take("ROW");
+            if (is_list && sees_query())
+                unsupported(at_, "SET (a, b) = (SELECT ...) is not supported: use UPDATE ... FROM");
+            const std::size_t first = at_;
+            const std::vector<const Expr*> values = is_list ? values_in_parentheses() : std::vector{value_or_default()};
+            if (values.size() != columns.size()) return fail(first, "SET needs one value for each column");
+            for (std::size_t i = 0; i < columns.size(); ++i)
+                out.assignments.push_back({columns[i], values[i]});
+            if (out.assignments.size() > limits::columns_max) refuse(first, "SET lists too many columns");
+        } while (take(","));
+    }
+
+    void matches(Change& out, std::string_view word) {
+        if (take(word)) {
+            out.from_span.first = at_;
+            out.from = tables();
+            out.from_span.last = at_;
+        }
+        if (!take("WHERE")) return;
+        if (sees("CASCADE") && (peek(1).kind == TokenKind::end || sees(";", 1))) expected("a condition after WHERE");
+        out.where = expression();
+    }
+
+    void returning(Change& out) {
+        out.returning_token = at_;
+        if (take("RETURNING")) out.returning = several(&Parser::item);
+        if (const auto found = std::ranges::find_if(out.returning, has_subquery); found != out.returning.end())
+            unsupported(found->span.first, "RETURNING cannot have a subquery: send it as a statement of its own");
+    }
+
+    void insertion(Change& out, InsertedRows rows) {
+        expect("INTO");
+        target(out.target);
+        if (sees("(") && (!(sees_query() || sees("(", 1)) || sees(",", 2) || sees(")", 2)))
+            out.columns = column_names();
+        out.source_span.first = at_;
+        if (take("VALUES")) {
+            out.rows = several(rows == InsertedRows::parsed ? &Parser::inserted_row : &Parser::skipped_row);
+            if (peek().is_one_of(query_tail_words)) out.rows.clear();
+        } else if (!sees("(") && !peek().is_one_of({"SELECT", "WITH", "TABLE"})) {
+            expected("SELECT, WITH or VALUES");
+        }
+        if (out.rows.empty()) {
+            // It may have begun with VALUES, whose nodes and parameters are made again.
+            at_ = out.source_span.first;
+            tree_ = Tree(tree_.tokens);
+            parameter_last_ = 0;
+            parameter_names_.clear();
+            out.query = query();
+        }
+        out.source_span.last = at_;
+        if (take_both("ON", "CONFLICT")) on_conflict(out);
+        returning(out);
+    }
+
+    InsertedRow inserted_row() {
+        InsertedRow out{.span = {at_, at_}, .values = values_in_parentheses()};
+        out.span.last = at_;
+        return out;
+    }
+    InsertedRow skipped_row() {
+        const std::size_t first = at_;
+        expect("(");
+        skip_to_close();
+        expect(")");
+        return {.span = {first, at_}};
+    }
+
+    void on_conflict(Change& out) {
+        if (sees("ON"))
+            unsupported(at_,
+                        "ON CONFLICT ON CONSTRAINT is not supported, because keys have no names: list the key's "
+                        "columns, as in ON CONFLICT (id)");
+        if (take("(")) {
+            if (peek().is_name()) out.conflict_key = several(&Parser::column_name);
+            if (out.conflict_key.empty() || !take(")"))
+                unsupported(at_, "ON CONFLICT (...) takes only the names of the key's columns");
+        }
+        if (sees("WHERE"))
+            unsupported(at_, "ON CONFLICT does not support WHERE before DO, because a key covers all rows");
+        expect("DO");
+        if (take_keyword("NOTHING")) {
+            out.on_conflict = Change::OnConflict::nothing;
+        } else if (out.conflict_key.empty() && take("FAIL")) {
+            out.on_conflict = Change::OnConflict::fail;
+        } else {
+            out.on_conflict = Change::OnConflict::update;
+            if (!take_keyword("UPDATE") || !take_keyword("SET")) expected("DO NOTHING or DO UPDATE SET");
+            assignments(out);
+            if (take("WHERE")) out.where = expression();
+        }
+    }
+
+    void update(Change& out) {
+        out.verb = Change::Verb::update;
+        target(out.target);
+        if (!out.target.alias && !sees_keyword("SET") && peek(1).is_name()) out.target.alias = column_name();
+        if (!take_keyword("SET")) expected("SET");
+        // Before format 7, SELECT ... FOR UPDATE goes to another shard as SET ().
+        if (is_postgres_ || !take_both("(", ")")) assignments(out);
+        matches(out, "FROM");
+        returning(out);
+    }
+
+    void deletion(Change& out) {
+        out.verb = Change::Verb::deletion;
+        if (!take_keyword("DELETE")) expected("DELETE");
+        expect("FROM");
+        target(out.target);
+        // A last word is no alias, because DELETE FROM t WHRE must not delete everything.
+        if (!out.target.alias && is_identifier(peek()) && !sees("CASCADE") &&
+            peek(1).is_one_of({"USING", "WHERE", "RETURNING"}))
+            out.target.alias = name();
+        matches(out, "USING");
+        for (std::size_t before = 0; std::exchange(before, at_) != at_;) {
+            out.cascades = out.cascades || take("CASCADE");
+            out.forgets_ids = out.forgets_ids || take_both("FORGET", "IDS");
+            out.allows_stale = out.allows_stale || take_both("ALLOW", "STALE");
+        }
+        if (out.is_explained && sees("RETURNING")) fail(at_, "EXPLAIN DELETE has no RETURNING");
+        returning(out);
+    }
+
+    // There are no sequences, so RESTART IDENTITY changes nothing.
+    void truncation(Change& out) {
+        out.verb = Change::Verb::truncate;
+        take("TABLE");
+        target(out.target);
+        if (sees(",")) unsupported(at_, "TRUNCATE takes one table: send a statement for each");
+        if (take("RESTART") || take("CONTINUE")) expect("IDENTITY");
+        out.cascades = !take("RESTRICT") && take("CASCADE");
+        out.returning_token = at_;
+    }
+
+    void select_for_update(Change& out) {
+        out.verb = Change::Verb::select;
+        may_lock_ = true;
+        out.query = query();
+        Query& whole = tree_.queries.back();
+        const Select& only = *whole.selects[0];
+        const std::size_t clause = at_;
+        expect("FOR");
+        take_both("NO", "KEY");
+        if (!take_keyword("UPDATE") || !filters_one_table(whole) || std::ranges::any_of(only.items, has_subquery))
+            return unsupported(clause, only_locking_clause);
+        out.target = only.from[0];
+        out.where = only.where;
+        out.returning = only.items;
+        const bool is_of_target = !take("OF") || concat(".", out.target.qualifier()).ends_with("." + name());
+        if (is_postgres_) limits(whole);
+        if (!is_of_target || !sees_end()) unsupported(clause, only_locking_clause);
+        out.returning_token = at_;
+    }
+
     // Queries.
 
     const Query* query() {
@@ -356,11 +609,8 @@ class Parser {
                 if (sees("WITH")) fail(at_, "WITH TIES is not supported: filter by rank()", Reason::unsupported_syntax);
                 expect("ONLY");
             } else {
-                if (sees("FOR"))
-                    fail(at_,
-                         "the only locking clause is FOR UPDATE, in a SELECT from one table without subqueries in its "
-                         "list, and without NOWAIT or SKIP LOCKED",
-                         Reason::unsupported_syntax);
+                if (sees("FOR") && !(may_lock_ && depth_ == 1))
+                    fail(at_, only_locking_clause, Reason::unsupported_syntax);
                 if (sees("INTO"))
                     fail(at_, "this clause is not supported: a query only reads", Reason::unsupported_syntax);
                 return;
@@ -461,6 +711,7 @@ class Parser {
     // Our own clauses begin with words that are names to SQLite. They stay names wherever no such clause can be meant.
     bool sees_our_clause() {
         if (is_postgres_ && (peek().is_one_of(query_tail_words) || peek().kind == TokenKind::string)) return true;
+        if (may_lock_ && sees("FOR")) return true;
         if (sees("ASOF")) return sees_join(1);
         if (sees("OFFSET")) return peek(1).kind == TokenKind::number || peek(1).kind == TokenKind::parameter;
         if (sees_semi_or_anti(0) && sees_join(1)) {
@@ -492,7 +743,7 @@ class Parser {
             entry.is_not_indexed = take("NOT");
             if (entry.is_not_indexed) expect("INDEXED");
             entry.end = at_;
-            if (take("ON"))
+            if (!sees_on_conflict() && take("ON"))
                 entry.on = expression();
             else if (take("USING"))
                 entry.using_columns = names();
@@ -657,6 +908,8 @@ class Parser {
             node.height = std::max(node.height, part->height + 1);
         if (node.query != nullptr) node.height = std::max(node.height, node.query->height + 1);
         if (node.height > height_max) fail(node.token, "the expression is nested too deeply", Reason::too_complex);
+        if (tree_.exprs.size() > limits::sql_bytes_max)
+            fail(node.token, "the statement is too long", Reason::too_many_terms);
         highest_ = std::max(highest_, node.height);
         return &tree_.exprs.emplace_back(std::move(node));
     }
@@ -1129,6 +1382,7 @@ class Parser {
     const bool has_additions_, is_postgres_;
     std::size_t at_;
     std::size_t depth_ = 0;
+    bool may_lock_ = false;      // FOR UPDATE may follow the outermost query
     std::uint32_t highest_ = 0;  // of the nodes of the present query
     std::uint32_t parameter_last_ = 0;
     std::map<std::string, std::uint32_t> parameter_names_;
@@ -1148,6 +1402,17 @@ Result<const Expr*> parse_expression(Tree& tree, Grammar grammar) {
 
 Result<const Expr*> parse_expression_at(Tree& tree, Grammar grammar, std::size_t first) {
     return Parser(tree, grammar, first).one_expression(false);
+}
+
+Result<Change> parse_change(Tree& tree, Grammar grammar, InsertedRows rows) {
+    return Parser(tree, grammar, 0).whole_change(rows);
+}
+
+const Select* whole_rows_of(const Query& query) {
+    const Select& select = *query.selects[0];
+    const bool is_star = select.items.size() == 1 && select.items[0].value == nullptr && select.items[0].table.empty();
+    const bool has_all = !select.is_distinct && select.distinct_on.empty() && select.span.last == query.span.last;
+    return is_star && has_all && filters_one_table(query) && !select.from[0].alias ? &select : nullptr;
 }
 
 Result<Parsed<Query>> read_query(std::string_view text, Grammar grammar) {

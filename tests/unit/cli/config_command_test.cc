@@ -59,6 +59,7 @@ TEST_CASE("print, whole") {
           "postgres.listen = \"off\"\n"
           "postgres.tls = true\n"
           "postgres.auth = \"password\"\n"
+          "postgres.strict = false\n"
           "postgres.timeout = \"1m\"\n"
           "postgres.spool_bytes = \"1GiB\"\n"
           "cluster.nodes = []\n"

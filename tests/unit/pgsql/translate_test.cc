@@ -119,9 +119,10 @@ TEST_CASE("INSERT and DELETE are printed as our own statements") {
     f(R"(delete from "public"."orders" o where o.username like 'a%' cascade;)",
       R"(DELETE FROM "orders" WHERE ("orders"."userName" GLOB 'a*') CASCADE)");
     f("EXPLAIN DELETE FROM orders WHERE orders.n = '5'", R"(EXPLAIN DELETE FROM "orders" WHERE ("orders"."n" = 5))");
-    f("DELETE FROM orders", "42601@0");
-    f("DELETE FROM orders WHERE true LIMIT 1", "42601@0");
-    f("DELETE FROM orders, orders b WHERE true", "42601@0");
+    f("DELETE FROM orders", R"(DELETE FROM "orders" WHERE true)");
+    f("DELETE FROM orders WHRE", "42601@19");
+    f("DELETE FROM orders WHERE true LIMIT 1", "42601@30");
+    f("DELETE FROM orders, orders b WHERE true", "42601@18");
     f("DELETE FROM orders WHERE m = 1", "42703@25");
     f("DELETE FROM pg_class WHERE true", "42P01@12");
     f("INSERT INTO public.orders (n, at) VALUES (-1, '2026-01-01 10:00'), ('x', TIMESTAMPTZ '2026-01-01 10:00')",
@@ -151,6 +152,10 @@ TEST_CASE("every beginning of an INSERT or DELETE is translated or refused") {
     for (const std::string text :
          {"INSERT INTO public.orders AS o (n, at) VALUES ($1, now()), (2, 'epoch');",
           "INSERT INTO orders (SELECT n FROM orders ORDER BY 1)",
+          "INSERT INTO orders (n) VALUES (DEFAULT) ON CONFLICT (n) DO UPDATE SET n = 1 WHERE true RETURNING *",
+          "UPDATE orders o SET (n, at) = ROW(p.n, DEFAULT) FROM orders p WHERE o.n = p.n RETURNING p.*, o.n + 1 m",
+          "SELECT n FROM orders o ORDER BY 1 FOR NO KEY UPDATE OF o LIMIT 1",
+          "TRUNCATE TABLE ONLY orders RESTART IDENTITY CASCADE",
           "EXPLAIN DELETE FROM ONLY orders AS o WHERE n IN (SELECT n FROM orders) CASCADE;;"}) {
         CHECK(!translated(text, {}, translate_change).error);
         for (std::size_t size = 0; size < text.size(); ++size) {

@@ -43,11 +43,23 @@ TEST_CASE("commands of a session are read by PostgreSQL's grammar") {
     f("COPY t TO STDOUT (ENCODING 'latin1')", "0A000 at 18");
     f("COPY t FROM '/tmp/t'", "0A000 at 12");
     f("COPY t (a) FROM STDIN CSV WHERE a > 1", "0A000 at 26");
-    f("INSERT INTO t VALUES (1) RETURNING t.a AS b, *;", "INSERT 0||INSERT INTO t VALUES (1) ");
+    f("INSERT INTO t VALUES (1) RETURNING t.a AS b, *;", "INSERT 0||INSERT INTO t VALUES (1) RETURNING t.a AS b, *;");
     f("INSERT INTO t VALUES (1) RETURNING a,", "42601 at 37");
     f("SET TIME ZONE INTERVAL '-08:00' HOUR TO MINUTE", "SET||timezone=<-08:00>+08:00;");
     f("FETCH BACKWARD 2 FROM c", "55000 at 6");
     f("COMMIT now", "42601 at 7");
+}
+
+TEST_CASE("a table's columns get the clauses that give them PostgreSQL's meaning") {
+    const auto f = [](const char* statement, const char* want) {
+        CHECK(with_column_clauses(parse_command(statement).value(), {true, true, true}) == want);
+    };
+    f("CREATE TABLE t (int int PRIMARY KEY, b bigint CHECK (b::int > 0), c int2 DEFAULT 1)",
+      "CREATE TABLE t (int int \nBITS 32 PRIMARY KEY, b bigint CHECK (b::int > 0), c int2 \nBITS 16 DEFAULT 1\nIF "
+      "ABSENT )");
+    f("ALTER TABLE t ALTER a SET DEFAULT 5, ALTER b DROP DEFAULT, ALTER COLUMN c SET DATA TYPE int, DROP int",
+      "ALTER TABLE t ALTER a SET DEFAULT 5\nIF ABSENT , ALTER b DROP DEFAULT, ALTER COLUMN c SET DATA TYPE int\nBITS "
+      "32 , DROP int");
 }
 
 }  // namespace

@@ -154,6 +154,17 @@ TEST_CASE("a MASK must leave what the columns can read, and the keys as they are
     CHECK(after("ALTER STREAM s SET MASK ('$.x' AS LAST 2)").ends_with(" MASK ('$.x' AS LAST 2)"));
 }
 
+TEST_CASE("the range of an integer, and IF ABSENT for a table's old column, wait for format 7") {
+    CreateStream table = std::get<CreateStream>(parse("CREATE TABLE t (k INT BITS 16 PRIMARY KEY, n INT)").value());
+    CHECK(!settle_stream(table, nullptr, Format::v6));
+    REQUIRE(settle_stream(table, nullptr, Format::v7));
+    AlterStream alter = std::get<AlterStream>(parse("ALTER TABLE t ALTER n SET DEFAULT 5 IF ABSENT").value());
+    REQUIRE(settle_stream(alter, Format::v6));
+    const CreateStream next = altered(table, alter).value();
+    CHECK(!check_kept_nulls(table.schema, next.schema, Format::v6));
+    CHECK(check_kept_nulls(table.schema, next.schema, Format::v7));
+}
+
 TEST_CASE("INSERT is a copy only if its query is SELECT * of one name") {
     const auto f = [](const std::string& rest, const std::string& source, const std::string& condition = "") {
         INFO(rest);
@@ -168,7 +179,7 @@ TEST_CASE("INSERT is a copy only if its query is SELECT * of one name") {
     f("(n) SELECT * FROM a", "");
     f("VALUES (1), (2)", "");
     f("VALUES (1) ON CONFLICT DO NOTHING", "");
-    for (const std::string rest : {"", "(n)", "VALUES (1) RETURNING n + 1", "SELECT 1 ON CONFLICT DO",
+    for (const std::string rest : {"", "(n)", "VALUES (1) RETURNING sum(n)", "SELECT 1 ON CONFLICT DO",
                                    "SELECT * FROM a WHERE 1) OR (1", "VALUES (1); SELECT 1"})
         CHECK(!parse("INSERT INTO t " + rest));
 }

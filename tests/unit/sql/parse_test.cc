@@ -735,7 +735,11 @@ TEST_CASE("DELETE has a condition that cannot leave its parentheses, and is reco
     CHECK((deletion.cascade && deletion.is_explained && !is_read(parsed.value())));
     refuses(Errc::invalid_argument, "DELETE FROM s", "", "needs WHERE");
     refuses(Errc::invalid_argument, "DELETE FROM s WHERE CASCADE", "CASCADE", "expected a condition");
-    refuses(Errc::invalid_argument, "DELETE FROM s WHERE a) OR (1", ")", "without");
+    refuses(Errc::invalid_argument, "DELETE FROM s WHERE a) OR (1", ")", "has no");
     CHECK(without_literals("DELETE FROM s /* ann */ WHERE a IN ('x''y', 17, 1.5, x'00', ?1) -- ann") ==
           "DELETE FROM s WHERE a IN (?, ?, ?, ?, ?1)");
+    const DeleteRows recorded =
+        recorded_deletion("DELETE FROM public.s x WHERE x.t < TIMESTAMP ? FORGET IDS").value_or(DeleteRows());
+    CHECK(recorded.name == "s");
+    CHECK(recorded.forgets_ids);
 }

@@ -52,19 +52,16 @@ Result<os::TempFolder> make_undo_folder(const std::string& parent) {
 
 bool is_mark_of(const archive::Mark& mark, const std::string& object) {
     if (mark.kind != archive::Mark::Kind::drop && mark.kind != archive::Mark::Kind::deletion) return false;
+    if (const auto deletion = sql::recorded_deletion(mark.what)) return same_text(deletion->name, object);
     const Result<sql::Statement> parsed = sql::parse(mark.what);
     if (!parsed) return false;
     const auto* const drop = std::get_if<sql::DropObject>(&parsed.value());
-    const auto* const deletion = std::get_if<sql::DeleteRows>(&parsed.value());
-    return (drop != nullptr && same_text(drop->name, object)) ||
-           (deletion != nullptr && same_text(deletion->name, object));
+    return drop != nullptr && same_text(drop->name, object);
 }
 
 bool forgets_ids_of(const std::string& statement, const std::string& then, const std::string& now) {
-    const Result<sql::Statement> parsed = sql::parse(statement);
-    const auto* const deletion = parsed ? std::get_if<sql::DeleteRows>(&parsed.value()) : nullptr;
-    return deletion != nullptr && deletion->forgets_ids &&
-           (same_text(deletion->name, then) || same_text(deletion->name, now));
+    const std::optional<sql::DeleteRows> deletion = sql::recorded_deletion(statement);
+    return deletion && deletion->forgets_ids && (same_text(deletion->name, then) || same_text(deletion->name, now));
 }
 
 // Returns the flows that the DELETE after `moment` has changed. nullopt: its end was not found.

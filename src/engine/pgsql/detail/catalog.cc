@@ -98,9 +98,9 @@ constexpr Filled filled_relations[] = {
     {"information_schema.columns", "$2 JOIN $1 ON column1 = typ",
      "table_catalog=$1;table_schema='public';table_name=rel;column_name=col;ordinal_position=position;"
      "column_default=$3;is_nullable=iif(not_null, 'NO', 'YES');data_type=column3;"
-     "numeric_precision=CASE typ WHEN 20 THEN 64 WHEN 701 THEN 53 ELSE digits END;"
-     "numeric_precision_radix=CASE WHEN typ IN (20, 701) THEN 2 WHEN typ = 1700 THEN 10 END;"
-     "numeric_scale=CASE typ WHEN 20 THEN 0 ELSE places END;"
+     "numeric_precision=CASE typ WHEN 20 THEN 64 WHEN 21 THEN 16 WHEN 23 THEN 32 WHEN 701 THEN 53 ELSE digits END;"
+     "numeric_precision_radix=CASE WHEN typ IN (20, 21, 23, 701) THEN 2 WHEN typ = 1700 THEN 10 END;"
+     "numeric_scale=CASE WHEN typ IN (20, 21, 23) THEN 0 ELSE places END;"
      "datetime_precision=CASE typ WHEN 1184 THEN 6 END;udt_catalog=$1;udt_schema='pg_catalog';udt_name=column2;"
      "is_self_referencing='NO';is_identity='NO';identity_cycle='NO';is_generated='NEVER';is_updatable='NO'"},
 };
@@ -167,10 +167,10 @@ std::string zone_table() {
     return "(VALUES " + rows + ")";
 }
 
-std::string column_type_oid(bool shows_uuids) {
+std::string column_type_oid(bool shows_uuids, bool is_strict) {
     std::string sql = "CASE split_part(type, '(', 1)";
     for (const ColumnType& row : column_types())
-        sql += fill(" WHEN '$1' THEN $2", {row.declared, oid_text(row.type)});
+        sql += fill(" WHEN '$1' THEN $2", {row.declared, oid_text(is_strict ? row.strict_type : row.type)});
     return sql + (shows_uuids ? " ELSE iif(is_uuid, 2950, 25) END" : " ELSE 25 END");
 }
 
@@ -289,11 +289,12 @@ std::optional<Source> Translator::catalog_source(std::string_view name, const st
     std::string settings;
     for (const auto& [key, value] : session_.settings)
         settings += concat(", (", syntax::quote_string(key), ", ", syntax::quote_string(value), ")");
-    out.sql += " FROM " +
-               fill(rows->from, {type_table(), fill(of_columns, {column_type_oid(shows_uuids())}),
-                                 "(VALUES " + (settings.empty() ? "(NULL, NULL)" : settings.substr(2)) + ")",
-                                 activity_table, name == "pg_timezone_names" ? zone_table() : "", of_keys}) +
-               ")";
+    out.sql +=
+        " FROM " +
+        fill(rows->from, {type_table(), fill(of_columns, {column_type_oid(is_on("weir.uuid"), is_on("weir.strict"))}),
+                          "(VALUES " + (settings.empty() ? "(NULL, NULL)" : settings.substr(2)) + ")", activity_table,
+                          name == "pg_timezone_names" ? zone_table() : "", of_keys}) +
+        ")";
     return out;
 }
 

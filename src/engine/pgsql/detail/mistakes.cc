@@ -81,11 +81,9 @@ std::optional<Problem> missing_syntax(std::span<const syntax::Token> tokens, std
 }
 
 // Each operand is translated by itself, so that a name which only we know does not hide what follows it.
-std::optional<Problem> Translator::mistake_in(const std::string& table, const Expr& whole) {
-    const Relation* relation = find_relation(table);
-    Scope scope{.fields = relation == nullptr ? std::vector<Field>() : fields_of(*relation, "t")};
-    for (Field& field : scope.fields)
-        field.table = table;
+std::optional<Problem> Translator::mistake_in(const syntax::Table& target, const Expr& whole) {
+    const Relation* relation = find_relation(target.name);
+    Scope scope = relation == nullptr ? Scope() : scope_of(target, *relation);
     std::vector<const Expr*> conditions = {&whole};
     for (const Expr& expr : tree_.exprs)
         if (is_connective(expr)) conditions.insert(conditions.end(), expr.args.begin(), expr.args.end());
@@ -107,16 +105,11 @@ std::optional<Problem> mistake_in_deletion(std::string_view text, const Session&
                                            std::span<const Parameter> parameters) {
     Result<std::vector<syntax::Token>> read = syntax::tokenize(text);
     if (!read) return std::nullopt;
-    const std::vector<syntax::Token>& tokens = read.value();
-    std::size_t at = tokens[0].is_word("explain") ? 1 : 0;
-    if (!tokens[at].is_word("delete") || !tokens[at + 1].is_word("from")) return std::nullopt;
-    std::string table;
-    for (at += 2; tokens[at].kind != syntax::TokenKind::end && !tokens[at].is_word("where"); ++at)
-        if (table.empty() || tokens[at - 1].end() == tokens[at].position) table += syntax::token_value(tokens[at]);
-    if (tokens[at].kind == syntax::TokenKind::end) return std::nullopt;
-    syntax::Tree tree(tokens);
-    const Result<const Expr*> condition = syntax::parse_expression_at(tree, syntax::Grammar::weir, at + 1);
-    return condition ? Translator(tree, session, parameters).mistake_in(table, *condition.value()) : std::nullopt;
+    syntax::Tree tree(read.value());
+    const Result<Change> change = syntax::parse_change(tree, syntax::Grammar::weir, syntax::InsertedRows::skipped);
+    if (!change || change.value().verb != Change::Verb::deletion || change.value().where == nullptr)
+        return std::nullopt;
+    return Translator(tree, session, parameters).mistake_in(change.value().target, *change.value().where);
 }
 
 }  // namespace weir::pgsql::detail

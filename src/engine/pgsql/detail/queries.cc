@@ -214,10 +214,10 @@ Selected Translator::rows(const syntax::Select& select, Scope& scope) {
         out.items.push_back({"", name, made(alias + "." + name, unify(column))});
         std::ranges::for_each(column, keep_microseconds);
         for (std::size_t i = 0; i < lines.size(); ++i)
-            append_to_list(lines[i], column[i].sql);
+            append_all(lines[i], lines[i].empty() ? "" : ",", column[i].sql);  // blanks would count towards the limit
     }
     for (const std::string& line : lines)
-        append_to_list(out.tail, "(" + line + ")");
+        append_all(out.tail, out.tail.empty() ? "(" : ",(", line, ")");
     out.tail = concat(" FROM (VALUES ", out.tail, ") AS ", alias);
     return out;
 }

@@ -218,9 +218,10 @@ const Relation* Translator::stored_relation(const std::string& name, std::size_t
 
 std::vector<Field> Translator::fields_of(const Relation& relation, const std::string& alias) const {
     std::vector<Field> fields;
+    const bool shows_uuids = is_on("weir.uuid"), is_strict = is_on("weir.strict");
     for (const Column& column : relation.columns) {
         fields.push_back({"", column.name, column_value(alias + "." + syntax::quoted_name(column.name), column)});
-        if (column.is_uuid && shows_uuids()) fields.back().value.type = Type::uuid;
+        fields.back().value.type = column.shown_type(shows_uuids, is_strict);
     }
     for (const auto& [name, type] : hidden_fields)
         if (relation.has_hidden_columns)

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "pgsql/translate.h"
+#include "syntax/change.h"
 #include "syntax/tree.h"
 #include "types/words.h"
 
@@ -22,6 +23,7 @@
 
 namespace weir::pgsql::detail {
 
+using syntax::Change;
 using syntax::Expr;
 using types::has_word;
 
@@ -29,34 +31,8 @@ using types::has_word;
 // Errors: invalid_argument with position.
 Result<std::vector<syntax::Token>> read_tokens(std::string_view text, std::deque<std::string>& texts);
 
-// SET column = value, ... [WHERE condition]
-struct SetClause {
-    struct Item {
-        std::size_t token = 0;        // the column's name
-        const Expr* value = nullptr;  // null: DEFAULT
-    };
-    std::vector<Item> items = {};
-    const Expr* condition = nullptr;
-    const syntax::Select* from = nullptr;  // of UPDATE ... FROM. It has the condition
-};
-
-// An INSERT, an UPDATE or a DELETE.
-struct Change {
-    // Of a DELETE or a SELECT ... FOR UPDATE: a SELECT with its table, those of USING, and its condition.
-    const syntax::Query* query = nullptr;
-    bool is_insert = false, is_explained = false, cascades = false, forgets_ids = false, is_for_update = false;
-    // Not of a DELETE:
-    std::string name = {};
-    std::size_t name_token = 0;
-    std::string alias = {};
-    SetClause set = {};  // of an INSERT: that of ON CONFLICT DO UPDATE
-    // Only of an INSERT:
-    std::vector<std::string> columns = {};
-    std::optional<std::vector<std::string>> conflict_key = {};  // it has ON CONFLICT
-    std::vector<std::size_t> default_tokens = {};               // where VALUES says DEFAULT, in ascending order
-};
-// changes.cc. `tree` is over `tokens`, of which it changes some. Errors: invalid_argument with position.
-Result<Change> read_change(std::vector<syntax::Token>& tokens, syntax::Tree& tree);
+// translate.cc. Returns what to tell a client about an error of the lexer or the parser.
+Problem syntax_problem(const Error& error, std::span<const syntax::Token> tokens = {});
 
 struct Value {
     std::string sql = "NULL";                  // one operand: an operation has parentheses
@@ -167,7 +143,7 @@ class Translator {
         : tree_(tree), session_(session), shows_keys_(shows_keys), parameters_(parameters.begin(), parameters.end()) {}
     Translation run(const syntax::Query& root);
     Translation run(const Change& change);
-    std::optional<Problem> mistake_in(const std::string& table, const Expr& whole);  // in mistakes.cc
+    std::optional<Problem> mistake_in(const syntax::Table& target, const Expr& whole);  // in mistakes.cc
 
   private:
     // translate.cc
@@ -180,22 +156,22 @@ class Translator {
     // Whether the walk may go on. It counts the bytes that were printed.
     bool is_within_limits(std::size_t token, std::size_t bytes);
     void notice(std::string_view text);
-    bool shows_uuids() const;
+    bool is_on(std::string_view name) const;  // of a setting
+    std::vector<Column> result_columns(Selected& whole);
     const std::string* setting(std::string_view name) const;
     const Relation* find_relation(std::string_view name);
 
     // changes.cc
-    // " FROM name WHERE condition", where the relation has its own name and no alias.
-    std::string filter(const syntax::Select& select, const Relation& relation);
-    // Adds the tables to the scope. Returns " FROM tables WHERE condition" for a subquery about one changed row.
-    std::string matching_rows(const std::vector<syntax::Table>& tables, const Expr* where, Scope& scope);
-    std::string deletion(const Change& change);
-    void check_bare_user(const Relation* target = nullptr);
+    Scope scope_of(const syntax::Table& table, const Relation& relation);  // it is printed without an alias
+    std::string joined_tables(const Change& change, std::string_view word, Scope& scope);
+    std::string where_clause(const Expr* where, Scope& scope);
+    std::string returning_clause(const Change& change, const Relation& target, Scope scope, Translation& out);
+    std::string deletion(const Change& change, const Relation& target, Scope& scope);
+    void check_bare_user(const Change& change, const Relation& target);
     bool mistakes_user(const Relation& relation, std::size_t token);
-    std::string update(const Change& change);
-    std::string select_for_update(const Change& change);
-    std::string set_clause(const Change& change, const Relation& target);
-    std::string insertion(const Change& change);
+    std::string update(const Change& change, const Relation& target, Scope& scope);
+    std::string set_clause(const Change& change, const Relation& target, Scope& scope);
+    std::string conflict_clause(const Change& change, const Relation& target, Scope scope);
     std::string inserted_rows(const Change& change, const Relation& target);
     // The SQL of a value for a column of type `to`.
     std::string assigned(const Value& value, Type to);

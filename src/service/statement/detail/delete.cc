@@ -51,6 +51,7 @@ class Deletion {
         TRY(require_format(all_->format, Format::v4, "DELETE"));
         if (statement_.forgets_ids) TRY(require_format(all_->format, Format::v5, "FORGET IDS"));
         if (!statement_.is_explained) TRY(check_can_begin());
+        TRY(search_.check_join());
         TRY(search_target());
         if (statement_.forgets_ids) TRY(check_has_ids());
         TRY(search_below());

@@ -8,6 +8,7 @@
 #include "sql/reads.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
+#include "statement/detail/composed_query.h"
 #include "statement/detail/delete_guard.h"
 #include "syntax/parser.h"
 
@@ -45,7 +46,7 @@ DeleteSearch::DeleteSearch(const Run& run, const sql::DeleteRows& deletion, cons
     const std::deque<syntax::Expr> none;
     for (const syntax::Expr& part : parsed ? parsed.value().tree.exprs : none) {
         for (const syntax::Name& name : part.path)
-            if (&name == &part.path.back() || !same_text(name.text, deletion.name))
+            if (&name == &part.path.back() || !same_text(name.text, deletion.qualifier()))
                 names_.insert(lower_ascii(name.text));
         if (part.is_call("mask_hash")) hashes_++;
         if (part.kind != syntax::Kind::string) continue;
@@ -73,6 +74,17 @@ Status DeleteSearch::look(const std::string& text, const EachRow::OnRow& on_row)
     request.parameters.clear();
     EachRow rows(on_row, [this] { return is_wanted(); });
     TRY(read_rows({run_.context, run_.caller, request, rows}, run_.context.queries, text, rows));
+    return {};
+}
+
+Status DeleteSearch::check_join() const {
+    if (deletion_.from.text.empty()) return {};
+    ComposedQuery query(deletion_);
+    query.add("SELECT 1");
+    query.add_matches(sql::quoted_name(deletion_.name));
+    query.add(" LIMIT 0");
+    RowTaker none([](const Values&) { return Status(); }, [this] { return is_wanted(); });
+    TRY(query.read(run_, run_.context.catalog.home().committed(), nullptr, none));
     return {};
 }
 
@@ -152,7 +164,7 @@ void DeleteSearch::note_counted_values(const apply::ViewDefinition& flow, Doomed
 
 // Every relation has the name that the condition may use for its columns.
 std::string DeleteSearch::from(const std::string& table) const {
-    return concat(" FROM ", table, " AS ", sql::quoted_name(deletion_.name), " WHERE ");
+    return concat(" FROM ", table, " AS ", sql::quoted_name(deletion_.qualifier()), " WHERE ");
 }
 
 // The condition stands between the two texts, and only once, because it may have parameters.
@@ -164,6 +176,8 @@ Status DeleteSearch::select(const std::string& before, const std::string& after,
     EachRow rows(on_row, [this] { return is_wanted(); });
     const Run search{run_.context, run_.caller, request_, rows, false, table};
     auto summary = read_rows(search, run_.context.queries, before + '(' + condition() + ')' + after, rows);
+    // The first search has checked all that the condition reads. The others go on to the flows that lose rows.
+    request_.worst_health.reset();
     if (summary && summary.value().truncated)
         return make_error(Errc::too_large, "one DELETE removes at most ", deleted_rows_max,
                           " rows of a relation; nothing was deleted: split it, for example by time");
@@ -234,7 +248,7 @@ Result<bool> DeleteSearch::find_groups(const sql::EventGrouping& grouping, Doome
     if (!reads) return false;
     std::map<std::string, std::string> columns;  // that the condition reads, each as the group's key has it
     for (const sql::ColumnRead& read : reads.value().columns) {
-        if (read.qualifier != deletion_.name) continue;
+        if (read.qualifier != deletion_.qualifier()) continue;
         const auto part = std::ranges::find_if(grouping.parts, [&](const sql::EventGrouping::Part& one) {
             const record::Column& column = stream.schema.columns[one.column];
             return column.name == read.column && !column.is_held() && column.type != record::ColumnType::blob &&

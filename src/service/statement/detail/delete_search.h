@@ -71,6 +71,8 @@ class DeleteSearch {
     bool is_wanted() const { return !listed_.is_cancelled() && run_.sink.wanted(); }
     // Those of the first search, which is the target's. A SELECT with this condition has the same.
     std::vector<std::string> warnings() const { return warnings_.value_or(std::vector<std::string>()); }
+    // Binds USING as a join. Within the EXISTS of the searches, an ambiguous name would pass, and match too much.
+    Status check_join() const;
     // Refuses a condition whose names probably match more than was meant (delete_guard.h).
     Status check_names(bool has_matches);
 

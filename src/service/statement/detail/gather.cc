@@ -82,7 +82,8 @@ class Gatherer {
             std::max<std::int64_t>((run_.request.deadline_us() - context.clock.monotonic_us()) / 1000, 1);
         std::string call;
         MessageWriter out(call);
-        const bool wants_faults = run_.checks_health && !is_system && context.catalog.snapshot()->format >= Format::v6;
+        const bool wants_faults =
+            run_.request.worst_health && !is_system && context.catalog.snapshot()->format >= Format::v6;
         const Format format = context.catalog.snapshot()->format;
         if (!asked.time_zone.empty())
             TRY(require_format(format, Format::v6, "a time zone in a query of another shard"));

@@ -20,6 +20,7 @@
 #include "sql/tokens.h"
 #include "statement/detail/arrival_order.h"
 #include "statement/detail/replacing.h"
+#include "statement/detail/returning.h"
 #include "statement/detail/row_events.h"
 #include "statement/detail/run.h"
 #include "statement/detail/table_edit.h"
@@ -103,12 +104,13 @@ std::vector<std::size_t> microseconds_cast_places(std::string_view query,
 }
 
 // PostgreSQL's upsert would store the NULL, and ours would store the DEFAULT.
-Status check_upsert_nulls(std::span<const record::Column* const> columns, const std::vector<Value>& row) {
+Status check_upsert_nulls(std::span<const record::Column* const> columns, const std::vector<Value>& row,
+                          const std::vector<std::size_t>& omitted) {
     for (std::size_t c = 0; c < row.size(); ++c)
-        if (row[c].type == ValueType::null && !columns[c]->default_sql.empty() &&
-            (!columns[c]->default_keeps_null || columns[c]->not_null))
-            return make_error(Errc::unsupported, "ON CONFLICT DO UPDATE cannot write NULL or DEFAULT to column ",
-                              columns[c]->name, ", because its DEFAULT would replace a NULL. Give a value, or leave ",
+        if (!std::ranges::binary_search(omitted, c) && row[c].type == ValueType::null &&
+            !columns[c]->default_sql.empty() && (!columns[c]->default_keeps_null || columns[c]->not_null))
+            return make_error(Errc::unsupported, "ON CONFLICT DO UPDATE cannot write NULL to column ", columns[c]->name,
+                              ", because its DEFAULT would replace a NULL. Give a value, or leave ",
                               "the column out of the INSERT's column list to get the default. To store NULL, use ",
                               "ALTER COLUMN ... DROP DEFAULT");
     return {};
@@ -252,17 +254,17 @@ class Inserter {
             };
         request.may_pass = false;
         request.rows_max = INT32_MAX;
-        if (purpose == Purpose::look) request.parameters.clear();
-        if (const auto begin = static_cast<std::size_t>(insert_.query_position); action_ == sql::ConflictAction::merge)
-            request.parameters = parameters_between(run_.request, begin, begin + insert_.query.size());
+        request.parameters.resize(parameters_before(insert_, insert_.query_position + std::ssize(insert_.query)));
+        if (purpose == Purpose::look) {
+            request.parameters.clear();
+            request.worst_health.reset();
+        }
         if (is_page) {
             request.arrived_us = run_.context.clock.monotonic_us();
             request.timeout_ms = std::max(request.timeout_ms, copy_page_ms);
         }
         query::Pool& pool = request.pool != nullptr ? *request.pool : run_.context.queries;
-        Run reading{run_.context, run_.caller, request, rows};
-        reading.checks_health = purpose != Purpose::look;
-        auto result = read_rows(reading, pool, std::move(text), rows);
+        auto result = read_rows({run_.context, run_.caller, request, rows}, pool, std::move(text), rows);
         TRY(Status(rows.status));
         if (result && result.value().truncated) return Error{Errc::too_large, "the query has too many rows"};
         if (result && purpose != Purpose::look && !has_query_warnings_) {
@@ -307,13 +309,17 @@ class Inserter {
         const bool is_one_batch = run_.request.held != nullptr || is_upsert || action_ == sql::ConflictAction::merge;
         std::string lines;
         std::size_t waiting = 0;
+        auto next_default = insert_.defaults.begin();
         RowTaker rows = taker([&](const std::vector<Value>& row) -> Status {
             if (row.size() != count)
                 return make_error(Errc::invalid_argument, "INSERT has ",
                                   people_count_of(static_cast<std::int64_t>(count), "column"), ", and each row has ",
                                   people_count_of(std::ssize(row), "value"));
-            if (is_upsert) TRY(check_upsert_nulls(events.columns(), row));
-            events.append(lines, rows.described, row);
+            std::vector<std::size_t> omitted;  // an event gets a DEFAULT by lacking the member
+            for (; next_default != insert_.defaults.end() && next_default->row == waiting; ++next_default)
+                omitted.push_back(next_default->column);
+            if (is_upsert) TRY(check_upsert_nulls(events.columns(), row, omitted));
+            events.append(lines, rows.described, row, omitted);
             ++waiting;
             if (is_one_batch && lines.size() > HeldRows::bytes_max)
                 return make_error(Errc::too_large, "the rows of this INSERT have more than ",
@@ -548,7 +554,7 @@ Outcome perform(const Run& run, const sql::Insert& insert) {
     TRY(wait_for_writes(run.context, run.request, run.request.timeout_ms));
     record::StreamPtr stream = TRY(writable_stream(run.context, run.caller, insert.name));
     const sql::ConflictAction action = TRY(sql::check_on_conflict(insert, *stream));
-    return with_result(run, insert.name, insert.returning, "inserted",
+    return with_result(run, insert, "inserted",
                        [&](const Run& writing) { return Inserter(writing, insert, stream, action).run(); });
 }
 

@@ -179,8 +179,8 @@ std::optional<std::string> condition_in_flow(const apply::Definitions& all, cons
         const record::StreamPtr source = all.source(name);
         return source == nullptr ? nullptr : &shapes.emplace_back(sql::source_shape(*source));
     };
-    const std::string head =
-        concat("SELECT 1 FROM ", sql::quoted_name(renaming.table), " AS ", sql::quoted_name(deletion.name), " WHERE ");
+    const std::string head = concat("SELECT 1 FROM ", sql::quoted_name(renaming.table), " AS ",
+                                    sql::quoted_name(deletion.qualifier()), " WHERE ");
     const Result<std::string> renamed = sql::renamed_in_query(head + deletion.condition, find, renaming);
     if (!renamed || !renamed.value().starts_with(head) || renamed.value() == head + deletion.condition)
         return std::nullopt;

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <iterator>
 #include <utility>
+#include <variant>
 
 namespace weir::statement {
 namespace {
@@ -43,6 +44,25 @@ std::string message_for(const Run& run, const Fault& fault) {
     return run.request.hides_causes ? fault.anonymous_message() : fault.message_for(run.caller.streams);
 }
 
+Error not_current(std::string why) {
+    return with_reason(Reason::not_current, {Errc::conflict, std::move(why)});
+}
+
+// A DELETE cannot be taken back, so it must not decide by a relation that lacks rows. Its own target may have any
+// health, because deleting from it is often the cure.
+Status check_fault(const Run& run, const Fault& fault, std::vector<std::string>& warnings) {
+    const sql::DeleteRows* deletion = run.request.deletion;
+    if (deletion != nullptr && same_text(catalog::relation_of_table(deletion->name), fault.relation)) return {};
+    if (fault.has_no_rows || fault.health > run.request.worst_health) return not_current(message_for(run, fault));
+    if (deletion == nullptr || deletion->allows_stale || (fault.health <= Health::behind && !fault.is_copying))
+        return {};
+    const std::string why =
+        concat(message_for(run, fault), ". To delete by its rows as they are, add ALLOW STALE after the condition");
+    if (!deletion->is_explained) return not_current("nothing was deleted: " + why);
+    if (warnings.empty()) warnings.push_back("this DELETE would be refused: " + why);
+    return {};
+}
+
 }  // namespace
 
 std::vector<Fault> faults_of_query(const Context& context, const query::QueryRequest& query) {
@@ -61,21 +81,28 @@ std::vector<Fault> faults_of_query(const Context& context, const query::QueryReq
     return faults;
 }
 
+std::optional<Request> with_rules_of_health(const Request& request, const sql::Statement& statement) {
+    if (std::holds_alternative<sql::Select>(statement) || std::holds_alternative<sql::Insert>(statement) ||
+        std::holds_alternative<sql::Update>(statement))
+        return std::nullopt;
+    Request own = request;
+    own.deletion = std::get_if<sql::DeleteRows>(&statement);
+    // SHOW and definitions are how a fault is found and cured.
+    if (own.deletion == nullptr) own.worst_health.reset();
+    return own;
+}
+
 Status check_health(const Run& run, const query::QueryRequest& query, Freshness& freshness) {
-    if (!run.checks_health || !run.request.worst_health) return {};
-    const Health accepted = *run.request.worst_health;
+    if (!run.request.worst_health) return {};
     std::vector<Fault>& faults = freshness.faults;
     if (!faults.empty()) keep_columns_read(*run.context.catalog.snapshot(), query, faults);
     std::ranges::move(faults_of_query(run.context, query), std::back_inserter(faults));
     std::ranges::stable_sort(faults, catalog::is_worse);
-    if (!faults.empty() && (faults.front().has_no_rows || faults.front().health > accepted))
-        return with_reason(Reason::not_current, {Errc::conflict, message_for(run, faults.front())});
-    if (accepted == Health::current && !freshness.is_current())
-        return with_reason(
-            Reason::not_current,
-            {Errc::conflict,
-             "this node is behind, so the result may lack the newest events; send the query again, or to "
-             "another node"});
+    for (const Fault& fault : faults)
+        TRY(check_fault(run, fault, freshness.warnings));
+    if (run.request.worst_health == Health::current && !freshness.is_current())
+        return not_current(
+            "this node is behind, so the result may lack the newest events; send the query again, or to another node");
     for (const Fault& fault : faults) {
         std::string message = message_for(run, fault);
         if (freshness.warnings.size() < health_warnings_max && std::ranges::count(freshness.warnings, message) == 0)

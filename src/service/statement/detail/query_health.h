@@ -5,6 +5,7 @@
 #include "query/pool.h"
 #include "statement/detail/run.h"
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,10 @@ namespace weir::statement {
 // Returns the faults of this shard's relations that the query reads, and that its scope has. A fault of a column counts
 // only if the query reads that column. `query.sql` has no plain views left.
 std::vector<catalog::Fault> faults_of_query(const Context& context, const query::QueryRequest& query);
+
+// Every query of a statement is checked, by the rules in its request. This returns the request of a statement whose
+// rules are not those of a SELECT.
+std::optional<Request> with_rules_of_health(const Request& request, const sql::Statement& statement);
 
 // Adds this shard's faults to those that other shards have put into `freshness`, and words the warnings.
 // Errors: conflict, if a view has no rows to show, or the request does not accept this health.

@@ -83,7 +83,7 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
         query.timeout_ms = std::max<std::int64_t>(1, (deadline_us - clock.monotonic_us()) / 1000);
     }
     TRY(check_health(run, query, freshness));
-    if (!freshness.is_current() && (run.checks_health || run.shows))
+    if (!freshness.is_current() && (run.request.worst_health || run.shows))
         freshness.warnings.emplace_back("this node is behind, so the result may lack the newest events");
     if (run.request.on_read) run.request.on_read(freshness, deadline_us);
     auto summary = result ? query::replay_rows(*result, sink) : pool.run(query, sink);
@@ -124,9 +124,7 @@ Result<Freshness> wait_for_writes(const Context& context, const Request& request
     return Freshness{.is_behind = !is_visible};
 }
 
-Outcome perform(const Run& asked, const sql::Select&) {
-    Run run = asked;
-    run.checks_health = true;
+Outcome perform(const Run& run, const sql::Select&) {
     if (run.request.pool != nullptr) return {read_rows(run, *run.request.pool, run.request.text, run.sink)};
     query::Pool& pool = run.context.queries;
     const std::string& logged = run.request.logged_text.empty() ? run.request.text : run.request.logged_text;

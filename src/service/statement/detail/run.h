@@ -18,6 +18,8 @@
 
 namespace weir::statement {
 
+class Returning;
+
 struct Run {
     const Context& context;
     const auth::Caller& caller;
@@ -25,7 +27,7 @@ struct Run {
     query::ResultSink& sink;
     bool shows = false;                       // it is SHOW, which lists what the shards that answer have
     const query::TableRows* table = nullptr;  // that a query may read besides the others
-    bool checks_health = false;  // the query is the caller's, and not one that a statement needs for itself
+    Returning* returning = nullptr;           // of a change that has the clause
 };
 
 inline constexpr std::chrono::seconds insert_patience{3600};  // for an INSERT that runs on another node
@@ -115,17 +117,6 @@ std::string without_values(const sql::Insert& insert);  // for logs, which no MA
 
 // update.cc. The caller is a writer. The result is one row: how many rows were changed.
 Outcome perform(const Run& run, const sql::Update& update);
-
-// returning.cc. Runs `write`, and gives the sink the rows of RETURNING. Without that clause, it gives it the number of
-// rows, in a column called `count_name`.
-Outcome with_result(const Run& run, const std::string& target, const std::vector<sql::ReturnedColumn>& returning,
-                    const char* count_name, const std::function<Outcome(const Run&)>& write);
-// Returns the places of Request::returning among the stream's columns.
-Result<std::vector<std::size_t>> returned_places(const Request& request, const record::Stream& stream);
-Error too_much_returned();
-// Returns HeldRows::returned for these events.
-Result<std::string> returned_values(const Run& run, const record::StreamPtr& stream, const std::string& lines,
-                                    bool has_duplicates);
 
 // held_rows.cc and copy_in.cc. A call to insert in another shard begins with the caller and a step.
 enum class InsertStep : std::uint8_t { run, hold, store, copy };

@@ -1,5 +1,6 @@
 // Computes the new rows of an edit with one query. Its result has the old row, then the values of SET, and for a merge
-// the number of the proposed row and the result of WHERE.
+// the number of the proposed row and the result of WHERE. With FROM or USING the query is a join, in which the first
+// match of each key counts, and the result ends with what RETURNING reads of that match.
 //
 // Rows that the transaction holds take the place of the stored ones with their keys. The same query runs over them.
 #include "statement/detail/table_edit.h"
@@ -13,7 +14,9 @@
 #include "sql/column_paths.h"
 #include "sql/flow.h"
 #include "sql/tokens.h"
+#include "statement/detail/composed_query.h"
 #include "statement/detail/delete_guard.h"
+#include "statement/detail/returning.h"
 #include "statement/detail/row_events.h"
 #include "statement/detail/table_rows.h"
 #include "statement/packed_values.h"
@@ -33,30 +36,6 @@ using EditKind = TableEdit::Kind;
 using OwnedRow = std::vector<query::OwnedValue>;
 
 constexpr const char* line_column = "_statement_line";  // of a brought row; -1: the transaction holds it
-
-// A query with parts of the statement in it, so that its errors can point into the statement.
-class EditQuery {
-  public:
-    void add(std::string_view own) { text_ += own; }
-    void add_written(const sql::WrittenExpression& part) {
-        parts_.push_back({std::ssize(text_) + 1, std::ssize(part.text), part.position});
-        append_all(text_, "(", part.text, ")");
-    }
-    const std::string& text() const { return text_; }
-    Error in_statement(Error error) const {
-        const std::int64_t at = std::exchange(error.position, -1);
-        for (const Part& part : parts_)
-            if (at >= part.begin && at <= part.begin + part.size) error.position = part.position + at - part.begin;
-        return error;
-    }
-
-  private:
-    struct Part {
-        std::int64_t begin = 0, size = 0, position = 0;
-    };
-    std::string text_;
-    std::vector<Part> parts_;
-};
 
 bool is_same_value(const record::Column& column, const query::OwnedValue& a, const query::OwnedValue& b) {
     if (a.type != b.type || a.integer != b.integer || a.real != b.real) return false;
@@ -93,13 +72,13 @@ class TableEditor {
           edit_(edit),
           table_(*table),
           width_(table_.schema.columns.size() - 1),
-          alias_(sql::quoted_name(edit.alias.empty() ? table_.name : edit.alias)),
+          alias_(sql::quoted_name(edit.change.qualifier())),
           listed_(listed),
           out_{std::move(table),
                {.stream = table_.name, .id = table_.id, .read_at = read_at, .version = table_.version}} {}
 
     Result<EditedRows> compute() {
-        const std::vector<std::size_t> returned = TRY(returned_places(run_.request, table_));
+        const std::vector<std::size_t> returned = TRY(returned_places(run_, table_));
         TRY(resolve_assignments());
         const RowEvents events = TRY(make_events());
         TRY(bring_rows());
@@ -121,7 +100,14 @@ class TableEditor {
             for (const std::size_t place : returned)
                 pack_value(out_.rows.returned,
                            query::borrow((deletes && place < width_ ? intended_ : stored.rows)[row][place]));
+            if (row < match_inputs_.size()) out_.rows.returned += match_inputs_[row];
             if (out_.rows.returned.size() > HeldRows::bytes_max) return too_much_returned();
+        }
+        if (run_.returning != nullptr)
+            out_.rows.returned = TRY(run_.returning->compute(run_, std::move(out_.rows.returned), match_columns_));
+        if (edit_.change.selection) {
+            out_.rows.lines = std::string();
+            return std::move(out_);
         }
         for (const std::size_t c : newly_masked_)
             out_.warnings.push_back(concat("column ", column(c).name, " had values from before its MASK. They are now ",
@@ -136,6 +122,7 @@ class TableEditor {
     bool is_key(std::size_t place) const { return std::ranges::count(table_.primary_key, static_cast<int>(place)) > 0; }
     // Only a table without other columns can get new keys. Alembic keeps its version in such a table.
     bool changes_keys() const { return edit_.kind == EditKind::update && table_.primary_key.size() == width_; }
+    bool joins() const { return !edit_.change.from.text.empty(); }
     bool is_wanted() const { return !listed_.is_cancelled() && !run_.context.stopping && run_.sink.wanted(); }
 
     // Returns the outermost column of which this one reads a part. A new event has only that column's value.
@@ -204,7 +191,7 @@ class TableEditor {
 
     Status bring_rows() {
         for (std::size_t c = 0; c < width_; ++c)
-            brought_.columns.emplace_back(column(c).name, result_type(column(c)));
+            brought_.columns.emplace_back(column(c).name, brought_type(column(c)));
         brought_.columns.emplace_back(line_column, "INTEGER");
         const HeldRows* earlier = run_.request.earlier;
         if (earlier != nullptr && earlier->id == table_.id) {
@@ -234,45 +221,59 @@ class TableEditor {
         return {};
     }
 
-    EditQuery make_query(bool reads_held) const {
-        EditQuery query;
-        query.add(concat("SELECT ", listed_columns(table_, alias_)));
-        for (const sql::WrittenExpression* value : values_) {
-            query.add(", ");
-            query.add_written(*value);
-        }
-        const std::string source = reads_held ? concat("(SELECT ", listed_columns(table_, "h"), " FROM ", brought_table,
-                                                       " AS h WHERE ", line_column, " < 0) AS ", alias_)
-                                              : concat(sql::quoted_name(table_.name), " AS ", alias_);
-        const bool has_condition = !edit_.condition.text.empty();
+    std::string target(bool reads_held) const {
+        if (!reads_held) return sql::quoted_name(table_.name);
+        return concat("(SELECT ", listed_columns(table_, "h"), " FROM ", brought_table, " AS h WHERE ", line_column,
+                      " < 0)");
+    }
+
+    ComposedQuery make_query(bool reads_held) const {
+        ComposedQuery query(edit_.change);
+        query.add("SELECT ", listed_columns(table_, alias_));
+        for (const sql::WrittenExpression* value : values_)
+            query.add(", (", *value, ")");
         if (edit_.kind != EditKind::merge) {
-            query.add(concat(" FROM ", source, has_condition ? " WHERE " : ""));
-            if (has_condition) query.add_written(edit_.condition);
+            if (run_.returning != nullptr) run_.returning->add_match_inputs(query);
+            query.add_matches(target(reads_held));
             return query;
         }
-        query.add(concat(", excluded.", line_column, ", CASE WHEN ",
-                         has_condition               ? ""
-                         : edit_.assignments.empty() ? "0 = 1"
-                                                     : "1 = 1"));
-        if (has_condition) query.add_written(edit_.condition);
-        query.add(concat(" THEN 1 ELSE 0 END FROM ", brought_table, " AS excluded CROSS JOIN ", source,
-                         " WHERE excluded.", line_column, " >= 0 AND ", same_key(table_, alias_, "excluded")));
+        query.add(", excluded.", line_column, ", CASE WHEN (", edit_.condition);
+        if (edit_.condition.text.empty()) query.add(edit_.assignments.empty() ? "0 = 1" : "1 = 1");
+        query.add(") THEN 1 ELSE 0 END FROM ", brought_table, " AS excluded CROSS JOIN ", target(reads_held), " AS ",
+                  alias_, " WHERE excluded.", line_column, " >= 0 AND ", same_key(table_, alias_, "excluded"));
+        return query;
+    }
+
+    // Finds the stored rows that can be within the LIMIT of a SELECT ... FOR UPDATE, although each held row may replace
+    // one. The statement's items stand before the old row, because ORDER BY may refer to them.
+    ComposedQuery first_rows_query(const sql::Selection& selection) const {
+        ComposedQuery query(edit_.change);
+        query.add(selection.head, ", ", listed_columns(table_, alias_));
+        query.add_matches(target(false));
+        query.add(" ", selection.order_by, " LIMIT iif((", selection.limit, ") < 0, -1, min(",
+                  std::to_string(HeldRows::count_max + 1), ", (", selection.limit, ")");
+        if (!selection.offset.text.empty()) query.add(" + max(0, ", selection.offset, ")");
+        query.add(") + ", std::to_string(held_keys_.size()), ")");
         return query;
     }
 
     Status read(const RowEvents& events, bool reads_held) {
-        const EditQuery query = make_query(reads_held);
+        const std::optional<sql::Selection>& selection = edit_.change.selection;
+        const bool is_limited = selection && !selection->limit.text.empty() && !selection->merges_rows && !reads_held;
+        const ComposedQuery query = is_limited ? first_rows_query(*selection) : make_query(reads_held);
         RowTaker rows(
-            [&](const std::vector<store::Value>& row) { return take(events, rows.described, row, reads_held); },
+            [&](const std::vector<store::Value>& row) {
+                const std::size_t count = is_limited ? width_ : row.size();
+                return take(events, std::span(rows.described).last(count), ValueSpan(row).last(count), reads_held);
+            },
             [this] { return is_wanted(); });
-        Run reading = run_;
-        reading.checks_health = true;
         const bool brings = reads_held || edit_.kind == EditKind::merge;
-        auto summary = read_table(reading, out_.rows.read_at, query.text(), brings ? &brought_ : nullptr, rows);
-        if (!summary) return query.in_statement(std::move(summary).error());
+        query::QuerySummary summary = TRY(query.read(run_, out_.rows.read_at, brings ? &brought_ : nullptr, rows));
         if (reads_held) return {};
-        out_.warnings = std::move(summary.value().warnings);
-        return edit_.kind == EditKind::merge ? Status() : check_names(query);
+        for (std::size_t c = width_ + values_.size(); joins() && c < rows.described.size(); ++c)
+            match_columns_.push_back(rows.described[c]);
+        out_.warnings = std::move(summary.warnings);
+        return edit_.kind == EditKind::merge ? Status() : check_names();
     }
 
     // In (SELECT max(n) FROM other), n may be a column of this table. The aggregate then belongs to the outer query,
@@ -286,8 +287,8 @@ class TableEditor {
         if (std::ranges::none_of(values_, has_query) &&
             !(merges && !edit_.condition.text.empty() && has_query(&edit_.condition)))
             return {};
-        EditQuery query = make_query(false);
-        query.add(merges || !edit_.condition.text.empty() ? " AND 0 = 1" : " WHERE 0 = 1");
+        ComposedQuery query = make_query(false);
+        query.add(merges || !edit_.change.where.text.empty() ? " AND 0 = 1" : " WHERE 0 = 1");
         const auto refuse = [this](const std::vector<store::Value>&) -> Status {
             return with_reason(
                 Reason::misplaced_aggregate,
@@ -295,13 +296,14 @@ class TableEditor {
                            ", so nothing was changed: name a column of the subquery's own table"));
         };
         RowTaker rows(refuse, [this] { return is_wanted(); });
-        auto summary = read_table(run_, out_.rows.read_at, query.text(), merges ? &brought_ : nullptr, rows);
-        return summary ? Status() : query.in_statement(std::move(summary).error());
+        TRY(query.read(run_, out_.rows.read_at, merges ? &brought_ : nullptr, rows));
+        return {};
     }
 
-    Status check_names(const EditQuery& query) const {
+    Status check_names() const {
         Request request = run_.request;
         request.parameters.clear();
+        request.worst_health.reset();
         const auto look = [&](const std::string& text, const EachRow::OnRow& on_row) -> Status {
             const auto pass_on = [&on_row](const std::vector<store::Value>& row) {
                 on_row(row);
@@ -311,17 +313,23 @@ class TableEditor {
             TRY(read_table({run_.context, run_.caller, request, rows}, out_.rows.read_at, text, nullptr, rows));
             return {};
         };
-        return guard_deletion({.query = query.text(),
-                               .condition = edit_.condition.text,
+        return guard_deletion({.query = make_query(false).text(),
+                               .condition = edit_.change.where.text,
                                .has_matches = !intended_.empty(),
                                .has_warnings = !out_.warnings.empty()},
                               *catalog::within(run_.context.catalog.snapshot(), run_.caller.streams), look);
     }
 
-    Status take(const RowEvents& events, const std::vector<query::QueryColumn>& described,
-                const std::vector<store::Value>& row, bool is_held) {
+    Status take(const RowEvents& events, std::span<const query::QueryColumn> described, ValueSpan row, bool is_held) {
         const std::string key = packed_key(table_, row);
         if (!is_held && held_keys_.contains(key)) return {};
+        if (joins()) {
+            if (!matched_keys_.insert(key).second) return {};
+            std::string& inputs = match_inputs_.emplace_back();
+            for (const store::Value& value : row.subspan(width_ + values_.size()))
+                pack_value(inputs, value);
+            intended_bytes_ += inputs.size();
+        }
         if (edit_.needs_new_keys) return refuse_duplicate("a row with this key already exists");
         if (edit_.kind == EditKind::merge) {
             proposals_.at(static_cast<std::size_t>(row[row.size() - 2].integer)).is_matched = true;
@@ -350,7 +358,7 @@ class TableEditor {
             intended_bytes_ += value.text.size();
         for (std::size_t c = 0; c < width_ && changes_keys(); ++c)
             old_rows_[key].push_back(query::own(row[c]));
-        if (!is_held) add_seen(run_, out_.rows.seen, key, ValueSpan(row).first(width_));
+        if (!is_held) add_seen(run_, out_.rows.seen, key, row.first(width_));
         return check_size();
     }
 
@@ -490,6 +498,9 @@ class TableEditor {
     std::set<std::string> held_keys_;
     bool has_held_rows_ = false;  // that are not deleted
     std::vector<Proposal> proposals_;
+    std::set<std::string> matched_keys_;     // these three are for a join
+    std::vector<std::string> match_inputs_;  // of RETURNING, for each changed row
+    std::vector<query::QueryColumn> match_columns_;
     std::map<std::string, OwnedRow> old_rows_;  // by key, with changes_keys()
     query::OwnedRows intended_;  // for each new event: what its columns should read. Empty: it was proposed
     std::size_t intended_bytes_ = 0;

@@ -5,7 +5,6 @@
 
 #include "statement/detail/run.h"
 
-#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -17,12 +16,11 @@ inline constexpr const char* edit_feature =
 
 struct TableEdit {
     enum class Kind : std::uint8_t { update, merge, deletion } kind = Kind::update;
-    std::string name;
-    std::string alias = {};
+    const sql::RowChange& change;
     std::vector<sql::Assignment> assignments = {};  // a merge without any leaves the present rows as they are
-    sql::WrittenExpression condition = {};
-    std::string proposed = {};    // of a merge: the events of the INSERT
-    bool needs_new_keys = false;  // a merge fails if a key is present or repeats
+    sql::WrittenExpression condition = {};          // of a merge
+    std::string proposed = {};                      // of a merge: the events of the INSERT
+    bool needs_new_keys = false;                    // a merge fails if a key is present or repeats
 };
 
 // table_edit.cc. Tries once. With Request::holds_edits, the caller holds the result, and otherwise it stores it.
@@ -42,7 +40,5 @@ inline bool keeps_history(const Request& request, const sql::DeleteRows& deletio
     return !deletion.is_explained && (request.held != nullptr || !deletion.returning.empty());
 }
 Outcome delete_table_rows(const Run& run, const sql::DeleteRows& deletion);
-// Returns the parameters for a query that has only these bytes of the statement. None: the request has too few.
-std::vector<query::OwnedValue> parameters_between(const Request& request, std::size_t begin, std::size_t end);
 
 }  // namespace weir::statement

@@ -82,6 +82,10 @@ std::string result_type(const record::Column& column) {
     return sql::shown_type(sql::shape_type(column));
 }
 
+std::string brought_type(const record::Column& column) {
+    return column.subtype == record::Subtype::uuid ? std::string(sql::some_uuid) : result_type(column);
+}
+
 query::OwnedValue result_value(const record::Schema& schema, const record::ColumnBatch& batch, std::size_t place,
                                std::size_t row) {
     using store::Value;
@@ -157,12 +161,19 @@ void add_seen(const Run& run, std::string& seen, std::string_view key, ValueSpan
 
 Result<LogIndex> begin_reading(const Run& run) {
     TRY(check_ready(run.context));
-    if (!catch_up_with_leader(run.context).is_current() ||
-        !wait_visible(run.context, run.context.catalog.home(), run.context.catalog.home().committed(), leader_wait_ms))
+    if (!catch_up_with_leader(run.context).is_current())
         return Error{
             Errc::recovering,
             "this node is behind the leader or has none; nothing was changed: send it again, or to another node"};
-    return run.context.catalog.home().visible();
+    shard::Handle& home = run.context.catalog.home();
+    // The other half of its time is for the statement itself.
+    const std::int64_t patience_ms = std::clamp((run.request.deadline_us() - run.context.clock.monotonic_us()) / 2000,
+                                                leader_wait_ms, retry_patience_ms);
+    if (!wait_visible(run.context, home, home.committed(), patience_ms))
+        return Error{Errc::recovering,
+                     "the tables have not caught up with the events that were stored before this statement; nothing "
+                     "was changed: send it again"};
+    return home.visible();
 }
 
 Result<query::QuerySummary> read_table(const Run& run, LogIndex read_at, std::string text,
@@ -175,7 +186,6 @@ Result<query::QuerySummary> read_table(const Run& run, LogIndex read_at, std::st
     request.stays_here = true;
     Run reading{run.context, run.caller, request, rows};
     reading.table = brought;
-    reading.checks_health = run.checks_health;
     auto summary =
         read_rows(reading, request.pool != nullptr ? *request.pool : run.context.queries, std::move(text), rows);
     TRY(Status(rows.status));

@@ -25,6 +25,8 @@ using ValueSpan = std::span<const store::Value>;
 
 // The name under which a query finds the rows that a statement brings along.
 inline constexpr const char* brought_table = "sys.statement_rows";
+// A column's type there. As TEXT, a UUID would compare differently.
+std::string brought_type(const record::Column& column);
 
 // A column's type, and one of its values, as the result of a query has them.
 std::string result_type(const record::Column& column);

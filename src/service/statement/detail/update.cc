@@ -1,34 +1,16 @@
 // Runs the edits of a table (table_edit.h): finds the table, and stores or holds the new rows.
 #include "auth/meter.h"
-#include "base/number_text.h"
 #include "base/reason.h"
 #include "sql/tokens.h"
 #include "statement/detail/path_changes.h"
+#include "statement/detail/returning.h"
 #include "statement/detail/table_edit.h"
 #include "statement/detail/table_rows.h"
 
-#include <algorithm>
-#include <map>
 #include <utility>
 
 namespace weir::statement {
 namespace {
-
-// Gives parameters their numbers as SQLite does, in the order of the text.
-class ParameterNumbers {
-  public:
-    std::size_t of(std::string_view written) {
-        if (written == "?") return ++highest_;
-        std::size_t& number = named_[written];
-        if (number == 0) number = written[0] == '?' ? leading_number<std::size_t>(written.substr(1)) : highest_ + 1;
-        highest_ = std::max(highest_, number);
-        return number;
-    }
-
-  private:
-    std::map<std::string_view, std::size_t> named_;
-    std::size_t highest_ = 0;
-};
 
 Error not_a_table(const Run& run, const TableEdit& edit, const std::string& name) {
     if (edit.kind != TableEdit::Kind::deletion)
@@ -49,11 +31,11 @@ Error not_a_table(const Run& run, const TableEdit& edit, const std::string& name
 }
 
 Result<record::StreamPtr> edited_table(const Run& run, const TableEdit& edit) {
-    Result<record::StreamPtr> table = writable_stream(run.context, run.caller, edit.name);
+    Result<record::StreamPtr> table = writable_stream(run.context, run.caller, edit.change.name);
     if (table && table.value()->is_table()) return table;
     if (!table && edit.kind != TableEdit::Kind::deletion) return table;
     const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
-    const std::string name = visible->declared_name(edit.name);
+    const std::string name = visible->declared_name(edit.change.name);
     if (visible->source(name) == nullptr && sql::companion_suffix(name).empty()) return table;
     return not_a_table(run, edit, name);
 }
@@ -83,6 +65,7 @@ Result<query::QuerySummary> store_edit(const Run& run, const TableEdit& edit, qu
             *request.held = std::move(rows);
             return summary;
         }
+        if (request.held != nullptr) request.held->returned = std::move(rows.returned);
         if (summary.rows == 0) return summary;
         const std::size_t bytes = rows.lines.size();
         replica::IngestOutcome outcome = run.context.replace_rows(edited.table, std::move(rows.lines), {read_at});
@@ -97,7 +80,6 @@ Result<query::QuerySummary> store_edit(const Run& run, const TableEdit& edit, qu
             listed.count_row();
         summary.applied_index = outcome.applied_index;
         summary.warnings.insert(summary.warnings.end(), outcome.warnings.begin(), outcome.warnings.end());
-        if (request.held != nullptr) request.held->returned = std::move(rows.returned);
         return summary;
     }
 }
@@ -120,53 +102,31 @@ Outcome run_listed_edit(const Run& run, const TableEdit& edit) {
 
 }  // namespace
 
-std::vector<query::OwnedValue> parameters_between(const Request& request, std::size_t begin, std::size_t end) {
-    if (request.parameters.empty()) return {};
-    ParameterNumbers whole, part;
-    std::vector<query::OwnedValue> values;
-    for (const sql::Token& parameter : sql::parameters_in(request.text)) {
-        const std::size_t given = whole.of(parameter.text);
-        if (parameter.position < begin || parameter.position >= end) continue;
-        const std::size_t own = part.of(parameter.text);
-        if (given == 0 || given > request.parameters.size() || own > request.parameters.size()) return {};
-        values.resize(std::max(values.size(), own));
-        values[own - 1] = request.parameters[given - 1];
-    }
-    return values;
-}
-
 Outcome merge_into_table(const Run& run, const sql::Insert& insert, std::string proposed,
                          query::QueryLog::Running& listed) {
     const sql::OnConflict clause = insert.on_conflict.value_or(sql::OnConflict());
-    Request request = run.request;
-    request.parameters = parameters_between(
-        run.request, static_cast<std::size_t>(insert.query_position) + insert.query.size(), request.text.size());
-    return run_edit({run.context, run.caller, request, run.sink},
-                    {TableEdit::Kind::merge, insert.name, insert.alias, clause.assignments, clause.condition,
-                     std::move(proposed), clause.fails},
-                    listed);
+    return run_edit(
+        run, {TableEdit::Kind::merge, insert, clause.assignments, clause.condition, std::move(proposed), clause.fails},
+        listed);
 }
 
 Outcome perform(const Run& run, const sql::Update& update) {
     if (!update.returning.empty()) TRY(begin_reading(run));  // another node may just have created the table
-    const TableEdit edit{TableEdit::Kind::update, update.name, update.alias, update.assignments, update.condition};
-    return with_result(run, update.name, update.returning, "updated",
-                       [&edit](const Run& writing) { return run_listed_edit(writing, edit); });
+    const TableEdit edit{TableEdit::Kind::update, update, update.assignments};
+    return with_result(run, update, "updated", [&edit](const Run& writing) { return run_listed_edit(writing, edit); });
 }
 
 Outcome delete_table_rows(const Run& run, const sql::DeleteRows& deletion) {
     TRY(begin_reading(run));
-    const TableEdit edit{.kind = TableEdit::Kind::deletion,
-                         .name = deletion.name,
-                         .condition = {deletion.condition, deletion.condition_position}};
+    const TableEdit edit{TableEdit::Kind::deletion, deletion};
     if (deletion.cascade || deletion.forgets_ids) return not_a_table(run, edit, deletion.name);
     TRY(edited_table(run, edit));
-    Outcome outcome = with_result(run, deletion.name, deletion.returning, "deleted",
-                                  [&edit](const Run& writing) { return run_listed_edit(writing, edit); });
+    Outcome outcome =
+        with_result(run, deletion, "deleted", [&edit](const Run& writing) { return run_listed_edit(writing, edit); });
     if (outcome.summary && outcome.summary.value().rows > 0)
         outcome.summary.value().warnings.emplace_back(
             "this DELETE erases no history: the table's earlier changes still have the rows. To erase those, use "
-            "DELETE outside a transaction and without RETURNING");
+            "DELETE ... CASCADE, outside a transaction and without RETURNING");
     return outcome;
 }
 

@@ -1,0 +1,38 @@
+// What a session must know of a change of rows before it translates it. It comes from the tree (syntax/change.h).
+#pragma once
+
+#include "pgsql/translate.h"
+#include "syntax/change.h"
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::pgsql {
+
+struct Outline {
+    using Verb = syntax::Change::Verb;
+
+    std::optional<Problem> error = {};  // if there is one, the rest is empty
+    Verb verb = Verb::insert;
+    std::string table = {};  // without the schema `public`
+    std::string alias = {};  // or else the table's name
+    bool is_explained = false;
+    bool has_values = false;    // INSERT ... VALUES
+    bool reads_others = false;  // it has a query, FROM or USING
+    bool has_conflict_clause = false;
+    bool deletes_all = false;  // TRUNCATE, or DELETE without WHERE
+    bool must_erase = false;   // CASCADE or FORGET IDS
+    bool returns_rows = false;
+    std::size_t returning_position = 0;  // where RETURNING stands, or would
+};
+
+// A statement that only our own grammar has gets an outline too.
+Outline outline_of(std::string_view change);
+
+// Returns two INSERTs that have the rows of this INSERT ... VALUES between them. None: it has only one row.
+std::vector<std::string> halves_of_insert(std::string_view insert);
+
+}  // namespace weir::pgsql
