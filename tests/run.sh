@@ -149,7 +149,7 @@ interop_tests() {
   { python3 -m venv build/interop && "$python" -m pip install --quiet -r tests/interop/requirements.txt; } ||
     { fail "pip cannot install tests/interop/requirements.txt"; return; }
   npm install --prefix build/interop --ignore-scripts --no-audit --no-fund --loglevel=error \
-    sequelize pg drizzle-kit drizzle-orm prisma@6 @prisma/client@6 @prisma/adapter-pg@6 ||
+    sequelize typeorm pg drizzle-kit drizzle-orm prisma@6 @prisma/client@6 @prisma/adapter-pg@6 ||
     { fail "npm cannot install the clients"; return; }
   if ! command -v micromamba >/dev/null; then
     echo "micromamba is not installed, so MongoDB, SeaweedFS and Kubernetes must be in PATH"

@@ -1,16 +1,17 @@
 #!/usr/bin/env python3
-"""Django, Prisma and SQLAlchemy with Alembic create, read, change and delete rows of a table on the PostgreSQL port.
+"""Django, Prisma, SQLAlchemy, TypeORM and GORM create, read, change and delete rows of a table on the PostgreSQL port.
 
 usage: orms.py path/to/weir [name-part ...]
 
-It needs from PyPI django, alembic and psycopg[binary], and from npm prisma@6, @prisma/client@6 and
-@prisma/adapter-pg@6, in NODE_PATH. What is missing is skipped.
+It needs from PyPI django, alembic and psycopg[binary], and from npm typeorm, pg, prisma@6, @prisma/client@6 and
+@prisma/adapter-pg@6, in NODE_PATH. GORM needs Go. What is missing is skipped.
 """
 import contextlib
 import datetime
 import decimal
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -19,6 +20,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 import harness  # noqa: E402
 from connectors import module  # noqa: E402
 from run import run_all  # noqa: E402
+from test_export import Postgres  # noqa: E402
 from test_postgres_port import PostgresServer  # noqa: E402
 
 AT = datetime.datetime(2026, 3, 29, 0, 30, 0, 123000, datetime.timezone.utc)
@@ -41,6 +43,34 @@ model items {
   at    DateTime? @db.Timestamptz
   meta  Json?
 }
+"""
+
+TYPEORM = """
+const { DataSource, EntitySchema } = require("typeorm");
+const Account = new EntitySchema({ name: "account", columns: {
+  id: { type: "integer", primary: true }, name: { type: "text", nullable: true }, credits: { type: "integer" },
+  level: { type: "smallint", default: 1 }, token: { type: "uuid", nullable: true } } });
+(async () => {
+  const db = await new DataSource({ type: "postgres", extra: { connectionString: process.argv[1] },
+                                    entities: [Account], synchronize: true }).initialize();
+  const rows = db.getRepository(Account);
+  const show = async (step) =>
+    console.log(JSON.stringify([await step.catch((error) => error.code), await rows.find({ order: { id: "ASC" } })]));
+  await show(rows.save([{ id: 1, name: "ann", credits: 10, token: "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11" },
+                        { id: 2, credits: 20, level: 3 }, { id: 3, credits: 30 }]));
+  const row = await rows.findOneBy({ id: 1 });
+  row.credits += 5;
+  await show(rows.save(row));
+  await show(rows.save({ id: 1, level: 2 }));
+  await show(rows.insert({ id: 1, credits: 0 }));
+  await show(rows.update(2, { level: 40000 }));
+  await show(rows.increment({ id: 2 }, "credits", 7));
+  await show(rows.upsert([{ id: 2, credits: 1 }, { id: 4, credits: 4 }], ["id"]));
+  await show(db.transaction((tx) => tx.findOne(Account, { where: { id: 3 }, lock: { mode: "pessimistic_write" } })
+    .then((found) => tx.remove(Account, found))));
+  await show(rows.delete(2));
+  await db.destroy();
+})();
 """
 
 PRISMA = """
@@ -164,6 +194,32 @@ def test_sqlalchemy_changes_rows_and_alembic_its_version():
             heads._update_version("a", "b")
         assert server.sql("SELECT * FROM alembic_version") == [["b"]]
         engine.dispose()
+
+
+def check_same_as_postgres(*command):
+    """Runs the program against PostgreSQL and against a strict session. Returns what it has printed both times."""
+    with Postgres() as postgres, PostgresServer() as server:
+        want, got = (subprocess.run([*command, url], stdout=subprocess.PIPE, text=True, timeout=300, check=True).stdout
+                     for url in (f"postgresql://postgres@/postgres?host={postgres.folder}",
+                                 f"postgresql://ann@127.0.0.1:{server.postgres}/weir?options=-c%20weir.strict%3Don"))
+        assert got == want, f"{got}\nbut PostgreSQL gives\n{want}"
+        return got
+
+
+def test_typeorm_changes_rows_as_in_postgres():
+    if not os.path.exists(os.environ.get("NODE_PATH", "") + "/typeorm"):
+        raise harness.Skip("typeorm is not installed")
+    assert '"name":"ann","credits":15,"level":2' in check_same_as_postgres("node", "-e", TYPEORM)
+
+
+def test_gorm_changes_rows_as_in_postgres():
+    with tempfile.TemporaryDirectory() as folder:
+        shutil.copytree(pathlib.Path(__file__).parent / "gorm", folder, dirs_exist_ok=True)
+        prepared = subprocess.run(["bash", "build.sh"], cwd=folder, capture_output=True, text=True)
+        if prepared.returncode == 77:
+            raise harness.Skip(prepared.stdout.strip())
+        assert prepared.returncode == 0, prepared.stderr
+        assert check_same_as_postgres(folder + "/client").endswith("[{1 ann 30 1}]\n")
 
 
 if __name__ == "__main__":

@@ -23,6 +23,7 @@ from run import run_all  # noqa: E402
 from sharded import Sharded  # noqa: E402
 from targets import settings  # noqa: E402
 from test_mirrors import CHANGES, Case, LogicalPostgres  # noqa: E402
+from test_postgres_port import FLAG, connect, port_in, state  # noqa: E402
 from three_nodes import PATIENCE, Cluster, Load, Node  # noqa: E402
 
 RELEASE = "14ec06f6"
@@ -314,6 +315,33 @@ def test_the_format_waits_for_the_old_nodes_of_another_shard() -> None:
         cluster.start()
         wait_for(lambda: first.sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the format", PATIENCE)
         assert first.sql("SELECT n FROM far") == [[1]]
+
+
+def test_changes_of_rows_pass_between_an_old_and_a_new_shard() -> None:
+    with Sharded(extra=FLAG) as cluster:
+        with running(Programs.old):
+            cluster.start()
+        new, old = cluster.nodes
+        new.stop()
+        cluster.start()
+        pairs = "(VALUES (1, 10), (2, 20)) v (k, m) WHERE k = id"
+        for node, table, shard in (new, "on_old", 1), (old, "on_new", 0):
+            log = node.output()
+            with connect(port_in(log[log.rindex("PostgreSQL 127"):])) as session:
+                session.execute(f"CREATE TABLE {table} (id int PRIMARY KEY, n int DEFAULT 5, t text) SHARD {shard}")
+                for statement, want in (
+                        ("INSERT INTO @ (id, n) VALUES (1, DEFAULT), (2, NULL) RETURNING n", [(5,), (None,)]),
+                        (f"UPDATE @ SET n = n + m, t = 'x' FROM {pairs} AND k = 1 RETURNING -n, t", [(-15, "x")]),
+                        ("BEGIN", None),
+                        ("SELECT id FROM @ ORDER BY id DESC LIMIT 1 FOR UPDATE", [(2,)]),
+                        (f"DELETE FROM @ USING {pairs} AND m = 20 RETURNING id", [(2,)]),
+                        ("COMMIT", None),
+                        (f"DELETE FROM @ USING {pairs} CASCADE", None),
+                        ("ALTER TABLE @ ALTER t SET DEFAULT 'y'", None),
+                        ("SELECT * FROM @", [])):
+                    done = session.execute(statement.replace("@", table))
+                    assert want is None or done.fetchall() == want, statement
+                assert state(session, f"DELETE FROM {table} USING {pairs} RETURNING m") is not None
 
 
 def test_sources_of_postgres_run_on_without_a_copy_also_after_going_back() -> None:

@@ -1,0 +1,22 @@
+-- test: standard, port only
+CREATE TABLE t (id INTEGER PRIMARY KEY, b INTEGER);
+CREATE MATERIALIZED VIEW total AS SELECT sum(b) AS b FROM t;
+INSERT INTO t (id) VALUES (1);
+ALTER TABLE t ALTER COLUMN b SET DEFAULT 5;
+INSERT INTO t VALUES (2, NULL), (3, DEFAULT);
+SELECT * FROM t ORDER BY id;
+--> id | b
+--> 1  | NULL
+--> 2  | NULL
+--> 3  | 5
+
+SELECT b FROM total;
+--> b
+--> 5
+
+CREATE TABLE lines (k INTEGER);
+CREATE MATERIALIZED VIEW counts AS SELECT k, count(*) AS n FROM lines GROUP BY k;
+INSERT INTO lines VALUES (1), (2);
+TRUNCATE lines CASCADE;
+SELECT k, n FROM counts;
+--> k | n

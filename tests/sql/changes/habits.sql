@@ -1,0 +1,18 @@
+-- test: port only
+-- What programs for version 0.5 rely on.
+CREATE TABLE prices (id INTEGER PRIMARY KEY, cents INTEGER);
+CREATE STREAM sales (item INTEGER);
+CREATE STREAM priced AS SELECT p.cents FROM sales s JOIN prices p ON p.id = s.item;
+INSERT INTO prices VALUES (1, 5);
+UPDATE prices SET cents = o.cents + 1 FROM prices o WHERE o.id = prices.id RETURNING cents;
+--> cents
+--> 6
+--> warning: ambiguous
+
+INSERT INTO sales VALUES (1);
+TRUNCATE prices CASCADE;
+--> warning: DELETE FROM prices WHERE true CASCADE
+
+SELECT cents FROM priced;
+--> cents
+--> 6
