@@ -53,6 +53,8 @@ Status check_connection_kind(const std::string& key, connection::Kind kind) {
     if (!is_webhook &&
         (key == "headers" || key == "token_file" || key == "batch" || key == "alert_body" || key == "delivered"))
         return bad_connection("only a webhook can have " + key);
+    if (!is_webhook && (key == "token_url" || key == "client_id" || key == "client_secret_file" || key == "scope"))
+        return bad_connection("only a connection whose url begins with http or https can have " + key);
     if (!is_s3 && (key == "credential_process" || key == "kms_key_id" || key == "list_every"))
         return bad_connection("only a connection to S3 can have " + key);
     if (!is_s3 && !is_webhook && key == "use_environment")
@@ -68,6 +70,10 @@ Status read_connection_field(const FileField& field, connection::Connection& mad
                                                     {"reader_key_id", &made.reader_key_id},
                                                     {"reader_secret_file", &made.reader_secret_file},
                                                     {"token_file", &made.token_file},
+                                                    {"token_url", &made.oauth.token_url},
+                                                    {"client_id", &made.oauth.id},
+                                                    {"client_secret_file", &made.client_secret_file},
+                                                    {"scope", &made.oauth.scope},
                                                     {"kms_key_id", &made.kms_key_id},
                                                     {"storage", &made.storage},
                                                     {"storage_secret_file", &made.storage_secret_file},
@@ -94,7 +100,7 @@ Status read_connection_field(const FileField& field, connection::Connection& mad
             "unknown key " + printable(key) +
             "; there are url, secret_file, ca_file, reader_key_id, reader_secret_file, "
             "credential_process, use_environment, kms_key_id, list_every, headers, token_file, batch, "
-            "storage, storage_secret_file, delivered and alert_body");
+            "token_url, client_id, client_secret_file, scope, storage, storage_secret_file, delivered and alert_body");
     }
     return {};
 }
@@ -199,6 +205,7 @@ Status read_connection_secrets(Settings& settings) {
         one.secret = TRY(connection_secret("secret_file of " + one.name, one.secret_file));
         one.reader_secret = TRY(connection_secret("reader_secret_file of " + one.name, one.reader_secret_file));
         one.storage_secret = TRY(connection_secret("storage_secret_file of " + one.name, one.storage_secret_file));
+        one.oauth.secret = TRY(connection_secret("client_secret_file of " + one.name, one.client_secret_file));
         one.token = TRY(connection_secret("token_file of " + one.name, one.token_file));
     }
     const std::string from_variable = connection::process_variable("AWS_SECRET_ACCESS_KEY");

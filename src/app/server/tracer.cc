@@ -4,6 +4,7 @@
 #include "base/wire.h"
 #include "connection/connection.h"
 #include "connection/http_client.h"
+#include "connection/oauth.h"
 #include "obs/log.h"
 #include "os/clock.h"
 #include "os/thread.h"
@@ -44,6 +45,7 @@ Tracer::~Tracer() {
     answered_.close();
     finished_.close();
     if (const auto client = client_.get()) (*client)->cancel();
+    if (const auto tokens = tokens_.get()) (*tokens)->cancel();
 }
 
 void Tracer::add(http::IngestTrace&& trace) {
@@ -131,6 +133,8 @@ Status Tracer::send(const Spans& spans) {
         client_.set(
             std::make_shared<const std::unique_ptr<connection::HttpClient>>(std::make_unique<connection::HttpClient>(
                 to->address(), to->ca_file, connection::HttpOptions{to->uses_environment})));
+        tokens_.set(std::make_shared<const std::unique_ptr<connection::AccessTokens>>(
+            std::make_unique<connection::AccessTokens>(to->oauth, *to)));
     }
     const connection::Url& url = to->parts;
     const obs::Attributes resource{{"service.name", std::string("weir")},
@@ -141,9 +145,11 @@ Status Tracer::send(const Spans& spans) {
         (url.path.size() > 1 ? url.path : "/v1/traces") + (url.query.empty() ? "" : "?" + url.query),
         {{"Content-Type", "application/x-protobuf"}, {"traceparent", export_traceparent}},
         obs::encode_spans(resource, spans)};
-    if (!to->secret.empty()) request.headers["Authorization"] = "Bearer " + to->secret;
+    const std::string token = to->oauth.id.empty() ? to->secret : TRY((*tokens_.get())->token());
+    if (!token.empty()) request.headers["Authorization"] = "Bearer " + token;
     const connection::HttpResponse response = TRY((*client_.get())->send(std::move(request)));
     if (response.is_success()) return {};
+    if (response.status == 401) (*tokens_.get())->forget(token);
     return make_error(Errc::io, to->address(), " answered ", response.status);
 }
 

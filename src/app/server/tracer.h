@@ -23,8 +23,9 @@
 #include <vector>
 
 namespace weir::connection {
+class AccessTokens;
 class HttpClient;
-}
+}  // namespace weir::connection
 
 namespace weir::server {
 
@@ -50,6 +51,7 @@ class Tracer {
     Prng chance_;                  // weir-traces
     std::string client_settings_;  // weir-otlp: what `client_` was made of
     os::Snapshot<std::unique_ptr<connection::HttpClient>> client_{nullptr};
+    os::Snapshot<std::unique_ptr<connection::AccessTokens>> tokens_{nullptr};
     os::Inbox<http::IngestTrace> answered_;
     os::Inbox<Spans> finished_;
     std::jthread follower_, exporter_;

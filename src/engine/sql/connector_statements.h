@@ -18,8 +18,12 @@ struct CallClauses {
     std::vector<std::string> path = {};
     Named query = {}, members = {};  // QUERY (...), BODY (...)
     std::string body = {};           // BODY column. Without any BODY, a POST has the event
-    std::int64_t concurrency = 8, attempts = 8, timeout_ms = 30'000;
+    // These defaults are a webhook's. ATTEMPTS 0: no limit.
+    std::int64_t concurrency = 1, attempts = 0, timeout_ms = 30'000;
     std::int64_t rate = 0, rate_per_ms = 1000, cache_ms = 0;  // 0: no limit, no cache
+
+    static constexpr std::int64_t returning_concurrency = 8, returning_attempts = 8;  // the defaults with `stream`
+    int timeout_s() const { return static_cast<int>((timeout_ms + 999) / 1000); }
 };
 // What ALTER SINK ... SET can change. That statement has -1 for those that it does not name.
 inline constexpr std::array call_limits{&CallClauses::concurrency, &CallClauses::attempts,    &CallClauses::timeout_ms,
@@ -48,9 +52,11 @@ struct ChangeConnector {
     std::string prefix;
     std::int32_t shard = -1;  // as in CreateStream
     std::string shard_of;
-    std::string publication;                   // empty: the source has its own
-    bool continues_on_error = false;           // ON ERROR CONTINUE
-    std::optional<bool> copies_replaced = {};  // ON REPLACE COPY or STOP
+    std::string publication;                                             // empty: the source has its own
+    bool continues_on_error = false;                                     // ON ERROR CONTINUE
+    std::optional<bool> copies_replaced = {};                            // ON REPLACE COPY or STOP
+    std::optional<bool> copies_migrated = {};                            // ON MIGRATION COPY or CONTINUE
+    std::vector<std::pair<std::string, std::string>> kept_columns = {};  // KEEP COLUMN mirror.column
     // ALTER SOURCE removes these from its two lists, and then adds `tables` and `excepted`.
     std::vector<std::string> dropped_tables = {}, dropped_exceptions = {};
     CallClauses call = {};

@@ -43,7 +43,8 @@ Result<std::string> work(const Channel& channel, const FileReaders& readers) {
     }
     Job job(channel, std::move(connection), order, definition_text);
     TRY(job.begin());
-    if (job.definition.makes_calls()) return run_call_sink(job);
+    const bool is_http = !job.definition.said.is_source && job.connection.kind == connection::Kind::webhook;
+    if (job.definition.makes_calls() || (is_http && !job.definition.is_keyed)) return run_call_sink(job);
     if (!job.definition.said.is_source) return run_sink(job);
     if (!job.definition.slot.empty()) return run_slot(channel, order, job);
     if (job.definition.said.follows) return run_follow_source(job, readers);

@@ -30,6 +30,15 @@ struct Url {
     bool operator==(const Url&) const = default;
 };
 
+// OAuth2's client credentials (oauth.h).
+struct OAuthClient {
+    std::string token_url, id, secret, scope;
+    bool operator==(const OAuthClient&) const = default;
+};
+
+// Replaces each of `secrets` by "(hidden)".
+std::string without_texts(std::string text, const std::vector<std::string>& secrets);
+
 struct Connection {
     std::string name;
     Kind kind = Kind::webhook;
@@ -52,6 +61,8 @@ struct Connection {
     std::string alert_body;      // a template (webhook.h); "": an alert's message is sent as it is
     bool batches = true;         // false: a request has one row
     std::vector<int> delivered;  // statuses that count as success, besides 2xx
+    OAuthClient oauth;
+    std::string client_secret_file;
 
     // Of an Iceberg catalog: the URL of S3 or of a folder, by which its files are reached. "": it hands out keys.
     std::string storage, storage_secret_file, storage_secret;

@@ -60,8 +60,10 @@ class HttpClient::State {
         if (began_ms - used_ms_ > idle_ms_max) client_->stop();
         for (std::int64_t pause_ms = retry_pause_ms_min; true; pause_ms = std::min(2 * pause_ms, retry_pause_ms_max)) {
             const bool was_open = client_->is_socket_open() != 0;
+            // After a timeout the server may still be working, so that is no closed connection. Timers are not exact.
+            const std::int64_t times_out_ms = steady_ms() + 900 * options_.transfer_s;
             Attempt last = attempt(request, out);
-            if (last.may_pass && was_open) last = attempt(request, out);
+            if (last.may_pass && was_open && steady_ms() < times_out_ms) last = attempt(request, out);
             used_ms_ = steady_ms();
             std::optional<Retry> retry = options_.on_retry ? retry_after(last, request) : std::nullopt;
             if (!retry) return std::move(last.outcome);
@@ -74,6 +76,8 @@ class HttpClient::State {
             if ((is_last && !retry->is_asked) || !options_.on_retry(*retry) || is_last) return std::move(last.outcome);
         }
     }
+
+    bool has_connected() const { return has_connected_; }
 
     void cancel() {
         is_cancelled_ = true;
@@ -153,6 +157,8 @@ class HttpClient::State {
         httplib::Error error = httplib::Error::Success;
         tunnel_failure_.reset();
         const bool is_whole = client_->send(out, in, error);
+        has_connected_ =
+            is_whole || response.status != 0 || error == httplib::Error::Read || error == httplib::Error::Write;
         if (!taken) return {taken.error()};
         if (tunnel_failure_) return {Error{Errc::io, tunnel_failure_->detail}, tunnel_failure_->code == Errc::io};
         if (!is_whole && response.body.size() < HttpResponse::body_bytes_max) {
@@ -202,6 +208,7 @@ class HttpClient::State {
     Status usable_;
     std::optional<Error> tunnel_failure_;  // of this attempt
     std::int64_t used_ms_ = 0;
+    bool has_connected_ = false;
     std::atomic<bool> is_cancelled_{false};
 };
 
@@ -219,6 +226,10 @@ HttpClient::~HttpClient() = default;
 
 Result<HttpResponse> HttpClient::send(HttpRequest request) {
     return state_->send(request);
+}
+
+bool HttpClient::has_connected() const {
+    return state_->has_connected();
 }
 
 void HttpClient::cancel() {

@@ -76,7 +76,8 @@ class HttpClient {
     // and sends none that were deleted long ago; a longer Retry-After is waited out first. Errors: io, which says
     // whether the name, the network, the proxy or TLS is at fault; those of on_body and on_attempt.
     Result<HttpResponse> send(HttpRequest request);
-    void cancel();  // ends a request that waits for its response, and all later ones; any thread
+    bool has_connected() const;  // false: the server cannot have seen the last attempt
+    void cancel();               // ends a request that waits for its response, and all later ones; any thread
 
   private:
     class State;

@@ -60,6 +60,19 @@ Status check_header(const std::string& header, const Connection& webhook) {
     return {};
 }
 
+Status check_oauth_client(const Connection& webhook) {
+    const OAuthClient& client = webhook.oauth;
+    if (client == OAuthClient() && webhook.client_secret_file.empty()) return {};
+    if (client.token_url.empty() || client.id.empty() || webhook.client_secret_file.empty())
+        return Error{Errc::invalid_argument, "OAuth2 needs all of token_url, client_id and client_secret_file"};
+    if (const auto server = make_connection("", client.token_url); !server || server.value().kind != Kind::webhook)
+        return Error{Errc::invalid_argument, "token_url must be an address such as https://login.example/oauth/token"};
+    for (const std::string& header : webhook.headers)
+        if (lower_ascii(header).starts_with("authorization:"))
+            return Error{Errc::invalid_argument, "OAuth2 sets the header Authorization; remove it from headers"};
+    return {};
+}
+
 // It takes the place of a header with the same name.
 void add_header(HttpRequest& request, const std::string& header, const std::string& token) {
     const std::string name = header.substr(0, header.find(':'));
@@ -132,6 +145,7 @@ void add_own_headers(HttpRequest& request, const Connection& connection) {
 Status check_webhook_settings(const Connection& webhook) {
     for (const std::string& header : webhook.headers)
         TRY(check_header(header, webhook));
+    TRY(check_oauth_client(webhook));
     if (webhook.alert_body.empty()) return {};
     std::map<std::string, std::string> samples{{"object", "null"}, {"rows", "[]"}};
     for (const char* name : {"text", "id", "alert", "state", "action", "since", "at", "node", "message"})
@@ -142,14 +156,21 @@ Status check_webhook_settings(const Connection& webhook) {
 
 std::string webhook_signature(std::string_view secret, const WebhookMessage& message, std::int64_t timestamp_s) {
     constexpr std::string_view prefix = "whsec_";
-    const auto decoded = secret.starts_with(prefix) ? decoded_secret(secret.substr(prefix.size())) : std::nullopt;
-    const os::Digest digest =
-        os::hmac_sha256(decoded.value_or(std::string(secret)), concat(message.id, '.', timestamp_s, '.', message.body));
-    return "v1," + to_base64(std::string(digest.begin(), digest.end()));
+    constexpr std::size_t unpadded_size_min = 32;  // the standard's shortest key; a shorter word is only a password
+    const auto signed_with = [text = concat(message.id, '.', timestamp_s, '.', message.body)](const std::string& key) {
+        const os::Digest digest = os::hmac_sha256(key, text);
+        return "v1," + to_base64(std::string(digest.begin(), digest.end()));
+    };
+    const std::string plain(secret);
+    if (secret.starts_with(prefix)) return signed_with(decoded_secret(secret.substr(prefix.size())).value_or(plain));
+    const auto decoded =
+        secret.size() % 4 == 0 || secret.size() >= unpadded_size_min ? decoded_secret(secret) : std::nullopt;
+    return decoded ? concat(signed_with(plain), ' ', signed_with(*decoded)) : signed_with(plain);
 }
 
 WebhookSender::WebhookSender(const Connection& connection, OnRetry on_retry, int timeout_s)
     : connection_(connection),
+      tokens_(connection.oauth, connection),
       client_(connection.address(), connection.ca_file,
               {.uses_proxy = connection.uses_environment, .on_retry = std::move(on_retry), .transfer_s = timeout_s}) {
     CHECK(connection.kind == Kind::webhook);
@@ -173,6 +194,8 @@ Result<HttpResponse> WebhookSender::exchange(const WebhookMessage& message,
     request.headers["webhook-id"] = message.id;
     request.on_attempt = [&](HttpHeaders& headers) -> Status {
         if (has_passed_on) return make_error(Errc::io, connection_.address(), " did not finish its answer");
+        sent_token_ = shared_token_.empty() ? TRY(tokens_.token()) : shared_token_;
+        if (!sent_token_.empty()) headers["Authorization"] = "Bearer " + sent_token_;
         const std::int64_t now_s = os::RealClock().wall_ms() / 1000;
         headers["webhook-timestamp"] = std::to_string(now_s);
         if (!connection_.secret.empty())
@@ -188,11 +211,22 @@ Status WebhookSender::send(const WebhookMessage& message) {
     retry_after_ms_ = 0;
     const HttpResponse response = TRY(exchange(message));
     status_ = response.status;
+    if (status_ == 401) tokens_.forget(sent_token_);
     if (response.is_success()) return {};
     Error failure = explain(response);
     if (failure.code == Errc::already_exists) return {};
     retry_after_ms_ = response.retry_after_ms;
     return failure;
+}
+
+Status WebhookSender::send_rows(const WebhookMessage& message) {
+    Status sent = send(message);
+    if (sent || sent.error().code != Errc::invalid_argument || !connection_.batches) return sent;
+    const Status probed = send({message.id + "-probe", "[]", {{"weir-sink", message.headers.at("weir-sink")}}});
+    if (probed) return sent;
+    if (probed.error().code == Errc::overloaded) return probed.error();
+    if (probed.error().code != Errc::invalid_argument) return Error{Errc::io, probed.error().detail};
+    return make_error(Errc::forbidden, sent.error().detail, "; it also refuses an empty batch");
 }
 
 Error WebhookSender::explain(const HttpResponse& response) const {
@@ -201,7 +235,8 @@ Error WebhookSender::explain(const HttpResponse& response) const {
     if (status >= 300 && status < 400)
         detail += ", and redirects are not followed";
     else if (!response.body.empty())
-        detail += ": " + printable(connection_.without_secrets(response.body).substr(0, 200));
+        detail +=
+            ": " + printable(connection_.without_secrets(without_texts(response.body, {sent_token_})).substr(0, 200));
     if (status == 409)
         detail += ". If that means that the receiver has the message already, set delivered = [409] in the connection";
     if (status == 410)

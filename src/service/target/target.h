@@ -124,6 +124,7 @@ struct Sink {
     Format in_force = format_newest;
     bool deletes_on_tombstone = false;                      // events with a key can then be deleted rows
     std::int64_t every_ms = 0, max_length = 0, ttl_ms = 0;  // EVERY, MAXLEN and TTL; 0: none
+    int timeout_s = 30;                                     // TIMEOUT of a webhook
     connection::OnRetry on_retry = {};
 };
 

@@ -62,6 +62,12 @@ TEST_CASE("a webhook's signature is the one that openssl computes") {
     CHECK(webhook_signature("whsec_a2V5", message, 1'700'000'000) == webhook_signature("key", message, 1'700'000'000));
 }
 
+TEST_CASE("a secret that is base64 signs as text, and also decoded") {
+    const auto with = [](const char* secret) { return webhook_signature(secret, {"msg_1", "[1]"}, 1); };
+    CHECK(with("a2V5") == with("whsec_YTJWNQ==") + ' ' + with("key"));
+    CHECK(with("a-V5").find(' ') == std::string::npos);
+}
+
 TEST_CASE("a webhook's headers and template are checked, and its token is hidden") {
     Connection hook = make_connection("c", "https://hooks.example/a").value();
     const auto takes = [&hook](const std::string& header, const std::string& body) {

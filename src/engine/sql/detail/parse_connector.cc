@@ -101,7 +101,7 @@ Result<bool> parse_call_limit(Cursor& cursor, CallClauses& call) {
     if (TRY(cursor.accept_once({"CONCURRENCY"}))) {
         call.concurrency = TRY(cursor.integer("CONCURRENCY", 1, 256));
     } else if (TRY(cursor.accept_once({"ATTEMPTS"}))) {
-        call.attempts = TRY(cursor.integer("ATTEMPTS", 1, 1000));
+        call.attempts = TRY(cursor.integer("ATTEMPTS", 0, 1000));
     } else if (TRY(cursor.accept_once({"RATE"}))) {
         call.rate = TRY(cursor.integer("RATE", 0, 1'000'000'000));
         call.rate_per_ms = cursor.accept({"PER"}) ? TRY(parse_call_duration(cursor, "PER", day_ms)) : 1000;
@@ -115,14 +115,17 @@ Result<bool> parse_call_limit(Cursor& cursor, CallClauses& call) {
     return true;
 }
 
-// Returns false if the cursor is at no clause of a sink that makes calls. The others follow RETURNING INTO.
+// Returns false if the cursor is at no clause of a sink that makes calls. Those that shape the request follow RETURNING
+// INTO.
 Result<bool> parse_call_clause(Cursor& cursor, CallClauses& call) {
     if (TRY(cursor.accept_once({"RETURNING"}))) {
         TRY(cursor.expect({"INTO"}));
         call.stream = TRY(cursor.name("a stream after RETURNING INTO"));
+        if (!cursor.has_had("CONCURRENCY")) call.concurrency = CallClauses::returning_concurrency;
+        if (!cursor.has_had("ATTEMPTS")) call.attempts = CallClauses::returning_attempts;
         return true;
     }
-    if (call.stream.empty()) return false;
+    if (call.stream.empty()) return parse_call_limit(cursor, call);
     if (TRY(cursor.accept_once({"METHOD"}))) {
         call.uses_get = cursor.accept({"GET"});
         if (!call.uses_get && !cursor.accept({"POST"})) return cursor.unexpected({"GET", "POST"});

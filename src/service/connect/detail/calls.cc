@@ -134,14 +134,28 @@ Status open_answer_stream(const Parts& parts, Definition& sink) {
     return {};
 }
 
-Status alter_call_limits(const sql::CallClauses& limits, Definition& sink) {
-    const auto is_named = [&limits](const auto limit) { return limits.*limit >= 0; };
-    if (!sink.makes_calls() && std::ranges::any_of(sql::call_limits, is_named))
-        return make_error(Errc::invalid_argument, "sink ", sink.said.name,
-                          " has no RETURNING INTO, so it has no limits of calls to set");
+Status check_call_limits(const Definition& sink, connection::Kind kind, Format in_force) {
+    const sql::CallClauses& call = sink.said.call;
+    if (sink.makes_calls() && call.attempts == 0)
+        return Error{
+            Errc::invalid_argument,
+            "with RETURNING INTO, ATTEMPTS must be at least 1. To wait at an event that fails, use ON ERROR STOP"};
+    if (sink.makes_calls() || call_limits_settings({}, call).empty()) return {};
+    if (kind != connection::Kind::webhook)
+        return make_error(Errc::invalid_argument,
+                          "CONCURRENCY, RATE, ATTEMPTS, TIMEOUT and CACHE need a connection with an HTTP address, and ",
+                          sink.said.connection, " is ", connection::kind_name(kind));
+    if (call.cache_ms > 0) return Error{Errc::invalid_argument, "CACHE keeps answers, so it needs RETURNING INTO"};
+    if (sink.is_keyed && (call.concurrency > 1 || call.attempts > 0 || call.rate > 0))
+        return make_error(Errc::invalid_argument, "CONCURRENCY, RATE and ATTEMPTS are for streams. The rows of ",
+                          sink.said.relation,
+                          " replace each other and are sent in order, so its webhook can only have TIMEOUT");
+    return require_format(in_force, Format::v7, "a webhook's CONCURRENCY, RATE, ATTEMPTS or TIMEOUT");
+}
+
+void alter_call_limits(const sql::CallClauses& limits, Definition& sink) {
     for (const auto limit : sql::call_limits)
-        if (is_named(limit)) sink.said.call.*limit = limits.*limit;
-    return {};
+        if (limits.*limit >= 0) sink.said.call.*limit = limits.*limit;
 }
 
 std::string call_limits_settings(const sql::CallClauses& stored, const sql::CallClauses& wanted) {

@@ -22,8 +22,10 @@ std::vector<std::string> warnings_of_placeholders(const Parts& parts, const Defi
 // Errors: conflict, invalid_argument.
 Status open_answer_stream(const Parts& parts, Definition& sink);
 
-// ALTER SINK ... SET. `limits` has -1 where it says nothing. Errors: invalid_argument.
-Status alter_call_limits(const sql::CallClauses& limits, Definition& sink);
+// Checks that this kind of sink can have its limits. Errors: invalid_argument, those of require_format().
+Status check_call_limits(const Definition& sink, connection::Kind kind, Format in_force);
+// ALTER SINK ... SET. `limits` has -1 where it says nothing.
+void alter_call_limits(const sql::CallClauses& limits, Definition& sink);
 // Returns the clauses of that statement that give a sink the limits of `wanted`, or "" if it has them.
 std::string call_limits_settings(const sql::CallClauses& stored, const sql::CallClauses& wanted);
 

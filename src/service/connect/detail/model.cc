@@ -35,9 +35,12 @@ void members_of_definition(auto& d, const auto& visit) {
 void members_of_calls(auto& d, const auto& visit) {
     auto& c = d.said.call;
     visit("answers", c.stream), visit("answers_id", d.answers_id), visit("uses_get", c.uses_get), visit("path", c.path);
-    visit("query", c.query), visit("members", c.members), visit("body", c.body), visit("concurrency", c.concurrency);
-    visit("attempts", c.attempts), visit("timeout_ms", c.timeout_ms), visit("rate", c.rate);
-    visit("rate_per_ms", c.rate_per_ms), visit("cache_ms", c.cache_ms);
+    visit("query", c.query), visit("members", c.members), visit("body", c.body);
+}
+
+void members_of_call_limits(auto& c, const auto& visit) {
+    visit("concurrency", c.concurrency), visit("attempts", c.attempts), visit("timeout_ms", c.timeout_ms);
+    visit("rate", c.rate), visit("rate_per_ms", c.rate_per_ms), visit("cache_ms", c.cache_ms);
 }
 
 void members_of_first_table(auto& t, const auto& visit) {
@@ -77,7 +80,7 @@ void members_of_progress(auto& p, const auto& visit) {
     visit("has_begun", p.has_begun), visit("types", p.types), visit("types_revision", p.types_revision);
     visit("retries", p.retries), visit("added_columns", p.added_columns), visit("fault_ms", p.fault_ms);
     visit("column_names", p.column_names), visit("named_in", p.named_in);
-    visit("stalled_since_ms", p.stalled_since_ms);
+    visit("stalled_since_ms", p.stalled_since_ms), visit("later_bounds", p.later_bounds);
 }
 
 void members_of_slot(auto& s, const auto& visit) {
@@ -147,11 +150,15 @@ std::string request_columns_text(std::string_view clause, const sql::CallClauses
 
 // Leaves the defaults out.
 std::string call_clauses_text(const sql::CallClauses& call) {
-    const sql::CallClauses unsaid;
+    sql::CallClauses unsaid;
+    if (!call.stream.empty()) {
+        unsaid.concurrency = sql::CallClauses::returning_concurrency;
+        unsaid.attempts = sql::CallClauses::returning_attempts;
+    }
     sql::CallClauses::Named path;
     for (const std::string& column : call.path)
         path.emplace_back(column, column);
-    std::string text = concat(" RETURNING INTO ", sql::quoted_if_needed(call.stream),
+    std::string text = concat(call.stream.empty() ? "" : " RETURNING INTO " + sql::quoted_if_needed(call.stream),
                               call.uses_get ? " METHOD GET" : "", request_columns_text("PATH", path),
                               request_columns_text("QUERY", call.query), request_columns_text("BODY", call.members));
     if (!call.body.empty()) text += " BODY " + sql::quoted_if_needed(call.body);
@@ -185,7 +192,7 @@ std::string Definition::statement() const {
                !has_into()      ? there
                : said.is_source ? there + " INTO " + here
                                 : here + " INTO " + there);
-    if (makes_calls()) text += call_clauses_text(said.call);
+    text += call_clauses_text(said.call);
     if (!said.excepted.empty()) text += " EXCEPT " + quoted_targets(said.excepted);
     if (!said.prefix.empty()) text += " PREFIX " + sql::quoted_if_needed(said.prefix);
     if (!said.format.empty()) text += " FORMAT " + said.format;
@@ -225,6 +232,7 @@ std::string encode_definition(const Definition& definition) {
     Json json;
     members_of_definition(definition, PutMember{json});
     if (definition.makes_calls()) members_of_calls(definition, PutMember{json});
+    if (!call_clauses_text(definition.said.call).empty()) members_of_call_limits(definition.said.call, PutMember{json});
     for (const FoundTable& table : definition.tables)
         members_of_first_table(table, PutMember{json["tables"].emplace_back()});
     for (const FoundTable& table : definition.added_tables)
@@ -238,6 +246,7 @@ Definition decode_definition(std::string_view text) {
     const Json json = Json::parse(text, nullptr, false);
     members_of_definition(definition, GetMember{json});
     members_of_calls(definition, GetMember{json});
+    members_of_call_limits(definition.said.call, GetMember{json});
     for (const Json& table : list_member(json, "tables"))
         members_of_first_table(definition.tables.emplace_back(), GetMember{table});
     for (const Json& table : list_member(json, "added_tables"))

@@ -180,15 +180,16 @@ struct Progress {
     std::string node;
     std::int64_t revision = 0;  // of the definition that it ran under
     std::string epoch;
-    std::optional<target::Position> start;  // of a sink's epoch
-    target::Position position;              // where a target stores the position itself, this may be a second older
-    bool has_begun = false;                 // a target that stores the position has had one of this epoch
-    std::int64_t until = 0;                 // above position.passed: the end of the range that is being sent
-    std::int64_t lag = 0;                   // of views and sources
-    std::int64_t stalled_since_ms = 0;      // wall time of its last progress, while it fails or is silent; else 0
-    std::string file, version;              // that a source is reading; position.passed counts its events
-    std::string followed;                   // the position of a source with FOLLOW (connect/follower.h)
-    std::vector<std::int64_t> offsets;      // of a Kafka source, by partition
+    std::optional<target::Position> start;   // of a sink's epoch
+    target::Position position;               // where a target stores the position itself, this may be a second older
+    bool has_begun = false;                  // a target that stores the position has had one of this epoch
+    std::int64_t until = 0;                  // above position.passed: the end of the range that is being sent
+    std::vector<std::int64_t> later_bounds;  // of the further batches that a webhook has under way
+    std::int64_t lag = 0;                    // of views and sources
+    std::int64_t stalled_since_ms = 0;       // wall time of its last progress, while it fails or is silent; else 0
+    std::string file, version;               // that a source is reading; position.passed counts its events
+    std::string followed;                    // the position of a source with FOLLOW (connect/follower.h)
+    std::vector<std::int64_t> offsets;       // of a Kafka source, by partition
     SlotPosition slot;
     std::map<std::string, bool> are_numbers;  // a view's columns without a type, once they were sampled
     std::string warning;                      // of a sink's target, or of a source's columns

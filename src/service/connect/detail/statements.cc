@@ -229,6 +229,7 @@ Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, co
     if (has_files(kind) && !said.is_source && said.every_ms == 0) definition.said.every_ms = every_ms_default;
     TRY(bind_relation(parts, ask, kind, definition, warnings));
     if (definition.makes_calls()) TRY(bind_call_clauses(parts, kind, definition));
+    TRY(check_call_limits(definition, kind, definition.created_in));
     if (said.is_source || kind == Kind::webhook) return definition;
     if (kind == Kind::postgresql) TRY(target::check_postgres_names(said.target, definition.columns));
     definition.checks_target = !said.overwrites;
@@ -306,10 +307,12 @@ std::vector<std::string> warnings_of_drop(const apply::ObjectMap& objects, const
 
 // ALTER SINK ... SET.
 Status alter_sink(const Parts& parts, const Change& statement, Definition& sink) {
-    TRY(alter_call_limits(statement.call, sink));
+    alter_call_limits(statement.call, sink);
     for (const auto setting : {&Change::every_ms, &Change::max_length, &Change::ttl_ms})
         if (statement.*setting > 0) sink.said.*setting = statement.*setting;
-    return check_redis_clauses(TRY(kind_of_endpoint(parts, sink.said)), sink);
+    const Kind kind = TRY(kind_of_endpoint(parts, sink.said));
+    TRY(check_call_limits(sink, kind, parts.catalog.snapshot()->format));
+    return check_redis_clauses(kind, sink);
 }
 
 Status check_format(const Change& statement, Format in_force) {

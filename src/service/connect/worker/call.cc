@@ -109,15 +109,18 @@ CallOutcome outcome_of_answer(const connection::HttpResponse& response, std::str
     return {failed, "the answer has Content-Encoding: gzip, but cannot be decompressed", response.status};
 }
 
+// 409 is what a service says while it still works on an earlier attempt with the same id.
+bool is_failure_of_event(int status) {
+    return (status >= 500 && (status < 502 || status > 504)) || status == 408 || status == 409;
+}
+
 CallOutcome outcome_of_failure(const connection::HttpResponse& response, std::string why) {
     using enum CallOutcome::Kind;
     const int status = response.status;
     if (status == 429 || response.retry_after_ms > 0)
         return {throttled, std::move(why), status, response.retry_after_ms};
-    if (status == 401 || status == 403 || (status >= 502 && status <= 504) || status < 400)
-        return {unavailable, std::move(why), status};
-    // 409 is what a service says while it still works on an earlier attempt with the same Idempotency-Key.
-    if (status >= 500 || status == 408 || status == 409) return {failed, std::move(why), status};
+    if (is_failure_of_event(status)) return {failed, std::move(why), status};
+    if (status == 401 || status == 403 || status >= 500 || status < 400) return {unavailable, std::move(why), status};
     return {refused, concat(why, ". To store that as an answer, set delivered = [", status, "] in the connection"),
             status};
 }
@@ -156,6 +159,7 @@ CallOutcome make_call(connection::WebhookSender& sender, const connection::Webho
         body += piece;
         return clock.elapsed_us() < until_us ? Status() : Error{Errc::io, "the answer took longer than TIMEOUT"};
     });
+    if (!sent && !sender.has_connected()) return {unreachable, sent.error().detail};
     if (!sent) return {sent.error().code == Errc::too_large ? refused : unavailable, sent.error().detail};
     connection::HttpResponse& response = sent.value();
     if (response.is_success()) return outcome_of_answer(response, std::move(body));
@@ -164,6 +168,21 @@ CallOutcome make_call(connection::WebhookSender& sender, const connection::Webho
     if (response.body.size() >= connection::HttpResponse::body_bytes_max)
         return {refused, concat("an answer with the status ", response.status, " must be smaller than 4 KiB")};
     return outcome_of_answer(response, response.body);
+}
+
+CallOutcome deliver(connection::WebhookSender& sender, const connection::WebhookMessage& request) {
+    using enum CallOutcome::Kind;
+    const Status sent = sender.send_rows(request);
+    if (sent) return {answered, "", sender.status()};
+    const Errc code = sent.error().code;
+    // All events go to one address, so a status such as 404 says nothing about this one.
+    const CallOutcome::Kind kind = code == Errc::invalid_argument || code == Errc::too_large ? refused
+                                   : code == Errc::forbidden                                 ? doubtful
+                                   : code == Errc::overloaded                                ? throttled
+                                   : is_failure_of_event(sender.status())                    ? failed
+                                   : sender.has_connected()                                  ? unavailable
+                                                                                             : unreachable;
+    return {kind, sent.error().detail, sender.status(), sender.retry_after_ms()};
 }
 
 std::string answer_event(const DeadLetter& input, const CallOutcome& answer) {

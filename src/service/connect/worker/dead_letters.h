@@ -57,6 +57,11 @@ class DeadLetters {
             if (const auto found = numbers_.find(identity_of(rows[at])); found != numbers_.end()) settle(found->second);
     }
 
+    void settle(const DeadLetter& row) {
+        if (numbers_.empty()) return;
+        if (const auto found = numbers_.find(identity_of(row)); found != numbers_.end()) settle(found->second);
+    }
+
     void settle(std::int64_t number) {
         numbers_.erase(identity_of(letters_.at(number)));
         letters_.erase(number);

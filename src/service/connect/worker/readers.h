@@ -15,6 +15,9 @@
 
 namespace weir::connect {
 
+inline constexpr std::string_view tombstones_warning =
+    "the sink was behind for longer than delete.retention.ms, so the target may still have keys that were deleted";
+
 // Rows, and the memory that they point into.
 struct Rows {
     std::vector<target::Row> rows;

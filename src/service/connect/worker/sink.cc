@@ -39,8 +39,6 @@ constexpr std::int64_t rest_per_commit = 4;              // times as long as it 
 // moment in any case.
 constexpr std::int64_t curable_ms = 60'000, curable_after_start_ms = 5'000;
 constexpr std::int64_t quiet_wait_ms = 2'000;  // a shorter wait for such a row does not change the state
-constexpr std::string_view tombstones_warning =
-    "the sink was behind for longer than delete.retention.ms, so the target may still have keys that were deleted";
 
 bool is_bad_data(Errc code) {
     return code == Errc::invalid_argument || code == Errc::too_large || code == Errc::not_found;
@@ -108,6 +106,7 @@ class SinkRun {
                  .every_ms = definition.said.every_ms,
                  .max_length = definition.said.max_length,
                  .ttl_ms = definition.said.ttl_ms,
+                 .timeout_s = definition.said.call.timeout_s(),
                  .on_retry = [this](const connection::Retry& retry) { return pause_request(retry); }};
         target_ = target::make_target(sink_);
         const std::optional<Position> stored = TRY(target_->begin());
@@ -292,7 +291,7 @@ class SinkRun {
     }
 
     Status log_range(std::int64_t until) {
-        if (!traits_.repeats_ranges || is_single()) return {};  // one event has the same id without that
+        if (!traits_.repeats_ranges) return {};
         progress_.until = until;
         return job_.save_progress();
     }
@@ -589,7 +588,7 @@ class SinkRun {
                 letters_.settle(batch.rows);
                 progress_.refused_in_a_row = 0;
                 position_ = batch.after;
-                if (is_single() && resent_.empty()) TRY(settle());
+                if (is_single()) TRY(settle());
             } else if (!may_be_of_rows(written.error().code)) {
                 return written;
             } else if (const std::size_t middle = (first + end) / 2; middle > first) {
@@ -701,13 +700,12 @@ class SinkRun {
         }
         batch.after.passed = rows_.passed.empty() ? position_.passed + std::ssize(batch.rows) : rows_.passed[end - 1];
         batch.after.cursor = reader_->cursor_after(end - 1);
-        // An id must not change if events are removed before a retry. So a range ends where it was logged to end, and a
-        // single event's id leaves out the gaps around it.
-        if (!is_single() && end == rows_.rows.size() && rows_.end.passed > batch.after.passed) {
+        // An id must not change if events are removed before a retry. So a range ends where it was logged to end.
+        if (end == rows_.rows.size() && rows_.end.passed > batch.after.passed) {
             batch.after.cursor = rows_.end.cursor;
             batch.after.passed = rows_.end.passed;
         }
-        batch.id = range_id(is_single() ? batch.after.passed - 1 : position_.passed, batch.after.passed);
+        batch.id = range_id(position_.passed, batch.after.passed);
         return batch;
     }
 

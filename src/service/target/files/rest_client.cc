@@ -16,7 +16,6 @@ namespace {
 
 constexpr std::size_t catalog_answer_bytes_max = 64 * limits::mib, catalog_message_bytes_max = 500;
 constexpr int catalog_depth_max = 100;
-constexpr std::int64_t token_s_default = 3'600, token_s_max = 86'400;
 
 // Returns null for text that is not JSON. Documents are copied by recursion, so their depth has a limit.
 Json shallow_json(const std::string& text) {
@@ -32,7 +31,7 @@ Json shallow_json(const std::string& text) {
     return json_or_null<Json>(text);
 }
 
-// The catalog, OAuth2 and AWS each have their own form of an error.
+// Catalogs, their gateways and AWS each have their own form of an error.
 Error catalog_failure(const std::string& who, const connection::HttpResponse& response) {
     const Json body = shallow_json(response.body);
     std::string text = body.contains("error") ? string_member(body.at("error"), "message") : "";
@@ -78,31 +77,19 @@ RestCatalogClient::RestCatalogClient(const connection::Connection& catalog, conn
       signing_keys_(aws_, on_retry_),
       client_(origin_, catalog.ca_file, {catalog.uses_environment, on_retry_}) {}
 
-// A token is renewed after half of its life.
 Status RestCatalogClient::log_in() {
     const connection::Url& url = catalog_.parts;
-    const std::int64_t now_ms = os::RealClock().wall_ms();
-    if (url.user.empty()) token_ = catalog_.secret;
-    if (url.user.empty() || now_ms < renew_token_ms_) return {};
-    const std::string address =
-        url.option("token_url").empty() ? origin_ + root_ + "oauth/tokens" : url.option("token_url");
-    const std::size_t path_at = std::min(address.find('/', address.find("://") + 3), address.size());
-    connection::HttpClient client(address.substr(0, path_at), catalog_.ca_file, {catalog_.uses_environment, on_retry_});
-    connection::HttpRequest request{
-        "POST",
-        path_at < address.size() ? address.substr(path_at) : "/",
-        {{"Content-Type", "application/x-www-form-urlencoded"}},
-        concat("grant_type=client_credentials&client_id=", percent_encoded(url.user),
-               "&client_secret=", percent_encoded(catalog_.secret),
-               "&scope=", percent_encoded(url.option("scope").empty() ? "catalog" : url.option("scope")))};
-    if (url.option("token_url").empty()) connection::add_own_headers(request, catalog_);
-    const Answer answer = TRY(ask_for_json("the catalog's OAuth2 server", client, std::move(request)));
-    if (!answer.is_success()) return answer.failure;
-    token_ = string_member(answer.body, "access_token");
-    if (token_.empty()) return Error{Errc::io, "the catalog's OAuth2 server gave no access_token"};
-    const Json life = answer.body.value("expires_in", Json());
-    const std::int64_t life_s = life.is_number_integer() ? life.get<std::int64_t>() : token_s_default;
-    renew_token_ms_ = now_ms + std::clamp<std::int64_t>(life_s, 0, token_s_max) * 1000 / 2;
+    if (!tokens_) {
+        connection::OAuthClient client{url.option("token_url"), url.user, catalog_.secret, url.option("scope")};
+        if (client.scope.empty()) client.scope = "catalog";
+        connection::HttpRequest own;
+        if (client.token_url.empty()) {
+            client.token_url = origin_ + root_ + "oauth/tokens";
+            connection::add_own_headers(own, catalog_);
+        }
+        tokens_.emplace(std::move(client), catalog_, on_retry_, std::move(own.headers));
+    }
+    token_ = url.user.empty() ? catalog_.secret : TRY(tokens_->token());
     return {};
 }
 
@@ -137,7 +124,7 @@ Result<RestCatalogClient::Answer> RestCatalogClient::exchange(connection::HttpCl
     Answer answer = TRY(ask_for_json("the catalog", client, request));
     // The token may have ended before its time. The request has had no effect then.
     if ((answer.status == 401 || answer.status == 419) && !catalog_.parts.user.empty()) {
-        renew_token_ms_ = INT64_MIN;
+        if (tokens_) tokens_->forget(token_);
         answer = TRY(ask_for_json("the catalog", client, std::move(request)));
     }
     answer.failure.detail = S3Keys{"", "", token_}.without_secrets(std::move(answer.failure.detail));

@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "connection/connection.h"
 #include "connection/http_client.h"
+#include "connection/oauth.h"
 #include "target/files/s3_keys.h"
 
 #include <cstdint>
@@ -52,7 +53,7 @@ class RestCatalogClient {
     Json settings_ = Json::object();
     std::optional<std::string> prefix_;  // of each path; nothing until the settings are read
     std::string token_;
-    std::int64_t renew_token_ms_ = INT64_MIN;
+    std::optional<connection::AccessTokens> tokens_;
 };
 
 }  // namespace weir::target
