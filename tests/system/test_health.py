@@ -55,7 +55,7 @@ def mirror_with_views(postgres, server):
 
 
 def stop_mirror(t):
-    t.there("ALTER TABLE orders RENAME TO away")
+    t.there("CREATE TABLE away (LIKE orders INCLUDING ALL); INSERT INTO away TABLE orders; DROP TABLE orders")
     t.is_in("stopped", "has no table")
 
 

@@ -245,9 +245,12 @@ def other_tables(t):
     t.there("ALTER TABLE @.b ADD w int DEFAULT 3")
     agrees(t, "b", "id, w")
 
+    t.here("CREATE VIEW @_reader AS SELECT id FROM @_a")
     t.there("DROP TABLE @.a")
     table_is(t, "a", "stopped", "has no table")
     assert verified(t) == ["different", 0, 0, 0, [t.own("stopped @.a")]]
+    t.here("DROP VIEW @_reader")
+    table_is(t, "a", "retired")
     t.there("CREATE TABLE @.a (v text, id int PRIMARY KEY); INSERT INTO @.a VALUES ('new', 5)")
     agrees(t, "a", "id, v")
     t.there("DROP TABLE @.a")

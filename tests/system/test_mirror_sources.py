@@ -86,6 +86,7 @@ def patterns(t):
     table_is(t, "A", "skipped", "patterns.a has the mirror")
 
     t.here("DROP TABLE @_later")
+    t.here("CREATE VIEW @_reader AS SELECT id FROM @_filled")
     t.there("INSERT INTO @.later VALUES (2); DROP TABLE @.filled; INSERT INTO @.a VALUES (2)")
     table_is(t, "later", "skipped", "FROM BEGINNING")
     table_is(t, "filled", "stopped", "has no table")

@@ -340,8 +340,8 @@ def loses_its_key(t):
         t.is_in("running")
         t.agrees()
     t.there("ALTER TABLE @ RENAME TO @_old")
-    t.is_in("stopped", "has no table")
     t.there("ALTER TABLE @_old REPLICA IDENTITY NOTHING; CREATE VIEW @ AS TABLE @_old")
+    t.is_in("stopped", "has no key")
     is_unpublished(t, slot)
 
 

@@ -19,10 +19,10 @@ constexpr bool is_failing(ConnectorState state) {
     return state == ConnectorState::retrying || state == ConnectorState::stopped;
 }
 
-// Of one table of a PostgreSQL source.
-enum class MirrorState : std::uint8_t { copying, running, stopped, skipped };
+// Of one table of a PostgreSQL source. It is retired if PostgreSQL has dropped it, and nothing read its mirror.
+enum class MirrorState : std::uint8_t { copying, running, stopped, skipped, retired };
 constexpr auto enum_names(MirrorState /*unused*/) {
-    return std::array{"copying", "running", "stopped", "skipped"};
+    return std::array{"copying", "running", "stopped", "skipped", "retired"};
 }
 
 // Of the last ALTER ... VERIFY. It is waiting until a run has begun it.

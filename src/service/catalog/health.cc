@@ -158,8 +158,9 @@ Fault HealthReport::worst_of(std::string_view relation) const {
 
 std::size_t HealthReport::count(Health health) const {
     if (by_relation_ == nullptr) return 0;
-    return static_cast<std::size_t>(
-        std::ranges::count(*by_relation_, health, [](const auto& item) { return item.second.front().health; }));
+    return static_cast<std::size_t>(std::ranges::count_if(*by_relation_, [health](const auto& item) {
+        return item.second.front().health == health && !item.second.front().is_expected;
+    }));
 }
 
 }  // namespace weir::catalog

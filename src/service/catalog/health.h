@@ -38,6 +38,7 @@ struct Fault {
     std::string origin = {};    // the relation upstream that it comes from; empty: this one
     bool has_no_rows = false;   // a view that stopped before its first build had ended
     bool is_copying = false;    // a source has not copied all of it yet. Other shards are not told
+    bool is_expected = false;   // nobody has to act, so HealthReport::count() leaves it out
 
     std::string message() const;  // "revenue has been behind since TIME, because ..."
     // The same without any name or cause, for limited keys and shared dashboards.

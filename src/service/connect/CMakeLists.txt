@@ -4,7 +4,7 @@ room(connect LEVEL 9
           archiver.cc detail/archive_folder_check.cc detail/archive_process.cc detail/archive_task.cc worker/archive_job.cc
           follower.cc follow/file_content.cc follow/file_names.cc worker/follow_source.cc worker/postgres_source.cc
           worker/change_events.cc worker/mirror.cc worker/mirror_columns.cc worker/mirror_copy.cc worker/mirror_rows.cc worker/slot_source.cc worker/slot_store.cc
-          worker/source_tables.cc worker/migration_plan.cc detail/change_keys.cc detail/source_lists.cc
+          worker/source_tables.cc worker/migration_plan.cc detail/change_keys.cc detail/source_lists.cc detail/source_readers.cc detail/renamed_columns.cc
           detail/calls.cc worker/call.cc worker/call_queue.cc worker/call_sink.cc worker/webhook_batches.cc
-  USES base record obs os log dedup store sql stream replica apply query shard catalog feed intake connection target auth consensus cluster statement archive
+  USES base record obs os log dedup store syntax sql stream replica apply query shard catalog feed intake connection target auth consensus cluster statement archive
   LIBS json)

@@ -2,6 +2,7 @@
 
 #include "apply/archive_objects.h"
 #include "connect/detail/model.h"
+#include "connect/detail/renamed_columns.h"
 #include "sql/tokens.h"
 
 #include <optional>
@@ -61,6 +62,11 @@ std::optional<Fault> fault_of_source(const SourceView& source, const record::Str
             if (ms != 0 && (since_ms == 0 || ms < since_ms)) since_ms = ms;
         return since_ms;
     };
+    if (table != nullptr && table->state == MirrorState::retired) {
+        Fault retired = fault(Health::stopped, table->fault_ms, "is retired: ", table->error);
+        retired.is_expected = true;
+        return retired;
+    }
     if (progress.state == ConnectorState::stopped && progress.revision == definition.revision)
         return fault(Health::stopped, earliest(0), "has stopped: ", progress.error);
     if (table != nullptr && table->state == MirrorState::stopped)
@@ -74,9 +80,9 @@ std::optional<Fault> fault_of_source(const SourceView& source, const record::Str
         return fault(Health::behind, earliest(0), "is retrying: ", progress.error);
     if (table != nullptr && source.is_copying(*table)) {
         const std::int64_t since_ms = earliest(0) != 0 ? earliest(0) : source.defined_ms;
-        return table->error.empty()
-                   ? fault(Health::behind, since_ms, "is copying ", table->target, ". It will catch up by itself")
-                   : fault(Health::behind, since_ms, "is retrying: ", table->error);
+        return table->error.empty() ? fault(Health::behind, since_ms, "is copying ", table->current_target(),
+                                            ". It will catch up by itself")
+                                    : fault(Health::behind, since_ms, "is retrying: ", table->error);
     }
     if (source.lagging_since_ms != 0)
         return fault(Health::behind, source.lagging_since_ms, "lags by more than alerts.lag. See sys.",
@@ -158,7 +164,9 @@ struct SourceFaults::Connector {
         const auto add = [&](const record::Stream* filled, const SourceTable* table) {
             if (filled == nullptr) return;
             if (std::optional<Fault> fault = fault_of_source(view, *filled, table)) faults.push_back(std::move(*fault));
-            if (table != nullptr && filled->is_table()) add_dropped_columns(*table, *filled, faults);
+            if (table == nullptr || !filled->is_table()) return;
+            add_dropped_columns(*table, *filled, faults);
+            add_taken_names(present, source, *table, *filled, faults);
         };
         if (source.makes_calls())
             add(filled_relation(present, source.said.call.stream, source.answers_id), nullptr);

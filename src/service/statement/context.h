@@ -50,6 +50,8 @@ struct Declared {
     // Returns the ALTER that makes a sink or source as another CREATE defines it, wherever that starts: "" if it needs
     // none, and nothing if none can. An alert has no such function.
     std::function<std::optional<std::string>(const sql::ChangeConnector&)> alteration = {};
+    // Of a source: what CREATE warns of, each after the name of the flow, sink or source that it creates.
+    std::vector<std::pair<std::string, std::string>> warnings = {};
 };
 
 struct Context {

@@ -7,6 +7,7 @@
 #include "statement/detail/query_health.h"
 #include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
+#include "statement/detail/source_warnings.h"
 #include "statement/detail/table_edit.h"
 #include "statement/freshness.h"
 #include "statement/other_shards.h"
@@ -127,6 +128,7 @@ void announce(const Run& run, const sql::Statement& statement, RowFate fate, Out
     if (const auto* alter = std::get_if<sql::AlterView>(&statement))
         for (std::string& warning : partial_column_warnings(run, *alter))
             warnings.push_back(std::move(warning));
+    if (!run.caller.streams.is_limited()) add_source_warnings(run.context, statement, warnings);
     // A loss is also a warning, because some formats have no notice. A port that shows notices removes the warning.
     if (fate.kind == RowFate::Kind::lost) warnings.push_back(outcome.notice);
 }

@@ -59,7 +59,7 @@ struct PostgresTable {
     bool is_partitioned = false;
     std::string partition_files;  // changes when a partition is added, removed, truncated or rewritten
     // These two have the newest first. Each text begins with an OID, and changes when rows change without a message.
-    std::vector<std::string> partitions, enum_labels;
+    std::vector<std::string> partitions, enum_labels;  // the labels end with the attributes of composite types
     // The system's identifier and the database's OID, after connect_replication(). The table's OID and the numbers of
     // its columns have a meaning only there.
     std::string database;
@@ -105,8 +105,11 @@ class PostgresReader {
 
     // Definitions (postgres_tables.cc). None of these takes a table's lock.
     Result<PostgresPublication> publication();
-    Result<std::vector<ListedTable>> list(const std::vector<TablePattern>& patterns);  // it may return others too
-    Result<PostgresTable> describe(const ListedTable& listed);                         // overloaded: it is gone
+    const std::string& database() const { return database_; }  // as in PostgresTable
+    // Returns the tables that match a pattern or have one of the ids, and maybe others.
+    Result<std::vector<ListedTable>> list(const std::vector<TablePattern>& patterns,
+                                          const std::vector<std::uint32_t>& ids = {});
+    Result<PostgresTable> describe(const ListedTable& listed);  // overloaded: it is gone
     // Whether all rows of a new partition were written after it was attached, and have therefore been published.
     Result<bool> was_attached_empty(const PostgresTable& table, const std::string& partition);
     Result<std::string> type_name(std::uint32_t type_id);

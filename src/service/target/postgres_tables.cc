@@ -48,6 +48,7 @@ concat_ws(' ', c.xmin, c.relfilenode, c.relnamespace::regnamespace, has_table_pr
   (SELECT sum(xmin::text::bigint) FROM pg_attribute WHERE attrelid = c.oid),
   (SELECT sum(xmin::text::bigint) FROM pg_index WHERE indrelid = c.oid),
   (SELECT concat(count(*), ' ', sum(xmin::text::bigint)) FROM pg_enum),
+  (SELECT sum(a.xmin::text::bigint) FROM pg_class t JOIN pg_attribute a ON attrelid = t.oid WHERE t.relkind = 'c'),
   CASE WHEN c.relhassubclass THEN (
     WITH RECURSIVE below(id, attached) AS (
       SELECT c.oid, 0::bigint UNION ALL
@@ -78,7 +79,7 @@ constexpr const char* listed_columns = R"sql(,
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pub ON true
 LEFT JOIN (SELECT id, min(entry::bigint) AS entry, bool_or(is_partial) AS is_partial, min(column_list) AS column_list
            FROM members GROUP BY id) m ON m.id = c.oid
-WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND (relname = ANY ($1::name[]) OR nspname = ANY ($2::name[]))
+WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND (relname = ANY ($1::name[]) OR nspname = ANY ($2::name[]) OR c.oid = ANY ($4::oid[]))
 ORDER BY nspname, relname)sql";
 
 constexpr const char* select_table = R"sql(,
@@ -105,11 +106,17 @@ SELECT 1 FROM pg_class WHERE oid = $1::oid AND relfilenode = oid AND (NOT EXISTS
     SELECT FROM pg_attribute a JOIN pg_attribute s USING (attrelid) WHERE attrelid = relid AND s.attname = 'ctid'
       AND a.attnum > 0 AND NOT a.attisdropped AND a.xmin = s.xmin AND a.cmin = s.cmin)) OR pg_relation_size(oid) = 0))sql";
 
+// A composite value is sent as the text of all its attributes, so a new or dropped one changes it, as a renamed label
+// does.
 constexpr const char* select_enum_labels = R"sql(
 WITH RECURSIVE types(id) AS (
   SELECT atttypid FROM pg_attribute WHERE attrelid = $1 UNION
-  SELECT CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END FROM types JOIN pg_type ON oid = id)
-SELECT concat(e.oid, ' ', enumlabel) FROM types JOIN pg_enum e ON enumtypid = id ORDER BY e.oid DESC)sql";
+  SELECT CASE typtype WHEN 'd' THEN typbasetype WHEN 'c' THEN atttypid ELSE typelem END
+  FROM types JOIN pg_type t ON t.oid = id LEFT JOIN pg_attribute ON attrelid = typrelid AND attnum > 0)
+SELECT part FROM (
+  SELECT e.oid AS place, concat(e.oid, ' ', enumlabel) AS part FROM types JOIN pg_enum e ON enumtypid = id UNION ALL
+  SELECT 0, concat(id, ' ', ARRAY(SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid AND attnum > 0 ORDER BY attnum))
+  FROM types JOIN pg_type t ON t.oid = id WHERE typtype = 'c') parts ORDER BY place DESC)sql";
 
 // Older versions lack pubgencols.
 constexpr const char* select_publication = R"sql(
@@ -192,10 +199,15 @@ Result<PostgresPublication> PostgresReader::publication() {
     return found.empty() ? PostgresPublication() : PostgresPublication{true, found[0] == "t", found[1]};
 }
 
-Result<std::vector<ListedTable>> PostgresReader::list(const std::vector<TablePattern>& patterns) {
-    const Texts cells = TRY(sql_->run(concat(with_members, version_ >= published_schemas_since ? members_by_schema : "",
-                                             ") SELECT ", table_version_sql, listed_columns),
-                                      {name_array(patterns, false), name_array(patterns, true), publication_}));
+Result<std::vector<ListedTable>> PostgresReader::list(const std::vector<TablePattern>& patterns,
+                                                      const std::vector<std::uint32_t>& ids) {
+    std::string id_list;
+    for (const std::uint32_t id : ids)
+        append_all(id_list, id_list.empty() ? "" : ",", id);
+    const Texts cells =
+        TRY(sql_->run(concat(with_members, version_ >= published_schemas_since ? members_by_schema : "", ") SELECT ",
+                             table_version_sql, listed_columns),
+                      {name_array(patterns, false), name_array(patterns, true), publication_, '{' + id_list + '}'}));
     std::vector<ListedTable> tables;
     for (std::size_t at = 0; at + 11 <= cells.size(); at += 11) {
         const std::string* const row = &cells[at];

@@ -19,7 +19,7 @@ export interface SourceTable {
 export const sourceTablesStatement = `SELECT source, target, relation, state, error, warning, copied_rows, estimated_rows, refused FROM sys.source_tables
 ORDER BY state <> 'stopped', state <> 'skipped', warning IS NULL AND refused = 0, state <> 'copying', state = 'copying' AND copied_rows = 0, target`;
 
-const tones: Record<string, Tone> = { running: "ok", copying: "off", paused: "off", held: "warn", skipped: "warn", retrying: "warn" };
+const tones: Record<string, Tone> = { running: "ok", copying: "off", paused: "off", retired: "off", held: "warn", skipped: "warn", retrying: "warn" };
 const shownAtFirst = 10;
 
 // PostgreSQL only estimates the rows, so a copy that goes on is never shown as complete.

@@ -51,6 +51,12 @@ Status parse_on_replace(Cursor& cursor, ChangeConnector& change) {
     return *change.copies_replaced || cursor.accept({"STOP"}) ? Status() : cursor.unexpected({"COPY", "STOP"});
 }
 
+// Behind ON MIGRATION.
+Status parse_on_migration(Cursor& cursor, ChangeConnector& change) {
+    change.copies_migrated = cursor.accept({"COPY"});
+    return *change.copies_migrated || cursor.accept({"CONTINUE"}) ? Status() : cursor.unexpected({"COPY", "CONTINUE"});
+}
+
 // Returns false if the cursor is at no clause that only a source has.
 Result<bool> parse_source_clause(Cursor& cursor, ChangeConnector& change) {
     if (TRY(cursor.accept_once({"INTO"}))) {
@@ -69,6 +75,8 @@ Result<bool> parse_source_clause(Cursor& cursor, ChangeConnector& change) {
         change.publication = TRY(cursor.filled_string("the name of a publication in single quotes"));
     } else if (TRY(cursor.accept_once({"ON", "REPLACE"}))) {
         TRY(parse_on_replace(cursor, change));
+    } else if (TRY(cursor.accept_once({"ON", "MIGRATION"}))) {
+        TRY(parse_on_migration(cursor, change));
     } else if (TRY(cursor.accept_once({"ON"}))) {
         TRY(parse_on_error(cursor, change));
     } else {
@@ -258,8 +266,16 @@ Status parse_more_targets(Cursor& cursor, std::vector<std::string>& targets) {
 
 Status parse_source_action(Cursor& cursor, ChangeConnector& change) {
     if (TRY(cursor.accept_once({"ON", "REPLACE"}))) return parse_on_replace(cursor, change);
+    if (TRY(cursor.accept_once({"ON", "MIGRATION"}))) return parse_on_migration(cursor, change);
+    if (cursor.accept({"KEEP", "COLUMN"})) {
+        const std::string mirror = TRY(cursor.name("mirror.column after KEEP COLUMN"));
+        TRY(cursor.expect_op(".", "the mirror"));
+        change.kept_columns.emplace_back(mirror, TRY(cursor.name("a column")));
+        return {};
+    }
     const bool adds = cursor.accept({"ADD"});
-    if (!adds && !cursor.accept({"DROP"})) return cursor.unexpected({"ADD", "DROP", "ON REPLACE", "VERIFY"});
+    if (!adds && !cursor.accept({"DROP"}))
+        return cursor.unexpected({"ADD", "DROP", "KEEP COLUMN", "ON MIGRATION", "ON REPLACE", "VERIFY"});
     if (cursor.accept({"TABLE"})) return parse_more_targets(cursor, adds ? change.tables : change.dropped_tables);
     if (!cursor.accept({"EXCEPT"})) return cursor.unexpected({"TABLE", "EXCEPT"});
     return parse_more_targets(cursor, adds ? change.excepted : change.dropped_exceptions);

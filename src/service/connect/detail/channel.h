@@ -36,6 +36,8 @@
 //   open_mirror   id of a source, relation, columns, target           why not, "passing" or "", the mirror's id
 //   alter_mirror  ALTER TABLE, "dry" or "", the columns of a new key  why not, "passing" or ""
 //   read_columns  mirror                                              its columns that flows read
+//   any_reader    mirror                                              the name of one, or ""
+//   keeps_member  stream of changes, member of `after`                "yes" or "" (source_readers.h)
 //   copying       "yes" while it copies into a stream, or ""          -
 //
 // The process of the archive gets `archive` (url, secret, options, history), and then answers the server. The kinds
@@ -81,6 +83,8 @@ struct Message {
         open_mirror,
         alter_mirror,
         read_columns,
+        any_reader,
+        keeps_member,
         copying,
         archive,
         find_end,

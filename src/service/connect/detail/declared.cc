@@ -4,6 +4,7 @@
 #include "connect/detail/calls.h"
 #include "connect/detail/model.h"
 #include "connect/detail/source_lists.h"
+#include "connect/detail/source_readers.h"
 #include "record/time.h"
 #include "sql/tokens.h"
 
@@ -53,9 +54,10 @@ std::string comparable_statement(sql::ChangeConnector said) {
     if (!said.is_source && said.format == "parquet") said.format.clear();
     if (said.is_source && said.tables.empty()) said.stops_on_error = false;
     if (!said.tables.empty()) said.continues_on_error = false;
-    if (!said.tables.empty()) said.tables = {"*"};  // ALTER SOURCE changes these three
+    if (!said.tables.empty()) said.tables = {"*"};  // ALTER SOURCE changes these four
     said.excepted.clear();
     said.copies_replaced.reset();
+    said.copies_migrated.reset();
     said.relation = lower_ascii(said.relation);
     for (std::string& name : said.key)
         name = lower_ascii(name);
@@ -98,7 +100,8 @@ std::vector<statement::Declared> declared_connectors(const catalog::CatalogSnaps
             if (comparable_statement(other) != comparable_statement(stored)) return std::optional<std::string>();
             return stored.is_source ? std::optional(list_alteration(stored, other)) : sink_alteration(stored, other);
         };
-        all.push_back({definition.statement(), created_tables_of(present, definition), alteration});
+        all.push_back({definition.statement(), created_tables_of(present, definition), alteration,
+                       warnings_of_repeated_rows(present, definition)});
     }
     return all;
 }

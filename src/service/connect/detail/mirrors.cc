@@ -1,9 +1,9 @@
 #include "connect/detail/mirrors.h"
 
-#include "apply/widening.h"
 #include "base/ascii.h"
 #include "base/text.h"
 #include "connect/detail/source_lists.h"
+#include "connect/detail/source_readers.h"
 #include "query/view_rows.h"
 #include "sql/reads.h"
 #include "sql/settle_stream.h"
@@ -198,7 +198,11 @@ Result<std::vector<std::string>> prepare_postgres_source(const Parts& parts, con
                      "a PostgreSQL source starts FROM BEGINNING, which copies all rows; into a stream also FROM NOW"};
     std::vector<std::string> warnings;
     if (!source.slot.empty() && !source.has_into()) return warnings;  // its run finds the tables
-    std::vector<FoundTable> tables = TRY(describe_tables(ask, source, mirrors));
+    Definition probe = source;
+    for (const SourceTable& table : tables_of(*present->objects, source))
+        if (!table.later_targets.empty() && stream != nullptr && stream->value->id.packed() == table.relation_id)
+            probe.said.target = table.current_target();
+    std::vector<FoundTable> tables = TRY(describe_tables(ask, probe, mirrors));
     warnings = TRY(open_tables(parts, source, tables));
     for (FoundTable& table : tables)
         if (!source.tables.empty() && source.tables[0].relation_id == table.relation_id) table = source.tables[0];
@@ -219,6 +223,9 @@ Result<std::vector<std::string>> prepare_added_tables(const Parts& parts, const 
     std::erase_if(source.added_tables, is_in(known));
     std::vector<FoundTable> tables = TRY(describe_tables(ask, probe, true));
     std::erase_if(tables, is_in(known));
+    std::erase_if(tables, [&known](const FoundTable& table) {
+        return std::ranges::count(known, table.target, &SourceTable::current_target) > 0;
+    });
     std::erase_if(tables, is_in(source.added_tables));
     for (const FoundTable& table : tables)
         for (const SourceTable& other : known)
@@ -302,15 +309,10 @@ Status alter_mirror(const Parts& parts, const std::string& statement, sql::Alter
 std::vector<std::string> columns_read_by_flows(const catalog::CatalogSnapshot& present, const std::string& mirror) {
     std::vector<std::string> names;
     const record::StreamPtr table = present.stream(mirror);
-    for (const auto& flow : present.views) {
-        if (table == nullptr || flow.value->id == table->id || std::ranges::count(flow.value->sources, table->id) == 0)
-            continue;
-        auto reads = apply::reads_of(*flow.value, [&present](std::string_view name) { return present.source(name); });
-        for (const sql::ColumnRead& read : reads ? reads.value() : std::vector<sql::ColumnRead>())
-            if (same_text(catalog::relation_of_table(read.table), mirror) &&
-                std::ranges::count(names, read.column) == 0)
-                names.push_back(read.column);
-    }
+    if (table == nullptr) return names;
+    for (const RelationReader& flow : flows_reading(present, *table))
+        for (const sql::ColumnRead& read : flow.columns)
+            if (std::ranges::count(names, read.column) == 0) names.push_back(read.column);
     return names;
 }
 

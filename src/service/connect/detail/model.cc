@@ -19,7 +19,7 @@ void members_of_definition(auto& d, const auto& visit) {
     visit("every_ms", d.said.every_ms), visit("from", d.said.from), visit("from_ms", d.said.from_ms);
     visit("id", d.id), visit("revision", d.revision), visit("is_paused", d.is_paused), visit("is_keyed", d.is_keyed);
     visit("columns", d.columns), visit("epoch", d.epoch), visit("relation_id", d.relation_id), visit("log", d.log);
-    visit("index", d.index), visit("follows", d.said.follows);
+    visit("index", d.index), visit("follows", d.said.follows), visit("kept_columns", d.kept_columns);
     visit("overwrites", d.said.overwrites), visit("stops_on_error", d.said.stops_on_error);
     visit("checks_target", d.checks_target), visit("skip_revision", d.skip_revision);
     visit("resend_until", d.resend_until), visit("discard_until", d.discard_until);
@@ -63,13 +63,14 @@ void members_of_source_table(auto& t, const auto& visit) {
     visit("generated_columns", t.generated_columns), visit("fault_ms", t.fault_ms);
     visit("dropped_lsn", t.dropped_lsn), visit("file", t.file), visit("altered", t.altered);
     visit("partitions", t.partitions), visit("enum_labels", t.enum_labels);
-    visit("waits_for", t.waits_for), visit("stopped_version", t.stopped_version);
+    visit("waits_for", t.waits_for), visit("stopped_version", t.stopped_version),
+        visit("later_targets", t.later_targets);
 }
 
 void members_of_mirrored_column(auto& c, const auto& visit) {
     visit("number", c.number), visit("name", c.name), visit("type_id", c.type_id), visit("type", c.type);
     visit("path", c.path), visit("own_number", c.own_number), visit("is_dropped", c.is_dropped);
-    visit("dropped_ms", c.dropped_ms);
+    visit("dropped_ms", c.dropped_ms), visit("former_names", c.former_names);
 }
 
 void members_of_progress(auto& p, const auto& visit) {
@@ -211,6 +212,7 @@ std::string Definition::statement() const {
     if (said.stops_on_error) text += " ON ERROR STOP";
     if (said.continues_on_error) text += " ON ERROR CONTINUE";
     if (said.copies_replaced.value_or(false)) text += " ON REPLACE COPY";
+    if (!said.copies_migrated.value_or(true)) text += " ON MIGRATION CONTINUE";
     return text;
 }
 
@@ -238,6 +240,7 @@ std::string encode_definition(const Definition& definition) {
     for (const FoundTable& table : definition.added_tables)
         members_of_first_table(table, PutMember{json["added_tables"].emplace_back()});
     if (definition.said.copies_replaced.value_or(false)) json["copies_replaced"] = true;
+    if (!definition.said.copies_migrated.value_or(true)) json["copies_once"] = true;
     return json_text(json);
 }
 
@@ -252,6 +255,7 @@ Definition decode_definition(std::string_view text) {
     for (const Json& table : list_member(json, "added_tables"))
         members_of_first_table(definition.added_tables.emplace_back(), GetMember{table});
     if (json.contains("copies_replaced")) definition.said.copies_replaced = true;
+    if (json.contains("copies_once")) definition.said.copies_migrated = false;
     return definition;
 }
 

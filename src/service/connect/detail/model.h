@@ -24,6 +24,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::connect {
@@ -76,7 +77,9 @@ struct Definition {
     bool shares_slot = false;            // later sources may use that slot too
     std::vector<FoundTable> tables;
     std::vector<FoundTable> added_tables;  // by ALTER SOURCE, for the run that gives them their places
-    std::uint64_t answers_id = 0;          // of the stream of RETURNING INTO; packed
+    // The time of the last rename that KEEP COLUMN has accepted, by the id of a mirror and the path of its column.
+    std::map<std::pair<std::uint64_t, std::string>, std::int64_t> kept_columns;
+    std::uint64_t answers_id = 0;  // of the stream of RETURNING INTO; packed
     // As of the last FROM. It begins an epoch, in which earlier positions do not count.
     std::string epoch;
     std::uint64_t relation_id = 0;  // packed
@@ -128,6 +131,9 @@ struct MirroredColumn {
     std::uint32_t own_number = 0;  // of that column, from format 5 on
     bool is_dropped = false;       // and the mirror's column keeps its values
     std::int64_t dropped_ms = 0;   // when the source noticed that; 0: unknown
+    // Its earlier names in PostgreSQL, the oldest first, each with the time at which the source noticed the rename.
+    using FormerNames = std::vector<std::pair<std::string, std::int64_t>>;
+    FormerNames former_names = {};
     bool is_staged() const { return type.empty(); }
     bool operator==(const MirroredColumn&) const = default;
 };
@@ -160,6 +166,9 @@ struct SourceTable {
     std::uint64_t dropped_lsn = 0;  // earlier commits may still have one of those
     std::uint32_t file = 0;
     std::uint32_t altered = 0, partitions = 0, enum_labels = 0;  // checksums
+    std::vector<std::string> later_targets = {};  // the names that PostgreSQL has given it since `target`
+
+    const std::string& current_target() const { return later_targets.empty() ? target : later_targets.back(); }
     bool operator==(const SourceTable&) const = default;
 };
 SourceTable first_state_of(const FoundTable& table);

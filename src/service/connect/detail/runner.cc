@@ -244,7 +244,8 @@ Error Runner::serve(News& news) {
         if (table_revision() != revision) return true;  // the next run has its new columns
         if (const LogIndex last = last_removal().first; std::exchange(removal.first, last) != last && may_hold_rows())
             return true;
-        if (definition_.said.format == "iceberg" && parts_.catalog.snapshot()->format != format) return true;
+        const bool depends_on_format = definition_.said.format == "iceberg" || !definition_.slot.empty();
+        if (depends_on_format && parts_.catalog.snapshot()->format != format) return true;
         const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
         return is_stopping_ || (definition_.is_keyed && (!view || view->id != news.relation));
     });

@@ -2,6 +2,7 @@
 #include "connect/detail/change_keys.h"
 #include "connect/detail/mirrors.h"
 #include "connect/detail/runner.h"
+#include "connect/detail/source_readers.h"
 #include "intake/lines.h"
 
 #include <algorithm>
@@ -30,6 +31,16 @@ Result<Message> Runner::answer_about_tables(Message& question) {
     }
     if (question.kind == Message::Kind::read_columns) {
         reply.texts = columns_read_by_flows(*parts_.catalog.snapshot(), question.text(0));
+        return reply;
+    }
+    if (question.kind == Message::Kind::any_reader || question.kind == Message::Kind::keeps_member) {
+        const auto present = parts_.catalog.snapshot();
+        const record::StreamPtr filled = present->stream(question.text(0));
+        if (filled == nullptr) return Error{Errc::recovering, question.text(0) + " was dropped"};
+        if (question.kind == Message::Kind::any_reader)
+            reply.texts = {any_reader_of(*present, *filled)};
+        else if (keeps_member(*present, *filled, question.text(1)))
+            reply.texts = {"yes"};
         return reply;
     }
     if (question.kind == Message::Kind::alter_mirror) {

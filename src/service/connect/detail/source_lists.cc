@@ -78,6 +78,8 @@ std::string list_alteration(const sql::ChangeConnector& stored, const sql::Chang
     add("ADD EXCEPT", wanted.excepted, stored.excepted);
     if (const bool copies = wanted.copies_replaced.value_or(false); copies != stored.copies_replaced.value_or(false))
         actions.emplace_back(copies ? "ON REPLACE COPY" : "ON REPLACE STOP");
+    if (const bool copies = wanted.copies_migrated.value_or(true); copies != stored.copies_migrated.value_or(true))
+        actions.emplace_back(copies ? "ON MIGRATION COPY" : "ON MIGRATION CONTINUE");
     if (actions.empty()) return {};
     return concat("ALTER SOURCE ", sql::quoted_if_needed(stored.name), ' ', join_with(actions, ", "),
                   wanted.overwrites ? " OVERWRITE" : "");

@@ -7,6 +7,7 @@
 #include "connect/detail/dead_letter.h"
 #include "connect/detail/mirrors.h"
 #include "connect/detail/model.h"
+#include "connect/detail/renamed_columns.h"
 #include "connect/detail/restored.h"
 #include "connect/detail/runner.h"
 #include "connect/detail/source_lists.h"
@@ -213,6 +214,14 @@ Result<Kind> kind_of_endpoint(const Parts& parts, const Change& said) {
     return kind;
 }
 
+Status check_on_migration(const Parts& parts, Kind kind, const Change& said) {
+    const auto present = parts.catalog.snapshot();
+    const record::StreamPtr filled = present->stream(present->declared_name(said.relation));
+    if (!said.copies_migrated || (kind == Kind::postgresql && filled != nullptr && !filled->is_table())) return {};
+    return invalid_connector(
+        "ON MIGRATION is for a source of PostgreSQL with INTO a stream. A mirror is always copied when it needs that");
+}
+
 Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, const Change& said,
                                   std::vector<std::string>& warnings) {
     const Kind kind = TRY(kind_of_endpoint(parts, said));
@@ -222,6 +231,7 @@ Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, co
     if (said.is_source && (said.format == "parquet" || said.format == "xlsx"))
         TRY(require_format(parts.catalog.snapshot()->format, Format::v5, "a source with FORMAT PARQUET or XLSX"));
     if (said.format == "records") TRY(require_format(parts.catalog.snapshot()->format, Format::v6, "FORMAT RECORDS"));
+    TRY(check_on_migration(parts, kind, said));
     Definition definition;
     definition.said = said;
     definition.id = catalog::random_id();
@@ -316,6 +326,8 @@ Status alter_sink(const Parts& parts, const Change& statement, Definition& sink)
 }
 
 Status check_format(const Change& statement, Format in_force) {
+    if (statement.copies_migrated || !statement.kept_columns.empty())
+        return require_format(in_force, Format::v7, "a source's ON MIGRATION or KEEP COLUMN");
     if (statement.copies_replaced || statement.verb == Change::Verb::alter)
         return require_format(
             in_force, Format::v6,
@@ -358,6 +370,10 @@ Result<std::vector<std::string>> alter_source(const Parts& parts, const AskPostg
         return invalid_connector(
             "only a source of PostgreSQL without INTO has a list of tables: create another source");
     if (statement.copies_replaced) source.said.copies_replaced = statement.copies_replaced;
+    if (statement.copies_migrated) source.said.copies_migrated = statement.copies_migrated;
+    TRY(check_on_migration(parts, Kind::postgresql, source.said));
+    for (const auto& [mirror, column] : statement.kept_columns)
+        TRY(keep_renamed_column(*parts.catalog.snapshot(), mirror, column, source));
     if (!changes_lists) return std::vector<std::string>();
     std::vector<std::string> gained = TRY(alter_lists(source.said, statement));
     TRY(kind_of_endpoint(parts, source.said));

@@ -80,11 +80,12 @@ std::vector<SourceTable> shown_tables(const apply::ObjectMap& objects, const Def
     Progress progress = decode_progress(find_state(objects, source.id, progress_part).text);
     if (progress.epoch != source.epoch) progress = {};
     for (SourceTable& table : tables) {
+        table.target = table.current_target();
         if (was_copied_before_tables(source, progress, table)) table.state = MirrorState::running;
         if (table.state == MirrorState::copying && !table.waits_for.empty())
             append_all(table.warning, table.warning.empty() ? "" : "; ", table.waits_for);
         if (progress.state != ConnectorState::stopped || progress.revision != source.revision ||
-            table.state == MirrorState::skipped)
+            table.state == MirrorState::skipped || table.state == MirrorState::retired)
             continue;
         table.state = MirrorState::stopped;
         table.error = progress.error;
@@ -101,6 +102,7 @@ void add_table_states(const Definition& source, const std::vector<SourceTable>& 
         return source.has_into() ? text : concat(table.target, ": ", text);
     };
     for (const SourceTable& table : tables) {
+        if (table.state == MirrorState::retired) continue;
         const bool is_stopped =
             table.state == MirrorState::stopped || (table.state == MirrorState::skipped && source.has_into());
         const bool is_idle = is_stopped || table.state == MirrorState::skipped;

@@ -41,9 +41,31 @@ std::vector<std::string> key_names_among(const std::vector<const target::Postgre
 
 }  // namespace
 
-void ChangeEvents::inspect(target::PostgresTable now) {
+Status ChangeEvents::inspect(target::PostgresTable now) {
     table_.source = std::move(now);
     has_fields_ = false;
+    std::uint32_t& copied = table_.job.progress.slot.copied;
+    if (copied != 0 && needs_copy() &&
+        (!table_.job.definition.said.copies_migrated.value_or(true) || TRY(is_mere_rename())))
+        copied = version();
+    table_.state.columns.clear();
+    for (const target::PostgresColumn& column : table_.source.columns)
+        table_.state.columns.push_back({column.number, column.name, column.type_id, "", ""});
+    return {};
+}
+
+// Whether only names have changed since the last copy, and no reader needs the rows under the new ones.
+Result<bool> ChangeEvents::is_mere_rename() const {
+    target::PostgresTable before = table_.source;
+    for (target::PostgresColumn& column : before.columns) {
+        const auto old = std::ranges::find(table_.state.columns, column.number, &MirroredColumn::number);
+        if (old == table_.state.columns.end() || old->name == column.name) continue;
+        if (!TRY(table_.job.ask({Message::Kind::keeps_member, {table_.stream->name, column.name}})).text(0).empty())
+            return false;
+        column.name = old->name;
+    }
+    return table_.job.progress.slot.copied ==
+           copied_version(before, false, std::vector<bool>(before.columns.size(), true));
 }
 
 std::string ChangeEvents::warning() const {

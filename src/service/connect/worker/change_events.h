@@ -20,7 +20,7 @@ class ChangeEvents {
     // Both outlive it.
     ChangeEvents(SlotTable& table, const SlotParts& parts) : table_(table), parts_(parts) {}
 
-    void inspect(target::PostgresTable now);
+    Status inspect(target::PostgresTable now);
     std::string warning() const;
     bool needs_copy() const;
     // `copier` is in that snapshot.
@@ -40,6 +40,7 @@ class ChangeEvents {
     };
 
     std::uint32_t version() const;
+    Result<bool> is_mere_rename() const;
     bool partitions_by_key() const;
     Status use_columns(const std::vector<target::PostgresColumn>& columns);
     Status read(const target::PostgresRow& row, Members& members, bool has_only_key = false) const;

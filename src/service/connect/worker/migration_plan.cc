@@ -18,6 +18,7 @@ namespace {
 using target::PostgresColumn;
 
 constexpr std::string_view staging_prefix = "_weir_next_";
+constexpr std::size_t former_names_max = 8;
 
 // Whether the column holds each value of a type that target::mirrored_type() has named.
 bool holds_type(const record::Column& column, const std::string& type) {
@@ -38,23 +39,23 @@ bool converts_without_loss(const record::Column& column, const std::string& type
 }
 
 // A migration may come between the creation of a mirror and its first inspection.
-std::vector<MirroredColumn> columns_before(const SlotTable& table) {
+std::vector<MirroredColumn> columns_before(const PlannedMirror& table) {
     std::vector<MirroredColumn> columns = table.state.columns;
     const std::vector<std::int32_t>& numbers = table.state.first_numbers;
     for (const record::Column& own : row_columns(*table.stream))
-        if (table.job.format >= Format::v5 && own.number > 0 && own.number <= numbers.size() && own.path.size() == 1)
+        if (table.format >= Format::v5 && own.number > 0 && own.number <= numbers.size() && own.path.size() == 1)
             columns.push_back(
                 {numbers[own.number - 1], own.path[0].name, 0, own.declared_type(), own.path[0].name, own.number});
     return columns;
 }
 
-std::string resume_source_text(const SlotTable& table) {
-    return "RESUME SOURCE " + sql::quoted_if_needed(table.job.definition.said.name);
+std::string resume_source_text(const PlannedMirror& table) {
+    return "RESUME SOURCE " + sql::quoted_if_needed(table.source);
 }
 
 class MirrorPlanner {
   public:
-    MirrorPlanner(const SlotTable& table, const target::PostgresTable& now, const MigrationOptions& options)
+    MirrorPlanner(const PlannedMirror& table, const target::PostgresTable& now, const MigrationOptions& options)
         : table_(table), mirror_(*table.stream), now_(now), options_(options), before_(columns_before(table)) {}
 
     Result<MigrationPlan> run() {
@@ -73,8 +74,7 @@ class MirrorPlanner {
             for (Pair& pair : pairs_)
                 take_free_column(pair, by_name);
         const Status has_key = check_key();
-        if (!has_key && (!options_.retypes || table_.job.format < Format::v6 || before_.empty()))
-            return has_key.error();
+        if (!has_key && (!options_.retypes || table_.format < Format::v6 || before_.empty())) return has_key.error();
         changes_key_ = !has_key;
         for (Pair& pair : pairs_)
             TRY(pair.own != nullptr ? follow_type(pair) : follow_addition(pair));
@@ -133,7 +133,7 @@ class MirrorPlanner {
             names_.erase(own);
             return;
         }
-        if (!std::exchange(column.is_dropped, true)) column.dropped_ms = table_.job.clock.wall_ms();
+        if (!std::exchange(column.is_dropped, true)) column.dropped_ms = table_.now_ms;
         kept_.push_back(std::move(column));
     }
 
@@ -199,7 +199,7 @@ class MirrorPlanner {
             // The key of an exact DECIMAL keeps all digits, whatever its type says.
             const bool is_whole = key.own->is_exact() && (key.source.type_name == "numeric" || key.type == "INTEGER");
             const bool is_text = key.own->written_type() == record::ColumnType::text;
-            const bool wants_type = options_.retypes && table_.job.format >= Format::v6 && key.has_new_type &&
+            const bool wants_type = options_.retypes && table_.format >= Format::v6 && key.has_new_type &&
                                     !before_.empty() && !is_masked_column(mirror_, *key.own);
             if (!is_whole && (!is_text || wants_type) &&
                 (key.own->declared_type() != key.type || key.own->loses_digits()))
@@ -222,8 +222,8 @@ class MirrorPlanner {
                              (changes_key_ && pair.source.is_key && own.loses_digits());
         if ((!retypes && !pair.is_replaced) || (is_key(&own) && !changes_key_)) return {};
         if (options_.retypes && !is_masked_column(mirror_, own)) {
-            const bool has_no_rows = changes_key_ || (!table_.state.is_filled && table_.job.format >= Format::v6);
-            if (!has_no_rows && (pair.is_replaced || !converts_without_loss(own, pair.type, table_.job.format)))
+            const bool has_no_rows = changes_key_ || (!table_.state.is_filled && table_.format >= Format::v6);
+            if (!has_no_rows && (pair.is_replaced || !converts_without_loss(own, pair.type, table_.format)))
                 pair.change = Pair::Change::stage;
             else if (retypes)
                 pair.change = Pair::Change::convert;
@@ -306,7 +306,16 @@ class MirrorPlanner {
         staging_clauses_.push_back(addition(concat(staging_prefix, pair.source.number)));
         plan_.staged.push_back({index, path});
         plan_.lacks_values = true;
-        needs_dry_run_ |= table_.job.format >= Format::v6 || (pair.own != nullptr && is_read(pair.own));
+        needs_dry_run_ |= table_.format >= Format::v6 || (pair.own != nullptr && is_read(pair.own));
+    }
+
+    // Readers follow a renamed column, so they must be told if another one takes a name that they knew it by.
+    MirroredColumn::FormerNames former_names(const Pair& pair) const {
+        if (pair.old == nullptr) return {};
+        MirroredColumn::FormerNames names = pair.old->former_names;
+        if (pair.old->name != pair.source.name) names.emplace_back(pair.old->name, table_.now_ms);
+        if (names.size() > former_names_max) names.erase(names.begin() + 1);  // most readers know the first
+        return names;
     }
 
     MigrationPlan finish() {
@@ -314,11 +323,12 @@ class MirrorPlanner {
         plan_.final_clauses = plan_.clauses;
         for (const Pair& pair : pairs_) {
             write_change(pair, plan_.columns.size());
-            const bool has_number = pair.own != nullptr && table_.job.format >= Format::v5;
+            const bool has_number = pair.own != nullptr && table_.format >= Format::v5;
             plan_.columns.push_back({pair.source.number, pair.source.name, pair.source.type_id,
                                      pair.change == Pair::Change::stage ? "" : pair.type,
                                      pair.own != nullptr ? pair.own->path[0].name : "",
                                      has_number ? pair.own->number : 0});
+            plan_.columns.back().former_names = former_names(pair);
         }
         // Sinks leave out the staging columns at a table's end.
         plan_.clauses.insert(plan_.clauses.end(), staging_clauses_.begin(), staging_clauses_.end());
@@ -330,7 +340,7 @@ class MirrorPlanner {
         return std::move(plan_);
     }
 
-    const SlotTable& table_;
+    const PlannedMirror& table_;
     const record::Stream& mirror_;
     const target::PostgresTable& now_;
     const MigrationOptions& options_;
@@ -367,12 +377,12 @@ std::string mirrored_name(const std::string& column) {
     return sql::is_hidden_column(column) || same_text(column, sql::deleted_column) ? "_own" + column : column;
 }
 
-Result<MigrationPlan> plan_migration(const SlotTable& table, const target::PostgresTable& now,
+Result<MigrationPlan> plan_migration(const PlannedMirror& table, const target::PostgresTable& now,
                                      const MigrationOptions& options) {
     return MirrorPlanner(table, now, options).run();
 }
 
-Error blocked_migration(const SlotTable& table, const std::string& need, const std::string& obstacle) {
+Error blocked_migration(const PlannedMirror& table, const std::string& need, const std::string& obstacle) {
     return make_error(Errc::unsupported, need, ". Remove what is in the way, then ", resume_source_text(table), ". ",
                       obstacle);
 }

@@ -26,6 +26,15 @@ bool is_staging_name(std::string_view column);
 // Returns the name that a column of PostgreSQL gets in a mirror. A reserved name, such as _key, becomes _own_key.
 std::string mirrored_name(const std::string& column);
 
+// What a plan needs of a SlotTable and its run.
+struct PlannedMirror {
+    record::StreamPtr stream;
+    const SourceTable& state;
+    std::string source;  // its name
+    Format format = format_newest;
+    std::int64_t now_ms = 0;
+};
+
 struct MigrationOptions {
     // What the plan may do to the mirror.
     bool alters = false;  // rename columns, and drop those that no flow reads
@@ -48,10 +57,10 @@ struct MigrationPlan {
 };
 
 // Errors: unsupported (the mirror would not fit).
-Result<MigrationPlan> plan_migration(const SlotTable& table, const target::PostgresTable& now,
+Result<MigrationPlan> plan_migration(const PlannedMirror& table, const target::PostgresTable& now,
                                      const MigrationOptions& options);
 
 // The error of a table that stops because `need` cannot be met.
-Error blocked_migration(const SlotTable& table, const std::string& need, const std::string& obstacle);
+Error blocked_migration(const PlannedMirror& table, const std::string& need, const std::string& obstacle);
 
 }  // namespace weir::connect

@@ -14,6 +14,10 @@ namespace {
 
 using target::PostgresColumn;
 
+PlannedMirror planned_mirror(const SlotTable& table) {
+    return {table.stream, table.state, table.job.definition.said.name, table.job.format, table.job.clock.wall_ms()};
+}
+
 // Returns why the server refuses the ALTER. Empty: it was made, or would be.
 Result<std::string> try_alter(SlotTable& table, const std::vector<std::string>& clauses,
                               const std::vector<std::string>& key, bool is_dry_run) {
@@ -65,7 +69,7 @@ Result<bool> follow_columns(SlotTable& table, const target::PostgresTable& now, 
     std::vector<std::pair<std::vector<std::string>, std::vector<std::string>>> refused;
     for (const auto& [alters, adds, retypes] : std::span(attempts).last(follows ? attempts.size() : 1)) {
         options.alters = alters, options.adds = adds, options.retypes = retypes;
-        Result<MigrationPlan> planned = plan_migration(table, now, options);
+        Result<MigrationPlan> planned = plan_migration(planned_mirror(table), now, options);
         if (!planned && alters) continue;
         MigrationPlan plan = TRY(std::move(planned));
         if (std::ranges::count(refused, std::pair(plan.clauses, plan.key)) > 0) continue;
@@ -81,7 +85,8 @@ Result<bool> follow_columns(SlotTable& table, const target::PostgresTable& now, 
         table.staged = std::move(plan.staged);
         return plan.lacks_values;
     }
-    return blocked_migration(table, concat("table ", table.stream->name, " cannot be altered"), options.obstacle);
+    return blocked_migration(planned_mirror(table), concat("table ", table.stream->name, " cannot be altered"),
+                             options.obstacle);
 }
 
 Status switch_staged_columns(SlotTable& table) {
@@ -98,7 +103,8 @@ Status switch_staged_columns(SlotTable& table) {
     }
     if (const std::string refusal = TRY(try_alter(table, clauses, {}, false)); !refusal.empty())
         return blocked_migration(
-            table, concat("table ", table.stream->name, " needs new columns for ", join_with(names, ", ")), refusal);
+            planned_mirror(table),
+            concat("table ", table.stream->name, " needs new columns for ", join_with(names, ", ")), refusal);
     for (std::size_t s = 0; s < table.staged.size(); s++) {
         const std::size_t c = table.staged[s].column;
         TRY(bind_to(table.state.columns[c], *table.stream, names[s]));

@@ -6,12 +6,10 @@
 #include "connect/worker/job.h"
 #include "connect/worker/publication_guard.h"
 #include "connect/worker/slot_source.h"
-#include "connect/worker/source_tables.h"
 
 #include <algorithm>
 #include <cstdint>
 #include <deque>
-#include <iterator>
 #include <memory>
 #include <optional>
 #include <span>
@@ -36,7 +34,6 @@ class SlotReader {
         for (Job* job : jobs) {
             store_.add_source(*job);
             sources_.emplace_back(*job, parts_);
-            std::ranges::move(patterns_of(job->definition.said), std::back_inserter(patterns_));
         }
     }
 
@@ -145,7 +142,10 @@ class SlotReader {
             if (is_following_ && source.is_reading()) source.job().mark_healthy();
         }
         TRY(clear_broken_slot(slot));
-        listing_.tables = TRY(reader_.list(patterns_));
+        SoughtTables sought;
+        for (const SlotSource& source : sources_)
+            source.add_sought_tables(sought);
+        listing_.tables = TRY(reader_.list(sought.patterns, sought.ids));
         listing_.stopped_flows.clear();
         TRY(job_.in_snapshot([this] {
             return job_.tables->query_internal("SELECT name, state FROM main._objects WHERE state LIKE 'stopped%'",
@@ -320,7 +320,6 @@ class SlotReader {
     const SlotParts parts_;
     std::deque<SlotSource> sources_;
     std::vector<SlotSource*> readers_;  // those that get the arriving changes
-    std::vector<target::TablePattern> patterns_;
     PostgresReader::Server server_;
     Listing listing_;
     Arriving arriving_;

@@ -9,6 +9,7 @@
 #include "sql/tokens.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <utility>
 
@@ -20,13 +21,27 @@ using target::WalMessage;
 
 // A table's error is shown only if it lasts, because a migration's lock is nothing to alert about.
 constexpr std::int64_t quiet_failure_us = 2'000'000, retry_table_us = 250'000, retry_snapshot_us = 2'000'000;
+constexpr std::size_t later_targets_max = 8;
 constexpr const char* missing_table_version = "none";  // for SourceTable::stopped_version
 
 bool is_idle(const SourceTable& table) {
-    return table.target.empty() || table.state == MirrorState::stopped || table.state == MirrorState::skipped;
+    return table.target.empty() || table.state == MirrorState::stopped || table.state == MirrorState::skipped ||
+           table.state == MirrorState::retired;
 }
 
 }  // namespace
+
+void SoughtTables::add(const SourceTable& table) {
+    ids.push_back(table.id);
+    for (const std::string& name : table.later_targets)
+        patterns.push_back(target::table_pattern(name));
+}
+
+void SlotSource::add_sought_tables(SoughtTables& sought) const {
+    std::ranges::move(patterns_of(job_.definition.said), std::back_inserter(sought.patterns));
+    for (const Table& table : tables_)
+        sought.add(table.at.state);
+}
 
 Status SlotSource::load() {
     for (const std::string& text : TRY(job_.ask({Message::Kind::tables, {job_.definition.id}})).texts)
@@ -98,17 +113,11 @@ Status SlotSource::absorb(Table& table, const Status& outcome) {
 Status SlotSource::inspect(Listing& listing) {
     const std::vector<const ListedTable*> matching = matching_tables(job_.definition.said, listing.tables);
     job_.progress.warning.clear();
-    std::map<std::string, const ListedTable*> by_target;
-    for (const ListedTable& listed : listing.tables)
-        by_target[listed.target()] = &listed;
     for (Table& table : tables_)
-        if (!is_wanted(table.at.state, by_target[table.at.state.target])) forget(table);
+        if (!is_wanted(table.at.state, locate(table, listing.tables))) forget(table);
     if (!job_.definition.has_into() && is_active()) add_new_tables(listing, matching);
     for (Table& table : tables_) {
-        const ListedTable* const listed = !job_.definition.has_into() ? by_target[table.at.state.target]
-                                          : matching.empty()          ? nullptr
-                                                                      : matching[0];
-        const Status inspected = inspect_table(table, listed, listing);
+        const Status inspected = inspect_table(table, locate(table, listing.tables), listing);
         if (table.is_ready && !table.at.json_nulls.empty()) set_warning(table);
         // The error of a copy stays until that copy gets on.
         const bool copies = table.is_ready && table.at.state.state == MirrorState::copying;
@@ -117,14 +126,51 @@ Status SlotSource::inspect(Listing& listing) {
     return answer_verification();
 }
 
+// Finds the table, and notes a new name of it. Each name that it has had counts before its id: a table that takes such
+// a name replaces it, as when a migration renames the old one away first.
+const ListedTable* SlotSource::locate(Table& table, const std::vector<ListedTable>& listed) {
+    SourceTable& state = table.at.state;
+    std::vector<std::string>& later = state.later_targets;
+    if (state.target.empty()) return nullptr;
+    for (std::size_t renames = 0; renames <= later.size(); renames++) {
+        target::TablePattern name = target::table_pattern(renames > 0 ? later[renames - 1] : state.target);
+        if (renames == 0 && job_.definition.has_into()) name = patterns_of(job_.definition.said)[0];
+        const auto found = std::ranges::find_if(listed, [&name](const ListedTable& one) { return one.matches(name); });
+        // A migration may leave a view under the old name, for the application's older instances.
+        if (found == listed.end() || (!found->is_whole && found->id != state.id && job_.format >= Format::v7 &&
+                                      std::ranges::count(listed, state.id, &ListedTable::id) > 0))
+            continue;
+        later.resize(renames);
+        return &*found;
+    }
+    const auto renamed = std::ranges::find(listed, state.id, &ListedTable::id);
+    if (renamed == listed.end() || !may_follow(state, *renamed)) return nullptr;
+    if (later.size() == later_targets_max) later.erase(later.begin());
+    later.push_back(renamed->target());
+    table.at.must_save = true;
+    return &*renamed;
+}
+
+bool SlotSource::may_follow(const SourceTable& state, const ListedTable& renamed) const {
+    const std::string name = renamed.target();
+    const auto has_name = [&name](const Table& other) {
+        return other.at.state.target == name || std::ranges::count(other.at.state.later_targets, name) > 0;
+    };
+    return job_.format >= Format::v7 && state.relation_id != 0 && !state.is_dropped && !state.database.empty() &&
+           state.database == parts_.reader.database() && !covers_table(job_.definition.said.excepted, name) &&
+           std::ranges::none_of(tables_, has_name);
+}
+
 // False: ALTER SOURCE has taken the table off the list.
 bool SlotSource::is_wanted(const SourceTable& state, const ListedTable* listed) const {
     const sql::ChangeConnector& said = job_.definition.said;
     if (job_.definition.has_into() || state.target.empty()) return true;
     const auto excepts = [&](const std::string& text) {
-        return listed != nullptr ? listed->matches(target::table_pattern(text)) : covers_table({text}, state.target);
+        if (listed != nullptr && state.later_targets.empty()) return listed->matches(target::table_pattern(text));
+        return covers_table({text}, state.target) || covers_table({text}, state.current_target());
     };
-    return covers_table(said.tables, state.target) && std::ranges::none_of(said.excepted, excepts);
+    return (covers_table(said.tables, state.target) || covers_table(said.tables, state.current_target())) &&
+           std::ranges::none_of(said.excepted, excepts);
 }
 
 // Frees the table's place. Its mirror, if it has one, becomes an ordinary table.
@@ -149,7 +195,7 @@ bool SlotSource::resumes(Table& table, const ListedTable* listed) const {
 void SlotSource::add_new_tables(Listing& listing, const std::vector<const ListedTable*>& matching) {
     std::set<std::string> known;
     for (const Table& table : tables_)
-        known.insert(table.at.state.target);
+        known.insert({table.at.state.target, table.at.state.current_target()});
     for (const ListedTable* listed : matching) {
         if (known.contains(listed->target())) continue;
         if (listing.free_places == 0) {
@@ -184,7 +230,7 @@ Result<bool> SlotSource::find_relation(Table& table) {
         return true;
     }
     if (!job_.definition.has_into() && !state.epoch.empty() && state.epoch != job_.definition.epoch) {
-        state = {.target = state.target, .relation = state.relation};
+        state = {.target = state.target, .relation = state.relation, .later_targets = state.later_targets};
         return true;
     }
     if (table.at.stream != nullptr) return Error{Errc::recovering, "its lines can no longer be stored"};
@@ -192,6 +238,28 @@ Result<bool> SlotSource::find_relation(Table& table) {
              concat(state.relation, " was dropped. To mirror the table again: ", resume_text(), " FROM BEGINNING"));
     state.is_dropped = true;
     return false;
+}
+
+// PostgreSQL no longer has the table. That needs a person only while something reads its mirror.
+Status SlotSource::miss_table(Table& table) {
+    SourceTable& state = table.at.state;
+    if (state.state == MirrorState::retired && state.revision == job_.definition.revision) return {};
+    const bool copies_replaced = job_.definition.said.copies_replaced.value_or(false) && !table.events;
+    const std::string missing = concat("PostgreSQL has no table ", state.current_target(), " any more");
+    const std::string drop = "DROP TABLE " + sql::quoted_if_needed(state.relation);
+    std::string reader;
+    if (!table.events && job_.format >= Format::v7) {
+        reader = TRY(job_.ask({Message::Kind::any_reader, {state.relation}})).text(0);
+        if (reader.empty()) {
+            set_idle(table, MirrorState::retired, concat(missing, ". Its last rows stay until ", drop));
+            return {};
+        }
+    }
+    if (state.state == MirrorState::stopped) return {};
+    state.stopped_version = copies_replaced ? missing_table_version : "";
+    return make_error(Errc::unsupported, missing, reader.empty() ? "" : concat(", and ", reader, " reads its mirror"),
+                      ". When it is back, ", copies_replaced ? "it is copied again" : resume_text(),
+                      table.events ? "" : ". If it is gone for good, " + drop);
 }
 
 Status SlotSource::inspect_table(Table& table, const ListedTable* listed, const Listing& listing) {
@@ -202,16 +270,13 @@ Status SlotSource::inspect_table(Table& table, const ListedTable* listed, const 
         forget(table);
         return {};
     }
-    const bool copies_replaced = job_.definition.said.copies_replaced.value_or(false) && !table.events;
+    if (listed == nullptr && !is_dropped && is_active()) return miss_table(table);
     if (is_dropped || (state.state == MirrorState::stopped && !resumes(table, listed))) return {};
     state.stopped_version.clear();
     if (!is_active()) return watch_idle_table(table, listed, listing);
-    if (listed == nullptr) {
-        if (copies_replaced) state.stopped_version = missing_table_version;
-        return make_error(Errc::unsupported, "PostgreSQL has no table ", state.target, " any more. When it is back, ",
-                          copies_replaced ? "it is copied again" : resume_text(),
-                          table.events ? "" : ". If it is gone for good, DROP TABLE ",
-                          table.events ? "" : sql::quoted_if_needed(state.relation));
+    if (state.state == MirrorState::retired) {
+        state.state = MirrorState::copying;
+        table.inspected.clear();
     }
     if (const auto stopped = listing.stopped_flows.find(state.relation);
         state.relation_id != 0 && !table.events && stopped != listing.stopped_flows.end())
@@ -280,7 +345,7 @@ Status SlotSource::follow_table(Table& table, const ListedTable& listed, const L
     if (!now.fault.empty()) return make_error(Errc::unsupported, now.fault, ". Then ", resume_text());
     if (is_replaced) std::erase_if(by_id_, [&table](const auto& item) { return item.second == &table; });
     state.id = now.id;
-    state.target = listed.target();
+    if (state.later_targets.empty()) state.target = listed.target();
     // Version 0.4 stores no database. A table that is still running in its epoch has the same slot, and so the same
     // database.
     const bool is_same_database = state.database.empty()
@@ -290,12 +355,13 @@ Status SlotSource::follow_table(Table& table, const ListedTable& listed, const L
     state.database = now.database;
     if (is_replaced && !table.events && state.epoch == job_.definition.epoch &&
         state.revision == job_.definition.revision && !job_.definition.said.copies_replaced.value_or(false))
-        return make_error(Errc::unsupported, state.target, " was replaced. To copy the new table: ", resume_text(),
+        return make_error(Errc::unsupported, state.current_target(),
+                          " was replaced. To copy the new table: ", resume_text(),
                           ". To do that each time: ALTER SOURCE ", sql::quoted_if_needed(job_.definition.said.name),
                           " ON REPLACE COPY");
     by_id_[now.id] = &table;
     if (table.events) {
-        table.events->inspect(now);
+        TRY(table.events->inspect(now));
     } else {
         if (!table.mirror) table.mirror = std::make_unique<Mirror>(table.at, parts_);
         TRY(table.mirror->inspect(now, is_published));
@@ -406,8 +472,10 @@ Status SlotSource::take_relation(const WalMessage& message, const Listing& listi
     }
     table.mirror->forget_logged_columns();
     if (skips_transaction_ || table.mirror->has_columns(message.columns)) return {};
-    const std::optional<ListedTable> listed = TRY(list_again(table.at.state.target));
-    const Status inspected = inspect_table(table, listed ? &*listed : nullptr, listing);
+    SoughtTables sought{{target::table_pattern(table.at.state.target)}, {}};
+    sought.add(table.at.state);
+    const std::vector<ListedTable> listed = TRY(parts_.reader.list(sought.patterns, sought.ids));
+    const Status inspected = inspect_table(table, locate(table, listed), listing);
     return inspected ? inspected : absorb(table, inspected);
 }
 
@@ -509,7 +577,8 @@ Status SlotSource::answer_verification() {
     for (const Table& table : tables_) {
         const SourceTable& state = table.at.state;
         const bool is_stopped = state.state == MirrorState::stopped;
-        if (sum.error.empty() && job_.definition.has_into() && (is_stopped || state.is_dropped))
+        if (sum.error.empty() && job_.definition.has_into() &&
+            (is_stopped || state.is_dropped || state.state == MirrorState::retired))
             sum.error = concat(state.target, " is ", enum_name(state.state), ": ", state.error);
         if (is_stopped) sum.differences.insert(sum.differences.begin(), printable("stopped " + state.target));
         if (!table.mirror || !is_active()) continue;

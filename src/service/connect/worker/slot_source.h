@@ -28,6 +28,13 @@ struct Listing {
     std::size_t free_places = 0;                       // for new tables
 };
 
+// What an inspection asks PostgreSQL for.
+struct SoughtTables {
+    std::vector<target::TablePattern> patterns;
+    std::vector<std::uint32_t> ids;
+    void add(const SourceTable& table);  // which may have been renamed
+};
+
 // The transaction that is arriving.
 struct Arriving {
     std::uint32_t transaction = 0;
@@ -49,6 +56,7 @@ class SlotSource {
     bool holds_wal() const { return at_.lsn != 0 && at_.gap.empty(); }
     bool has_stream() const { return !tables_.empty() && tables_.front().events != nullptr; }
     std::size_t table_count() const;
+    void add_sought_tables(SoughtTables& sought) const;
     void add_published_tables(std::vector<std::uint32_t>& ids) const;  // those that it needs in the publication
 
     void stop(const std::string& why);
@@ -87,6 +95,9 @@ class SlotSource {
     Status answer_verification();
     void add_new_tables(Listing& listing, const std::vector<const target::ListedTable*>& matching);
     Status inspect_table(Table& table, const target::ListedTable* listed, const Listing& listing);
+    const target::ListedTable* locate(Table& table, const std::vector<target::ListedTable>& listed);
+    bool may_follow(const SourceTable& state, const target::ListedTable& renamed) const;
+    Status miss_table(Table& table);
     bool is_wanted(const SourceTable& state, const target::ListedTable* listed) const;
     void forget(Table& table);
     bool resumes(Table& table, const target::ListedTable* listed) const;

@@ -1,0 +1,28 @@
+// What sources have to say about a new flow, sink or source.
+#pragma once
+
+#include "sql/statement.h"
+#include "statement/context.h"
+
+#include <algorithm>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace weir::statement {
+
+inline void add_source_warnings(const Context& context, const sql::Statement& statement,
+                                std::vector<std::string>& warnings) {
+    std::string created;
+    if (const auto* view = std::get_if<sql::CreateView>(&statement)) created = view->name;
+    if (const auto* stream = std::get_if<sql::CreateStream>(&statement); stream && stream->query)
+        created = stream->name;
+    const auto* connector = std::get_if<sql::ChangeConnector>(&statement);
+    if (connector != nullptr && connector->verb == sql::ChangeConnector::Verb::create) created = connector->name;
+    if (created.empty() || !context.declared) return;
+    for (const Declared& source : context.declared(*context.catalog.snapshot()))
+        for (const auto& [name, warning] : source.warnings)
+            if (name == created && std::ranges::count(warnings, warning) == 0) warnings.push_back(warning);
+}
+
+}  // namespace weir::statement

@@ -1,0 +1,194 @@
+#include "connect/worker/migration_plan.h"
+
+#include "base/text.h"
+#include "sql/settle_stream.h"
+#include "sql/stream_statements.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace weir::connect {
+namespace {
+
+target::PostgresColumn their(std::int32_t number, const std::string& name, const std::string& type = "int4") {
+    const std::map<std::string, std::uint32_t> ids{{"int8", 20}, {"int4", 23}, {"text", 25}};
+    return {name, ids.at(type), -1, type, number == 1, number};
+}
+
+// A filled mirror of t (id int PRIMARY KEY, total int, note text). A test changes `columns`, and asks for the plan.
+struct Migrating {
+    explicit Migrating(const std::string& own = "id INTEGER PRIMARY KEY, total INTEGER, note TEXT") {
+        const std::string text = "CREATE TABLE t (" + own + ')';
+        auto create = sql::parse_as<sql::CreateStream>(text).value();
+        REQUIRE(sql::settle_stream(create, nullptr, format_newest));
+        auto stream = std::make_shared<record::Stream>(sql::stream_of(create, text));
+        stream->name = "t";
+        mirror = stream;
+        state.is_filled = true;
+        for (const target::PostgresColumn& column : columns)
+            state.columns.push_back(
+                {column.number, column.name, column.type_id, target::mirrored_type(column), column.name});
+    }
+
+    // Returns the clauses without quotes, or the error.
+    std::string run() {
+        target::PostgresTable now;
+        now.name = "public.t";
+        now.columns = columns;
+        for (std::size_t c = 0; c < columns.size(); c++)
+            if (columns[c].is_key) now.key.push_back(c);
+        const Result<MigrationPlan> planned = plan_migration({mirror, state, "s", format, 77}, now, options);
+        if (!planned) return planned.error().detail;
+        plan = planned.value();
+        std::string text = join_with(plan.clauses, ", ");
+        std::erase(text, '"');
+        return text;
+    }
+
+    std::vector<target::PostgresColumn> columns{their(1, "id"), their(2, "total"), their(3, "note", "text")};
+    record::StreamPtr mirror;
+    SourceTable state;
+    Format format = format_newest;
+    MigrationOptions options{.alters = true, .adds = true, .retypes = true};
+    MigrationPlan plan;
+};
+
+TEST_CASE("migration plan: an unchanged table needs nothing") {
+    Migrating m;
+    CHECK(m.run().empty());
+    CHECK(!m.plan.lacks_values);
+    CHECK(m.plan.columns.size() == 3);
+}
+
+TEST_CASE("migration plan: a new column is staged only if old rows have values in it") {
+    Migrating m;
+    m.columns.push_back(their(4, "_key"));
+    CHECK(m.run() == "ADD COLUMN _own_key INTEGER");
+    CHECK(!m.plan.lacks_values);
+    m.columns[3].name = "tax";
+    m.columns[3].has_missing = true;
+    CHECK(m.run() == "ADD COLUMN _weir_next_4 INTEGER FROM '$.tax'");
+    CHECK(m.plan.final_clauses == std::vector<std::string>{"ADD COLUMN \"tax\" INTEGER"});
+    CHECK(m.plan.columns[3].is_staged());
+    m.state.is_filled = false;
+    CHECK(m.run() == "ADD COLUMN tax INTEGER");
+    CHECK(m.plan.lacks_values);
+    m.options.adds = false;
+    CHECK(m.run().empty());
+    CHECK(m.plan.columns[3].path.empty());
+}
+
+TEST_CASE("migration plan: a column that was dropped here stays away, and an old staging column goes") {
+    CHECK(Migrating("id INTEGER PRIMARY KEY, total INTEGER, _weir_next_9 TEXT").run() == "DROP COLUMN _weir_next_9");
+}
+
+TEST_CASE("migration plan: a dropped column stays while a flow reads it") {
+    Migrating m;
+    m.columns.pop_back();
+    CHECK(m.run() == "DROP COLUMN note");
+    m.options.read_columns = {"note"};
+    CHECK(m.run().empty());
+    CHECK(m.plan.columns.at(2).is_dropped);
+    CHECK(m.plan.columns.at(2).dropped_ms == 77);
+}
+
+TEST_CASE("migration plan: a rename is followed, unless the name was chosen here or the new one is taken") {
+    const auto f = [](const std::string& own, const std::string& want) {
+        Migrating m("id INTEGER PRIMARY KEY, note TEXT, " + own);
+        m.columns[1].name = "amount";
+        CHECK(m.run() == want);
+        CHECK(m.plan.columns.at(1).path == "total");
+        CHECK(!m.plan.lacks_values);
+    };
+    f("total INTEGER", "RENAME COLUMN total TO amount");
+    f("mine INTEGER FROM '$.total'", "");
+    f("total INTEGER, amount TEXT", "");
+}
+
+TEST_CASE("migration plan: two columns swap their names, and remember the former ones") {
+    Migrating m;
+    std::swap(m.columns[1].name, m.columns[2].name);
+    CHECK(m.run() ==
+          "RENAME COLUMN total TO renamed_column_0, RENAME COLUMN note TO renamed_column_1, "
+          "RENAME COLUMN renamed_column_0 TO note, RENAME COLUMN renamed_column_1 TO total");
+    CHECK(m.plan.columns[0].former_names.empty());
+    CHECK(m.plan.columns[1].former_names == MirroredColumn::FormerNames{{"total", 77}});
+}
+
+TEST_CASE("migration plan: a column remembers its first name and its last ones") {
+    Migrating m;
+    m.options = {};
+    for (int n = 0; n < 20; n++) {
+        m.columns[1].name = concat("name_", n);
+        CHECK(m.run().empty());
+        m.state.columns = m.plan.columns;
+    }
+    const MirroredColumn::FormerNames& names = m.plan.columns[1].former_names;
+    CHECK(concat(names.size(), ' ', names.front().first, ' ', names.back().first) == "8 total name_18");
+}
+
+TEST_CASE("migration plan: a new column with a renamed one's name gets a path of its own") {
+    Migrating m;
+    m.columns[1].name = "total_old";
+    m.columns.push_back(their(4, "total"));
+    CHECK(m.run() == "RENAME COLUMN total TO total_old, ADD COLUMN total INTEGER FROM '$.column_4'");
+}
+
+TEST_CASE("migration plan: a column that takes a dropped one's name takes its place") {
+    Migrating m;
+    m.options.read_columns = {"total"};
+    m.columns = {their(1, "id"), their(3, "total", "text")};
+    CHECK(m.run() == "DROP COLUMN total, RENAME COLUMN note TO total");
+    m.columns = {their(1, "id"), their(3, "note", "text"), their(4, "total")};
+    CHECK(m.run() == "ADD COLUMN _weir_next_4 INTEGER FROM '$.column_4'");
+    m.options = {};
+    CHECK(m.run().empty());
+    CHECK(m.plan.columns.at(2).path == "total");
+    CHECK(m.plan.lacks_values);
+}
+
+TEST_CASE("migration plan: a new type is converted if that loses nothing, and else staged or refused") {
+    Migrating m;
+    m.columns[1] = their(2, "total", "text");
+    CHECK(m.run() == "ALTER COLUMN total TYPE TEXT");
+    m.options.retypes = false;
+    CHECK(m.run().ends_with("Change or drop that column, then RESUME SOURCE s"));
+    m.options.obstacle = "v reads it";
+    CHECK(m.run().ends_with("Remove what is in the way, then RESUME SOURCE s. v reads it"));
+    m.columns = {their(1, "id"), their(2, "total", "int8"), their(3, "note")};
+    CHECK(m.run().empty());
+    m.options.retypes = true;
+    CHECK(m.run() == "ADD COLUMN _weir_next_3 INTEGER FROM '$.column_3'");
+}
+
+TEST_CASE("migration plan: another key needs a copy and format 6, and no key is refused") {
+    Migrating m;
+    m.columns[2].is_key = true;
+    CHECK(m.run() == "SET FOLLOW MIGRATIONS ON");
+    CHECK(m.plan.key == std::vector<std::string>{"id", "note"});
+    CHECK(m.plan.lacks_values);
+    m.format = Format::v5;
+    CHECK(m.run().starts_with("the key of public.t has changed to (id, note)"));
+    m.columns[0].is_key = m.columns[2].is_key = false;
+    CHECK(m.run().starts_with("table t cannot be a mirror: public.t has no primary key"));
+}
+
+TEST_CASE("migration plan: a table of one's own must have the key, and read whole columns") {
+    const auto f = [](const std::string& own, const std::string& want) {
+        Migrating m(own);
+        m.state = {};
+        m.options = {};
+        CHECK(m.run() == (want.empty() ? "" : "table t cannot be a mirror: " + want));
+    };
+    f("id TEXT PRIMARY KEY", "");
+    f("id INTEGER, total INTEGER PRIMARY KEY", "its key must be (id)");
+    f("id BOOLEAN PRIMARY KEY", "its key column id must be INTEGER, or different keys could become one");
+    f("id INTEGER PRIMARY KEY, a TEXT FROM '$.note.a'", "its column a must read a whole column");
+}
+
+}  // namespace
+}  // namespace weir::connect
