@@ -121,7 +121,7 @@ Status PastShard::add_live_id(const record::Stream& stream, const std::vector<st
     const record::ColumnBatch columns = decode_key(stream, stream.schema.dedup_key, parts);
     std::string id;
     if (!record::typed_key(key_schema_, columns, 0, id)) return {};
-    if (record::guesses_id(stream.schema)) id += event;
+    id += record::distinct_part(stream.schema, event);
     return TRY(note("INSERT OR IGNORE INTO live_ids VALUES (?1, 0)"))->run(store::Value::of_blob(id));
 }
 
@@ -136,7 +136,7 @@ std::string PastShard::id_of(ObjectId stream, PartitionNo partition, const recor
     columns.reset(schema);
     copy.decoder.decode_stored(schema, stored, columns);
     if (stored.is_tombstone() || !record::typed_key(schema, columns, 0, id)) return {};
-    if (record::guesses_id(schema)) id += event.value;
+    id += record::distinct_part(schema, event.value);
     return id;
 }
 

@@ -1,5 +1,8 @@
 #include "intake/body.h"
 
+#include "base/ascii.h"
+#include "base/form.h"
+#include "base/json_text.h"
 #include "base/limits.h"
 #include "record/inflate.h"
 #include "record/json_syntax.h"
@@ -32,6 +35,23 @@ std::string as_array(std::string_view text) {
         array += c;
     }
     return array + ']';
+}
+
+// Returns an object of strings, with an array for a repeated name. Returns "" if the body is not a form in UTF-8.
+std::string form_as_json(std::string_view body) {
+    std::string json;
+    for (const auto& [name, values] : form_fields(body)) {
+        if (!record::is_utf8(name) || !std::ranges::all_of(values, record::is_utf8)) return {};
+        json += json.empty() ? '{' : ',';
+        append_json_string(json, name);
+        json += values.size() == 1 ? ":" : ":[";
+        for (const std::string& value : values) {
+            if (&value != values.data()) json += ',';
+            append_json_string(json, value);
+        }
+        if (values.size() > 1) json += ']';
+    }
+    return json.empty() ? json : json + '}';
 }
 
 }  // namespace
@@ -95,6 +115,18 @@ std::string_view json_hint(std::string_view body) {
                      "--data-binary and Content-Type: application/x-ndjson";
     }
     return {};
+}
+
+void unwrap_form(std::string_view content_type, std::string& body) {
+    constexpr std::string_view field = "payload=", form_type = "application/x-www-form-urlencoded";
+    std::string json;
+    if (body.starts_with(field) && body.find('&') == std::string::npos)
+        json = form_decoded(std::string_view(body).substr(field.size()));
+    else if (same_text(content_type.substr(0, form_type.size()), form_type) && !looks_like_json(body))
+        json = form_as_json(body);
+    if (!looks_like_json(json)) return;
+    body = std::move(json);
+    body.reserve(body.size() + record::JsonDecoder::padding_bytes);
 }
 
 }  // namespace weir::intake

@@ -26,4 +26,8 @@ bool is_empty_body(record::BodyShape shape, std::string_view body);
 // Advice for a body that failed as one JSON text but may be valid NDJSON; empty if it does not look like that.
 std::string_view json_hint(std::string_view body);
 
+// By default, GitHub sends its JSON as a form with the single field `payload`. Any other form becomes a JSON object.
+// A body that is no form stays as it is.
+void unwrap_form(std::string_view content_type, std::string& body);
+
 }  // namespace weir::intake

@@ -1,13 +1,29 @@
 #include "record/fingerprint.h"
 
 #define XXH_INLINE_ALL
+#include "base/ascii.h"
+#include "base/json_cursor.h"
 #include "base/wire.h"
 #include "record/identity.h"
 
+#include <algorithm>
 #include <bit>
 #include <xxhash.h>
 
 namespace weir::record {
+namespace {
+
+// Returns the value of a member as it is written, or "".
+std::string_view raw_member(std::string_view object, std::string_view name) {
+    JsonCursor in(object);
+    for (bool has_more = in.take('{'); has_more; has_more = in.take(',')) {
+        const bool is_wanted = in.name() == name;
+        if (const std::string_view value = in.skip(); is_wanted) return value;
+    }
+    return {};
+}
+
+}  // namespace
 
 Fingerprint fingerprint(const FingerprintKey& key, std::string_view typed_key_bytes) {
     const XXH128_hash_t hash = XXH3_128bits_withSeed(typed_key_bytes.data(), typed_key_bytes.size(), key.seed);
@@ -67,6 +83,24 @@ bool guesses_id(const Schema& schema) {
     return schema.lenient && schema.dedup_key.size() == 1;  // two: a CloudEvent's source and id
 }
 
+bool has_request_key(const Schema& schema) {
+    const auto is_in_request = [](const std::vector<PathStep>& steps) {
+        return steps.size() > 1 && same_text(steps[0].name, request_member);
+    };
+    return !schema.dedup_key.empty() && std::ranges::all_of(schema.dedup_key, [&](int c) {
+        const Column& column = schema.columns[static_cast<std::size_t>(c)];
+        return is_in_request(column.match ? column.match->member.steps : column.path) &&
+               std::ranges::all_of(column.further_paths, is_in_request, &ColumnPath::steps);
+    });
+}
+
+std::string_view distinct_part(const Schema& schema, std::string_view event) {
+    if (guesses_id(schema)) return event;
+    if (!has_request_key(schema)) return {};
+    const std::string_view position = raw_member(raw_member(event, request_member), position_member);
+    return is_digits(position) && position != "0" ? position : std::string_view();
+}
+
 bool is_key(std::string_view typed_key_bytes, std::size_t columns) {
     constexpr std::size_t empty_text_bytes = sizeof(std::uint8_t) + sizeof(std::uint32_t);
     return typed_key_bytes.size() > columns * empty_text_bytes;
@@ -79,13 +113,16 @@ std::uint64_t content_hash(const FingerprintKey& key, std::string_view event) {
 Fingerprint event_fingerprint(const FingerprintKey& key, const Schema& schema, std::string_view typed_key_bytes,
                               std::string_view event) {
     Fingerprint id = fingerprint(key, typed_key_bytes);
-    if (guesses_id(schema)) id.lo = content_hash(key, event);
+    if (guesses_id(schema))
+        id.lo = content_hash(key, event);
+    else if (const std::string_view position = distinct_part(schema, event); !position.empty())
+        id.lo = content_hash({id.lo}, position);
     return id;
 }
 
 Fingerprint look_up_fingerprint(const FingerprintKey& key, const Schema& schema, std::string_view typed_key_bytes) {
     Fingerprint id = fingerprint(key, typed_key_bytes);
-    if (guesses_id(schema)) id.lo = 0;
+    if (shares_keys(schema)) id.lo = 0;
     return id;
 }
 

@@ -182,7 +182,7 @@ class DeleteUndo {
         std::string select = "SELECT ";
         for (const int column : now_.schema.dedup_key)
             append_all(select, sql::quoted_name(now_.schema.columns[static_cast<std::size_t>(column)].name), ", ");
-        append_all(select, record::guesses_id(then_.schema) ? "hex(_value)" : "''", " FROM ",
+        append_all(select, record::shares_keys(then_.schema) ? "hex(_value)" : "''", " FROM ",
                    sql::quoted_name(live_.name));
         const auto add_id = [this](const std::vector<Cell>& row) {
             std::vector<std::string> parts = json_of_cells(row);

@@ -3,7 +3,6 @@
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/encodings.h"
-#include "base/form.h"
 #include "base/format.h"
 #include "base/json_text.h"
 #include "base/limits.h"
@@ -12,6 +11,7 @@
 #include "intake/detail/masker.h"
 #include "intake/detail/request_member.h"
 #include "record/csv.h"
+#include "record/identity.h"
 #include "record/json.h"
 #include "record/members.h"
 #include "record/now_default.h"
@@ -196,36 +196,6 @@ void replace_lone_surrogates(std::string& body) {
     }
 }
 
-// Returns an object of strings, with an array for a repeated name. Returns "" if the body is not a form in UTF-8.
-std::string form_as_json(std::string_view body) {
-    std::string json;
-    for (const auto& [name, values] : form_fields(body)) {
-        if (!record::is_utf8(name) || !std::ranges::all_of(values, record::is_utf8)) return {};
-        json += json.empty() ? '{' : ',';
-        append_json_string(json, name);
-        json += values.size() == 1 ? ":" : ":[";
-        for (const std::string& value : values) {
-            if (&value != values.data()) json += ',';
-            append_json_string(json, value);
-        }
-        if (values.size() > 1) json += ']';
-    }
-    return json.empty() ? json : json + '}';
-}
-
-// By default, GitHub sends its JSON as a form with the single field `payload`. Any other form becomes a JSON object.
-void unwrap_form(std::string_view content_type, std::string& body) {
-    constexpr std::string_view field = "payload=", form_type = "application/x-www-form-urlencoded";
-    std::string json;
-    if (body.starts_with(field) && body.find('&') == std::string::npos)
-        json = form_decoded(std::string_view(body).substr(field.size()));
-    else if (same_text(content_type.substr(0, form_type.size()), form_type) && !looks_like_json(body))
-        json = form_as_json(body);
-    if (!looks_like_json(json)) return;
-    body = std::move(json);
-    body.reserve(body.size() + record::JsonDecoder::padding_bytes);
-}
-
 }  // namespace
 
 Step Decoder::begin(Work& work) {
@@ -365,11 +335,17 @@ Status Decoder::make_lines(Work& work) const {
     return {};
 }
 
-// Errors: too_large (also: for here).
+// Errors: too_large (also: for here), recovering.
 Status Decoder::add_request_member(Work& work) const {
-    const std::string fields = wanted_request_fields(work.stream->schema, work.plan.request_fields);
-    StampedBody made =
-        TRY(with_request_member(work.shape, work.json(), fields, std::min(bytes_max_, limits::body_bytes_max)));
+    const record::Schema& schema = work.stream->schema;
+    const Format format = parts_.catalog.snapshot()->format;
+    const bool is_hook = !work.plan.is_public;
+    const std::string fields = wanted_request_fields(schema, work.plan.request_fields);
+    const Positions positions = is_hook && format >= Format::v7 ? wanted_positions(schema) : Positions::none;
+    StampedBody made = TRY(
+        with_request_member(work.shape, work.json(), fields, positions, std::min(bytes_max_, limits::body_bytes_max)));
+    if (is_hook && made.events > 1 && record::has_request_key(schema) && !record::guesses_id(schema))
+        TRY(require_format(format, Format::v7, "a batch whose events share their DEDUP KEY from $._request"));
     const std::size_t unreadable = work.translated ? work.translated->unreadable.size() : 0;
     if (work.plan.is_public && made.events + unreadable > public_events_max)
         return Error{Errc::too_large, "too many events in one request; nothing was stored"};
@@ -475,7 +451,8 @@ Step Decoder::decode(Work& work) {
     if (work.body.empty()) return end_without_events(work, shard);
     if (!work.plan.request_fields.empty() && !work.has_request_member) {
         if (Status added = add_request_member(work); !added) {
-            const bool may_grow = bytes_max_ < (work.plan.is_public ? batch_bytes_max : limits::body_bytes_max);
+            const bool may_grow = added.error().code == Errc::too_large &&
+                                  bytes_max_ < (work.plan.is_public ? batch_bytes_max : limits::body_bytes_max);
             return may_grow ? Step::wants_thread : end_with(work, std::move(added).error());
         }
     }
@@ -560,6 +537,7 @@ Step Decoder::make_request(Work& work, record::EventsPtr events, shard::Handle& 
     const bool is_read_again = events_bytes > replica::carried_bytes_max || !work.stream->schema.reads_only_value();
     if (is_read_again && !request.dry_run) request.events->drop_columns();
     request.content_type = work.plan.content_type;
+    request.is_public = work.plan.is_public && parts_.catalog.snapshot()->format >= Format::v7;
     return Step::decoded;
 }
 

@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/json_cursor.h"
 #include "base/json_text.h"
+#include "record/identity.h"
 #include "record/json_syntax.h"
 
 #include <algorithm>
@@ -12,7 +13,8 @@
 namespace weir::intake {
 namespace {
 
-constexpr std::string_view request_member = "_request";
+using record::position_member;
+using record::request_member;
 
 void append_stamped(std::string_view event, std::string_view fields, std::string& out) {
     JsonCursor in(event);
@@ -60,9 +62,8 @@ bool evades_mask(const record::Schema& schema, std::string_view spelling) {
     return evades;
 }
 
-}  // namespace
-
-std::string wanted_request_fields(const record::Schema& schema, std::string_view fields) {
+// Returns the members of `_request` that columns read, as those spell them.
+std::vector<std::string> read_request_names(const record::Schema& schema) {
     std::vector<std::string> names;
     const auto note = [&](const std::vector<record::PathStep>& steps) {
         if (is_request_path(steps) && !evades_mask(schema, steps[1].name)) names.push_back(steps[1].name);
@@ -72,6 +73,24 @@ std::string wanted_request_fields(const record::Schema& schema, std::string_view
         for (const record::ColumnPath& path : column.further_paths)
             note(path.steps);
     }
+    return names;
+}
+
+std::string with_position(std::string_view fields, std::size_t position) {
+    return concat("{\"", position_member, "\":", position, fields.empty() ? "}" : concat(',', fields.substr(1)));
+}
+
+}  // namespace
+
+Positions wanted_positions(const record::Schema& schema) {
+    const std::vector<std::string> names = read_request_names(schema);
+    if (names.empty()) return Positions::none;
+    return std::ranges::count(names, position_member) > 0 ? Positions::all : Positions::after_first;
+}
+
+std::string wanted_request_fields(const record::Schema& schema, std::string_view fields) {
+    std::vector<std::string> names = read_request_names(schema);
+    std::erase(names, position_member);  // no header may pose as it
     std::string wanted = "{";
     JsonCursor in(fields);
     for (bool has_more = in.take('{') && in.peek() != '}'; has_more; has_more = in.take(',')) {
@@ -91,14 +110,17 @@ std::string wanted_request_fields(const record::Schema& schema, std::string_view
 }
 
 Result<StampedBody> with_request_member(record::BodyShape shape, std::string_view body, std::string_view fields,
-                                        std::size_t bytes_max) {
+                                        Positions positions, std::size_t bytes_max) {
     StampedBody made;
     // The BOM stays. Otherwise the decoder would skip a second one, and read an object that was passed over here.
     if (body.starts_with("\xEF\xBB\xBF")) made.bytes = body.substr(0, 3);
     body.remove_prefix(made.bytes.size());
     const auto add = [&](std::string_view event) -> Status {
+        if (positions == Positions::all || (positions == Positions::after_first && made.events > 0))
+            append_stamped(event, with_position(fields, made.events), made.bytes);
+        else
+            append_stamped(event, fields, made.bytes);
         if (!JsonCursor(event).at_end()) ++made.events;
-        append_stamped(event, fields, made.bytes);
         if (made.bytes.size() <= bytes_max) return {};
         return Error{Errc::too_large,
                      "with _request, the events are too large; nothing was stored: send fewer at once"};

@@ -10,6 +10,7 @@
 #include "record/schema.h"
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -18,13 +19,18 @@ namespace weir::intake {
 // Returns those members of the JSON object `fields` that a column reads, as an object. "": no column reads one.
 std::string wanted_request_fields(const record::Schema& schema, std::string_view fields);
 
+// Which events of a hook's delivery get their position (record/identity.h).
+enum class Positions : std::uint8_t { none, after_first, all };
+// Any column that reads `_request` can become the DEDUP KEY later. The first event needs no position for that.
+Positions wanted_positions(const record::Schema& schema);
+
 struct StampedBody {
     std::string bytes;  // with JsonDecoder::padding_bytes of capacity after its end
     std::size_t events = 0;
 };
-// Gives each event of `body` the member. What is not a JSON object stays as it is. `fields` "": events get none.
+// Gives each event of `body` the member. What is not a JSON object stays as it is. An empty member is left out.
 // Errors: too_large.
 Result<StampedBody> with_request_member(record::BodyShape shape, std::string_view body, std::string_view fields,
-                                        std::size_t bytes_max);
+                                        Positions positions, std::size_t bytes_max);
 
 }  // namespace weir::intake
