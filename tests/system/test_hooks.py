@@ -160,8 +160,8 @@ def test_hooks_a_form_becomes_an_object():
 
 
 def test_hooks_twilio_signs_the_url_and_the_sorted_fields():
-    def proof(text, host="in.example"):
-        digest = hmac.digest(SECRET.encode(), f"https://in.example/v1/hooks/sms?a=1{text}".encode(), "sha1")
+    def proof(text, host="in.example", port=""):
+        digest = hmac.digest(SECRET.encode(), f"https://in.example{port}/v1/hooks/sms?a=1{text}".encode(), "sha1")
         return {"X-Twilio-Signature": base64.b64encode(digest).decode(), "Host": host,
                 "Content-Type": "application/x-www-form-urlencoded"}
 
@@ -174,6 +174,40 @@ def test_hooks_twilio_signs_the_url_and_the_sorted_fields():
         assert deliver(server, "sms?a=1", form, proof(text, "other.example")) == 401
         assert deliver(server, "sms?a=1", b'{"Body":"unsigned"}', proof("")) == 401
         assert rows(server, "SELECT * FROM events") == [["on time"]]
+        assert deliver(server, "sms?a=1", form, proof(text, "in.example:8443")) == 200
+        assert deliver(server, "sms?a=1", form, proof(text, port=":443")) == 200
+        assert deliver(server, "sms?a=1", form, proof(text, port=":8443")) == 401
+        body = b'{"Body":"as JSON"}'
+        hashed = "&bodySHA256=" + hashlib.sha256(body).hexdigest()
+        for sent, want in (body, 200), (b"{}", 401), (form, 401):
+            assert deliver(server, "sms?a=1" + hashed, sent, proof(hashed)) == want
+        assert rows(server, "SELECT DISTINCT body FROM events ORDER BY 1") == [["as JSON"], ["on time"]]
+
+
+def test_hooks_a_template_says_what_is_signed():
+    paddle = {"header": "Paddle-Signature", "separator": ";", "prefix": "h1=", "timestamp_prefix": "ts="}
+    apart = {"header": "Proof", "timestamp_header": "Sent", "id_header": "Delivery"}
+    hooks = hooks_env(
+        paddle=hook_table("hmac", signed="{timestamp}:{body}", **paddle),
+        apart=hook_table("hmac", signed="POST{url}{body}{timestamp}/{id}", **apart),
+        bare=hook_table("standard", secret=STANDARD_SECRET.removeprefix("whsec_")),
+    )
+    body, now = '{"text":"{id}"}', int(time.time())
+
+    def proof(text):
+        return hmac.digest(SECRET.encode(), text.encode(), "sha256").hex()
+
+    with Server(env=hooks) as server:
+        rows(server, "CREATE STREAM events (id TEXT FROM '$._request.webhook_id')")
+        for said, at, want in (now, now, 200), (now + 1, now, 401), (9, 9, 401), (f"{now};ts={now}", now, 401):
+            header = f"ts={said};h1=00;h1={proof(f'{at}:{body}')}"
+            assert deliver(server, "paddle", body, {"Paddle-Signature": header}) == want
+        headers = {"Host": "in.example", "Sent": f"{now}000"}
+        headers["Proof"] = proof(f"POSThttps://in.example/v1/hooks/apart{body}{now}000/d1")
+        assert [deliver(server, "apart", body, headers | {"Delivery": one}) for one in ("d1", "d2")] == [200, 401]
+        for secret, want in (SECRET, 200), (STANDARD_SECRET.removeprefix("whsec_"), 200), (NEXT_SECRET, 401):
+            assert deliver(server, "bare", b"{}", signed("standard", b"{}", secret)) == want
+        assert rows(server, "SELECT id FROM events ORDER BY 1") == [[None], ["d1"], ["m1"], ["m1"]]
 
 
 def test_hooks_a_public_key_is_the_write_key_of_an_analytics_sdk():
@@ -317,6 +351,9 @@ def test_hooks_two_secrets_are_valid_while_one_is_replaced_and_mistakes_name_no_
             ("", SECRET, "scheme must be"),
             ('scheme = "sendgrid"', SECRET, "verification key"),
             ('scheme = "hmac"', SECRET, "needs header"),
+            ('scheme = "hmac"\nheader = "P"\nsigned = "{url}"', SECRET, "must have {body}"),
+            ('scheme = "hmac"\nheader = "P"\nsigned = "{time}{body}"', SECRET, "only the placeholders"),
+            ('scheme = "hmac"\nheader = "P"\ntimestamp_header = "T"', SECRET, "those need {timestamp}"),
             ('scheme = "stripe"\nhash = "sha1"', SECRET, "only the scheme hmac"),
             ('scheme = "github"', "guessable", "16 to 1,024 bytes"),
             ('scheme = "standard"', "whsec_" + SECRET, "not base64"),

@@ -11,6 +11,7 @@
 #include "sql/relation_statements.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <map>
 #include <utility>
@@ -20,15 +21,17 @@ namespace {
 
 using HookTexts = std::map<std::string, std::string>;
 
+constexpr std::array hmac_keys{"header",           "prefix",    "separator", "signed",  "timestamp_header",
+                               "timestamp_prefix", "id_header", "hash",      "encoding"};
+
 Error bad_hook(std::string why) {
     return {Errc::invalid_argument, std::move(why)};
 }
 
 // Reads the rate limits into `hook`, and returns the other keys.
 Result<HookTexts> hook_texts(const FileItem& table, auth::Hook& hook) {
-    const std::vector<std::string> known{
-        "stream", "scheme", "secret", "secret_file", "second_secret", "second_secret_file",
-        "header", "prefix", "hash",   "encoding"};
+    std::vector<std::string> known{"stream", "scheme", "secret", "secret_file", "second_secret", "second_secret_file"};
+    known.insert(known.end(), hmac_keys.begin(), hmac_keys.end());
     HookTexts texts;
     for (const FileField& field : table.fields) {
         if (is_rate_name(field.key)) {
@@ -44,19 +47,27 @@ Result<HookTexts> hook_texts(const FileItem& table, auth::Hook& hook) {
     return texts;
 }
 
-Result<auth::HmacFormat> read_hmac_format(HookTexts& texts) {
+Result<auth::SignatureFormat> read_hmac_format(HookTexts& texts) {
     const std::map<std::string, os::Hash> hashes{{"", os::Hash::sha256},
                                                  {"sha1", os::Hash::sha1},
                                                  {"sha256", os::Hash::sha256},
                                                  {"sha384", os::Hash::sha384},
                                                  {"sha512", os::Hash::sha512}};
-    const std::string &header = texts["header"], &encoding = texts["encoding"];
-    if (header.empty() || !is_word_with(header, "-_"))
-        return bad_hook("the scheme hmac needs header, the name of the header with the signature");
+    const std::string& encoding = texts["encoding"];
     if (!hashes.contains(texts["hash"])) return bad_hook("hash must be sha1, sha256, sha384 or sha512");
     if (!encoding.empty() && encoding != "hex" && encoding != "base64")
         return bad_hook("encoding must be hex or base64");
-    return auth::HmacFormat{header, texts["prefix"], hashes.at(texts["hash"]), encoding == "base64"};
+    auth::SignatureFormat format{.header = texts["header"],
+                                 .prefix = texts["prefix"],
+                                 .separator = texts["separator"],
+                                 .timestamp_header = texts["timestamp_header"],
+                                 .timestamp_prefix = texts["timestamp_prefix"],
+                                 .id_header = texts["id_header"],
+                                 .hash = hashes.at(texts["hash"]),
+                                 .is_base64 = encoding == "base64"};
+    if (texts.contains("signed")) format.signed_text = texts["signed"];
+    TRY(auth::check_signature_format(format));
+    return format;
 }
 
 // Returns "" if the table has neither `key` nor its file.
@@ -83,7 +94,7 @@ Result<auth::Hook> read_hook(const FileItem& table) {
     const auto scheme = parse_enum<auth::HookScheme>(texts["scheme"]);
     if (!scheme) return bad_hook("scheme must be standard, stripe, github, shopify, sendgrid, slack, twilio or hmac");
     hook.scheme = *scheme;
-    for (const char* key : {"header", "prefix", "hash", "encoding"})
+    for (const char* key : hmac_keys)
         if (hook.scheme != auth::HookScheme::hmac && texts.contains(key))
             return bad_hook(concat("only the scheme hmac can have ", key));
     if (hook.scheme == auth::HookScheme::hmac) hook.format = TRY(read_hmac_format(texts));

@@ -27,6 +27,8 @@ namespace {
 
 constexpr std::size_t request_field_bytes_max = 1024;  // of one value in `_request`
 
+constexpr std::int64_t byte_debt_us_max = 300'000'000;  // enough for the largest request of a public key
+
 // In the order of OpenOutcome.
 constexpr std::array open_outcome_names{"accepted",      "failed",       "no_signature", "wrong_signature",
                                         "old_timestamp", "wrong_origin", "wrong_stream", "rate_limited"};
@@ -70,9 +72,9 @@ std::string request_fields(const os::SocketAddress& sender, const auth::HeaderFi
     std::string json = "{";
     append_member(json, "address", os::source_text(sender));
     // The signed id and time have both of their names, so an added header cannot make a repeated delivery look new.
-    if (!signature.id.empty()) {
+    if (!signature.id.empty()) append_members(json, {{"webhook_id", signature.id}, {"svix_id", signature.id}});
+    if (!signature.id.empty() && signature.timestamp_s >= 0) {
         const std::string seconds = std::to_string(signature.timestamp_s);
-        append_members(json, {{"webhook_id", signature.id}, {"svix_id", signature.id}});
         append_members(json, {{"webhook_timestamp", seconds}, {"svix_timestamp", seconds}});
     }
     for (const auto& field : fields) {
@@ -192,6 +194,15 @@ Answer public_answer(const replica::IngestOutcome& outcome) {
     return reply;
 }
 
+Problem throttle_address(Connection& c, std::string_view unit, std::int64_t wait_us) {
+    c.caller.meter->count_throttled();
+    return {.status = 429,
+            .code = "rate_limited",
+            .detail = concat("this address has sent too many ", unit, "; nothing was stored, send it again later"),
+            .retry_after_s = static_cast<int>((wait_us + 999'999) / 1'000'000),
+            .retryable = true};
+}
+
 Refusal open_refusal_reason(int status) {
     constexpr std::pair<int, Refusal> reasons[] = {{401, Refusal::unauthorised}, {403, Refusal::cross_origin},
                                                    {404, Refusal::route},        {413, Refusal::too_large},
@@ -242,7 +253,11 @@ void OpenRequest::hide_details(Answer& reply) const {
 }
 
 OpenIngest::OpenIngest(auth::Authenticator& auth, obs::Metrics& metrics, Clock& clock)
-    : auth_(auth), metrics_(metrics), clock_(clock), addresses_(os::random_u64()) {}
+    : auth_(auth),
+      metrics_(metrics),
+      clock_(clock),
+      addresses_(os::random_u64()),
+      address_bytes_(os::random_u64(), auth::RateLimiter::slots_default, byte_debt_us_max) {}
 
 std::optional<Problem> OpenIngest::begin(Connection& c, const AccessRules& rules, const std::string& parameter) {
     const bool is_hook = c.route->id == RouteId::hook;
@@ -277,10 +292,9 @@ std::optional<Problem> OpenIngest::begin_hook(Connection& c, const AccessRules& 
     c.open->name = name;
     c.caller.name = "hook:" + name;
     const auth::HeaderFields fields = c.parser->fields();
-    Result<auth::HookSignature> signature = auth::read_signature(*hook, fields);
+    Result<auth::HookSignature> signature = auth::read_signature(*hook, fields, c.parser->head().target);
     if (!signature) return refuse_signature(c, OpenOutcome::no_signature, signature.error().detail);
     c.open->signature = std::move(signature).value();
-    if (hook->scheme == auth::HookScheme::twilio) c.open->signature.signed_front += c.parser->head().target;
     const Result<os::SocketAddress> sender = sender_of(c.link->peer(), fields, rules.proxies);
     if (!sender) return problem_of(sender.error());
     c.open->sender = os::subscriber_of(sender.value());
@@ -333,14 +347,7 @@ std::optional<Problem> OpenIngest::begin_public(Connection& c, const AccessRules
                                                  key->per_address * auth::PublicKey::burst_seconds, c.began_us);
     c.caller.meter = &auth_.activity().meter(request.name);
     c.caller.meter->set_limit(key->key.limit);
-    if (wait_us > 0) {
-        c.caller.meter->count_throttled();
-        return Problem{.status = 429,
-                       .code = "rate_limited",
-                       .detail = "this address has sent too many events; nothing was stored, send it again later",
-                       .retry_after_s = static_cast<int>((wait_us + 999'999) / 1'000'000),
-                       .retryable = true};
-    }
+    if (wait_us > 0) return throttle_address(c, "events", wait_us);
     c.plan.stream = stream;
     c.plan.request_fields = request_fields(sender.value(), fields, {});
     return std::nullopt;
@@ -351,16 +358,17 @@ std::optional<Problem> OpenIngest::verify(Connection& c, const AccessRules& rule
     request.hold(0);
     if (!request.is_hook) plan_public_body(c.parser->head(), c.parser->body(), c.plan);
     if (c.guest != nullptr) return std::nullopt;
-    if (!request.is_hook)
-        return public_key_in(rules, c.parser->head()) != nullptr ? std::nullopt
-                                                                 : std::optional(no_public_key_problem());
+    if (!request.is_hook) {
+        const auth::PublicKey* key = public_key_in(rules, c.parser->head());
+        return key != nullptr ? charge_bytes(c, *key) : no_public_key_problem();
+    }
     const auth::Hook* hook = hook_named(rules, request.name);
     if (hook == nullptr) return no_hook_problem();
     const std::int64_t now_ms = clock_.wall_ms();
     const auth::HookVerdict verdict = auth::verify_signature(*hook, request.signature, c.parser->body(), now_ms);
-    if (verdict == auth::HookVerdict::wrong && hook->scheme == auth::HookScheme::twilio)
+    if (verdict == auth::HookVerdict::wrong && !request.signature.host.empty())
         return refuse_signature(c, OpenOutcome::wrong_signature,
-                                "the signature does not match the form, the URL and the hook's secret; nothing was "
+                                "the signature does not match the body, the URL and the hook's secret; nothing was "
                                 "stored. The URL must begin with https://, and a proxy must keep its host and path");
     if (verdict == auth::HookVerdict::wrong)
         return refuse_signature(c, OpenOutcome::wrong_signature,
@@ -373,6 +381,25 @@ std::optional<Problem> OpenIngest::verify(Connection& c, const AccessRules& rule
         .gauge(hook_verified_metric, "When a hook last got a right signature, by secret, in Unix time.",
                {{"hook", request.name}, {"secret", verdict == auth::HookVerdict::first_secret ? "first" : "second"}})
         .set(static_cast<double>(now_ms) / 1000);
+    return std::nullopt;
+}
+
+// This comes before the events are stored, so parallel requests cannot overdraw the budget. An envelope costs as much
+// as its events, because each of them repeats its shared members.
+std::optional<Problem> OpenIngest::charge_bytes(Connection& c, const auth::PublicKey& key) {
+    const std::string who = concat(c.open->name, ' ', c.open->sender);
+    const std::uint64_t rate = key.bytes_per_address();
+    const std::int64_t now_us = clock_.monotonic_us();
+    const std::int64_t wait_us = address_bytes_.take(who, rate, rate * auth::PublicKey::byte_burst_seconds, now_us);
+    if (wait_us > 0) return throttle_address(c, "bytes", wait_us);
+    std::size_t bytes = c.parser->body().size();
+    if (c.plan.translate) {
+        std::string padded(c.parser->body());
+        padded.reserve(bytes + record::JsonDecoder::padding_bytes);
+        const Result<record::Translated> events = c.plan.translate(padded, intake::batch_bytes_max);
+        if (events) bytes = std::max(bytes, events.value().text.size());
+    }
+    address_bytes_.charge(who, bytes, rate, now_us);
     return std::nullopt;
 }
 

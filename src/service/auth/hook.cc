@@ -35,108 +35,111 @@ Result<std::string_view> only_field(const HeaderFields& fields, std::string_view
 }
 
 // The rest of each item of `list` that begins with `label`.
-std::vector<std::string_view> labelled_items(std::string_view list, char separator, std::string_view label) {
+std::vector<std::string_view> labelled_items(std::string_view list, std::string_view separator,
+                                             std::string_view label) {
     std::vector<std::string_view> found;
     while (!list.empty() && found.size() < hook_digests_max) {
-        const std::string_view item = list.substr(0, list.find(separator));
+        const std::string_view item = list.substr(0, list.find_first_of(separator));
         list.remove_prefix(std::min(item.size() + 1, list.size()));
         if (trimmed(item).starts_with(label)) found.push_back(trimmed(item).substr(label.size()));
     }
     return found;
 }
 
-Status add_digests(const std::vector<std::string_view>& texts, bool is_base64, HookSignature& signature) {
-    for (const std::string_view text : texts)
-        if (auto digest = is_base64 ? bytes_of_base64(text) : from_hex(text))
-            signature.digests.push_back(std::move(*digest));
-    if (!signature.digests.empty()) return {};
-    return bad_hook_header(signature.header, "has no signature in the format of this hook's scheme");
+SignatureFormat signature_format_of(const Hook& hook, const std::string& standard_family = "webhook-") {
+    switch (hook.scheme) {
+        case HookScheme::standard:
+            return {.header = standard_family + "signature",
+                    .prefix = "v1,",
+                    .separator = " ",
+                    .signed_text = "{id}.{timestamp}.{body}",
+                    .timestamp_header = standard_family + "timestamp",
+                    .id_header = standard_family + "id",
+                    .is_base64 = true};
+        case HookScheme::stripe:
+            return {.header = "Stripe-Signature",
+                    .prefix = "v1=",
+                    .separator = ",",
+                    .signed_text = "{timestamp}.{body}",
+                    .timestamp_prefix = "t="};
+        case HookScheme::github:
+            return {.header = "X-Hub-Signature-256", .prefix = "sha256="};
+        case HookScheme::shopify:
+            return {.header = "X-Shopify-Hmac-Sha256", .is_base64 = true};
+        case HookScheme::sendgrid:
+            return {.header = "X-Twilio-Email-Event-Webhook-Signature",
+                    .signed_text = "{timestamp}{body}",
+                    .timestamp_header = "X-Twilio-Email-Event-Webhook-Timestamp",
+                    .is_base64 = true};
+        case HookScheme::slack:
+            return {.header = "X-Slack-Signature",
+                    .prefix = "v0=",
+                    .signed_text = "v0:{timestamp}:{body}",
+                    .timestamp_header = "X-Slack-Request-Timestamp"};
+        case HookScheme::twilio:
+            return {.header = "X-Twilio-Signature",
+                    .signed_text = "{url}{body}",
+                    .hash = os::Hash::sha1,
+                    .is_base64 = true};
+        case HookScheme::hmac:
+            break;
+    }
+    return hook.format;
 }
 
-Result<std::int64_t> signed_seconds(std::string_view text, std::string_view header) {
-    constexpr std::size_t digits_max = 12;
-    if (!is_digits(text) || text.size() > digits_max) return bad_hook_header(header, "needs one timestamp in seconds");
-    return leading_number<std::int64_t>(text);
+bool is_signed_in(const SignatureFormat& format, std::string_view placeholder) {
+    return format.signed_text.find(placeholder) != std::string::npos;
 }
 
-Result<HookSignature> read_standard(const HeaderFields& fields) {
-    const bool is_svix = count_fields(fields, "webhook-signature") == 0 && count_fields(fields, "svix-signature") > 0;
-    const std::string family = is_svix ? "svix-" : "webhook-";
-    HookSignature signature{family + "signature"};
-    const std::string_view list = TRY(only_field(fields, signature.header));
-    const std::string_view seconds = TRY(only_field(fields, family + "timestamp"));
-    signature.id = TRY(only_field(fields, family + "id"));
-    if (signature.id.size() > hook_id_bytes_max) return bad_hook_header(family + "id", "is longer than 256 bytes");
-    signature.timestamp_s = TRY(signed_seconds(seconds, family + "timestamp"));
-    signature.signed_front = concat(signature.id, '.', seconds, '.');
-    TRY(add_digests(labelled_items(list, ' ', "v1,"), true, signature));
-    return signature;
+// It goes through the template once, so a placeholder inside a value stays as it is.
+std::string filled_template(std::string_view text, const HookSignature& signature, std::string_view url,
+                            std::string_view body) {
+    const HeaderFields values{
+        {"{body}", body}, {"{timestamp}", signature.timestamp}, {"{id}", signature.id}, {"{url}", url}};
+    std::string filled;
+    while (!text.empty()) {
+        const auto value =
+            std::ranges::find_if(values, [text](const auto& one) { return text.starts_with(one.first); });
+        filled += value == values.end() ? text.substr(0, 1) : value->second;
+        text.remove_prefix(value == values.end() ? 1 : value->first.size());
+    }
+    return filled;
 }
 
-Result<HookSignature> read_stripe(const HeaderFields& fields) {
-    HookSignature signature{"Stripe-Signature"};
-    const std::string_view list = TRY(only_field(fields, signature.header));
-    const std::vector<std::string_view> times = labelled_items(list, ',', "t=");
-    signature.timestamp_s = TRY(signed_seconds(times.size() == 1 ? times[0] : "", signature.header));
-    signature.signed_front = concat(times[0], '.');
-    TRY(add_digests(labelled_items(list, ',', "v1="), false, signature));
-    return signature;
+Status read_signed_time(const SignatureFormat& format, const HeaderFields& fields, HookSignature& signature) {
+    constexpr std::size_t millisecond_digits = 13;
+    const std::string& header = format.timestamp_header.empty() ? format.header : format.timestamp_header;
+    const std::vector<std::string_view> times =
+        labelled_items(TRY(only_field(fields, header)), format.separator, format.timestamp_prefix);
+    if (times.size() != 1 || !is_digits(times[0]) || times[0].size() > millisecond_digits)
+        return bad_hook_header(header, "needs one timestamp in seconds or milliseconds");
+    signature.timestamp = times[0];
+    signature.timestamp_s = leading_number<std::int64_t>(times[0]) / (times[0].size() == millisecond_digits ? 1000 : 1);
+    return {};
 }
 
-Result<HookSignature> read_hmac(const HmacFormat& format, const HeaderFields& fields) {
-    HookSignature signature{format.header};
-    const std::string_view text = TRY(only_field(fields, format.header));
-    if (!text.starts_with(format.prefix)) return bad_hook_header(format.header, "must begin with " + format.prefix);
-    TRY(add_digests({text.substr(format.prefix.size())}, format.is_base64, signature));
-    return signature;
+// A provider may sign the URL with or without its port. A proxy may have ended TLS, so the connection does not show
+// the URL's scheme.
+std::vector<std::string> signed_urls(const HookSignature& signature) {
+    const std::string& host = signature.host;
+    if (host.empty()) return {""};
+    const std::size_t colon = host.ends_with(']') ? std::string::npos : host.rfind(':');
+    const std::string other = colon == std::string::npos ? host + ":443" : host.substr(0, colon);
+    return {concat("https://", host, signature.target), concat("https://", other, signature.target)};
 }
 
-// The age of the timestamp is not checked, because SendGrid retries a delivery for a day.
-Result<HookSignature> read_sendgrid(const HeaderFields& fields) {
-    constexpr std::string_view time_header = "X-Twilio-Email-Event-Webhook-Timestamp";
-    HookSignature signature =
-        TRY(read_hmac({.header = "X-Twilio-Email-Event-Webhook-Signature", .is_base64 = true}, fields));
-    signature.signed_front = TRY(only_field(fields, time_header));
-    TRY(signed_seconds(signature.signed_front, time_header));
-    return signature;
-}
-
-Result<HookSignature> read_slack(const HeaderFields& fields) {
-    constexpr std::string_view time_header = "X-Slack-Request-Timestamp";
-    HookSignature signature = TRY(read_hmac({.header = "X-Slack-Signature", .prefix = "v0="}, fields));
-    const std::string_view seconds = TRY(only_field(fields, time_header));
-    signature.timestamp_s = TRY(signed_seconds(seconds, time_header));
-    signature.signed_front = concat("v0:", seconds, ':');
-    return signature;
-}
-
-// A proxy may have ended TLS, so the connection does not show the URL's scheme.
-Result<HookSignature> read_twilio(const HeaderFields& fields) {
-    HookSignature signature = TRY(read_hmac({.header = "X-Twilio-Signature", .is_base64 = true}, fields));
-    const std::string_view host = TRY(only_field(fields, "Host"));
-    if (host.find_first_of("/?") != std::string_view::npos) return bad_hook_header("Host", "is not a host");
-    signature.signed_front = concat("https://", host);
-    return signature;
-}
-
-// Returns "" for a body that is not a form.
-std::string twilio_signed_fields(std::string_view body) {
+// Twilio signs the fields of a form. For JSON it signs only the URL, which has the body's hash. Returns nothing if the
+// signature would not cover the body.
+std::optional<std::string> twilio_signed_body(std::string_view target, std::string_view body) {
     std::string text;
-    if (body.empty() || !is_ascii_letter(body.front())) return text;  // the intake might read it as JSON
+    const std::vector<std::string_view> hashes = labelled_items(target, "?&", "bodySHA256=");
+    if (!hashes.empty())
+        return from_hex(hashes[0]) == os::hash_of(os::Hash::sha256, body) ? std::optional(text) : std::nullopt;
+    if (body.empty() || !is_ascii_letter(body.front())) return std::nullopt;  // the intake might read it as JSON
     for (const auto& [name, values] : form_fields(body))
         for (const std::string& value : std::set<std::string>(values.begin(), values.end()))
             text.append(name).append(value);
-    return text;
-}
-
-bool is_signed_with(const Hook& hook, std::string_view key, std::string_view bytes, const HookSignature& signature) {
-    if (hook.scheme == HookScheme::sendgrid)
-        return std::ranges::any_of(signature.digests,
-                                   [&](const std::string& der) { return os::is_signed_by_der_p256(key, bytes, der); });
-    const std::string right =
-        os::hmac_of(hook.scheme == HookScheme::twilio ? os::Hash::sha1 : hook.format.hash, key, bytes);
-    return std::ranges::any_of(signature.digests,
-                               [&right](const std::string& digest) { return os::same_secret(digest, right); });
+    return text.empty() ? std::nullopt : std::optional(text);
 }
 
 // Stripe's secrets have the prefix of Standard Webhooks, but are used as they are.
@@ -146,7 +149,47 @@ std::optional<std::string> key_of_secret(HookScheme scheme, std::string_view sec
     return bytes_of_base64(secret.substr(standard_secret_prefix.size()));
 }
 
+bool is_signed_with(HookScheme scheme, os::Hash hash, std::string_view secret, std::string_view bytes,
+                    const HookSignature& signature) {
+    const auto is_signed_by = [&](const std::optional<std::string>& key) {
+        if (!key || key->empty()) return false;
+        if (scheme == HookScheme::sendgrid)
+            return std::ranges::any_of(
+                signature.digests, [&](const std::string& der) { return os::is_signed_by_der_p256(*key, bytes, der); });
+        const std::string right = os::hmac_of(hash, *key, bytes);
+        return std::ranges::any_of(signature.digests,
+                                   [&right](const std::string& digest) { return os::same_secret(digest, right); });
+    };
+    // The libraries of Standard Webhooks also decode a secret that lacks the prefix.
+    const bool may_be_base64 = scheme == HookScheme::standard && !secret.starts_with(standard_secret_prefix);
+    return is_signed_by(key_of_secret(scheme, secret)) || (may_be_base64 && is_signed_by(bytes_of_base64(secret)));
+}
+
 }  // namespace
+
+Status check_signature_format(const SignatureFormat& format) {
+    const auto bad = [](const char* why) { return Error{Errc::invalid_argument, why}; };
+    if (format.header.empty() || !is_word_with(format.header, "-_"))
+        return bad("the scheme hmac needs header, the name of the header with the signature");
+    for (const std::string& name : {format.timestamp_header, format.id_header})
+        if (!name.empty() && !is_word_with(name, "-_"))
+            return bad("timestamp_header and id_header must be names of headers");
+    if (format.separator.size() > 1) return bad("separator must be one character");
+    if (!format.separator.empty() &&
+        (format.prefix + format.timestamp_prefix).find(format.separator) != std::string::npos)
+        return bad("prefix and timestamp_prefix cannot contain the separator");
+    if (filled_template(format.signed_text, {}, {}, {}).find_first_of("{}") != std::string::npos)
+        return bad("signed can have only the placeholders {body}, {timestamp}, {id} and {url}");
+    if (!is_signed_in(format, "{body}") || format.signed_text.find("{body}") != format.signed_text.rfind("{body}"))
+        return bad("signed must have {body} once, so that nobody can change the events");
+    if (is_signed_in(format, "{timestamp}") != format.has_timestamp())
+        return bad("{timestamp} in signed needs timestamp_header or timestamp_prefix, and those need {timestamp}");
+    if (is_signed_in(format, "{id}") == format.id_header.empty())
+        return bad("{id} in signed needs id_header, and that needs {id}");
+    if (format.has_timestamp() && format.timestamp_header.empty() && format.separator.empty())
+        return bad("the timestamp and the signature share a header, so set separator to the character between them");
+    return {};
+}
 
 Status check_hook_secret(HookScheme scheme, std::string_view secret) {
     const std::optional<std::string> key = key_of_secret(scheme, secret);
@@ -158,44 +201,46 @@ Status check_hook_secret(HookScheme scheme, std::string_view secret) {
     return Error{Errc::invalid_argument, "the secret must have 16 to 1,024 bytes, so that nobody can guess it"};
 }
 
-Result<HookSignature> read_signature(const Hook& hook, const HeaderFields& fields) {
-    switch (hook.scheme) {
-        case HookScheme::standard:
-            return read_standard(fields);
-        case HookScheme::stripe:
-            return read_stripe(fields);
-        case HookScheme::github:
-            return read_hmac({.header = "X-Hub-Signature-256", .prefix = "sha256="}, fields);
-        case HookScheme::shopify:
-            return read_hmac({.header = "X-Shopify-Hmac-Sha256", .is_base64 = true}, fields);
-        case HookScheme::sendgrid:
-            return read_sendgrid(fields);
-        case HookScheme::slack:
-            return read_slack(fields);
-        case HookScheme::twilio:
-            return read_twilio(fields);
-        case HookScheme::hmac:
-            break;
+Result<HookSignature> read_signature(const Hook& hook, const HeaderFields& fields, std::string_view target) {
+    const bool is_svix = count_fields(fields, "webhook-signature") == 0 && count_fields(fields, "svix-signature") > 0;
+    const SignatureFormat format = signature_format_of(hook, is_svix ? "svix-" : "webhook-");
+    HookSignature signature{format.header};
+    const std::string_view list = TRY(only_field(fields, format.header));
+    for (const std::string_view text : labelled_items(list, format.separator, format.prefix))
+        if (auto digest = format.is_base64 ? bytes_of_base64(text) : from_hex(text))
+            signature.digests.push_back(std::move(*digest));
+    if (signature.digests.empty())
+        return bad_hook_header(
+            format.header, concat("has no signature of the form ", format.prefix, format.is_base64 ? "BASE64" : "HEX"));
+    if (format.has_timestamp()) TRY(read_signed_time(format, fields, signature));
+    if (hook.scheme == HookScheme::sendgrid) signature.timestamp_s = -1;  // it retries a delivery for a day
+    if (!format.id_header.empty()) signature.id = TRY(only_field(fields, format.id_header));
+    if (signature.id.size() > hook_id_bytes_max) return bad_hook_header(format.id_header, "is longer than 256 bytes");
+    if (is_signed_in(format, "{url}")) {
+        signature.host = TRY(only_field(fields, "Host"));
+        if (signature.host.find_first_of("/?") != std::string::npos) return bad_hook_header("Host", "is not a host");
+        signature.target = target;
     }
-    return read_hmac(hook.format, fields);
+    return signature;
 }
 
 HookVerdict verify_signature(const Hook& hook, const HookSignature& signature, std::string_view body,
                              std::int64_t now_ms) {
-    std::string form;
+    std::optional<std::string> form;
     if (hook.scheme == HookScheme::twilio) {
-        form = twilio_signed_fields(body);
-        if (form.empty()) return HookVerdict::wrong;  // the signature would not cover the body
-        body = form;
+        form = twilio_signed_body(signature.target, body);
+        if (!form) return HookVerdict::wrong;
+        body = *form;
     }
-    const std::string joined = signature.signed_front.empty() ? std::string() : concat(signature.signed_front, body);
-    const std::string_view signed_bytes = joined.empty() ? body : std::string_view(joined);
-    for (std::size_t i = 0; i < hook.secrets.size(); ++i) {
-        const std::string key = key_of_secret(hook.scheme, hook.secrets[i]).value_or("");
-        if (key.empty() || !is_signed_with(hook, key, signed_bytes, signature)) continue;
-        if (signature.timestamp_s >= 0 && std::abs(now_ms / 1000 - signature.timestamp_s) > hook_tolerance_s)
-            return HookVerdict::expired;
-        return i == 0 ? HookVerdict::first_secret : HookVerdict::second_secret;
+    const SignatureFormat format = signature_format_of(hook);
+    for (const std::string& url : signed_urls(signature)) {
+        const std::string bytes = filled_template(format.signed_text, signature, url, body);
+        for (std::size_t i = 0; i < hook.secrets.size(); ++i) {
+            if (!is_signed_with(hook.scheme, format.hash, hook.secrets[i], bytes, signature)) continue;
+            if (signature.timestamp_s >= 0 && std::abs(now_ms / 1000 - signature.timestamp_s) > hook_tolerance_s)
+                return HookVerdict::expired;
+            return i == 0 ? HookVerdict::first_secret : HookVerdict::second_secret;
+        }
     }
     return HookVerdict::wrong;
 }

@@ -5,6 +5,7 @@
 
 #include "auth/api_key.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -21,10 +22,14 @@ inline constexpr std::string_view public_key_usage =
 struct PublicKey {
     static constexpr std::uint64_t events_per_second_default = 10'000, per_address_max = 1'000'000;
     static constexpr std::uint64_t burst_seconds = 10;  // of its rate that one address may send at once
+    static constexpr std::uint64_t byte_burst_seconds = 50, per_address_default = 20;
 
     ApiKey key;  // its role is sender
     std::vector<std::string> origins = {};
-    std::uint64_t per_address = 20;  // events per second
+    std::uint64_t per_address = per_address_default;  // events per second
+
+    // Per second. A key that allows few events may still need large ones.
+    std::uint64_t bytes_per_address() const { return std::max(per_address, per_address_default) * 1024; }
 };
 
 }  // namespace weir::auth

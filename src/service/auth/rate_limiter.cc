@@ -9,17 +9,15 @@
 #include <string>
 
 namespace weir::auth {
-namespace {
 
-std::int64_t rate_cost_us(std::uint64_t units, std::uint64_t per_second) {
+std::int64_t RateLimiter::rate_cost_us(std::uint64_t units, std::uint64_t per_second) const {
     CHECK(per_second > 0);
     const double exact_us = static_cast<double>(units) * 1e6 / static_cast<double>(per_second);
-    return static_cast<std::int64_t>(std::min(exact_us, static_cast<double>(RateLimiter::debt_us_max)));
+    return static_cast<std::int64_t>(std::min(exact_us, static_cast<double>(debt_us_)));
 }
 
-}  // namespace
-
-RateLimiter::RateLimiter(std::uint64_t seed, std::size_t slots) : seed_(seed), paid_until_us_(slots) {
+RateLimiter::RateLimiter(std::uint64_t seed, std::size_t slots, std::int64_t debt_us)
+    : seed_(seed), debt_us_(debt_us), paid_until_us_(slots) {
     CHECK(slots > 0);
 }
 
@@ -45,7 +43,7 @@ void RateLimiter::charge(std::string_view who, std::uint64_t units, std::uint64_
     const std::int64_t cost_us = rate_cost_us(units, per_second);
     std::atomic<std::int64_t>& slot = slot_of(who);
     std::int64_t paid_us = slot.load();
-    while (!slot.compare_exchange_weak(paid_us, std::min(std::max(paid_us, now_us) + cost_us, now_us + debt_us_max))) {
+    while (!slot.compare_exchange_weak(paid_us, std::min(std::max(paid_us, now_us) + cost_us, now_us + debt_us_))) {
     }
 }
 

@@ -17,9 +17,10 @@ namespace weir::auth {
 class RateLimiter {
   public:
     static constexpr std::int64_t debt_us_max = 60'000'000;
+    static constexpr std::size_t slots_default = 1 << 16;
 
-    // `seed` is secret, so that nobody can choose whose slot they share.
-    explicit RateLimiter(std::uint64_t seed, std::size_t slots = 1 << 16);
+    // `seed` is secret, so that nobody can choose whose slot they share. No caller owes more than `debt_us`.
+    explicit RateLimiter(std::uint64_t seed, std::size_t slots = slots_default, std::int64_t debt_us = debt_us_max);
 
     // Returns 0 and charges one unit, or returns the microseconds to wait. `burst` units may come at once.
     // `per_second` and `burst` are at least 1.
@@ -28,9 +29,11 @@ class RateLimiter {
     void charge(std::string_view who, std::uint64_t units, std::uint64_t per_second, std::int64_t now_us);
 
   private:
+    std::int64_t rate_cost_us(std::uint64_t units, std::uint64_t per_second) const;
     std::atomic<std::int64_t>& slot_of(std::string_view who);
 
     const std::uint64_t seed_;
+    const std::int64_t debt_us_;
     std::vector<std::atomic<std::int64_t>> paid_until_us_;
 };
 

@@ -96,12 +96,13 @@ class OpenIngest {
   private:
     std::optional<Problem> begin_hook(Connection& c, const AccessRules& rules, const std::string& name);
     std::optional<Problem> begin_public(Connection& c, const AccessRules& rules, const std::string& stream);
+    std::optional<Problem> charge_bytes(Connection& c, const auth::PublicKey& key);
     Problem refuse_signature(Connection& c, OpenOutcome outcome, const std::string& why);
 
     auth::Authenticator& auth_;
     obs::Metrics& metrics_;
     Clock& clock_;
-    auth::RateLimiter addresses_;
+    auth::RateLimiter addresses_, address_bytes_;
     OpenBodies bodies_;
     // By whether it is a hook, its name and the outcome. Only admins can add names.
     std::map<std::tuple<bool, std::string, OpenOutcome>, obs::Counter> counters_;

@@ -1,0 +1,1 @@
+fuzz_target(hook SOURCE hook.cc USES intake auth sql obs os record base)
