@@ -2,7 +2,10 @@
 CREATE STREAM visits (
   id TEXT NOT NULL,
   url TEXT NOT NULL,
+  ts TIMESTAMP,
   agent TEXT FROM '$._request.user_agent',
+  -- The time comes from the visitor's clock, which must not close the windows of other visitors.
+  EVENT TIME ts DELAY 1m CLOCKS UNTRUSTED,
   DEDUP KEY (id) WITHIN 1h)
 RETAIN 30d MAX 1GB;
 

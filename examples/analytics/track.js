@@ -3,6 +3,6 @@
   const to = document.currentScript.dataset.to;
   addEventListener("pagehide", () => {
     const id = crypto.getRandomValues(new Uint32Array(4)).join("-");
-    navigator.sendBeacon(to, JSON.stringify({ id, url: location.origin + location.pathname }));
+    navigator.sendBeacon(to, JSON.stringify({ id, ts: new Date(), url: location.origin + location.pathname }));
   });
 }

@@ -94,10 +94,11 @@ def generated_migrations(p):
 
 def growth(p):
     """One result of string_agg can have 4 MiB."""
-    with p.ill("stopped", "stories", ["stories", "longest"]):
+    with p.ill("incomplete", "stories", ["stories", "longest"]):
         p.change_shop("UPDATE products SET story = repeat('x', 1500000) WHERE kind = 'kind0'")
     p.change_shop("UPDATE products SET story = 'shorter'")
     becomes(lambda: p.sql("SELECT DISTINCT story FROM products")["rows"], [["shorter"]], "the short stories")
+    p.check()
     p.sql("ALTER MATERIALIZED VIEW stories REBUILD")
 
 

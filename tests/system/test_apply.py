@@ -246,7 +246,7 @@ CREATE STREAM "odd-name" (
   day TIMESTAMP FORMAT '%d.%m.%Y' ZONE 'Europe/Berlin', share REAL FORMAT 'percent', born DATE DEFAULT '2020-01-02',
   n INTEGER NOT NULL DEFAULT (1 + 1) CHECK (n BETWEEN 0 AND 9 OR lower(tag) IN ('a;b', 'it''s')),
   tag TEXT FROM '$.x[0]."a b"', took INTEGER FROM '$.message' MATCH 'it''s (\d+)',
-  trace TEXT FROM HEADER 'trace', payload JSON FROM '$', EVENT TIME day MAX FUTURE 2d IDLE AFTER 1m
+  trace TEXT FROM HEADER 'trace', payload JSON FROM '$', EVENT TIME day MAX FUTURE 2d IDLE AFTER 1m CLOCKS UNTRUSTED
 ) PARTITIONS 2 BY tag RETAIN FOREVER MAX 5GB ON ERROR REJECT;
 CREATE STREAM topic (k TEXT FROM KEY, v INTEGER) ON ERROR KEEP
   WITH ('cleanup.policy' = 'compact', 'segment.ms' = '5000');

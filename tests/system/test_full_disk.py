@@ -52,6 +52,23 @@ def test_full_disk_max_frees_the_open_segment() -> None:
         assert server.sql("SELECT name, events FROM sys.streams WHERE events > 0") == [["kept", 128]]
 
 
+def test_full_disk_dead_letters_can_be_deleted() -> None:
+    with small_disk("320m") as point, Server(data=point) as server:
+        prepare(server, point, "kept")
+        server.sql("CREATE STREAM strict (text INTEGER)")
+        for _ in range(3):
+            assert server.post("strict", EVENTS)[0] == 400
+        assert server.sql("SELECT count(*) FROM strict_dead_letters") == [[192]]
+        fill(point)
+        wait_until_full(server, "kept")
+        assert b"disk_full" in server.sql_answer("DELETE FROM kept WHERE true")[2]
+        server.sql("DELETE FROM strict_dead_letters WHERE id <> 7")
+        wait_for(lambda: free_bytes(point) >= 10 * MIB, "the room that it makes", 60)
+        server.kill()
+        server.start()
+        assert server.sql("SELECT id FROM strict_dead_letters") == [[7]]
+
+
 def test_full_disk_refuses_to_write_the_rows_of_a_table_again() -> None:
     with small_disk("320m") as point, Server(data=point) as server:
         prepare(server, point, "kept")

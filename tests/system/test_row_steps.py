@@ -176,7 +176,9 @@ def test_row_steps_a_view_stops_at_its_limits():
         send(server, "t",
              [{"id": 0, "note": "x" * 60_000, "j": ["y" * 100] * 1000}] + [{"id": i} for i in range(1, 1200)])
         states = dict(server.sql("SELECT name, state FROM sys.views"))
-        assert "json_each makes more than" in states["each_one"] and "more than 64 MiB" in states["firsts"], states
+        assert "json_each makes more than" in states["each_one"], states
+        assert server.sql("SELECT count(*), count(note) FROM firsts") == [[1200, 0]]
+        assert b"too large" in server.sql_answer("SELECT note FROM firsts")[2]
         assert server.sql("SELECT * FROM no_copies") == [[1000]]
 
 

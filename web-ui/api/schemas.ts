@@ -176,7 +176,7 @@ export const schemas: Record<string, Part> = {
       on_error: text(),
       undeclared: flag(),
       statement: text("The CREATE statement."),
-      ...optional({ partition_by: text(), retain_bytes: integer(), event_time: text(), event_clock: text(), event_zone: text(), delay: text(), idle_after: text(), max_future: text() }),
+      ...optional({ partition_by: text(), retain_bytes: integer(), event_time: text(), event_clock: text(), event_zone: text(), delay: text(), idle_after: text(), max_future: text(), clocks: text() }),
       ...optional({ dedup_key: list(text()), dedup_within: text(), cleanup_policy: text(), schema: text(), derived: flag(), table: flag() }),
     }),
     counters: object(counters),

@@ -6,7 +6,7 @@ room(apply LEVEL 5
           flow_plan.cc replace_view.cc restate.cc flows/alter.cc flows/build.cc flows/derived_log.cc flows/deriver.cc flows/event_json.cc
           flows/join_plan.cc flows/joins.cc flows/links.cc flows/over_plan.cc
           flows/joined_views.cc flows/readers.cc flows/row_flow.cc flows/row_groups.cc flows/row_values.cc
-          flows/deferred_rows.cc flows/row_asof.cc flows/row_ranges.cc
+          flows/deferred_rows.cc flows/row_asof.cc flows/row_oversized.cc flows/row_ranges.cc
           flows/row_erase.cc flows/row_join.cc flows/row_sources.cc flows/row_tables.cc flows/row_top.cc
           flows/json_elements.cc flows/row_clock.cc flows/row_keys.cc flows/row_over.cc flows/row_rollup.cc flows/row_times.cc
           flows/replace.cc flows/replay.cc flows/step.cc flows/stored_events.cc flows/table.cc flows/view.cc

@@ -314,7 +314,7 @@ Status Applier::apply_flush(View& view) {
         for (const log::SegmentState& segment : partition->state().stated_segments())
             highest_ms = std::max(highest_ms, segment.max_time_ms);
     }
-    view.flush(highest_ms);
+    view.flush(stream.def->schema.trusts_clocks ? highest_ms : INT64_MIN);  // a segment's time can be in the future
     flows_->make_due(view);
     touch(stream);
     return {};
@@ -604,6 +604,7 @@ StreamFacts Applier::facts_of(const Stream& stream, bool with_recent) const {
     // Before format 6, MAX keeps the last segment also on a full disk: without another there is nothing to ask for.
     if (!can_cut && format() < Format::v6) facts.bytes = 0;
     facts.dead_end_offset = stream.dead->end_offset();
+    facts.dead_bytes = log::plain_bytes_of(stream.dead->state().segments);
     const std::vector<log::SegmentState> dead = stream.dead->state().stated_segments();
     if (!dead.empty()) facts.oldest_append_ms = std::min(facts.oldest_append_ms, dead.front().last_append_ms);
     facts.runs = stream.runs;

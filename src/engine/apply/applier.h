@@ -71,6 +71,7 @@ struct StreamFacts {
     std::function<Result<std::optional<std::string>>(const dedup::Place&)> stored_event = {};
     std::uint32_t key_version = 0;  // see StreamProgress
     bool awaits_ids = false;        // it has an IdChange, so `runs` and `recent` must not be used
+    std::uint64_t dead_bytes = 0;   // of this node's segments of dead letters
 };
 
 struct ApplyOptions {

@@ -280,13 +280,14 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
         TRY(sql::check_length(define.statement, "with the offsets of its earlier DEFAULTs"));
     }
     const record::Schema& schema = create.schema;
-    const bool times_change =
-        schema.delay_ms != old.schema.delay_ms || schema.idle_after_ms != old.schema.idle_after_ms;
+    const bool times_change = schema.delay_ms != old.schema.delay_ms ||
+                              schema.idle_after_ms != old.schema.idle_after_ms ||
+                              schema.trusts_clocks != old.schema.trusts_clocks;
     for (const auto* view : stream.views) {
         // How far its build is differs between replicas.
         if (times_change && view->build)
             return make_error(Errc::building, "view ", view->name,
-                              " is being built, and its windows follow DELAY and IDLE "
+                              " is being built, and its windows follow CLOCKS, DELAY and IDLE "
                               "AFTER: ALTER them when it is live (SHOW VIEWS)");
     }
     TRY(check_definition_bytes(define.statement.size(), old.statement.size()));
@@ -641,6 +642,13 @@ void Applier::tell_view(const View& view) {
     told.as_table = named.as_table;
     told.created_at_ms = named.created_at_ms;
     told.kept_before_ms = named.history.kept_before_ms;
+    if (named.rows && !named.build) {
+        const std::int64_t since_ms = named.rows->oversized().summary().since_ms;
+        const auto columns = named.rows->oversized_columns();
+        if (!columns) told.oversized.push_back({"", since_ms});
+        for (std::size_t c = 0; columns && c < named.plan.columns.size(); c++)
+            if (columns->contains(c)) told.oversized.push_back({named.plan.columns[c].name, since_ms});
+    }
     present_.views.put(named.name, std::make_shared<ViewDefinition>(std::move(told)));
     loose_.erase(view.id);
     definitions_changed_ = true;

@@ -530,6 +530,7 @@ Result<record::Stream> settle_selects(sql::CreateStream& statement, const sql::F
                               "the streams of a UNION ALL can have at most 256 partitions in all");
         record::Schema& times = model.schema;
         times.delay_ms = std::max(times.delay_ms, own.delay_ms);
+        times.trusts_clocks = times.trusts_clocks && own.trusts_clocks;
         times.max_future_ms = std::max(times.max_future_ms, own.max_future_ms);
         times.idle_after_ms = std::min(times.idle_after_ms, own.idle_after_ms) < 0
                                   ? -1
@@ -612,6 +613,10 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
     if (replaces && query.is_from_topic && present->query->is_from_topic && sent.schema.columns.empty())
         query.items = extended_topic_items(*present, TRY(source_of(query, find))->schema);
     record::Stream source = TRY(settle_selects(statement, find));
+    for (const sql::Join& join : query.joins) {
+        const record::StreamPtr other = join.kind == sql::Join::Kind::each ? nullptr : find(join.name);
+        if (other != nullptr && !other->is_table() && !other->schema.trusts_clocks) source.schema.trusts_clocks = false;
+    }
     // A compacted topic is kept for ever, but nothing compacts the table's changes.
     if (query.is_from_topic) source.retain_ms = std::min(source.retain_ms, sql::CreateStream().retain_ms);
     if (replaces && semantics >= 4 && (statement.is_table || !query.is_whole_event()))
@@ -628,6 +633,7 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
     statement.schema.delay_ms = times.delay_ms;
     statement.schema.idle_after_ms = times.idle_after_ms;
     statement.schema.max_future_ms = times.max_future_ms;
+    statement.schema.trusts_clocks = times.trusts_clocks;
     if (model != nullptr && times.event_time < 0) statement.schema.event_time = statement.schema.event_clock = -1;
     if (!query.event_time.sql.empty()) TRY(take_own_event_time(statement));
     statement.retain_ms = std::exchange(query.retain_ms, {}).value_or(model ? model->retain_ms : source.retain_ms);

@@ -219,7 +219,8 @@ class Recompute {
         if (bytes.empty()) return {};
         std::vector<stream::LateRow> late;
         const OnRows on_rows = [&](const stream::PartitionRows& part, auto) { return feed_rows(part, late); };
-        BatchParts parts({batch.partition, batch.base_offset, nullptr, {}, append_ms}, start, bytes, false, on_rows);
+        BatchParts parts({batch.partition, batch.base_offset, nullptr, {}, append_ms, schema_.trusts_clocks}, start,
+                         bytes, false, on_rows);
         TRY(parts.decode(decoder_, schema_, columns_));
         return late.empty() || is_cut() ? Status() : look_up_late(late, bytes);
     }

@@ -287,6 +287,7 @@ class Applier::Sections {
                 return self_.change_objects(self_.objects_.put(put, append_ms_));
             }));
         if (self_.present_.format < Format::v6 && raise.to >= Format::v6) TRY(self_.flows_->migrate_tables());
+        if (self_.present_.format < Format::v7 && raise.to >= Format::v7) TRY(self_.flows_->catch_up_row_builds());
         self_.present_.format = raise.to;
         return change_objects(self_.objects_.raise_format(raise.to));
     }

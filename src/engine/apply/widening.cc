@@ -245,10 +245,11 @@ Result<std::vector<WidenedFlow>> widened_flows(const Definitions& present, const
     }
     const record::Schema &old = from.schema, &now = to->schema;
     const bool does_more = !sql::renaming_of(from, now).columns.empty() || old.partitions != now.partitions ||
-                           old.delay_ms != now.delay_ms || old.idle_after_ms != now.idle_after_ms;
+                           old.delay_ms != now.delay_ms || old.idle_after_ms != now.idle_after_ms ||
+                           old.trusts_clocks != now.trusts_clocks;
     if (does_more && !(flows.empty() && obstacles.empty()))
         return cannot_follow(
-            "flows read the column that becomes wider, so RENAME COLUMN, PARTITIONS, DELAY and IDLE "
+            "flows read the column that becomes wider, so RENAME COLUMN, PARTITIONS, CLOCKS, DELAY and IDLE "
             "AFTER need a statement of their own");
     if (obstacles.empty()) return flows;
     return cannot_follow(join_with(obstacles, "; "),

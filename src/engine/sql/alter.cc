@@ -116,6 +116,9 @@ class AlterParser {
         if (cursor_.sees({"MAX"})) return max_size();
         if (cursor_.accept({"IDLE", "AFTER", "NEVER"})) return set(alter_.idle_after_ms, where, "IDLE AFTER", -1);
         if (cursor_.accept({"IDLE", "AFTER"})) return set_duration(alter_.idle_after_ms, where, "IDLE AFTER");
+        if (cursor_.accept({"CLOCKS", "TRUSTED"})) return set(alter_.trusts_clocks, where, "CLOCKS", 1);
+        if (cursor_.accept({"CLOCKS", "UNTRUSTED"})) return set(alter_.trusts_clocks, where, "CLOCKS", 0);
+        if (cursor_.accept({"CLOCKS"})) return cursor_.unexpected({"TRUSTED", "UNTRUSTED"});
         if (cursor_.accept({"DEDUP"})) return dedup(where);
         if (cursor_.sees_any({"EVENT", "ON", "KEY"}))
             return cursor_.unsupported(
@@ -387,6 +390,7 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
     if (statement.query && !statement.query->event_time.sql.empty())
         TRY(require_format(in_force, Format::v6, "EVENT TIME behind a SELECT"));
     if (statement.follows_migrations) TRY(require_format(in_force, Format::v6, "FOLLOW MIGRATIONS"));
+    if (!statement.schema.trusts_clocks) TRY(require_format(in_force, Format::v7, "CLOCKS UNTRUSTED"));
     number_columns(statement.schema, present, statement.is_table);
     if (present != nullptr) TRY(keep_gained_paths(statement.schema, *present));
     statement.schema.revision = present != nullptr ? present->revision : 0;
@@ -436,6 +440,7 @@ Status settle_stream(AlterStream& statement, Format in_force) {
     statement.keeps_numbers = in_force >= Format::v5;
     if (statement.is_table) TRY(require_format(in_force, Format::v5, "ALTER TABLE"));
     if (statement.follows_migrations) TRY(require_format(in_force, Format::v6, "FOLLOW MIGRATIONS"));
+    if (statement.trusts_clocks) TRY(require_format(in_force, Format::v7, "SET CLOCKS"));
     if (statement.compacts) TRY(require_format(in_force, Format::v4, "COMPACT"));
     if (statement.masks) TRY(require_format(in_force, Format::v4, "MASK"));
     if (statement.dedup_key) TRY(require_format(in_force, Format::v5, "SET DEDUP KEY"));
@@ -530,14 +535,16 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
     if (statement.retain_ms) stream.retain_ms = statement.retain_ms->value;
     if (statement.retain_bytes) stream.retain_bytes = statement.retain_bytes->value;
     TRY(check_topic_clauses(stream));
-    for (const auto* of_time : {&statement.delay_ms, &statement.max_future_ms, &statement.idle_after_ms})
+    for (const auto* of_time :
+         {&statement.delay_ms, &statement.max_future_ms, &statement.idle_after_ms, &statement.trusts_clocks})
         if (*of_time && schema.event_time < 0 && !stream.query)
             return error_at((*of_time)->position,
-                            concat("DELAY, MAX FUTURE and IDLE AFTER belong to EVENT TIME, which ", stream.name,
+                            concat("CLOCKS, DELAY, MAX FUTURE and IDLE AFTER belong to EVENT TIME, which ", stream.name,
                                    " does not have: its events use their arrival time"));
     if (statement.delay_ms) schema.delay_ms = statement.delay_ms->value;
     if (statement.max_future_ms) schema.max_future_ms = statement.max_future_ms->value;
     if (statement.idle_after_ms) schema.idle_after_ms = statement.idle_after_ms->value;
+    if (statement.trusts_clocks) schema.trusts_clocks = statement.trusts_clocks->value != 0;
     if (statement.dedup_key) TRY(set_dedup_key(stream, before, *statement.dedup_key));
     if (const auto& within = statement.dedup_within_ms) {
         if (schema.dedup_key.empty())

@@ -141,6 +141,7 @@ std::string canonical(const CreateStream& statement) {
     std::string times = concat(" DELAY ", record::format_duration(schema.delay_ms), " MAX FUTURE ",
                                record::format_duration(schema.max_future_ms));
     if (schema.idle_after_ms >= 0) times += " IDLE AFTER " + record::format_duration(schema.idle_after_ms);
+    if (!schema.trusts_clocks) times += " CLOCKS UNTRUSTED";
     if (schema.event_time >= 0) out += ", EVENT TIME " + event_time_text(schema) + times;
     if (!schema.dedup_key.empty())
         append_all(out, ", DEDUP KEY (", column_names(schema, schema.dedup_key), ") WITHIN ",

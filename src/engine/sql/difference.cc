@@ -256,6 +256,8 @@ class StreamComparison {
         if (after.idle_after_ms != before.idle_after_ms)
             clauses.push_back("SET IDLE AFTER " +
                               (after.idle_after_ms < 0 ? "NEVER" : record::format_duration(after.idle_after_ms)));
+        if (after.trusts_clocks != before.trusts_clocks)
+            clauses.emplace_back(after.trusts_clocks ? "SET CLOCKS TRUSTED" : "SET CLOCKS UNTRUSTED");
         if (after.subject != before.subject)
             clauses.push_back("SET SCHEMA " + (after.subject.empty() ? "NONE" : quote_string(after.subject)));
         if (!stored_.query && stored_indexes(after.dedup_key) == before.dedup_key &&

@@ -90,7 +90,8 @@ struct AlterStream {
     std::optional<Setting> retain_bytes;  // -1: no MAX
     std::optional<Setting> delay_ms;
     std::optional<Setting> max_future_ms;
-    std::optional<Setting> idle_after_ms;  // -1: never
+    std::optional<Setting> idle_after_ms;       // -1: never
+    std::optional<Setting> trusts_clocks = {};  // 0 or 1
     std::optional<Setting> dedup_within_ms;
     std::string zone_table = {};  // of time zones, for new events; empty: it stays
     Sent sent = {};

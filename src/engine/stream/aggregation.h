@@ -2,6 +2,7 @@
 // tests/unit/stream/semantics_test.cc.
 //
 // A record falls in the windows that hold its event time (windows.h), and each of them treats it on its own.
+// With CLOCKS UNTRUSTED, an event time counts for the watermark only up to its append time.
 // Per partition: watermark = highest event time seen before the record - delay. The record is late for a window iff
 // end + lateness <= that watermark. A group's state is dropped when the least watermark of all partitions has passed
 // end + lateness; a partition without a record counts as minus infinity.

@@ -39,6 +39,7 @@ struct PartitionRows {
     const record::ColumnBatch* columns = nullptr;
     std::span<const std::uint32_t> rows;
     std::int64_t append_time_ms = 0;  // of the entry
+    bool trusts_clocks = true;        // as the stream's schema says
 };
 
 struct LateRow {

@@ -23,6 +23,7 @@ Status PickedRows::pick(const PartitionRows& input, const Watermarks& watermarks
     // The first window of the pane closes first.
     std::int64_t first_closes = pane_.windows.empty() ? 0 : closes_at(pane_.windows.front());
     std::int64_t now = watermarks.of(watermark);
+    const std::int64_t reached_max = input.trusts_clocks ? INT64_MAX : input.append_time_ms;
     std::uint64_t filtered = 0;
     std::uint64_t late_count = 0;
     for (std::size_t i = 0; i < count; ++i) {
@@ -57,9 +58,10 @@ Status PickedRows::pick(const PartitionRows& input, const Watermarks& watermarks
                 if (with_second) second.push_back(window->end_ms <= now ? 1 : 0);
             }
         }
-        if (e > watermark.max_event_time_ms || !watermark.any) {
+        if (const std::int64_t reached = std::min(e, reached_max);
+            reached > watermark.max_event_time_ms || !watermark.any) {
             watermark.any = true;
-            watermark.max_event_time_ms = e;
+            watermark.max_event_time_ms = reached;
             now = watermarks.of(watermark);
         }
     }

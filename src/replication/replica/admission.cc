@@ -164,6 +164,7 @@ void Admission::define(StreamAdmission&& admission) {
     state->oldest_append_ms = admission.oldest_append_ms;
     state->oldest_bucket = admission.oldest_bucket;
     state->bytes = admission.bytes;
+    state->dead_bytes = admission.dead_bytes;
     take_ids(*state, admission);
     if (admission.stored_event) {
         state->former_ids = std::make_unique<FormerIds>(options_.fingerprint_key, std::move(admission.stored_event));
@@ -285,6 +286,7 @@ void Admission::on_message(AdmissionMessage&& any) {
             state->oldest_append_ms = m.oldest_append_ms;
             state->oldest_bucket = m.oldest_bucket;
             state->bytes = m.bytes;
+            state->dead_bytes = m.dead_bytes;
         }
         void operator()(message::StreamNeeds&& m) const {
             auto* state = self.find(m.stream);
@@ -612,6 +614,7 @@ void Admission::admit(IngestRequest&& request) {
     const std::uint64_t writes = writes_for(request, true);
     Waiter waiter{nullptr, outcome_of(options_.shard), leadership_id_};
     LogIndex wait_on;  // 0: nothing to wait for
+    const std::int64_t dead_end_before = state->dead.next_offset;
     note_rows(request);
     if (request.batch) {
         admit_batch(*state, request, waiter.outcome, wait_on);
@@ -633,9 +636,7 @@ void Admission::admit(IngestRequest&& request) {
         pending_writes_ += writes;
         pending_->has_checked_rows |= request.rows_read.has_value();
     }
-    const bool has_dead_letters =
-        waiter.outcome.rejected > 0 && waiter.outcome.fault == BatchFault::none && !refuses_bad_events(request);
-    const bool stored = waiter.outcome.accepted > 0 || has_dead_letters;
+    const bool stored = waiter.outcome.accepted > 0 || state->dead.next_offset > dead_end_before;
     note_counts(*state);
     if (stored || (pending_ && wait_on == next_index_)) {
         waiter.outcome.applied_index = next_index_;

@@ -79,6 +79,7 @@ struct StreamAdmission {
     StoredEvent stored_event = {};              // set where some of its ids may be former ones
     std::uint32_t key_version = 0;              // of the first definition that had its DEDUP KEY
     bool awaits_ids = false;                    // apply is still changing them, so no event can be judged
+    std::uint64_t dead_bytes = 0;               // of its dead letters
 };
 
 namespace message {
@@ -131,6 +132,7 @@ struct RunsAdopted {  // checkpoint: these runs hold every id up to `covered`; 0
     std::int64_t oldest_append_ms = INT64_MAX;
     std::int64_t oldest_bucket = INT64_MAX;
     std::int64_t bytes = 0;  // of the stream's segments
+    std::uint64_t dead_bytes = 0;
 };
 struct StreamNeeds {  // apply: what the stream would have proposed
     ObjectId stream;

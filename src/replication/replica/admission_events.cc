@@ -279,14 +279,16 @@ void Admission::keep_rejected(StreamState& state, const IngestRequest& request, 
     const record::Schema& schema = request.stream->schema;
     list_rejected(events, outcome);
     if (outcome.rejected == 0) return;
-    if (refuses_bad_events(request)) {
+    const std::size_t dead_bytes = dead_letter_bytes_of(request, events);
+    const bool has_no_room = request.is_public && state.dead_bytes + dead_bytes > public_dead_bytes_max(*state.stream);
+    if (refuses_bad_events(request) || has_no_room) {
         if (is_all_or_nothing(request)) outcome.rejected = static_cast<std::uint32_t>(request.batch->count);
         state.refused += outcome.rejected;
         counters_.refused.fetch_add(outcome.rejected, std::memory_order_relaxed);
         return;
     }
     open_pending();
-    const std::size_t dead_bytes = dead_letter_bytes_of(request, events);
+    state.dead_bytes += dead_bytes;
     if (dead_bytes >= reserve_bytes_min) state.dead.builder.reserve(events.rejected.size(), dead_bytes);
     for (const auto& rejection : events.rejected) {
         const std::string_view column =

@@ -82,13 +82,14 @@ std::string encode_request(const IngestRequest& request) {
                                                         : static_cast<std::uint32_t>(row));
     // Only format 3 has later readers, and only its programs expect this byte.
     const std::uint32_t masks = masks_print(request.stream->schema);
-    const bool sends_masks = masks != 0 || request.rows_read;
+    const bool sends_masks = masks != 0 || request.rows_read || request.is_public;
     if (events.reader > record::ReaderVersion::second || sends_masks) out.u8(static_cast<std::uint8_t>(events.reader));
     if (sends_masks) out.u32(masks);
     if (request.rows_read) {
         out.u64(request.rows_read->at.value);
         out.u8(request.rows_read->is_whole_table ? 1 : 0);
     }
+    if (request.is_public) out.u8(1);
     return bytes;
 }
 
@@ -133,7 +134,8 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
     }
     if (!in.at_end()) events->reader = static_cast<record::ReaderVersion>(in.u8());
     const std::uint32_t masks = in.at_end() ? 0 : in.u32();
-    if (!in.at_end()) request.rows_read = RowsRead{LogIndex(in.u64()), in.u8() != 0};
+    if (in.left() > 1) request.rows_read = RowsRead{LogIndex(in.u64()), in.u8() != 0};
+    if (!in.at_end()) request.is_public = in.u8() != 0;
     if (!in.is_whole() || !is_sound || events->reader > record::reader_version_max) return broken;
 
     request.stream = stream_named(name, id);

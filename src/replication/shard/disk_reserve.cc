@@ -17,6 +17,7 @@ bool frees_disk_space(const log::Entry& entry) {
     return std::ranges::any_of(entry.sections, [](const log::Section& section) {
         if (const auto* retain = std::get_if<log::Retain>(&section))
             return retain->appended_before_ms != INT64_MIN || retain->bytes_kept >= 0;
+        if (const auto* remove = std::get_if<log::Remove>(&section)) return remove->partition == dead_letter_partition;
         if (const auto* define = std::get_if<log::DefineStream>(&section)) return define->version > 1;
         return std::holds_alternative<log::DropStream>(section) || std::holds_alternative<log::DropView>(section) ||
                std::holds_alternative<log::CatalogDrop>(section) || std::holds_alternative<log::Trim>(section);

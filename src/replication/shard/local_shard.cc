@@ -535,7 +535,8 @@ apply::Applier::Outputs Shard::applier_outputs(
     out.checkpoint_began = [this] { tell_admission(replica::message::CheckpointBegan{}); };
     out.runs_adopted = [this](apply::StreamFacts&& facts, LogIndex covered) {
         tell_admission(replica::message::RunsAdopted{facts.stream->id, std::move(facts.runs), covered,
-                                                     facts.oldest_append_ms, facts.oldest_bucket, facts.bytes});
+                                                     facts.oldest_append_ms, facts.oldest_bucket, facts.bytes,
+                                                     facts.dead_bytes});
     };
     out.checkpointed = [this](LogIndex index, Term term) { tell(replica::message::Checkpointed{index, term}); };
     out.hold_readers = [this](bool on) {

@@ -22,7 +22,8 @@ inline replica::StreamAdmission admission_of(apply::StreamFacts&& facts) {
             .bytes = facts.bytes,
             .stored_event = std::move(facts.stored_event),
             .key_version = facts.key_version,
-            .awaits_ids = facts.awaits_ids};
+            .awaits_ids = facts.awaits_ids,
+            .dead_bytes = facts.dead_bytes};
 }
 
 }  // namespace weir::shard

@@ -14,9 +14,19 @@
 namespace weir::catalog {
 namespace {
 
+std::string oversized_reason(const std::string& view, const std::string& column) {
+    return concat("some groups of the view ", view, " are too large, so ",
+                  column.empty() ? "they lack values or rows" : concat("its column ", column, " lacks their values"),
+                  ". The limits are 4 MiB for string_agg and array_agg, 100,000 rows or 64 MiB for window functions, "
+                  "and 16 MiB for a group's first rows. DELETE those groups' data, or replace the view with one that "
+                  "has smaller groups");
+}
+
 // Adds the faults that a relation's own definition shows.
 void own_faults(const apply::Definitions& present, std::vector<Fault>& faults) {
     for (const auto& [name, flow] : present.views) {
+        for (const apply::OversizedColumn& column : flow->oversized)
+            faults.push_back(lost_column(name, column.name, column.since_ms, oversized_reason(name, column.name)));
         if (!flow->state.is_stopped()) continue;
         faults.push_back(
             {.relation = name,

@@ -172,6 +172,25 @@ TEST_CASE("readers: from format 6 on, the checkpoint has when a view stopped, an
     }
 }
 
+TEST_CASE("readers: an oversized group stops a view before format 7, however far its build is at that entry") {
+    ReaderBench b({}, Format::v6);
+    const std::string select = "SELECT k, string_agg(n, '" + std::string(5000, '-') + "') AS list FROM s GROUP BY k";
+    b.view("running", select);
+    b.send("s", std::vector(900, std::pair(1, 1)));
+    b.view("building", select);
+    REQUIRE(b.add({log::RaiseFormat{Format::v7}}));
+    b.view("later", select);
+    b.make_live();
+    CHECK(b.definitions->flow("running")->state.is_stopped());
+    CHECK(b.definitions->flow("building")->state.is_stopped());
+    CHECK(!b.definitions->flow("later")->state.is_stopped());
+    const std::vector<OversizedColumn> oversized = b.definitions->flow("later")->oversized;
+    REQUIRE(oversized.size() == 1);
+    CHECK(oversized[0].name == "list");
+    b.reopen_and_replay();
+    CHECK(b.definitions->flow("later")->oversized == oversized);
+}
+
 TEST_CASE("readers: those that stopped with a view run again when it is replaced, or say what to do") {
     ReaderBench b([](ApplyOptions& options) { options.groups_max = 4; }, Format::v6);
     b.view("sums", "SELECT k, sum(n) AS n FROM s GROUP BY k");

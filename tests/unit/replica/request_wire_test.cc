@@ -129,6 +129,17 @@ TEST_CASE("request wire: a request that is cut, or points outside of itself, is 
     f([](IngestRequest& r) { r.dry_run->first_row[0] = 1; });
 }
 
+TEST_CASE("request wire: the leader learns that a public key has sent a request") {
+    Bench b;
+    IngestRequest request = b.request(mixed_body);
+    for (const bool is_public : {false, true}) {
+        request.is_public = is_public;
+        const IngestRequest decoded = weir::test::ok(arrived(encode_request(request), b.stream));
+        CHECK(decoded.is_public == is_public);
+        CHECK(!decoded.rows_read);
+    }
+}
+
 TEST_CASE("request wire: an outcome comes back whole") {
     const std::string bytes = encode_outcome(full_outcome());
     const IngestOutcome read = weir::test::ok(decode_outcome(bytes, ShardId(3)));

@@ -73,10 +73,11 @@ export default function Keys() {
   );
 }
 
-const Secret = ({ secret, use, close }: { secret: string; use?: string; close: () => void }) => (
+const Secret = ({ secret, use, warning, close }: { secret: string; use?: string; warning?: string; close: () => void }) => (
   <div class="form">
     <p role="status">Copy the key now. The server stores only its digest.</p>
     <pre class="access-secret">{secret}</pre>
+    {warning && <p><Status tone="warn">Warning:</Status> {warning}</p>}
     {use && <><p>A page sends an event like this:</p><pre class="access-secret">{use}</pre></>}
     <div class="row"><Copy text={secret} label="Copy the key" /><button type="button" class="button primary" onClick={close}>Done</button></div>
   </div>
@@ -120,6 +121,7 @@ function FirstKey({ close }: { close: () => void }) {
 function NewKey({ close, added }: { close: () => void; added: () => void }) {
   const secret = useSignal("");
   const use = useSignal("");
+  const warning = useSignal("");
   const isPublic = useSignal(false);
   const failed = useSignal("");
   const add = async (form: HTMLFormElement) => {
@@ -128,7 +130,9 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
     const name = said.get("name") ?? "";
     said.delete("name");
     try {
-      secret.value = (parse(await text(`${pathOf(name)}?${said}`, { method: "POST" })) as { key: string }).key;
+      const answer = parse(await text(`${pathOf(name)}?${said}`, { method: "POST" })) as { key: string; warning?: string };
+      secret.value = answer.key;
+      warning.value = answer.warning ?? "";
       const stream = encodeURIComponent(said.get("streams")?.split(",")[0]?.trim() ?? "");
       if (isPublic.value) use.value = `navigator.sendBeacon("${origin}/v1/public/${stream}?key=${secret.value}", JSON.stringify({ url: location.href }));`;
       added();
@@ -139,7 +143,7 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
   const field = (name: string, label: string, placeholder: string) => <label><span>{label}</span><input type="text" name={name} placeholder={placeholder} required={name === "name"} autocomplete="off" spellcheck={false} /></label>;
   return (
     <Dialog title="New key" onClose={close}>
-      {secret.value ? <Secret secret={secret.value} use={use.value} close={close} /> : (
+      {secret.value ? <Secret secret={secret.value} use={use.value} warning={warning.value} close={close} /> : (
         <form class="form" onInput={() => (failed.value = "")} onSubmit={(e) => { e.preventDefault(); void add(e.currentTarget); }}>
           {field("name", "Name", "who or what uses it")}
           <label><span>Role</span><select name="role" onChange={(e) => (isPublic.value = e.currentTarget.value === "public")}>{["reader", "writer", "admin", "sender", "public"].map((role) => <option key={role}>{role}</option>)}</select></label>

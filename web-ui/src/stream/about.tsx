@@ -109,6 +109,7 @@ const words: Record<string, [string, string]> = {
   delay: ["Delay", "how long to wait for out-of-order events"],
   idle_after: ["Idle after", "how long until a silent partition no longer keeps windows open"],
   max_future: ["Max future", "events dated later become dead letters"],
+  clocks: ["Senders' clocks", "no event moves a watermark beyond its time of arrival"],
   dedup_key: ["Deduplicated by", "events with the same key are stored once"],
   dedup_within: ["Dedup window", "how long a key is remembered, from arrival"],
   on_error: ["Invalid events", "kept as dead letters, only counted, or stored like the others"],

@@ -136,6 +136,7 @@ class Applier::Flows {
     Status fit(View& view);
     Result<std::int64_t> run_builds();
     Status make_live(View& view);
+    Status catch_up_row_builds();  // before format 7 comes into force
 
     // ---- readers.cc. Errors end the process.
 

@@ -49,6 +49,7 @@ Status Applier::Flows::open_follower(View& view, FlowPlan& plan) {
         view.rows = TRY(RowFlow::open(std::move(*plan.rows), timeline_options(view, row_flow_letter), self_.drafts_,
                                       items_a_key * self_.options_.groups_max, output));
         view.timelines.push_back(&view.rows->state());
+        view.rows->oversized().is_allowed = [this] { return self_.format() >= Format::v7; };
         view.rows->look_into_tables([this, &view](const RowFlow::RowQuestion& question, SqlRow& row) {
             return find_told_row(view, question, row);
         });

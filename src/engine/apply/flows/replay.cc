@@ -180,8 +180,9 @@ Status Replay::read(const record::Stream& stream, const log::JournalRecord& reco
         const log::PartitionState& state = stored.partitions[static_cast<std::size_t>(batch.partition)];
         const std::string_view bytes = TRY(batches_.at(stream, batch.partition, state, batch.base_offset));
         if (bytes.empty()) continue;
-        BatchParts parts({batch.partition, batch.base_offset, nullptr, {}, record.append_time_ms}, 0, bytes,
-                         wants_records, on_rows);
+        BatchParts parts(
+            {batch.partition, batch.base_offset, nullptr, {}, record.append_time_ms, stream.schema.trusts_clocks}, 0,
+            bytes, wants_records, on_rows);
         TRY(parts.decode(decoder_, stream.schema, columns_));
     }
     return {};

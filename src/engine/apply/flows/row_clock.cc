@@ -65,7 +65,7 @@ std::int64_t time_of_name(std::string_view name) {
 Status RowFlow::end_group(const Step& clock, std::string_view key) {
     if (!clock.plan.ends_group) return {};
     const Step& group = steps_[*clock.plan.ends_group];
-    return erase_group(group.plan, group.prefix, std::string(key), *state_);
+    return erase_group(group.plan, group.prefix, std::string(key), *state_, oversized_);
 }
 
 // It goes by where the row is stored, because the clock may have moved since it came.

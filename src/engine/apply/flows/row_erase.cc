@@ -130,7 +130,7 @@ Status RowFlow::erase(const stream::IsErased& is_erased) {
             TRY(index_group(item));
             rolled_up.insert(item.key);
         }
-        TRY(erase_group(step.plan, step.prefix, item.key, *state_));
+        TRY(erase_group(step.plan, step.prefix, item.key, *state_, oversized_));
         return emit(step, std::move(item));
     }));
     TRY(forget_rows_of(rolled_up));

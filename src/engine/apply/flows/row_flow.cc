@@ -45,6 +45,7 @@ Result<std::unique_ptr<RowFlow>> RowFlow::open(sql::RowPlan plan, stream::Timeli
         flow->bucket_ = TRY(compile({step.plan.rollup->bucket_sql}));
     }
     TRY(flow->load_progress());
+    TRY(flow->oversized_.load(*flow->state_));
     return flow;
 }
 
@@ -88,7 +89,7 @@ Status RowFlow::give_to(Step& reader, std::size_t input, std::span<RowChange> ch
             return top(reader, changes);
         case Kind::group:
             if (reader.plan.rollup) return roll_up(reader, changes);
-            return change_groups(reader.plan, reader.prefix, *state_, changes, on_change);
+            return change_groups(reader.plan, reader.prefix, *state_, oversized_, changes, on_change);
         case Kind::join:
             return change_side(reader, input, changes);
         case Kind::clock:
@@ -118,7 +119,7 @@ Status RowFlow::start(std::int64_t clock_ms) {
     TRY(save_progress());
     for (Step& step : steps_) {
         if (step.plan.kind != sql::RowStep::Kind::group) continue;
-        TRY(change_groups(step.plan, step.prefix, *state_, {},
+        TRY(change_groups(step.plan, step.prefix, *state_, oversized_, {},
                           [&](RowChange&& change) { return emit(step, std::move(change)); }));
     }
     return drain();
@@ -134,6 +135,7 @@ Status RowFlow::end_entry(std::int64_t clock_ms, std::int64_t watermark_ms) {
     }
     TRY(save_progress());
     TRY(find_what_is_due());
+    TRY(oversized_.end_entry(clock_ms));
     return spill_if_large(*state_, drafts_);
 }
 

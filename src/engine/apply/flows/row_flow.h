@@ -15,10 +15,12 @@
 //   clock    see row_clock.cc
 //   over     see row_over.cc
 //
-// The empty key has the view's rows, by their keys, while it is built. The key ff fe has its Progress.
+// The empty key has the view's rows, by their keys, while it is built. The key ff fe has its Progress, and ff fd
+// its oversized groups (row_oversized.h).
 #pragma once
 
 #include "apply/flows/follower.h"
+#include "apply/flows/row_oversized.h"
 #include "apply/flows/row_values.h"
 #include "apply/flows/sql_row.h"
 #include "base/limits.h"
@@ -46,10 +48,11 @@ namespace weir::apply {
 // `prefix` begins the step's keys in `state`. `on_change` may use `state`. Without keys there is always one row, which
 // the first call makes. Errors: too_large, corrupt, io, and those of on_change.
 Status change_groups(const sql::RowStep& step, const std::string& prefix, stream::Timeline& state,
-                     std::span<const RowChange> changes, const std::function<Status(RowChange&&)>& on_change);
+                     OversizedGroups& oversized, std::span<const RowChange> changes,
+                     const std::function<Status(RowChange&&)>& on_change);
 // Removes all state of the group with this key.
-Status erase_group(const sql::RowStep& step, const std::string& prefix, const std::string& key,
-                   stream::Timeline& state);
+Status erase_group(const sql::RowStep& step, const std::string& prefix, const std::string& key, stream::Timeline& state,
+                   OversizedGroups& oversized);
 // The `before` rows stay in their groups for good. Of the values that only one can win, the others are forgotten.
 Status expire_in_groups(const sql::RowStep& step, const std::string& prefix, stream::Timeline& state,
                         std::span<const RowChange> rows);
@@ -147,6 +150,10 @@ class RowFlow final : public Follower {
     };
     Cost take_cost() { return std::exchange(cost_, {}); }
 
+    OversizedGroups& oversized() { return oversized_; }
+    // Returns the columns of the view that those affect. Nothing: they may also decide which rows it has.
+    std::optional<std::set<std::size_t>> oversized_columns() const;
+
     stream::Timeline& state() { return *state_; }
     Result<std::uint64_t> items();  // those of the state, and the pairs of its joins
     Result<stream::LimitUse> limit_use();
@@ -207,6 +214,8 @@ class RowFlow final : public Follower {
     // ---- row_over.cc
 
     Status change_partitions(Step& step, std::span<const RowChange> changes);
+    Status pass_results(Step& step, const std::string& place, const StateItems::value_type& item,
+                        std::string_view results);
     Status compute_partition(Step& step, const std::string& partition);
     Status compute_partitions(Step& step);
 
@@ -244,6 +253,7 @@ class RowFlow final : public Follower {
     SqlRow found_row_;
     std::vector<store::Value> key_parts_;
     std::unique_ptr<stream::Timeline> state_;
+    OversizedGroups oversized_;
     std::vector<Step> steps_;
     bool holds_ = false, reads_clock_ = false;
     Progress progress_, saved_progress_;

@@ -117,10 +117,11 @@ class ChangedGroup {
         return {};
     }
 
-    Result<RowChange> finish() {
+    Result<RowChange> finish(OversizedGroups& oversized) {
         RowChange change{key_, std::string(TRY(state_.get_name(own_key(), "r")).value_or("")), {}};
         if (rows_ == 0 && !step_.keys.empty()) {
             TRY(state_.erase_all(own_key()));
+            TRY(leave(oversized));
             return change;
         }
         std::vector<Value> before;
@@ -137,12 +138,20 @@ class ChangedGroup {
                 out.bytes(accumulators_[a].texts[t]);
             if (!accumulators_[a].is_changed && step_.keys.size() + a < before.size())
                 append_row_value(change.after, before[step_.keys.size() + a]);
+            else if (step_.aggregates[a].separator)
+                TRY(append_joined_or_null(a, oversized, change.after));
             else
                 TRY(append_result(a, change.after));
         }
         TRY(state_.put_name(own_key(), "a", numbers));
         if (change.after != change.before) TRY(state_.put_name(own_key(), "r", change.after));
         return change;
+    }
+
+    Status leave(OversizedGroups& oversized) const {
+        for (std::size_t a = 0; a < accumulators_.size(); ++a)
+            if (step_.aggregates[a].separator) TRY(oversized.remove(place_of(a)));
+        return {};
     }
 
     Status erase() {
@@ -185,6 +194,7 @@ class ChangedGroup {
         return number.type == ValueType::real ? static_cast<long double>(number.real)
                                               : static_cast<long double>(number.integer);
     }
+    OversizedGroups::Place place_of(std::size_t a) const { return {prefix_, step_.keys.size() + a, key_}; }
     std::string own_key() const { return prefix_ + 'g' + key_; }
     std::string values_key(std::size_t a, char letter = 'v') const {
         return concat(prefix_, letter, bytes_of(le32(static_cast<std::uint32_t>(a))), key_);
@@ -312,6 +322,18 @@ class ChangedGroup {
         return {};
     }
 
+    // Events never leave a group, so its result can never fit again, and its values need not be kept.
+    Status append_joined_or_null(std::size_t a, OversizedGroups& oversized, std::string& row) {
+        if (!step_.only_grows || !TRY(oversized.has(place_of(a)))) {
+            Status joined = append_joined(a, row);
+            if (joined) return oversized.remove(place_of(a));
+            if (joined.error().code != Errc::too_large) return joined;
+            TRY(oversized.add(place_of(a), joined.error()));
+        }
+        append_row_value(row, {});
+        return step_.only_grows ? state_.erase_all(values_key(a)) : Status();
+    }
+
     Status append_result(std::size_t a, std::string& row) {
         const sql::RowAggregate& aggregate = step_.aggregates[a];
         const Keeps keeps = what_it_keeps(aggregate);
@@ -339,8 +361,11 @@ class ChangedGroup {
 
 }  // namespace
 
-Status erase_group(const sql::RowStep& step, const std::string& prefix, const std::string& key, Timeline& state) {
-    return ChangedGroup(step, prefix, key, state).erase();
+Status erase_group(const sql::RowStep& step, const std::string& prefix, const std::string& key, Timeline& state,
+                   OversizedGroups& oversized) {
+    ChangedGroup group(step, prefix, key, state);
+    TRY(group.leave(oversized));
+    return group.erase();
 }
 
 Status expire_in_groups(const sql::RowStep& step, const std::string& prefix, Timeline& state,
@@ -368,21 +393,23 @@ Status aggregate_frames(const sql::RowWindowCall& call, const std::string& prefi
         return group.count(stream::row_key_from(static_cast<std::int64_t>(row)), values, times);
     };
     RowFrame counted;
-    std::string result;
-    for (std::size_t row = 0; row < rows.size(); ++row) {
+    Result<std::string> result = std::string();
+    Status given;
+    for (std::size_t row = 0; given && row < rows.size(); ++row) {
         if (const RowFrame frame = frame_of(row); row == 0 || frame != counted) {
             for (; counted.end < frame.end; ++counted.end)
                 TRY(count(counted.end, 1));
             for (; counted.begin < frame.begin; ++counted.begin)
                 TRY(count(counted.begin, -1));
-            result = TRY(group.result(0));
+            result = group.result(0);
         }
-        TRY(on_result(row, result));
+        given = result ? on_result(row, result.value()) : Status(result.error());
     }
-    return group.erase();
+    TRY(group.erase());  // also after too_large, because the next partition uses the same keys
+    return given;
 }
 
-Status change_groups(const sql::RowStep& step, const std::string& prefix, Timeline& state,
+Status change_groups(const sql::RowStep& step, const std::string& prefix, Timeline& state, OversizedGroups& oversized,
                      std::span<const RowChange> changes, const std::function<Status(RowChange&&)>& on_change) {
     std::map<std::string, ChangedGroup> groups;
     std::vector<Value> row;
@@ -402,7 +429,7 @@ Status change_groups(const sql::RowStep& step, const std::string& prefix, Timeli
         }
     }
     for (auto& [key, group] : groups)
-        TRY(on_change(TRY(group.finish())));
+        TRY(on_change(TRY(group.finish(oversized))));
     return {};
 }
 

@@ -2,6 +2,8 @@
 //
 // A change only stores its row and marks the partition. At the end of the entry each marked partition is computed
 // again, once, and the rows that differ are passed on. A build leaves that until it is live.
+// An oversized partition has NULL for all calls. Its changes are passed on at once, so nothing reads all its rows
+// again.
 //
 //   key                      name                    value
 //   step | 'r' | partition   order | the row's key   an OverRow
@@ -41,6 +43,18 @@ struct OverRow {
         return results.empty() ? "" : concat(earlier_row.empty() ? row : earlier_row, results);
     }
 };
+
+OversizedGroups::Place place_of_partition(const sql::RowStep& step, std::string_view prefix,
+                                          std::string_view partition) {
+    return {prefix, step.schema.columns.size(), partition};
+}
+
+std::string null_results(const sql::RowStep& step) {
+    std::string results;
+    for (std::size_t call = 0; call < step.calls.size(); ++call)
+        append_row_value(results, {});
+    return results;
+}
 
 bool is_measurable(const store::Value& value) {
     return value.type == store::ValueType::integer || value.type == store::ValueType::real;
@@ -198,32 +212,54 @@ Status RowFlow::change_partitions(Step& step, std::span<const RowChange> changes
             const OverRow old = OverRow::of(stored);
             const std::string_view earlier =
                 old.results.empty() || !old.earlier_row.empty() ? old.earlier_row : old.row;
-            TRY(state_->put_name(place, name, OverRow{change.key, *row, earlier, old.results}.stored()));
+            const StateItems::value_type item{std::move(name),
+                                              OverRow{change.key, *row, earlier, old.results}.stored()};
+            TRY(state_->put_name(place, item.first, item.second));
+            if (TRY(oversized_.has(place_of_partition(step.plan, step.prefix, partition))))
+                TRY(pass_results(step, place, item, null_results(step.plan)));
         }
         if (change.after.empty()) TRY(emit(step, {change.key, OverRow::of(stored).shown(), {}}));
     }
     return {};
 }
 
+Status RowFlow::pass_results(Step& step, const std::string& place, const StateItems::value_type& item,
+                             std::string_view results) {
+    const OverRow old = OverRow::of(item.second);
+    if (old.earlier_row.empty() && old.results == results) return {};
+    const OverRow now{old.key, old.row, {}, results};
+    TRY(state_->put_name(place, item.first, now.stored()));
+    return emit(step, {std::string(old.key), old.shown(), now.shown()});
+}
+
 Status RowFlow::compute_partition(Step& step, const std::string& partition) {
     const std::string place = step.prefix + 'r' + partition;
+    const OversizedGroups::Place own = place_of_partition(step.plan, step.prefix, partition);
     const StateItems items = TRY(read_items(*state_, place, "", partition_rows_max, partition_bytes_max));
-    if (items.empty()) return {};
-    if (TRY(state_->at_or_after_name(place, items.back().first + '\0')))
+    if (items.empty()) return oversized_.remove(own);
+    count_cost(items.size());
+    const auto compute = [&]() -> Result<std::vector<std::string>> {
+        if (!TRY(state_->at_or_after_name(place, items.back().first + '\0')))
+            return PartitionResults(step.plan, items).compute(*state_, step.prefix);
         return with_reason(
             Reason::has_advice,
             make_error(Errc::too_large, "a partition of its window functions has more than ", partition_rows_max,
                        " rows or 64 MiB; DROP it, and CREATE it with more terms in PARTITION BY, or with WHERE"));
-    count_cost(items.size());
-    const std::vector<std::string> results = TRY(PartitionResults(step.plan, items).compute(*state_, step.prefix));
-    for (std::size_t i = 0; i < items.size(); ++i) {
-        const OverRow old = OverRow::of(items[i].second);
-        if (old.earlier_row.empty() && old.results == results[i]) continue;
-        const OverRow now{old.key, old.row, {}, results[i]};
-        TRY(state_->put_name(place, items[i].first, now.stored()));
-        TRY(emit(step, {std::string(old.key), old.shown(), now.shown()}));
+    };
+    const Result<std::vector<std::string>> results = compute();
+    if (results) {
+        for (std::size_t i = 0; i < items.size(); ++i)
+            TRY(pass_results(step, place, items[i], results.value()[i]));
+        return oversized_.remove(own);
     }
-    return {};
+    if (results.error().code != Errc::too_large) return results.error();
+    if (TRY(oversized_.has(own))) return {};
+    TRY(oversized_.add(own, results.error()));
+    const std::string nulls = null_results(step.plan);
+    return for_each_item(*state_, drafts_, place, [&](StateItems::value_type& item) -> Result<bool> {
+        TRY(pass_results(step, place, item, nulls));
+        return true;
+    });
 }
 
 Status RowFlow::compute_partitions(Step& step) {

@@ -35,7 +35,7 @@ Result<std::string> RowFlow::windowed_key(std::string_view key) {
 
 Status RowFlow::roll_up(Step& group, std::span<RowChange> changes) {
     if (on_source_rows_) return on_source_rows_(changes);
-    return change_groups(group.plan, group.prefix, *state_, changes, [&](RowChange&& change) -> Status {
+    return change_groups(group.plan, group.prefix, *state_, oversized_, changes, [&](RowChange&& change) -> Status {
         if (change.before.empty() != change.after.empty()) TRY(index_group(change));
         return emit(group, std::move(change));
     });
@@ -114,7 +114,7 @@ Status RowFlow::remove_old_groups(Step& group, std::int64_t watermark_ms) {
         std::string key = item.first.substr(end.size());
         std::string row(TRY(state_->get_name(group.prefix + 'g' + key, "r")).value_or(""));
         TRY(state_->erase_name(place, item.first));
-        TRY(erase_group(group.plan, group.prefix, key, *state_));
+        TRY(erase_group(group.plan, group.prefix, key, *state_, oversized_));
         TRY(emit(group, {std::move(key), std::move(row), {}}));
         return true;
     });

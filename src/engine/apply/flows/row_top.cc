@@ -48,8 +48,11 @@ Status RowFlow::top(Step& step, std::span<const RowChange> changes) {
         const StateItems after = TRY(read_items(*state_, key, "", count, top_bytes_max));
         // Events never go, so those beyond the first are never needed again.
         const std::string beyond = after.empty() ? "" : after.back().first + '\0';
+        const OversizedGroups::Place own{step.prefix, 0, partition};
         if (after.size() < count && TRY(state_->at_or_after_name(key, beyond)))
-            return Error{Errc::too_large, "its first rows have more than 16 MiB together"};
+            TRY(oversized_.add(own, {Errc::too_large, "its first rows have more than 16 MiB together"}));
+        else if (!step.plan.only_grows || after.empty() || after.size() == count)
+            TRY(oversized_.remove(own));
         while (step.plan.only_grows) {
             const auto extra = TRY(state_->at_or_after_name(key, beyond));
             if (!extra) break;

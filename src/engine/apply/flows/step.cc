@@ -118,7 +118,8 @@ Status Applier::Flows::read(Stream& stream, Entry& entry, View& reader, bool wan
         if (bytes.empty()) continue;  // all of its events were removed
         if (wants_records || (batch.carried == nullptr && !batch.decoded)) TRY(inflate_once(batch, entry.kept_bytes));
         if (!batch.inflated.empty()) bytes = batch.inflated;
-        const stream::PartitionRows place{batch.place.partition, batch.place.base_offset, nullptr, {}, entry.append_ms};
+        const stream::PartitionRows place{batch.place.partition, batch.place.base_offset,         nullptr, {},
+                                          entry.append_ms,       stream.def->schema.trusts_clocks};
         BatchParts parts(place, log.start_offset(), bytes, wants_records, on_rows);
         if (const auto planned = reader.planned_columns.find(stream.def->id); planned != reader.planned_columns.end()) {
             TRY(parts.decode(stream.decoder, planned->second, columns_));
@@ -155,7 +156,7 @@ Status Applier::Flows::aggregate(View& view, const stream::PartitionRows& rows) 
         const std::size_t count = TRY(view.joins->join(*rows.columns, rows.rows.subspan(from)));
         view.history.counts.unmatched += view.joins->unmatched();
         TRY(feed_operator(view, {rows.partition, rows.base_offset + static_cast<std::int64_t>(from),
-                                 &view.joins->batch(), view.joins->rows(), rows.append_time_ms}));
+                                 &view.joins->batch(), view.joins->rows(), rows.append_time_ms, rows.trusts_clocks}));
         from += count;
     }
     return {};
@@ -392,6 +393,17 @@ Result<bool> Applier::Flows::feed_build(View& view, std::int64_t until_us) {
     self_.stop_view(view,
                     all.error().detail + "; DROP it, and CREATE it again with FROM NOW or after the file is restored");
     return true;
+}
+
+// Replicas are at different places in a build, but each event must meet the same limits on all of them.
+Status Applier::Flows::catch_up_row_builds() {
+    for (const auto& [id, view] : self_.views_) {
+        if (!view->rows || !view->build) continue;
+        TRY(self_.flush_logs());
+        while (!TRY(feed_build(*view, INT64_MAX))) {
+        }
+    }
+    return {};
 }
 
 // Up to the entry before this one from the log; from this one on as the entries come.

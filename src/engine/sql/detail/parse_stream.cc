@@ -492,7 +492,7 @@ class StreamParser {
         }
         while (TRY(time_option())) {
         }
-        return follows({"DELAY", "MAX", "IDLE"});
+        return follows({"DELAY", "MAX", "IDLE", "CLOCKS"});
     }
 
     // What belongs to EVENT TIME stands behind its column, or among the clauses. False: none stands here.
@@ -506,6 +506,10 @@ class StreamParser {
             TRY(cursor_.expect({"AFTER"}));
             TRY(cursor_.once(where, "IDLE AFTER"));
             schema().idle_after_ms = TRY(cursor_.duration("IDLE AFTER"));
+        } else if (TRY(cursor_.accept_once({"CLOCKS"}))) {
+            schema().trusts_clocks = cursor_.accept({"TRUSTED"});
+            if (!schema().trusts_clocks && !cursor_.accept({"UNTRUSTED"}))
+                return cursor_.unexpected({"TRUSTED", "UNTRUSTED"});
         } else if (in_columns_ && cursor_.accept({"MAX"})) {  // elsewhere it may be the stream's
             return cursor_.unexpected({"FUTURE"});
         } else {
@@ -519,7 +523,7 @@ class StreamParser {
     Status follows(const std::vector<std::string_view>& optional) {
         if (cursor_.peek().kind != TokenKind::word ||
             cursor_.sees_any({"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON", "SCHEMA", "WITH", "LENIENT",
-                              "DELAY", "IDLE", "AS", "SHARD", "MASK"}))
+                              "DELAY", "IDLE", "CLOCKS", "AS", "SHARD", "MASK"}))
             return {};
         const std::string_view near = nearest_word(cursor_.peek().text, optional);
         return near.empty() ? Status() : cursor_.error_near(concat("did you mean ", near, "?"));
@@ -631,7 +635,7 @@ class StreamParser {
             TRY(resolve_event_time(*event_time_));
         } else if (!stream_.query && time_option_ != nullptr) {
             return cursor_.error(*time_option_,
-                                 "DELAY, MAX FUTURE and IDLE AFTER need an event time: add EVENT TIME column");
+                                 "CLOCKS, DELAY, MAX FUTURE and IDLE AFTER need an event time: add EVENT TIME column");
         }
         for (const NameAt& key : dedup_key_) {
             const int index = TRY(index_of(key));
@@ -716,7 +720,7 @@ class StreamParser {
     // These are resolved when all columns are known, because EVENT TIME may stand before its column.
     std::optional<NameAt> event_time_, event_clock_, partition_by_;
     std::vector<NameAt> dedup_key_, primary_key_;
-    const Token* time_option_ = nullptr;  // the last DELAY, MAX FUTURE or IDLE AFTER
+    const Token* time_option_ = nullptr;  // the last CLOCKS, DELAY, MAX FUTURE or IDLE AFTER
     const Token* untyped_ = nullptr;      // the last ANY
     std::size_t with_token_ = 0;
     std::size_t within_token_ = 0;

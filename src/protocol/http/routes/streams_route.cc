@@ -99,6 +99,7 @@ void append_settings(std::string& out, const record::Stream& stream) {
         append_member(out, "delay", record::format_duration(schema.delay_ms));
         if (schema.idle_after_ms >= 0) append_member(out, "idle_after", record::format_duration(schema.idle_after_ms));
         append_member(out, "max_future", record::format_duration(schema.max_future_ms));
+        if (!schema.trusts_clocks) append_member(out, "clocks", "untrusted");
     }
     if (!schema.dedup_key.empty()) {
         std::vector<std::string> names(schema.dedup_key.size());

@@ -1,9 +1,11 @@
 // What the files of Admission share: the state of a stream, and the entry that is being made.
 #pragma once
 
+#include "base/limits.h"
 #include "replica/admission.h"
 #include "replica/detail/batch_compression.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -42,6 +44,12 @@ inline std::size_t dead_letter_bytes_of(const IngestRequest& request, const reco
     return bytes;
 }
 
+// A public key adds dead letters only while all those of the stream stay within this size.
+inline std::uint64_t public_dead_bytes_max(const record::Stream& stream) {
+    constexpr std::uint64_t most = 16 * limits::mib;
+    return stream.retain_bytes < 0 ? most : std::min(most, static_cast<std::uint64_t>(stream.retain_bytes) / 10);
+}
+
 // A batch that takes no more records.
 struct ClosedBatch {
     std::string bytes;
@@ -65,7 +73,8 @@ struct Admission::StreamState {
     record::StreamPtr stream;
     std::vector<PartitionTail> partitions;
     PartitionTail dead;
-    std::unique_ptr<dedup::Index> index;                      // null: no DEDUP
+    std::uint64_t dead_bytes = 0;         // as of the last checkpoint, plus an estimate of the dead letters since then
+    std::unique_ptr<dedup::Index> index;  // null: no DEDUP
     std::unique_ptr<FormerIds> former_ids;                    // null: it has none
     std::int64_t former_until_ms = INT64_MIN;                 // append time; INT64_MIN: nobody has asked for them yet
     std::int32_t next_partition = 0;                          // for streams with neither BY nor DEDUP KEY

@@ -2,6 +2,7 @@
 #include "apply/flow_plan.h"
 #include "apply/registry.h"
 #include "base/limits.h"
+#include "catalog/clocks.h"
 #include "record/now_default.h"
 #include "sql/flow.h"
 #include "sql/rewrite.h"
@@ -455,6 +456,11 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     }
     Outcome outcome = changed(run, run.context.catalog.alter(alter));
     if (outcome.has_changed && alter.dedup_key && before != nullptr) finish_new_key(run, *before, warnings);
+    if (outcome.has_changed && alter.trusts_clocks && alter.trusts_clocks->value == 0) {
+        const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
+        if (const std::string rest = catalog::trusted_clocks_warning(*visible, alter.name); !rest.empty())
+            warnings.push_back("existing derived streams keep their own setting, so " + rest);
+    }
     if (outcome.summary) outcome.summary.value().warnings = std::move(warnings);
     if (!alter.new_name.empty() && !alter.is_swap) {
         // Scripts rely on ALTER STREAM leaving plain views at the name, so that they read the stream that gets it next.

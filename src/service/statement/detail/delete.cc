@@ -104,9 +104,13 @@ class Deletion {
     // ---- Searching
 
     Status check_can_begin() const {
-        if (home_.disk_full())
+        // No flow reads dead letters, so deleting them writes little except what is left of their own files.
+        const bool is_of_letters = visible_->source(statement_.name) == nullptr &&
+                                   sql::companion_suffix(statement_.name) == sql::dead_letters_suffix;
+        if (home_.disk_full() && !is_of_letters)
             return Error{Errc::disk_full,
-                         "DELETE rewrites files, and the disk is full: free space, then send it again. DROP and "
+                         "DELETE rewrites files, and the disk is full: free space, then send it again. DROP, a DELETE "
+                         "of dead letters and "
                          "ALTER STREAM ... SET RETAIN work on a full disk. RETAIN counts from an event's arrival"};
         const auto is_built = [](const auto& flow) {
             return flow.value->state.is_building() || !flow.value->replacement.is_null();
