@@ -12,6 +12,7 @@ weir=$(realpath -m "${1:-$here/../../build/release/weir}")
 cd "$here" || exit 1
 [ -x "$weir" ] || { echo "no weir at $weir: build it first"; echo "0 passed, 1 failed, 0 skipped"; exit 1; }
 
+export WEIR=$weir EXAMPLES=$PWD/../../examples  # for the clients
 work=$(mktemp -d)
 server=
 finish() {

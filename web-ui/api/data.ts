@@ -323,7 +323,7 @@ export const dataPaths: Paths = {
     get: saved({
       id: "runSavedQuery",
       summary: "Run a saved query",
-      about: "The query's own parameters follow in the URL. With a key or a token, this description has a path for each saved query. A token can take the place of the key.",
+      about: "The query's own parameters follow in the URL. With a key or a token, this description has a path for each saved query, with its parameters and columns. A token can take the place of the key.",
       role: "reader",
       parameters: [savedQuery, query("format", "The form of the result. Without it, the result is a ServedRows.", choice(["ndjson", "csv", "excel", "JSON"])), ifNoneMatch],
       responses: {
@@ -339,7 +339,7 @@ export const dataPaths: Paths = {
       summary: "Make a token for one customer",
       role: "reader",
       body: json(ref("TokenRequest")),
-      responses: ok(object({ token: text(), expires_at: text(undefined, { format: "date-time" }) })),
+      responses: ok(object({ token: text(), expires_at: text(undefined, { format: "date-time" }), "warnings?": list(text()) })),
       fails: [404, 409, 504],
     }),
   },

@@ -9,12 +9,14 @@ const label = text(undefined, { minLength: 1, maxLength: 1024 });
 const counters = { received: integer(), stored: integer(), duplicate: integer(), dead_lettered: integer(), refused: integer() };
 const optional = (members: Record<string, Part>) => Object.fromEntries(Object.entries(members).map(([name, schema]) => [`${name}?`, schema]));
 const stamps = { created_at: time(), updated_at: time() };
+const parameterType = choice(["TEXT", "INTEGER", "REAL", "DECIMAL", "BOOLEAN", "TIMESTAMP", "DATE", "UUID"].flatMap((type) => [type, `${type}[]`]));
 const savedQuery = {
   sql: text("A statement that only reads.", { examples: ["SELECT 1"] }),
   "description?": text(),
   "display?": ref("Display"),
-  "parameters?": list(closed({ name: text(), "type?": choice(["TEXT", "INTEGER", "REAL", "BOOLEAN", "TIMESTAMP"]), "default?": {} }), undefined, { maxItems: 32 }),
+  "parameters?": list(closed({ name: text(), "type?": parameterType, "default?": {}, "checks?": list(text(), "Conditions on the declared parameters, such as :count <= 100.") }), undefined, { maxItems: 32 }),
   "max_age?": text("How old a result may be, such as 5s.", { examples: ["5s"] }),
+  "timeout?": text("How long it may run at its address, up to 10s.", { examples: ["2s"] }),
 };
 const bucket = { "bucket?": text("The size of the buckets that its values start, such as 1d or 3mo."), "time_zone?": text("The zone in which they were cut.") };
 const dashboard = {
@@ -245,7 +247,7 @@ export const schemas: Record<string, Part> = {
   TokenRequest: closed({
     "queries?": list(text(), "The saved queries that it opens.", { maxItems: 32 }),
     "dashboard?": text("The dashboard that it opens."),
-    parameters: { anyOf: [anyObject("The values that it fixes, by name."), choice(["none"])], examples: [{ site: 42 }] },
+    parameters: { anyOf: [anyObject("The values that it fixes, by name. A list takes an array."), choice(["none"])], examples: [{ site: 42 }] },
     "origins?": list(text(), "The web origins that may use it."),
     "expires?": text("A duration of at most 30d. The default is 1h.", { examples: ["1h"] }),
     "requests_per_second?": count(1, 1_000_000, 20),

@@ -96,7 +96,7 @@ std::optional<std::int64_t> query_deadline_us(const Call& call) {
     // Iceberg and SSO count because a bucket or provider that hangs must not take the threads of lists and definitions.
     if (id == RouteId::shared_dashboard || id == RouteId::resend || id == RouteId::iceberg || id == RouteId::sso)
         return call.usual_deadline_us();
-    if (id == RouteId::query_rows || call.grant != nullptr) return call.usual_deadline_us();
+    if (id == RouteId::query_rows || id == RouteId::openapi || call.grant != nullptr) return call.usual_deadline_us();
     if (id == RouteId::proposal || id == RouteId::unpack || id == RouteId::plan)
         return call.arrived_us + file_deadline_us;
     const bool is_sql = call.route->handler == handle_sql;

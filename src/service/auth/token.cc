@@ -11,7 +11,7 @@ namespace weir::auth {
 namespace {
 
 constexpr std::uint8_t grant_version = 1;
-constexpr std::size_t digest_bytes = sizeof(os::Digest);
+constexpr std::size_t digest_bytes = sizeof(os::Digest), customer_bytes_max = 256;
 
 Error invalid_token() {
     return {Errc::unauthorised, "this token is not valid, or the key that made it is gone; get a new one"};
@@ -50,7 +50,8 @@ std::string Grant::customer() const {
     std::string name = concat("token:", key, ':', requests_per_second);
     for (const Fixed& one : fixed)
         append_all(name, ':', one.name, '=', one.value.size(), ':', one.value);
-    return name;
+    // Names are kept and compared for each customer, and a list would make them long.
+    return name.size() <= customer_bytes_max ? name : "token:" + os::hex_of(os::Sha256().of(name));
 }
 
 std::string Grant::encode() const {
@@ -99,7 +100,7 @@ Result<std::string> sign_token(const Grant& grant, const ApiKey& key, std::strin
     std::erase(text, '=');
     if (token_prefix.size() + text.size() > token_bytes_max)
         return make_error(Errc::too_large, "a token is limited to ", token_bytes_max,
-                          " bytes: name fewer queries or origins");
+                          " bytes: name fewer queries, origins or values");
     return concat(token_prefix, text);
 }
 

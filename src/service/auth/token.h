@@ -20,7 +20,8 @@
 namespace weir::auth {
 
 inline constexpr std::string_view token_prefix = "weirtoken.";
-inline constexpr std::size_t token_bytes_max = 4'096;
+inline constexpr std::size_t token_bytes_max = 8'000;  // proxies usually allow 8 KiB for a header
+inline constexpr std::size_t format6_token_bytes_max = 4'096;
 
 struct Grant {
     struct Target {
@@ -30,6 +31,8 @@ struct Grant {
     };
     struct Fixed {
         std::string name, value;
+        bool is_list =
+            false;  // `value` is a JSON array. A token does not carry this, because its digests cover the types
     };
 
     std::string key;  // its name

@@ -123,6 +123,21 @@ TEST_CASE("every kind fits the table, and a kind or member of format 3 waits for
     CHECK(refusal({"SELECT 1", "", ""}, Format::v2).starts_with("a saved query needs data format 3"));
 }
 
+TEST_CASE("a saved query's newer types, lists, CHECKs and timeout wait for format 7") {
+    const auto waits = [](const std::string& members, const std::string& timeout = "") {
+        const CatalogKind& kind = *find_catalog_kind("query");
+        ObjectBody body{"SELECT 1 IN (:a)", "", "", R"([{"name":"a",)" + members + "}]", "", timeout};
+        body.resize(kind.members.size());
+        CHECK(check_object(kind, "q", body, Format::v7).has_value());
+        return !check_object(kind, "q", body, Format::v6);
+    };
+    for (const char* newer : {R"("type":"DATE")", R"("type":"DECIMAL")", R"("type":"UUID")", R"("type":"TEXT[]")",
+                              R"("checks":[":a <> ''"])"})
+        CHECK(waits(newer));
+    CHECK(waits(R"("type":"TIMESTAMP")", "1s"));
+    CHECK(!waits(R"("type":"TIMESTAMP")"));
+}
+
 TEST_CASE("saved queries are bounded in number and in bytes, before and after a restart") {
     Bench b;
     for (std::size_t i = 0; i < limits::saved_queries_max; ++i)

@@ -70,7 +70,7 @@ function List({ all, reload }: { all: SavedQuery[]; reload: () => void }) {
               {may("save") && <button type="button" class="button quiet small" onClick={() => (drop.value = q)} aria-label={`Delete ${q.name}`}>Delete</button>}
             </div>
             <pre class="queries-sql">{q.sql}</pre>
-            <p class="dim queries-when">changed <Time at={q.updated_at} /> · <code>GET {addressOf(q)}</code>{q.max_age && ` · results can be ${q.max_age} old`}</p>
+            <p class="dim queries-when">changed <Time at={q.updated_at} /> · <code>GET {addressOf(q)}</code>{q.max_age && ` · results can be ${q.max_age} old`}{q.timeout && ` · times out after ${q.timeout}`}</p>
           </li>
         ))}
       </ul>

@@ -12,8 +12,9 @@ export interface SavedQuery {
   sql: string;
   description: string;
   display?: Display;
-  parameters?: { name: string; type?: string; default?: unknown }[];
+  parameters?: { name: string; type?: string; default?: unknown; checks?: string[] }[];
   max_age?: string;
+  timeout?: string;
   created_at: string;
   updated_at: string;
 }
@@ -22,8 +23,9 @@ export interface SavedQuery {
 export function savedPath({ sql, display, parameters = [] }: Pick<SavedQuery, "sql" | "display" | "parameters">) {
   const literalOf = (value: unknown) => (typeof value === "string" ? quote(value) : ` ${String(value).toUpperCase()}`);
   return displayPath(eachName(sql, (name) => {
-    const value = parameters.find((one) => one.name === name)?.default;
-    return value === undefined ? `:${name}` : literalOf(value);
+    const { type = "", default: value } = parameters.find((one) => one.name === name) ?? {};
+    const cast = /^(DATE|DECIMAL)/i.exec(type)?.[0];
+    return value === undefined ? `:${name}` : [value].flat().map((one) => literalOf(one) + (cast ? `::${cast}` : "")).join(", ");
   }), display);
 }
 
@@ -43,7 +45,7 @@ export function SaveDialog({ from, close, saved }: { from: Partial<SavedQuery> &
         if (there) return void (taken.value = name.value);
       }
       const parameters = from.parameters?.filter((one) => namesIn(sql.value).includes(one.name));
-      await text(path, { method: "PUT", type: "application/json", body: JSON.stringify({ sql: sql.value, description: about.value, display, parameters: parameters?.length ? parameters : undefined, max_age: from.max_age || undefined }) });
+      await text(path, { method: "PUT", type: "application/json", body: JSON.stringify({ sql: sql.value, description: about.value, display, parameters: parameters?.length ? parameters : undefined, max_age: from.max_age || undefined, timeout: from.timeout }) });
       close();
       say(`Saved as ${name.value}`);
       saved?.();

@@ -1,13 +1,13 @@
 // /openapi.json for a caller with a key or a token: it also has a path for each saved query that this caller may run.
 #include "base/encodings.h"
 #include "base/json.h"
-#include "base/number_text.h"
 #include "http/routes/page_route.h"
 #include "http/serving/endpoint.h"
+#include "query/explain.h"
 #include "statement/freshness.h"
 #include "statement/visible.h"
 
-#include <array>
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -15,19 +15,77 @@
 namespace weir::http {
 namespace {
 
-OrderedJson described_parameter(const apply::DeclaredParameter& parameter) {
-    using apply::ParameterType;
-    constexpr std::array types{"string", "integer", "number", "boolean", "string"};  // by ParameterType
-    OrderedJson schema = {{"type", types.at(static_cast<std::size_t>(parameter.type))}};
-    if (parameter.type == ParameterType::timestamp) schema["format"] = "date-time";
-    if (parameter.type == ParameterType::integer) schema["format"] = "int64";
-    if (const std::optional<std::string>& text = parameter.default_text) {
-        if (parameter.type == ParameterType::text) schema["default"] = *text;
-        if (parameter.type == ParameterType::integer) schema["default"] = leading_number<std::int64_t>(*text);
-        if (parameter.type == ParameterType::real) schema["default"] = leading_number<double>(*text);
-        if (parameter.type == ParameterType::boolean) schema["default"] = *text == "true";
+// Returns the JSON Schema of an SQL type. It is empty for JSON and for an unknown type, which can be anything.
+OrderedJson schema_of_sql_type(std::string_view type) {
+    constexpr struct {
+        std::string_view sql, json, format;
+    } known[] = {{"TEXT", "string", ""},     {"INTEGER", "integer", "int64"}, {"REAL", "number", ""},
+                 {"DECIMAL", "number", ""},  {"BOOLEAN", "boolean", ""},      {"TIMESTAMP", "string", "date-time"},
+                 {"DATE", "string", "date"}, {"TIME", "string", ""},          {"INTERVAL", "number", ""},
+                 {"UUID", "string", "uuid"}, {"BLOB", "string", "byte"}};
+    OrderedJson schema = OrderedJson::object();
+    for (const auto& one : known) {
+        if (one.sql != type.substr(0, type.find('('))) continue;
+        schema["type"] = one.json;
+        if (!one.format.empty()) schema["format"] = one.format;
     }
+    return schema;
+}
+
+OrderedJson described_parameter(const apply::DeclaredParameter& parameter) {
+    OrderedJson schema = schema_of_sql_type(enum_name(parameter.type));
+    // A client's own numbers may lose digits.
+    if (parameter.type == apply::ParameterType::decimal) schema["type"] = OrderedJson::array({"number", "string"});
+    if (parameter.is_list) schema = {{"type", "array"}, {"items", schema}, {"maxItems", apply::list_values_max}};
+    // The default of a time need not be a date-time.
+    if (parameter.default_text && parameter.type != apply::ParameterType::timestamp)
+        schema["default"] =
+            json_or_discarded(json_text(apply::parameter_value(parameter, *parameter.default_text).value()));
     return {{"name", parameter.name}, {"in", "query"}, {"required", !parameter.has_default}, {"schema", schema}};
+}
+
+// Returns the name and the type of each column, as its values are written.
+Result<TextRows> result_columns(const RouteContext& context, const Call& call, const Endpoint& endpoint) {
+    const auto describe = [&](std::string_view verb) -> Result<TextRows> {
+        TextRows rows = TRY(read_texts(context, call,
+                                       {.text = concat(verb, endpoint.sql),
+                                        .parameters = default_values(endpoint),
+                                        .pool = &context.statements.queries}));
+        for (std::vector<std::string>& row : rows)
+            row.resize(2);  // a worker is not trusted
+        return rows;
+    };
+    TextRows columns = TRY(describe("DESCRIBE "));
+    if (std::ranges::none_of(columns, [](const auto& column) { return column[1].empty(); })) return columns;
+    // A column that can be an INTEGER or a REAL has no type there, but is a number.
+    const Result<TextRows> exact = describe(query::describe_exactly);
+    for (std::size_t i = 0; exact && i < std::min(columns.size(), exact.value().size()); ++i)
+        if (columns[i][1].empty() && exact.value()[i][1] == "NUMERIC") columns[i][1] = "REAL";
+    return columns;
+}
+
+// `served` is the schema ServedRows. Rows are arrays, or objects with
+// format=JSON.
+OrderedJson described_result(const OrderedJson& served, const TextRows& columns) {
+    OrderedJson in_order = OrderedJson::array(), names = OrderedJson::array(), by_name = OrderedJson::object();
+    for (const std::vector<std::string>& column : columns) {
+        OrderedJson schema = schema_of_sql_type(column[1]);
+        if (!schema.empty()) schema["type"] = OrderedJson::array({schema["type"], "null"});
+        if (!by_name.contains(column[0])) names.push_back(column[0]);
+        by_name[column[0]] = schema;
+        in_order.push_back(std::move(schema));
+    }
+    OrderedJson arrays = served, objects = served;
+    arrays["properties"]["rows"]["items"] = {
+        {"type", "array"}, {"prefixItems", in_order}, {"minItems", columns.size()}, {"maxItems", columns.size()}};
+    OrderedJson& members = objects["properties"];
+    members.erase("columns");
+    members.erase("rows");
+    members["meta"] = arrays["properties"]["columns"];
+    members["data"] = {{"type", "array"},
+                       {"items", {{"type", "object"}, {"properties", by_name}, {"required", names}}}};
+    objects["required"] = OrderedJson::array({"meta", "data", "truncated"});
+    return {{"oneOf", OrderedJson::array({arrays, objects})}};
 }
 
 // `operation` is that of /v1/queries/{query}/rows.
@@ -58,14 +116,22 @@ Result<Answer> handle_own_description(const RouteContext& context, const Call& c
         visible = TRY(statement::VisibleTables::of(context.statements, call.caller));
     OrderedJson document = json_or_discarded(answer.body);
     const OrderedJson general = document["paths"]["/v1/queries/{query}/rows"]["get"];
+    const OrderedJson served = document["components"]["schemas"]["ServedRows"];
     for (const auto& [name, object] : queries) {
         if (call.grant != nullptr && call.grant->target(false, name) == nullptr) continue;
         if (visible && !visible->has_queries({object->body[apply::QueryMember::sql]})) continue;
         const Result<Endpoint> endpoint = Endpoint::of_saved(*object);
         if (!endpoint || (call.grant != nullptr && !check_target(*call.grant, false, name, endpoint.value().digest)))
             continue;
-        document["paths"][concat("/v1/queries/", percent_encoded(name), "/rows")]["get"] =
-            described_query(general, name, *object, endpoint.value(), call.grant.get());
+        OrderedJson operation = described_query(general, name, *object, endpoint.value(), call.grant.get());
+        OrderedJson& result = operation["responses"]["200"];
+        const Result<TextRows> columns = result_columns(context, call, endpoint.value());
+        if (columns)
+            result["content"]["application/json"]["schema"] = described_result(served, columns.value());
+        else
+            result["description"] =
+                concat("Its columns are not known now", call.grant != nullptr ? "." : ": " + columns.error().detail);
+        document["paths"][concat("/v1/queries/", percent_encoded(name), "/rows")]["get"] = std::move(operation);
     }
     answer.body = json_text(document);
     return answer;

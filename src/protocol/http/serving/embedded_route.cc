@@ -18,10 +18,6 @@ namespace {
 
 using apply::DashboardMember;
 
-Json dashboard_list(const apply::CatalogObject& dashboard, std::size_t member) {
-    return dashboard.body[member].empty() ? Json::array() : json_or_discarded<Json>(dashboard.body[member]);
-}
-
 // The range and the variables, with the defaults that the page would use.
 std::vector<apply::DeclaredParameter> dashboard_parameters(const apply::CatalogObject& dashboard, std::int64_t now_ms) {
     constexpr std::int64_t usual_range_ms = 3'600'000;
@@ -86,6 +82,10 @@ Result<std::string> asked_sql(const auth::Grant& grant, const apply::CatalogObje
 }
 
 }  // namespace
+
+Json dashboard_list(const apply::CatalogObject& dashboard, std::size_t member) {
+    return dashboard.body[member].empty() ? Json::array() : json_or_discarded<Json>(dashboard.body[member]);
+}
 
 os::Digest dashboard_digest(const apply::CatalogObject& dashboard) {
     std::vector<std::string> queries;

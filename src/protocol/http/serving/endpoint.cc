@@ -2,9 +2,9 @@
 
 #include "base/encodings.h"
 #include "base/json_text.h"
-#include "base/number_text.h"
 #include "base/text.h"
 #include "query/short_reads.h"
+#include "record/json.h"
 #include "record/time.h"
 #include "sql/script.h"
 #include "sql/tokens.h"
@@ -23,21 +23,42 @@ constexpr std::size_t endpoint_parameters_max = 64, parameter_value_bytes_max = 
 
 Result<query::OwnedValue> value_of_parameter(const DeclaredParameter& parameter, std::string_view text) {
     using Type = store::ValueType;
-    if (text.size() > parameter_value_bytes_max)
-        return bad_input(concat("parameter ", parameter.name, " is limited to ", parameter_value_bytes_max, " bytes"));
-    TRY(apply::check_parameter_value(parameter, text));
-    switch (parameter.type) {
-        case ParameterType::integer:
-            return query::OwnedValue{Type::integer, leading_number<std::int64_t>(text), 0, {}};
-        case ParameterType::real:
-            return query::OwnedValue{Type::real, 0, leading_number<double>(text), {}};
-        case ParameterType::boolean:
-            return query::OwnedValue{Type::integer, text == "true" ? 1 : 0, 0, {}};
-        case ParameterType::text:
-        case ParameterType::timestamp:
-            break;
+    const Json value = TRY(apply::parameter_value(parameter, text));
+    if (value.is_number_integer()) return query::OwnedValue{Type::integer, value.get<std::int64_t>(), 0, {}};
+    if (value.is_number_float()) return query::OwnedValue{Type::real, 0, value.get<double>(), {}};
+    if (value.is_boolean()) return query::OwnedValue{Type::integer, value.get<bool>() ? 1 : 0, 0, {}};
+    return query::OwnedValue{Type::text, 0, 0, value.is_string() ? value.get<std::string>() : json_text(value)};
+}
+
+// Returns the text for apply::parameter_value(). A list repeats its name. Commas also separate values, except in text.
+Result<std::optional<std::string>> text_in_url(const DeclaredParameter& parameter, const Parameters& url) {
+    std::vector<std::string> values;
+    bool is_given = false;
+    for (const auto& [name, value] : url) {
+        if (name != parameter.name) continue;
+        if (std::exchange(is_given, true) && !parameter.is_list)
+            return bad_input(concat("parameter ", name, " is given twice"));
+        if (!record::is_utf8(value)) return bad_input(concat("parameter ", name, " must be text in UTF-8"));
+        const bool has_commas = parameter.is_list && parameter.type != ParameterType::text;
+        if (!has_commas && value.size() > parameter_value_bytes_max)
+            return bad_input(concat("parameter ", name, " is limited to ", parameter_value_bytes_max, " bytes"));
+        if (!has_commas) values.push_back(value);
+        for (std::string_view rest = value; has_commas && !rest.empty() && values.size() <= apply::list_values_max;)
+            values.emplace_back(take_item(rest, ','));
     }
-    return query::OwnedValue{Type::text, 0, 0, std::string(text)};
+    if (!is_given) return std::optional<std::string>();
+    return std::optional(parameter.is_list ? json_strings(values) : values[0]);
+}
+
+Result<std::string> query_of_checks(const std::vector<DeclaredParameter>& parameters) {
+    std::string cases;
+    for (const DeclaredParameter& one : parameters)
+        for (const std::string& condition : one.checks)
+            append_all(cases, " WHEN NOT (", condition, ") THEN ", sql::quote_string(condition));
+    if (cases.empty()) return cases;
+    const std::string text = TRY(apply::with_lists_read(concat("SELECT CASE", cases, " END"), parameters));
+    // A statement takes as many values as its highest parameter says.
+    return concat(apply::with_numbered_parameters(text, parameters, true), ", ?", parameters.size(), " IS NULL");
 }
 
 }  // namespace
@@ -48,8 +69,6 @@ bool Endpoint::uses(std::string_view name) const {
 
 Result<Endpoint> Endpoint::of(std::string_view text, const std::vector<DeclaredParameter>& declared) {
     Endpoint endpoint;
-    std::string with_casts;
-    std::size_t copied = 0;
     for (const sql::Token& token : sql::parameters_in(text)) {
         if (!token.text.starts_with(':'))
             return bad_input(concat("the query has the parameter ", token.text, "; write each as :name"));
@@ -60,16 +79,10 @@ Result<Endpoint> Endpoint::of(std::string_view text, const std::vector<DeclaredP
             const auto known = std::ranges::find(declared, name, &DeclaredParameter::name);
             endpoint.parameters.push_back(known != declared.end() ? *known : DeclaredParameter{name});
         }
-        const auto place = std::ranges::find(endpoint.parameters, name, &DeclaredParameter::name);
-        const std::string_view before = text.substr(copied, token.position - copied);
-        const std::string mark = concat('?', place - endpoint.parameters.begin() + 1);
-        append_all(endpoint.sql, before, mark);
-        append_all(with_casts, before,
-                   place->type == ParameterType::timestamp ? concat(" CAST(", mark, " AS TIMESTAMP)") : mark);
-        copied = token.end();
     }
-    endpoint.sql += text.substr(copied);
-    with_casts += text.substr(copied);
+    const std::string with_lists = TRY(apply::with_lists_read(text, endpoint.parameters));
+    endpoint.sql = apply::with_numbered_parameters(with_lists, endpoint.parameters, false);
+    std::string with_casts = apply::with_numbered_parameters(with_lists, endpoint.parameters, true);
     // A time is bound as text, which is read as a time only where it is compared with one. A page of a view has only
     // such comparisons, and a CAST would take it off its fast path.
     if (with_casts != endpoint.sql && !query::parse_page_statement(endpoint.sql)) endpoint.sql = std::move(with_casts);
@@ -82,7 +95,12 @@ Result<Endpoint> Endpoint::of_saved(const apply::CatalogObject& query) {
     if (sql::statements_of(text).size() != 1) return bad_input("only a query of one statement has an address");
     Endpoint endpoint = TRY(of(text, TRY(apply::declared_parameters(declared))));
     if (endpoint.uses("format")) return bad_input("the URL needs `format` itself; give :format another name");
-    if (const auto page = query::parse_page_statement(endpoint.sql)) endpoint.page_table = page->table;
+    endpoint.checks_sql = TRY(query_of_checks(endpoint.parameters));
+    endpoint.timeout_ms =
+        record::parse_duration_ms(query.body[apply::QueryMember::timeout]).value_or(endpoint.timeout_ms);
+    // A CHECK needs a worker.
+    if (const auto page = query::parse_page_statement(endpoint.sql); page && endpoint.checks_sql.empty())
+        endpoint.page_table = page->table;
     endpoint.max_age_ms = record::parse_duration_ms(query.body[apply::QueryMember::max_age]).value_or(0);
     endpoint.digest = os::Sha256().of(concat(text, '\0', declared));
     return endpoint;
@@ -95,18 +113,25 @@ Result<std::vector<query::OwnedValue>> bind_values(const Endpoint& endpoint, con
         if (!endpoint.uses(name)) return bad_input("unknown parameter " + printable(name.substr(0, 100)));
         if (grant != nullptr && grant->fixed_value(name) != nullptr)
             return make_error(Errc::forbidden, "the token fixes parameter ", name, "; leave it out");
-        if (std::ranges::count(url, name, &Parameters::value_type::first) > 1)
-            return bad_input(concat("parameter ", name, " is given twice"));
     }
     std::vector<query::OwnedValue> values;
     for (const DeclaredParameter& one : endpoint.parameters) {
         const std::string* fixed = grant != nullptr ? grant->fixed_value(one.name) : nullptr;
-        std::optional<std::string_view> text = fixed != nullptr ? *fixed : parameter(url, one.name);
+        std::optional<std::string> text = TRY(text_in_url(one, url));
+        if (fixed != nullptr) text = *fixed;
         if (!text && !one.has_default) return bad_input(concat("parameter ", one.name, " is missing"));
         if (!text) text = one.default_text;
         values.emplace_back();
         if (text) values.back() = TRY(value_of_parameter(one, *text));
     }
+    return values;
+}
+
+std::vector<query::OwnedValue> default_values(const Endpoint& endpoint) {
+    std::vector<query::OwnedValue> values;
+    values.reserve(endpoint.parameters.size());
+    for (const DeclaredParameter& one : endpoint.parameters)
+        values.push_back(one.default_text ? value_of_parameter(one, *one.default_text).value() : query::OwnedValue());
     return values;
 }
 
@@ -136,7 +161,10 @@ Status check_endpoint_for(const auth::Grant& grant, const Endpoint& endpoint) {
         if (used == endpoint.parameters.end())
             return bad_input(concat("it does not use :", fixed.name,
                                     ", so every customer would get the same rows; filter by that parameter"));
-        TRY(apply::check_parameter_value(*used, fixed.value));
+        if (fixed.is_list != used->is_list)
+            return bad_input(concat("parameter ", fixed.name, " has the type ", used->type_name(), ", so give it ",
+                                    used->is_list ? "an array" : "one value"));
+        TRY(apply::parameter_value(*used, fixed.value));
     }
     return {};
 }

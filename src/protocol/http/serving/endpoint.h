@@ -8,6 +8,7 @@
 #include "http/detail/call.h"
 #include "http/detail/result_writer.h"
 #include "os/digest.h"
+#include "statement/execute.h"
 
 #include <cstdint>
 #include <memory>
@@ -21,7 +22,9 @@ struct Endpoint {
     std::string sql;                                   // with ?1, ?2, ...
     std::vector<apply::DeclaredParameter> parameters;  // in that order. Those that are not declared are TEXT
     std::string page_table = {};                       // set if the query can only be a page (query/short_reads.h)
-    std::int64_t max_age_ms = 0;
+    std::string checks_sql =
+        {};  // takes the same values as `sql`. Gives the text of the first CHECK that fails, or NULL
+    std::int64_t max_age_ms = 0, timeout_ms = limits::sql_timeout_ms_default;
     os::Digest digest{};  // of a saved query's SQL and parameters
 
     bool uses(std::string_view name) const;
@@ -42,7 +45,9 @@ struct BoundQuery {
 // Errors, which name the parameter: invalid_argument; forbidden, if the URL has one that the token fixes.
 Result<std::vector<query::OwnedValue>> bind_values(const Endpoint& endpoint, const Parameters& url,
                                                    const auth::Grant* grant);
-// The same for a call of /v1/queries/{query}/rows, which also has `format`. Errors: also as check_target().
+// Returns values for a query that is only described: the defaults, and else NULL.
+std::vector<query::OwnedValue> default_values(const Endpoint& endpoint);
+// As bind_values(), for a call of /v1/queries/{query}/rows, which also has `format`. Errors: also as check_target().
 Result<BoundQuery> bind_call(std::shared_ptr<const Endpoint> endpoint, const Call& call, Parameters url);
 
 // Whether the token opens this, as it is now. Errors: forbidden; unauthorised, if it has changed since.
@@ -55,6 +60,11 @@ Result<std::shared_ptr<const apply::CatalogObject>> find_saved(const RouteContex
 // Blocks. An error is an answer too. A token's holder gets only sentences that do not depend on the SQL.
 Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery& query);
 
+using TextRows = std::vector<std::vector<std::string>>;
+// Blocks. Runs a small statement for the call, without waiting for earlier writes. Returns the text of its values.
+// Errors: those of statement::execute().
+Result<TextRows> read_texts(const RouteContext& context, const Call& call, statement::Request request);
+
 // `text` has the columns and the rows. Equal results get equal bytes, so the answer has no index and no time.
 Answer rows_answer(ResultFormat format, std::string text, const ResultEnd& end);
 
@@ -64,6 +74,7 @@ struct TaggedAnswer {
 };
 TaggedAnswer tagged(Answer answer);
 
+Json dashboard_list(const apply::CatalogObject& dashboard, std::size_t member);  // its tiles or its variables
 // Of a dashboard (embedded_route.cc). The digest is of the SQL of its tiles and of its variables.
 os::Digest dashboard_digest(const apply::CatalogObject& dashboard);
 // Whether each query that a holder could run uses all that `grant` fixes. Errors: invalid_argument.

@@ -1,10 +1,13 @@
 // GET /v1/queries/{query}/rows, and how a bound query runs on a pool thread.
 #include "base/reason.h"
+#include "base/text.h"
 #include "http/detail/read_wait.h"
 #include "http/serving/endpoint.h"
+#include "sql/tokens.h"
 #include "statement/execute.h"
 #include "statement/visible.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -41,9 +44,39 @@ class ServedRows final : public query::ResultSink {
     const Call& call_;
 };
 
+class KeptTexts final : public query::ResultSink {
+  public:
+    explicit KeptTexts(const Call& call) : call_(call) {}
+    bool columns(const std::vector<query::QueryColumn>&) override { return true; }
+    bool row(const std::vector<store::Value>& values) override {
+        std::vector<std::string>& texts = rows.emplace_back();
+        for (const store::Value& value : values)
+            texts.emplace_back(value.text);
+        return true;
+    }
+    bool wanted() override { return !call_.flow->hung_up.load(); }
+
+    TextRows rows;
+
+  private:
+    const Call& call_;
+};
+
+// A holder learns which parameters it is about, but not its SQL.
+Error failed_check(const std::string& condition, bool is_holder) {
+    std::vector<std::string> names;
+    for (const sql::Token& token : sql::parameters_in(condition))
+        if (std::ranges::count(names, token.text.substr(1)) == 0) names.emplace_back(token.text.substr(1));
+    return bad_input(concat("the query does not allow ",
+                            names.size() == 1 ? "this value of parameter " : "these values of parameters ",
+                            join_with(names, " and "), is_holder ? "" : concat(": CHECK (", condition, ')')));
+}
+
 Problem problem_for_holder(const Error& error) {
     if (error.reason == Reason::not_current)
         return {.status = 409, .code = "not_current", .detail = "these rows are not available now"};
+    if (error.code == Errc::too_large)
+        return problem_of({Errc::too_large, "the query is too large; ask for less, such as a shorter time range"});
     const Problem full = problem_of(error);
     if (full.status == 503 || full.status == 504 || error.code == Errc::deadline)
         return problem_of({Errc::overloaded, "the server could not answer in time; try again later"});
@@ -59,7 +92,24 @@ std::vector<std::string> warnings_for_holder(const ResultEnd& end) {
     return {"the query has a warning, which a caller with an API key can see"};
 }
 
+Answer answer_of_failed_run(Error error, bool is_holder, const std::string& text) {
+    if (is_holder) return answer_of(problem_for_holder(error));
+    if (error.reason == Reason::not_current)
+        return answer_of({.status = 409, .code = "not_current", .detail = error.detail});
+    error.position = -1;  // it is not one in the stored text
+    return refused(error, text);
+}
+
 }  // namespace
+
+Result<TextRows> read_texts(const RouteContext& context, const Call& call, statement::Request request) {
+    request.min_index = {{context.parts.catalog.home().id(), LogIndex()}};
+    request.arrived_us = call.arrived_us;
+    request.worst_health = std::nullopt;
+    KeptTexts kept(call);
+    TRY(statement::execute(context.statements, call.caller, request, kept).summary);
+    return std::move(kept.rows);
+}
 
 Result<std::shared_ptr<const apply::CatalogObject>> find_saved(const RouteContext& context, const Call& call,
                                                                bool is_dashboard, const std::string& name) {
@@ -79,10 +129,25 @@ Result<std::shared_ptr<const apply::CatalogObject>> find_saved(const RouteContex
 
 Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery& query) {
     const bool is_holder = call.grant != nullptr;
+    // The query's own TIMEOUT does not count the wait for a thread.
+    const std::int64_t waited_ms = (context.parts.clock.monotonic_us() - call.arrived_us) / 1000;
+    const std::int64_t timeout_ms = std::min(waited_ms + query.endpoint->timeout_ms, limits::sql_timeout_ms_default);
+    if (const std::string& checks = query.endpoint->checks_sql; !checks.empty()) {
+        const Result<TextRows> failed =
+            read_texts(context, call,
+                       {.text = checks,
+                        .parameters = query.values,
+                        .timeout_ms = timeout_ms,
+                        .logged_text = concat("/* CHECKs of ", call.parameter, " */ ", checks)});
+        if (!failed) return answer_of_failed_run(failed.error(), is_holder, checks);
+        for (const std::vector<std::string>& row : failed.value())
+            if (!row.empty() && !row[0].empty()) return refused(failed_check(row[0], is_holder));
+    }
     statement::Freshness read;
     const statement::Request request{
         .text = query.endpoint->sql,
         .parameters = query.values,
+        .timeout_ms = timeout_ms,
         .arrived_us = call.arrived_us,
         .committed = call.committed,
         .on_read = [&read](const statement::Freshness& freshness, std::int64_t) { read = freshness; },
@@ -95,14 +160,7 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
     if (!rows.fits() || (outcome.summary && outcome.summary.value().truncated && !query.is_for_page))
         return refused(make_error(Errc::too_large, "the result has more than ", limits::sql_rows_default, " rows or ",
                                   served_bytes_max / limits::mib, " MiB; ask for less"));
-    if (!outcome.summary) {
-        Error error = outcome.summary.error();
-        if (is_holder) return answer_of(problem_for_holder(error));
-        if (error.reason == Reason::not_current)
-            return answer_of({.status = 409, .code = "not_current", .detail = error.detail});
-        error.position = -1;  // it is not one in the stored text
-        return refused(error, request.text);
-    }
+    if (!outcome.summary) return answer_of_failed_run(outcome.summary.error(), is_holder, request.text);
     ResultEnd end{outcome.summary.value().truncated, {}, 0, !read.is_current(), outcome.summary.value().warnings};
     if (!read.faults.empty()) end.health = enum_name(read.faults.front().health);
     if (is_holder) end.warnings = warnings_for_holder(end);

@@ -2,11 +2,13 @@
 #include "auth/activity.h"
 #include "auth/origins.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "http/detail/json_object.h"
 #include "http/serving/endpoint.h"
 #include "http/serving/token_check.h"
 #include "login/keyring.h"
 #include "record/time.h"
+#include "sql/served_query.h"
 
 #include <algorithm>
 #include <string>
@@ -29,7 +31,14 @@ Result<std::vector<std::string>> strings_of_member(const Json& value, const std:
     return all;
 }
 
-// A backend that has lost its customer's id sends {}, null or "". None of them may open all rows.
+// Returns "" for a value that a token cannot fix.
+std::string fixed_text(const Json& value) {
+    if (value.is_number_integer() || value.is_boolean()) return json_text(value);
+    const std::string text = value.is_string() ? value.get<std::string>() : "";
+    return text.size() <= fixed_value_bytes_max ? text : "";
+}
+
+// A backend that has lost its customer's id sends {}, [], null or "". None of them may open all rows.
 Result<std::vector<auth::Grant::Fixed>> fixed_parameters(const Json& value) {
     std::vector<auth::Grant::Fixed> all;
     if (value.is_string() && value.get<std::string>() == "none") return all;
@@ -38,14 +47,14 @@ Result<std::vector<auth::Grant::Fixed>> fixed_parameters(const Json& value) {
                                 " values to fix, or \"none\" if the holder may choose all of them"));
     for (const auto& item : value.items()) {
         const Json& one = item.value();
-        const std::string text = one.is_string()                               ? one.get<std::string>()
-                                 : one.is_number_integer() || one.is_boolean() ? json_text(one)
-                                                                               : "";
-        if (text.empty() || text.size() > fixed_value_bytes_max)
+        const bool is_list = one.is_array() && !one.empty() &&
+                             std::ranges::none_of(one, [](const Json& element) { return fixed_text(element).empty(); });
+        const std::string text = is_list ? json_text(one) : fixed_text(one);
+        if (text.empty())
             return bad_input(concat("parameter ", printable(item.key().substr(0, 100)),
-                                    " must be an integer, a boolean, or a string of 1 to ", fixed_value_bytes_max,
-                                    " bytes"));
-        all.push_back({item.key(), text});
+                                    " must be an integer, a boolean, a string of 1 to ", fixed_value_bytes_max,
+                                    " bytes, or an array of one or more of these"));
+        all.push_back({item.key(), text, is_list});
     }
     return all;
 }
@@ -107,6 +116,23 @@ Result<os::Digest> checked_digest(const auth::Grant& grant, bool is_dashboard, c
     return endpoint.digest;
 }
 
+// Programs read the names of columns, so they cannot be hidden.
+void warn_of_unnamed_columns(const auth::Grant& grant, const auth::Grant::Target& target,
+                             const apply::CatalogObject& object, std::vector<std::string>& warnings) {
+    const auto warn = [&](const std::string& what, const std::string& text) {
+        const std::vector<std::string> unnamed = sql::unnamed_columns(text);
+        if (unnamed.empty()) return;
+        warnings.push_back(concat(what, ": the holder sees the SQL of a column that has no name; add AS and a name to ",
+                                  cut_utf8(join_with(unnamed, " and "), 500)));
+    };
+    if (!target.is_dashboard) return warn("query " + target.name, object.body[apply::QueryMember::sql]);
+    for (const Json& tile : dashboard_list(object, apply::DashboardMember::tiles))
+        warn(concat("tile \"", tile.value("title", ""), '"'), tile.value("sql", ""));
+    for (const Json& variable : dashboard_list(object, apply::DashboardMember::variables))
+        if (const std::string name = variable.value("name", ""); grant.fixed_value(name) == nullptr)
+            warn("the choices of " + name, variable.value("sql", ""));
+}
+
 }  // namespace
 
 Result<Answer> handle_make_token(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
@@ -123,6 +149,7 @@ Result<Answer> handle_make_token(const RouteContext& context, const Call& call, 
                      "same on every node, and name it in auth.token_secret_file"};
     auth::Grant grant = TRY(asked_grant(call, context.parts.clock.wall_ms()));
     if (context.options.keyring != nullptr) limit_to_key_expiry(grant, *context.options.keyring->now(), *key);
+    std::vector<std::string> warnings;
     for (auth::Grant::Target& target : grant.targets) {
         const auto object = TRY(find_saved(context, call, target.is_dashboard, target.name));
         const Result<os::Digest> digest = checked_digest(grant, target.is_dashboard, *object);
@@ -130,10 +157,15 @@ Result<Answer> handle_make_token(const RouteContext& context, const Call& call, 
             return bad_input(
                 concat(target.is_dashboard ? "dashboard " : "query ", target.name, ": ", digest.error().detail));
         target.digest = digest.value();
+        warn_of_unnamed_columns(grant, target, *object, warnings);
         context.statements.auth.activity().note_read(call.caller, "make_token", target.name);
     }
-    return json_answer({{"token", TRY(auth::sign_token(grant, *key, secret))},
-                        {"expires_at", record::format_rfc3339(grant.expires_at_ms)}});
+    const std::string token = TRY(auth::sign_token(grant, *key, secret));
+    if (token.size() > auth::format6_token_bytes_max)
+        TRY(require_format(context.parts.catalog.snapshot()->format, Format::v7, "a token above 4 KiB"));
+    return json_answer({{"token", token},
+                        {"expires_at", record::format_rfc3339(grant.expires_at_ms)},
+                        JsonMember("warnings", RawJson{json_strings(warnings)}).only_if(!warnings.empty())});
 }
 
 }  // namespace weir::http

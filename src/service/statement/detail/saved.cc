@@ -36,9 +36,23 @@ Result<apply::ObjectBody> body_of_saved(const sql::ChangeSaved& change) {
 
 std::string default_literal(const apply::DeclaredParameter& parameter) {
     if (!parameter.default_text) return "NULL";
-    const bool is_quoted =
-        parameter.type == apply::ParameterType::text || parameter.type == apply::ParameterType::timestamp;
-    return is_quoted ? sql::quote_string(*parameter.default_text) : *parameter.default_text;
+    using Type = apply::ParameterType;
+    const Type type = parameter.type;
+    const bool is_bare = type == Type::integer || type == Type::real || type == Type::boolean;
+    if (!parameter.is_list) return is_bare ? *parameter.default_text : sql::quote_string(*parameter.default_text);
+    const Json list = apply::parameter_value(parameter, *parameter.default_text).value();
+    std::vector<std::string> literals;
+    for (const Json& value : list)
+        literals.push_back(is_bare ? json_text(value) : sql::quote_string(value.get<std::string>()));
+    return concat('(', join_with(literals, ", "), ')');
+}
+
+std::string parameter_declaration(const apply::DeclaredParameter& parameter) {
+    std::string text = concat(':', parameter.name, ' ', parameter.type_name());
+    if (parameter.has_default) append_all(text, " DEFAULT ", default_literal(parameter));
+    for (const std::string& condition : parameter.checks)
+        append_all(text, " CHECK (", sql::on_one_line(condition), ')');
+    return text;
 }
 
 // Two bodies that mean the same get the same text, which is how a plan compares them.
@@ -49,13 +63,14 @@ std::string create_of_saved(bool is_dashboard, std::string_view name, const appl
     std::vector<std::string> declared;
     if (const auto parameters = apply::declared_parameters(body[QueryMember::parameters])) {
         for (const apply::DeclaredParameter& one : parameters.value())
-            declared.push_back(concat(':', one.name, ' ', enum_name(one.type),
-                                      one.has_default ? " DEFAULT " + default_literal(one) : ""));
+            declared.push_back(parameter_declaration(one));
     }
     std::string text = "CREATE QUERY " + sql::quoted_if_needed(name);
     if (!declared.empty()) append_all(text, " (", join_with(declared, ", "), ')');
     if (const std::int64_t age_ms = record::parse_duration_ms(body[QueryMember::max_age]).value_or(0); age_ms > 0)
         append_all(text, " MAX AGE ", record::format_duration(age_ms));
+    if (const auto timeout_ms = record::parse_duration_ms(body[QueryMember::timeout]))
+        append_all(text, " TIMEOUT ", record::format_duration(*timeout_ms));
     if (!body[QueryMember::description].empty())
         append_all(text, "\n  DESCRIPTION ", sql::quote_string(body[QueryMember::description]));
     if (!body[QueryMember::display].empty())
