@@ -128,7 +128,9 @@ class JoinKeyPlanner {
         const auto own = test->kind == syntax::Kind::in_query ? side_of(test->args[0], scope) : std::nullopt;
         if (!own || own->table != &table) return;
         const std::optional<JoinSide> inner = result_side(*test->query, 0, true);
-        const bool tells_all = inner && test->query->selects[0]->having == nullptr;
+        // Keys cannot be collected from a function such as json_each().
+        const bool tells_all =
+            inner && test->query->selects[0]->having == nullptr && inner->table->form != syntax::Table::Form::function;
         if (!tells_all && add_set(*test, *own)) return;
         pass(result_side(*test->query, 0, false), own);
         pass(own, inner);
