@@ -3,6 +3,7 @@
 #include "alert/alerts.h"
 #include "base/limits.h"
 #include "catalog/trial.h"
+#include "cluster/token_secrets.h"
 #include "connect/archiver.h"
 #include "connect/connectors.h"
 #include "connect/source_faults.h"
@@ -246,7 +247,7 @@ cluster::ClusterState Node::cluster_state() const {
 }
 
 std::vector<cluster::ShardState> Node::shard_states() const {
-    if (member_) return *member_->shards().states();
+    if (member_) return cluster::with_token_secret_warnings(*member_->shards().states());
     cluster::ShardState alone{catalog_->home().id(), cluster::Availability::ready};
     alone.cluster = cluster_state();
     alone.count(*catalog_->snapshot());
@@ -504,6 +505,7 @@ void Node::change_access(const login::InForce& now) {
     if (tcp_) tcp_->set_certificate(rules.tls);
     if (kafka_) kafka_->change(rules.keys, rules.tls);
     if (postgres_) postgres_->change(rules.keys, rules.tls);
+    if (member_) member_->controller().set_token_secret_print(cluster::token_secret_print(rules.token_secret));
     http_->change(std::move(rules));
 }
 
@@ -518,6 +520,8 @@ Status Node::serve() {
     register_shard_states(*metrics_, [this] { return shard_states(); });
     if (member_) {
         member_->controller().set_http(http_->address());
+        member_->controller().set_token_secret_print(
+            cluster::token_secret_print(settings_.now()->settings.door.token_secret));
         TRY(member_->announce());
     }
     shard_calls_ = std::make_unique<cluster::CallThreads>(shards(), shard_call_threads);

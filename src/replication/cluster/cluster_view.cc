@@ -425,7 +425,8 @@ ClusterState ClusterView::state() const {
                                .shard = shard,
                                .holds_format = report.holds_format,
                                .sqlite = report.sqlite,
-                               .scrub = report.scrub});
+                               .scrub = report.scrub,
+                               .token_secret_print = report.token_secret_print});
     }
     if (const SeenNode* leading = node(leader)) state.archive = archive_state_of(*leading, nodes);
     state.format = std::ranges::max(state.nodes, {}, &NodeState::format).format;

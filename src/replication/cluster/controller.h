@@ -81,6 +81,9 @@ class Controller {
     void set_http(const std::string& address) {
         post([this, address] { report_.http = address; });
     }
+    void set_token_secret_print(std::uint64_t print) {
+        post([this, print] { report_.token_secret_print = print; });
+    }
     void set_kafka(const std::string& address) {
         post([this, address] { report_.kafka = address; });
     }

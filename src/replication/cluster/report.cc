@@ -29,10 +29,13 @@ std::string Report::encode() const {
     std::string bytes;
     MessageWriter out(bytes);
     report_fields(out, *this);
-    if (scrub == shard::ScrubState() && history == log::History() && archive == shard::ArchiveState()) return bytes;
+    if (scrub == shard::ScrubState() && history == log::History() && archive == shard::ArchiveState() &&
+        token_secret_print == 0)
+        return bytes;
     shard::scrub_fields(out, scrub);
     history.encode(out);
     archive_fields(out, archive);
+    if (token_secret_print != 0) out(token_secret_print);
     return bytes;
 }
 
@@ -43,6 +46,7 @@ Result<Report> Report::decode(std::string_view bytes) {
     if (in.goes_on()) shard::scrub_fields(in, report.scrub);
     report.history = log::History::decode(in);
     if (in.goes_on()) archive_fields(in, report.archive);
+    if (in.goes_on()) in(report.token_secret_print);
     TRY(Status(in.status()));
     if (!in.ok() || report.phase > Phase::serving) return Error{Errc::corrupt, "a node's report cannot be read"};
     return report;

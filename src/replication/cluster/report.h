@@ -53,6 +53,8 @@ struct Report {
     log::History history = {};
     // Programs that read up to format 4 end here.
     shard::ArchiveState archive = {};
+    // Programs that read up to format 6 end here.
+    std::uint64_t token_secret_print = 0;  // as in NodeState
 
     std::string encode() const;
     static Result<Report> decode(std::string_view bytes);  // errors: corrupt

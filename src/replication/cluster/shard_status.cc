@@ -30,7 +30,8 @@ std::string encode_node_state(const NodeState& node) {
     std::string bytes;
     MessageWriter out(bytes);
     node_state_fields(out, node);
-    if (node.scrub != shard::ScrubState()) shard::scrub_fields(out, node.scrub);
+    if (node.scrub != shard::ScrubState() || node.token_secret_print != 0) shard::scrub_fields(out, node.scrub);
+    if (node.token_secret_print != 0) out(node.token_secret_print);
     return bytes;
 }
 
@@ -39,6 +40,7 @@ Result<NodeState> decode_node_state(std::string_view bytes) {
     NodeState node;
     node_state_fields(in, node);
     if (in.goes_on()) shard::scrub_fields(in, node.scrub);
+    if (in.goes_on()) in(node.token_secret_print);  // version 0.5 ends before this
     if (!in.ok() || !is_node_name(node.name)) return Error{Errc::corrupt, "the state of a node cannot be read"};
     return node;
 }

@@ -62,6 +62,7 @@ struct NodeState {
     bool holds_format = false;  // storage.hold_format
     std::string sqlite = {};    // its version of SQLite; "": not known
     shard::ScrubState scrub = {};
+    std::uint64_t token_secret_print = 0;  // token_secrets.h; 0: not known
 
     // What it has to do next for a deletion that it has not finished.
     std::string erasure_left() const {

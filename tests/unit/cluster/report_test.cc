@@ -37,7 +37,7 @@ Report full_report() {
 TEST_CASE("report: every field arrives, and fields of a later version are ignored") {
     for (Report report : {Report(), full_report()}) {
         CHECK(weir::test::ok(Report::decode(report.encode())) == report);
-        report.scrub.finished_at_ms = 1;  // a later version sends all of today's fields before its own
+        report.token_secret_print = 1;  // a later version sends all of today's fields before its own
         CHECK(weir::test::ok(Report::decode(report.encode() + "later")) == report);
     }
 }

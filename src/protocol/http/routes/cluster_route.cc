@@ -1,6 +1,7 @@
 // /v1/cluster: the nodes and their roles, and what an operator can ask of them. /v1/backup: a copy of a node's data.
 #include "base/json_text.h"
 #include "cluster/shards.h"
+#include "cluster/token_secrets.h"
 #include "http/detail/call.h"
 #include "http/detail/read_wait.h"
 #include "record/time.h"
@@ -27,7 +28,8 @@ cluster::ClusterState cluster_state(const RouteContext& context) {
 }
 
 std::vector<cluster::ShardState> shard_states(const RouteContext& context) {
-    if (context.options.shards != nullptr) return *context.options.shards->states();
+    if (context.options.shards != nullptr)
+        return cluster::with_token_secret_warnings(*context.options.shards->states());
     cluster::ShardState alone{context.parts.catalog.home().id(), cluster::Availability::ready};
     alone.cluster = cluster_state(context);
     alone.count(*context.parts.catalog.snapshot());
