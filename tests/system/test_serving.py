@@ -417,10 +417,10 @@ def test_serving_customers_cannot_keep_the_operators_out() -> None:
         flood = [begin(server, holder, "endless") for holder in holders]
         assert server.request("GET", "/livez")[0] == 200
         assert flood[-1].getresponse().status == 503
-        wait_for(lambda: running_for_tokens(server) == 2, "the tokens' share of the workers")
+        wait_for(lambda: running_for_tokens(server) == 3, "the tokens' share of the workers, and one that overtakes")
         sent = server.request("POST", "/v1/streams/secret_visits/events", '{"site":3,"page":"/new"}', bearer("till"))
         assert sent[0] == 200 and rows(server, "app", "top", "site=3") == [["/new", 1]]
-        assert running_for_tokens(server) == 2
+        assert running_for_tokens(server) == 3
         for connection in flood:
             connection.close()
         wait_for(lambda: ask(server, token(server), "top")[0] == 200 and running_for_tokens(server) == 0, "calm", 60)

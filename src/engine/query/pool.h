@@ -39,6 +39,8 @@ struct QueryRequest {
     // Another shard can read these two from format 6 on.
     std::string time_zone = {};  // of the query (sql/binder/time_zone.h); empty: UTC
     bool wants_buckets = false;  // in the result's columns
+    // Another shard can read this from format 7 on.
+    std::int64_t series_rows_max = 0;  // see store::ReadLimits
 };
 
 struct QueryColumn {

@@ -178,7 +178,10 @@ Result<Hello> read_hello(std::string_view body) {
 std::string query_frame(const QueryRequest& request) {
     return frame_of(FrameType::query, [&](MessageWriter& out) {
         query_fields(out, request);
-        if (request.wants_buckets || !request.time_zone.empty()) out(request.time_zone, request.wants_buckets);
+        const bool limits_series = request.series_rows_max > 0;
+        if (request.wants_buckets || !request.time_zone.empty() || limits_series)
+            out(request.time_zone, request.wants_buckets);
+        if (limits_series) out(request.series_rows_max);
     });
 }
 
@@ -188,7 +191,11 @@ Result<QueryRequest> read_query(std::string_view body) {
     query_fields(in, request);
     if (in.goes_on()) {
         in(request.time_zone, request.wants_buckets);
-        in.require(request.wants_buckets || !request.time_zone.empty());
+        in.require(request.wants_buckets || !request.time_zone.empty() || in.goes_on());
+    }
+    if (in.goes_on()) {
+        in(request.series_rows_max);
+        in.require(request.series_rows_max > 0);
     }
     for (const TableRows& table : request.tables)
         in.require(!table.columns.empty());

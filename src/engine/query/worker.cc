@@ -505,7 +505,8 @@ class QueryWorker {
         TRY(catalog_->keep_joined_views(first_sql, first_parameters));
         ChannelSink sink(channel_, query.column_types,
                          std::span(query.buckets).first(request.wants_buckets ? query.buckets.size() : 0));
-        store::ReadLimits read_limits{.deadline_us = deadline_us, .rows_max = request.rows_max};
+        store::ReadLimits read_limits{
+            .deadline_us = deadline_us, .rows_max = request.rows_max, .series_rows_max = request.series_rows_max};
         if (explain) {
             read_limits.deadline_us = std::min(deadline_us, clock_.monotonic_us() + explain_us_max);
             auto lines = explain_query(*reader_, first_sql, first_parameters, read_limits, notes);

@@ -15,6 +15,8 @@ namespace weir::http {
 namespace {
 
 constexpr std::size_t read_here_bytes_max = 4 * limits::kib;  // takes the loop less than to hear of it from a thread
+constexpr std::int64_t slow_query_us = 250'000;
+constexpr std::int64_t overtaking_factor = 4;  // so that equally heavy customers do not overtake each other
 
 void inflate_body(Call& call) {
     const Coding coding = std::exchange(call.coding, Coding::identity);
@@ -88,7 +90,18 @@ bool Workers::may_start(const Call& call, std::size_t free) const {
     const auto tokens = static_cast<std::size_t>(std::ranges::count_if(
         workers_, [](const auto& worker) { return worker->query != nullptr && worker->query->grant != nullptr; }));
     const std::size_t share = std::max<std::size_t>(workers_.size() / 5, 1);
+    if (tokens == share) return free > 1 && running == 0 && may_overtake(call);
     return tokens == 0 ? free > 0 : free > 1 && tokens + (running == 0 ? 0 : 1) < share;
+}
+
+bool Workers::may_overtake(const Call& call) const {
+    const std::int64_t now_us = context_.parts.clock.monotonic_us();
+    return std::ranges::all_of(workers_, [&](const auto& worker) {
+        if (worker->query == nullptr || worker->query->grant == nullptr) return true;
+        const std::int64_t running_us = now_us - worker->began_us;
+        const std::int64_t used_us = taken_.of(worker->query->who, now_us) + running_us;
+        return running_us >= slow_query_us && taken_.of(call.who, now_us) * overtaking_factor < used_us;
+    });
 }
 
 void Workers::start_query(std::size_t worker, std::shared_ptr<Call>&& call) {
@@ -132,6 +145,11 @@ void Workers::expire(std::int64_t now_us) {
     for (auto call = late; call != queries_.end(); ++call)
         control(std::move(*call));
     queries_.erase(late, queries_.end());
+    // The running queries may have become slow enough to be overtaken.
+    if (free_queries_.empty()) return;
+    const std::size_t worker = free_queries_.back();
+    free_queries_.pop_back();
+    start_next_query(worker);
 }
 
 std::vector<std::shared_ptr<Call>> Workers::take_waiting(const std::string& who, RouteId route) {

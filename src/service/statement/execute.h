@@ -48,6 +48,8 @@ struct Request {
     std::vector<ShardIndex> min_index = {};  // empty: wait briefly for `committed`
     std::int64_t timeout_ms = limits::sql_timeout_ms_default;
     std::int64_t rows_max = limits::sql_rows_default;
+    // Of gap filling and generate_series(); 0: no limit.
+    std::int64_t series_rows_max = 0;
     std::int64_t arrived_us = 0;  // monotonic; the timeout runs from here
     LogIndex committed = {};      // of the home shard, at arrival
     // Called before a read's first column. From `deadline_us` on, the sink must not wait for its client any more.

@@ -126,7 +126,7 @@ class SqliteReader final : public Reader {
         TRY(detail::register_quick_math(db));
         TRY(detail::register_log_functions(db));
         TRY(detail::register_metric_functions(db));
-        TRY(detail::register_series_table(db));
+        TRY(detail::register_series_table(db, &series_rows_max_));
         TRY(detail::register_postgres_functions(db));
         TRY(detail::register_aggregate_functions(db, &warnings_));
         TRY(detail::register_source_module(db, &registry_));
@@ -239,6 +239,7 @@ class SqliteReader final : public Reader {
         const std::string words = lower_ascii(sql);
         drop_unused([&](const std::string& key) { return words.find(key) != std::string::npos; });
         deadline_us_ = limits.deadline_us;
+        series_rows_max_ = limits.series_rows_max;
         steps_left_ = limits.steps_max > 0 ? limits.steps_max : INT_MAX;
         const Status prepared = limits.prepare ? limits.prepare() : Status();
         registry_.error.reset();
@@ -627,7 +628,7 @@ class SqliteReader final : public Reader {
     int trusted_ = 0;
     int own_steps_ = 0;  // calls of OwnRows::next() in progress
     Error refused_;      // what the authoriser said of the last statement; empty detail: nothing
-    std::int64_t deadline_us_ = 0;
+    std::int64_t deadline_us_ = 0, series_rows_max_ = 0;
     int steps_left_ = INT_MAX;  // of the run in progress, in thousands
 };
 

@@ -30,6 +30,7 @@ struct ReadLimits {
     bool will_come_again = false;    // the same text, with other parameters: it stays compiled
     // Runs before the statement is compiled, within its deadline. Sources may learn their sizes here.
     std::function<Status()> prepare = {};
+    std::int64_t series_rows_max = 0;  // of one generate_series(); then too_large. 0: none
 };
 
 struct ResultColumn {

@@ -20,6 +20,10 @@ constexpr const char* series_columns =
     "value HIDDEN)";
 constexpr int series_arguments_max = 4;
 
+struct SeriesTable : sqlite3_vtab {
+    const std::int64_t* rows_max = nullptr;
+};
+
 struct SeriesCursor : sqlite3_vtab_cursor {
     bool is_real = false, is_over = true;
     std::int64_t row = 0;
@@ -39,11 +43,11 @@ struct SeriesCursor : sqlite3_vtab_cursor {
     }
 };
 
-int series_connect(sqlite3* db, void*, int, const char* const*, sqlite3_vtab** table, char**) {
+int series_connect(sqlite3* db, void* rows_max, int, const char* const*, sqlite3_vtab** table, char**) {
     const int code = sqlite3_declare_vtab(db, series_columns);
     if (code != SQLITE_OK) return code;
     sqlite3_vtab_config(db, SQLITE_VTAB_INNOCUOUS);
-    *table = new sqlite3_vtab{};
+    *table = new SeriesTable{{}, static_cast<const std::int64_t*>(rows_max)};
     return SQLITE_OK;
 }
 
@@ -134,6 +138,13 @@ std::optional<std::int64_t> stepped(const SeriesCursor& cursor) {
     return __builtin_add_overflow(at, cursor.step.ms - days_ms, &at) ? std::nullopt : std::optional(at);
 }
 
+// Gap filling asks for an hour more than its range (sql/detail/gap_filling.cc), which must not count against it.
+bool is_series_too_long(const SeriesCursor& cursor, std::int64_t rows_max) {
+    constexpr std::int64_t margin_ms = 3'600'000;
+    if (rows_max == 0 || cursor.is_over || cursor.row <= rows_max) return false;
+    return cursor.is_real || cursor.step.ms <= 0 || cursor.row > rows_max + margin_ms / cursor.step.ms;
+}
+
 int series_next(sqlite3_vtab_cursor* raw) {
     auto& cursor = *static_cast<SeriesCursor*>(raw);
     ++cursor.row;
@@ -143,7 +154,12 @@ int series_next(sqlite3_vtab_cursor* raw) {
         cursor.is_over = !next;
     }
     if (!cursor.is_over) cursor.check_end();
-    return SQLITE_OK;
+    const std::int64_t rows_max = *static_cast<SeriesTable*>(raw->pVtab)->rows_max;
+    if (!is_series_too_long(cursor, rows_max)) return SQLITE_OK;
+    series_fault(raw->pVtab, concat("and gap filling are limited to ", rows_max,
+                                    " buckets for this caller; use a shorter range or larger buckets")
+                                 .c_str());
+    return SQLITE_TOOBIG;
 }
 
 int series_column(sqlite3_vtab_cursor* raw, sqlite3_context* context, int column) {
@@ -154,12 +170,12 @@ int series_column(sqlite3_vtab_cursor* raw, sqlite3_context* context, int column
 }
 
 constexpr sqlite3_module series_module =
-    module_of<sqlite3_vtab, SeriesCursor>(series_connect, series_plan, series_begin, series_next, series_column);
+    module_of<SeriesTable, SeriesCursor>(series_connect, series_plan, series_begin, series_next, series_column);
 
 }  // namespace
 
-Status register_series_table(sqlite3* db) {
-    const int code = sqlite3_create_module_v2(db, "generate_series", &series_module, nullptr, nullptr);
+Status register_series_table(sqlite3* db, std::int64_t* rows_max) {
+    const int code = sqlite3_create_module_v2(db, "generate_series", &series_module, rows_max, nullptr);
     return status_of(db, code, "register generate_series");
 }
 

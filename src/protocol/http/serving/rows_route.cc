@@ -17,6 +17,8 @@ namespace weir::http {
 namespace {
 
 constexpr std::size_t served_bytes_max = 8 * limits::mib;
+// More than a result may have, because a query can aggregate its filled rows.
+constexpr std::int64_t holder_buckets_max = 100'000;
 
 // Keeps the whole result, which has to be known for its ETag.
 class ServedRows final : public query::ResultSink {
@@ -148,6 +150,7 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
         .text = query.endpoint->sql,
         .parameters = query.values,
         .timeout_ms = timeout_ms,
+        .series_rows_max = is_holder ? holder_buckets_max : 0,
         .arrived_us = call.arrived_us,
         .committed = call.committed,
         .on_read = [&read](const statement::Freshness& freshness, std::int64_t) { read = freshness; },
