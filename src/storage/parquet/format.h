@@ -11,7 +11,8 @@
 
 namespace weir::parquet {
 
-// Timestamps are in UTC, a date is days since 1970, and `real` is a DOUBLE. read_chunk() has no decimals.
+// Timestamps are in UTC, a date is days since 1970, and `real` is a DOUBLE. read_chunk() has no type from
+// `decimal` on.
 enum class Type : std::uint8_t {
     boolean,
     int32,
@@ -23,7 +24,11 @@ enum class Type : std::uint8_t {
     text,
     json,
     blob,
-    decimal
+    decimal,
+    real32,
+    uuid,
+    time_us,             // since midnight
+    local_timestamp_us,  // without a time zone
 };
 
 // With Parquet's numbers.
@@ -33,8 +38,9 @@ constexpr Physical physical_of(Type type) {
     if (type == Type::boolean) return Physical::boolean;
     if (type == Type::int32 || type == Type::date) return Physical::int32;
     if (type == Type::real) return Physical::real;
-    if (type == Type::decimal) return Physical::fixed;
-    return type >= Type::text ? Physical::bytes : Physical::int64;
+    if (type == Type::real32) return Physical::real32;
+    if (type == Type::decimal || type == Type::uuid) return Physical::fixed;
+    return type >= Type::text && type <= Type::blob ? Physical::bytes : Physical::int64;
 }
 
 enum class Layout : std::uint8_t {
@@ -50,6 +56,7 @@ struct Field {
     std::int32_t id = -1;  // Iceberg's field id; -1: none
     bool is_required = false;
     std::uint8_t precision = 0, scale = 0;  // of a decimal: at most 38 digits
+    bool operator==(const Field&) const = default;
 };
 
 struct ColumnStatistics {

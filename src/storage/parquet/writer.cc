@@ -37,7 +37,7 @@ ColumnStatistics statistics_of(const Chunk& chunk, Physical type) {
         if (std::max(least.size(), greatest.size()) > bound_bytes_max) return out;
         out.min = least;
         out.max = greatest;
-    } else if (type == Physical::real) {
+    } else if (type == Physical::real || type == Physical::real32) {
         const auto real = [](std::int64_t bits) { return std::bit_cast<double>(bits); };
         if (std::ranges::any_of(entries, [&](std::int64_t bits) { return std::isnan(real(bits)); })) return out;
         const auto bounds = std::ranges::minmax(entries, {}, real);
@@ -57,6 +57,7 @@ bool is_lower_bound(Physical type, const std::string& a, const std::string& b) {
     if (type == Physical::int32) return left.i32() < right.i32();
     if (type == Physical::int64) return left.i64() < right.i64();
     if (type == Physical::real) return std::bit_cast<double>(left.i64()) < std::bit_cast<double>(right.i64());
+    if (type == Physical::real32) return std::bit_cast<float>(left.i32()) < std::bit_cast<float>(right.i32());
     return a < b;
 }
 
@@ -68,17 +69,22 @@ std::size_t decimal_size(const Field& field) {
 
 // A SchemaElement, with the type in its old form (6) and in its new one (10).
 void put_field(ThriftWriter& out, const Field& field) {
-    const bool is_time = field.type == Type::timestamp_ms || field.type == Type::timestamp_us;
-    const auto [converted, logical] = field.type == Type::text           ? std::pair(0, 1)
-                                      : field.type == Type::json         ? std::pair(19, 12)
-                                      : field.type == Type::decimal      ? std::pair(5, 5)
-                                      : field.type == Type::date         ? std::pair(6, 6)
-                                      : field.type == Type::timestamp_ms ? std::pair(9, 8)
-                                      : field.type == Type::timestamp_us ? std::pair(10, 8)
-                                                                         : std::pair(-1, -1);
+    const bool is_local = field.type == Type::time_us || field.type == Type::local_timestamp_us;
+    const bool is_time = is_local || field.type == Type::timestamp_ms || field.type == Type::timestamp_us;
+    const auto [converted, logical] = field.type == Type::text                 ? std::pair(0, 1)
+                                      : field.type == Type::json               ? std::pair(19, 12)
+                                      : field.type == Type::decimal            ? std::pair(5, 5)
+                                      : field.type == Type::date               ? std::pair(6, 6)
+                                      : field.type == Type::timestamp_ms       ? std::pair(9, 8)
+                                      : field.type == Type::timestamp_us       ? std::pair(10, 8)
+                                      : field.type == Type::local_timestamp_us ? std::pair(-1, 8)
+                                      : field.type == Type::time_us            ? std::pair(-1, 7)
+                                      : field.type == Type::uuid               ? std::pair(-1, 14)
+                                                                               : std::pair(-1, -1);
     out.begin_item();
     out.i32(1, static_cast<int>(physical_of(field.type)));
     if (field.type == Type::decimal) out.i32(2, static_cast<int>(decimal_size(field)));
+    if (field.type == Type::uuid) out.i32(2, 16);
     out.i32(3, field.is_required ? 0 : 1);
     out.binary(4, field.name);
     if (converted >= 0) out.i32(6, converted);
@@ -95,7 +101,7 @@ void put_field(ThriftWriter& out, const Field& field) {
             out.i32(2, field.precision);
         }
         if (is_time) {
-            out.flag(1, true);
+            out.flag(1, !is_local);
             out.begin(2);
             out.empty(field.type == Type::timestamp_ms ? 1 : 2);
             out.end();
@@ -164,14 +170,14 @@ Writer::Writer(std::vector<Field> fields, Layout layout)
 
 void Writer::add_integer(std::size_t column, std::int64_t value) {
     const Physical type = physical_of(fields_[column].type);
-    CHECK(type < Physical::real);
+    CHECK(type <= Physical::int64);
     if (type == Physical::boolean) value = value != 0 ? 1 : 0;
     CHECK(type != Physical::int32 || std::in_range<std::int32_t>(value));
     waiting_[column].add_number(waiting_rows_, value);
 }
 
 void Writer::add_real(std::size_t column, double value) {
-    CHECK(fields_[column].type == Type::real);
+    CHECK(fields_[column].type == Type::real || fields_[column].type == Type::real32);
     waiting_[column].add_number(waiting_rows_, std::bit_cast<std::int64_t>(value));
 }
 

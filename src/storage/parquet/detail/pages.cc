@@ -83,6 +83,8 @@ void put_plain(std::string& out, const Chunk& chunk, Physical type, std::span<co
             writer.bytes(chunk.text(code));
         else if (type == Physical::fixed)
             writer.raw(chunk.text(code));
+        else if (type == Physical::real32)
+            writer.raw(plain_number(type, chunk.entries[code]));
         else if (type == Physical::int32)
             writer.i32(static_cast<std::int32_t>(chunk.entries[code]));
         else
@@ -280,6 +282,9 @@ Result<PresentRows> get_levels(WireReader& in, std::size_t rows) {
 
 std::string plain_number(Physical type, std::int64_t number) {
     if (type == Physical::boolean) return {static_cast<char>(number)};
+    if (type == Physical::real32)  // a chunk holds it as a double
+        return std::string(
+            bytes_of(le32(std::bit_cast<std::uint32_t>(static_cast<float>(std::bit_cast<double>(number))))));
     return std::string(bytes_of(lei64(number)).substr(0, type == Physical::int32 ? 4 : 8));
 }
 
