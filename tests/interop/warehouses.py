@@ -27,6 +27,7 @@ from networks import FlakyHttp, FlakyTcp, Store, forward  # noqa: E402
 from silence import SilentRelay, outlives_silence  # noqa: E402
 from targets import REFUSED, STREAM, becomes, events, settings, survives_faults  # noqa: E402
 from test_after_restore import go_on_without_a_gap  # noqa: E402
+from test_existing_tables import sink_says  # noqa: E402
 from test_sink_options import has_written, three_differences, verify  # noqa: E402
 from warehouse_servers import CatalogFront, ClickHouse, IcebergCatalog, failing  # noqa: E402
 
@@ -36,11 +37,6 @@ EVENTS_TABLE = f"""CREATE TABLE events (n Int32, ts DateTime, CONSTRAINT lucky C
 
 def serving(target, **more):
     return Server(env=settings(getattr(target, "folder", None), out=target.url, **more))
-
-
-def sink_says(server, column, part, name="a"):
-    becomes(lambda: part in (text := server.sql(f"SELECT {column} FROM sys.sinks WHERE name = '{name}'")[0][0] or "")
-            or text, True, f"{column} of {name}")
 
 
 def run(server, *statements):

@@ -70,8 +70,11 @@ def range_files(folder):
     snapshots = iceberg_table(folder)["snapshots"]
     if not snapshots:
         return {}
-    with open(snapshots[-1]["summary"]["weir.ranges"].removeprefix("file://")) as ranges:
-        return {name: int(rows) for name, _, rows, _, _ in map(str.split, ranges)}
+    with open(snapshots[-1]["summary"]["weir.ranges"].removeprefix("file://"), "rb") as file:
+        after_key = file.read().split(b"weir.ranges", 1)[1]
+    # The value of Avro's metadata follows its length, and a zero ends the map.
+    ranges = after_key.lstrip(bytes(range(128, 256)))[1:].split(b"\0")[0].decode().splitlines()
+    return {name: int(rows) for name, _, rows, _, _ in map(str.split, ranges)}
 
 
 def workers_of(pid):

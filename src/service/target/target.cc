@@ -30,7 +30,8 @@ System system_of(Kind kind, FileFormat format, bool replaces_files = false) {
                      .retypes_keyed = true,
                      .reads_events = false,
                      .rows_max = 50'000,
-                     .bytes_max = 16 << 20}};
+                     .bytes_max = 16 << 20,
+                     .finds_missing = true}};
         case Kind::mongodb:
             return {mongo_target, test_mongo, {.stores_position = true, .reads_columns = true, .retypes_keyed = true}};
         case Kind::redis:  // a script holds up all other clients
@@ -52,7 +53,8 @@ System system_of(Kind kind, FileFormat format, bool replaces_files = false) {
                      .bytes_max = 32 << 20,
                      .reads_back = true,
                      .deduplicates = true,
-                     .rest_ms = 1'000}};
+                     .rest_ms = 1'000,
+                     .finds_missing = true}};
         case Kind::iceberg:
         case Kind::s3:
         case Kind::folder:
@@ -76,7 +78,8 @@ System system_of(Kind kind, FileFormat format, bool replaces_files = false) {
                           .collects_files = true,
                           .reads_columns = !has_lines,
                           .widens_decimals = is_iceberg,
-                          .reads_events = has_lines};
+                          .reads_events = has_lines,
+                          .finds_missing = is_iceberg};
     return {is_iceberg ? iceberg_target : files_target, test, of_files};
 }
 

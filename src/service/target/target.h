@@ -2,6 +2,9 @@
 // translates: one file of sinks/ each. A target lives for one run; after any error but a refusal, a new run begins.
 // Over HTTP, the client first repeats a request that met a passing error.
 //
+// An existing table is a contract. begin() reads it, and then either honours its types, required columns and
+// partitions, or fails with `unsupported` before it has changed anything, and says what would work.
+//
 // With these errors write() refuses rows. The runner splits the batch, down to the row that is at fault:
 //   invalid_argument, too_large   its data is wrong; it becomes a dead letter
 //   not_found                     it refers to a row that may still arrive; it is tried for a minute first
@@ -29,6 +32,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::target {
@@ -81,6 +85,9 @@ struct Row {
     std::string_view origin;                // of a dead letter, which may be older than Sink::origin
 };
 
+using EventPlace = std::pair<std::int32_t, std::int64_t>;     // the partition and the offset of an event
+using WriteNumber = std::pair<std::uint64_t, std::uint64_t>;  // a run, and a number that rises within it
+
 struct Position {
     std::string cursor;       // opaque; "": nothing was read yet
     std::int64_t passed = 0;  // offsets of the stream before the cursor, whoever wrote them, and gaps too
@@ -126,6 +133,7 @@ struct Sink {
     std::int64_t every_ms = 0, max_length = 0, ttl_ms = 0;  // EVERY, MAXLEN and TTL; 0: none
     int timeout_s = 30;                                     // TIMEOUT of a webhook
     connection::OnRetry on_retry = {};
+    std::string relation_name = {};
 };
 
 struct Traits {
@@ -139,9 +147,10 @@ struct Traits {
     bool retypes_keyed = false;                             // and Column::new_type
     bool reads_events = true;                               // Row::json, value and headers of events
     std::size_t rows_max = 10'000, bytes_max = 4 << 20;     // of a batch
-    bool reads_back = false;    // it has describe() and scan(), although the log has its position
-    bool deduplicates = false;  // by a batch's id, so the range of each part of a split batch is logged too
-    std::int64_t rest_ms = 0;   // after a batch that was not full, unless the sink has EVERY
+    bool reads_back = false;     // it has describe() and scan(), although the log has its position
+    bool deduplicates = false;   // by a batch's id, so the range of each part of a split batch is logged too
+    std::int64_t rest_ms = 0;    // after a batch that was not full, unless the sink has EVERY
+    bool finds_missing = false;  // it has lacks_any() and scan_places(), and takes old events at any time
 
     bool can_verify() const { return stores_position || reads_back; }
 };
@@ -169,6 +178,8 @@ class Target {
     virtual Status sweep(const std::string& /*pass*/, std::int64_t /*kept_before_ms*/) { return {}; }
     // A run may continue the pass of the run before it, unless this text has changed, as it does with a new table.
     virtual std::string identity() const { return {}; }
+    // Or unless this has fallen, as it does with a restore. It is of the newest keyed row that the target has.
+    virtual WriteNumber newest_write() const { return {}; }
     // True: it renames its columns where it can, and warning() names the others (column_names.h).
     virtual bool follows_names() const { return false; }
     // With Traits::notes_keys: an earlier run has written or refused these rows in this pass.
@@ -197,6 +208,13 @@ class Target {
     virtual bool has_places() const { return true; }
     // After begin(). False: it may not alter its columns, whatever its Traits say of wider types.
     virtual bool owns_columns() const { return true; }
+
+    // With Traits::finds_missing, for a stream. Whether the table has lost one of these events, which it once had.
+    // False also means that it cannot tell.
+    virtual Result<bool> lacks_any(std::span<const EventPlace> /*written*/) { return false; }
+    // Stands in for that without has_places(). Nothing: counting is slow, or the table removes rows by itself.
+    virtual Result<std::optional<std::int64_t>> count_rows() { return std::optional<std::int64_t>(); }
+    virtual Status scan_places(const OnContent& on_row) { return scan(INT64_MIN, on_row); }  // only keys are needed
 
   private:
     static Error cannot_verify() { return {Errc::io, "this kind of target cannot be verified"}; }

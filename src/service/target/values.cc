@@ -5,6 +5,7 @@
 #include "base/number_text.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
+#include "record/subtypes.h"
 #include "record/time.h"
 
 namespace weir::target {
@@ -54,6 +55,13 @@ void append_json_object(std::string& out, const Relation& relation, std::span<co
         append_json(out += ':', relation.columns[c].type, values[c]);
     }
     out += '}';
+}
+
+std::optional<std::string> uuid_bytes(std::string_view text) {
+    std::optional<std::string> digits = record::uuid_of_text(text);
+    if (!digits) return std::nullopt;
+    std::erase(*digits, '-');
+    return from_hex(*digits);
 }
 
 }  // namespace weir::target

@@ -1,11 +1,14 @@
-// Values of rows as text. Pure functions.
+// Values of rows as text and bytes. Pure functions.
 #pragma once
 
 #include "store/value.h"
 #include "target/target.h"
 
+#include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 
 namespace weir::target {
 
@@ -17,5 +20,11 @@ void append_json(std::string& out, Type type, const store::Value& value);
 // These columns of a row, as a JSON object.
 void append_json_object(std::string& out, const Relation& relation, std::span<const std::size_t> columns,
                         const store::Value* values);
+
+std::optional<std::string> uuid_bytes(std::string_view text);  // big-endian; nothing: it is not a UUID
+
+constexpr std::int64_t floor_divided(std::int64_t number, std::int64_t divisor) {
+    return number / divisor - (number % divisor < 0 ? 1 : 0);
+}
 
 }  // namespace weir::target

@@ -256,7 +256,7 @@ TEST_CASE("a file of changed rows goes when its snapshot has expired and is an h
     for (const std::string& path : folder.list("t/data/"))
         numbers += path.at(7);
     CHECK(numbers == "156");
-    CHECK(folder.list("t/metadata/ranges-").size() == 2);
+    CHECK(folder.list("t/metadata/snap-").size() == 2);
 }
 
 TEST_CASE("a new run removes the files of changed rows that an older one has not committed, and shuts it out") {
@@ -282,7 +282,7 @@ TEST_CASE("only small files of finished days are merged, and a large one not for
     const auto chosen = [](const std::vector<std::pair<int, std::int64_t>>& days_and_sizes) {
         std::vector<OwnFile> files(days_and_sizes.size());
         for (std::size_t at = 0; at < files.size(); at++)
-            std::tie(files[at].day, files[at].size) = days_and_sizes[at];
+            std::tie(files[at].partition.emplace_back(), files[at].size) = days_and_sizes[at];
         return choose_small_files(files, 10).size();
     };
     CHECK(chosen({{9, 1}, {9, 1}, {8, 1}, {10, 1}, {10, 1}}) == 2);
@@ -487,6 +487,35 @@ TEST_CASE("no column of a file has a name that means something else to its reade
     CHECK(names(iceberg, Format::v3, {}, "a") == "day=1970-01-01 a _partition _offset _time");
     CHECK(names(iceberg, Format::v3, {}, "a", "_stream_partition") ==
           "day=1970-01-01 a _stream_partition _offset _time");
+}
+
+TEST_CASE("partition values are those of Iceberg's specification") {
+    const auto f = [](const char* transform, parquet::Type type, auto value) {
+        return PartitionField::of(transform, type).value().apply(store::Value::of(value));
+    };
+    using enum parquet::Type;
+    CHECK(f("bucket[2147483647]", int32, std::int64_t{34}) == PartitionValue(2'017'239'379));
+    CHECK(f("bucket[2147483647]", text, "iceberg") == PartitionValue(1'210'000'089));
+    CHECK(f("truncate[10]", int64, std::int64_t{-1}) == PartitionValue(-10));
+    CHECK(f("truncate[2]", text, "éüa") == PartitionValue("éü"));
+    for (const char* transform : {"year", "month", "day", "hour"})
+        CHECK(f(transform, timestamp_us, std::int64_t{-1}) == PartitionValue(-1));
+    for (const char* transform : {"bucket[0]", "bucket", "day", "zorder"})
+        CHECK_FALSE(PartitionField::of(transform, int64));
+}
+
+TEST_CASE("a manifest gets the defaults of its fields with format 7, and older ones are still merged") {
+    FolderSink folder(FileFormat::iceberg);
+    for (const int number : {1, 2}) {
+        folder.sink.in_force = number == 1 ? Format::v6 : Format::v7;
+        const auto target = make_target(folder.sink);
+        test::ok(target->begin());
+        test::ok(FolderSink::commit(*target, number));
+        const std::string path = *folder.list(concat("t/metadata/manifest-", number)).begin();
+        CHECK((test::ok(folder.files->get(path)).find(R"("default":null)") != std::string::npos) == (number == 2));
+        test::ok(target->maintain());
+    }
+    CHECK(folder.table()["snapshots"].back()["summary"]["deleted-data-files"] == "2");
 }
 
 TEST_CASE("an Iceberg table with other metadata stops the sink") {

@@ -309,7 +309,9 @@ Result<ChangeConnector> parse_alter_connector(Cursor& cursor) {
     const bool resends = cursor.accept({"RESEND"});
     if (!resends && !cursor.accept({"DISCARD"})) return cursor.unexpected({"RESEND", "DISCARD", "VERIFY", "SET"});
     change.verb = resends ? ChangeConnector::Verb::resend : ChangeConnector::Verb::discard;
-    TRY(cursor.expect({"DEAD", "LETTERS"}));
+    change.is_of_missing = cursor.accept({"MISSING", "EVENTS"});
+    if (!change.is_of_missing && !cursor.accept({"DEAD", "LETTERS"}))
+        return cursor.unexpected({"DEAD LETTERS", "MISSING EVENTS"});
     return change;
 }
 

@@ -23,6 +23,7 @@ void members_of_definition(auto& d, const auto& visit) {
     visit("overwrites", d.said.overwrites), visit("stops_on_error", d.said.stops_on_error);
     visit("checks_target", d.checks_target), visit("skip_revision", d.skip_revision);
     visit("resend_until", d.resend_until), visit("discard_until", d.discard_until);
+    visit("missing_revision", d.missing_revision), visit("resends_missing", d.resends_missing);
     visit("created_in", d.created_in), visit("slot", d.slot), visit("numbers", d.numbers);
     visit("key", d.said.key), visit("max_length", d.said.max_length), visit("ttl_ms", d.said.ttl_ms);
     visit("patterns", d.said.tables), visit("excepted", d.said.excepted), visit("prefix", d.said.prefix);
@@ -82,6 +83,8 @@ void members_of_progress(auto& p, const auto& visit) {
     visit("retries", p.retries), visit("added_columns", p.added_columns), visit("fault_ms", p.fault_ms);
     visit("column_names", p.column_names), visit("named_in", p.named_in);
     visit("stalled_since_ms", p.stalled_since_ms), visit("later_bounds", p.later_bounds);
+    visit("batch_ends", p.batch_ends), visit("other_rows", p.other_rows), visit("has_missing", p.has_missing);
+    visit("missing_revision", p.missing_revision);
 }
 
 void members_of_slot(auto& s, const auto& visit) {

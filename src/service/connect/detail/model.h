@@ -93,6 +93,9 @@ struct Definition {
     bool checks_target = false;  // for rows of others. Sinks that version 0.2 created do not, nor those with OVERWRITE
     std::int64_t skip_revision = 0;                    // of the last RESUME ... SKIP
     std::int64_t resend_until = 0, discard_until = 0;  // the number of the last dead letter at these statements
+    // Of the last RESEND or DISCARD MISSING EVENTS, and which of them it was.
+    std::int64_t missing_revision = 0;
+    bool resends_missing = false;
 
     std::string noun() const { return said.is_source ? "source" : "sink"; }
     bool makes_calls() const { return !said.call.stream.empty(); }
@@ -214,6 +217,11 @@ struct Progress {
     // format that was in force when it noted them.
     std::map<std::uint32_t, std::string> column_names;
     Format named_in = Format::v2;
+    // Of a stream's sink (worker/missing_events.h).
+    std::vector<target::EventPlace> batch_ends;  // the events that it looks for next
+    std::int64_t other_rows = INT64_MIN;         // the table's rows less position.written, if they were counted
+    bool has_missing = false;
+    std::int64_t missing_revision = 0;  // of the last such statement that it has carried out
     bool operator==(const Progress&) const = default;
 };
 std::string encode_progress(const Progress& progress);

@@ -32,6 +32,7 @@ using Change = sql::ChangeConnector;
 constexpr std::chrono::seconds leader_patience{5};
 constexpr std::chrono::milliseconds position_look_every{20};
 constexpr std::int64_t position_wait_us_max = 25'000'000, failing_wait_us_max = 5'000'000;
+constexpr std::int64_t target_wait_us_max = 3'000'000;
 
 Error invalid_connector(std::string why) {
     return {Errc::invalid_argument, std::move(why)};
@@ -361,6 +362,19 @@ Result<catalog::Changed> request_verification(const Parts& parts, const Definiti
     return put_revised(parts.catalog, state_kind, name, {number, definition.id, std::to_string(number)});
 }
 
+// RESEND or DISCARD MISSING EVENTS.
+Status request_missing(const Parts& parts, const Change& statement, Definition& sink) {
+    TRY(require_format(parts.catalog.snapshot()->format, Format::v7, "ALTER SINK ... MISSING EVENTS"));
+    if (sink.is_keyed || !sink.said.key.empty() || !sink.traits(TRY(kind_of_endpoint(parts, sink.said))).finds_missing)
+        return invalid_connector(
+            concat("MISSING EVENTS is for a stream's sink without KEY, into PostgreSQL, ClickHouse or "
+                   "Iceberg. To write all rows again: RESUME SINK ",
+                   sql::quoted_if_needed(sink.said.name), " FROM BEGINNING"));
+    sink.missing_revision = sink.revision + 1;
+    sink.resends_missing = statement.verb == Change::Verb::resend;
+    return {};
+}
+
 // Returns warnings.
 Result<std::vector<std::string>> alter_source(const Parts& parts, const AskPostgres& ask, const Change& statement,
                                               Definition& source) {
@@ -433,6 +447,23 @@ Status await_position(const Parts& parts, const Definition& definition) {
     }
 }
 
+// Waits briefly until a new sink has read its target, and returns what it has to say. A target that is down says
+// nothing.
+std::vector<std::string> warnings_of_target(const Parts& parts, const Definition& sink) {
+    const Result<Kind> kind = kind_of_endpoint(parts, sink.said);
+    if (sink.said.is_source || !kind || !sink.traits(kind.value()).can_verify()) return {};
+    const std::int64_t until_us = parts.clock.monotonic_us() + target_wait_us_max;
+    for (os::Bell nobody; parts.clock.monotonic_us() < until_us; nobody.wait_for(position_look_every)) {
+        const Progress progress =
+            decode_progress(find_state(*parts.catalog.snapshot()->objects, sink.id, progress_part).text);
+        if (progress.state == ConnectorState::stopped)
+            return {concat("sink ", sink.said.name, " was created, but has stopped: ", progress.error)};
+        if (!progress.warning.empty()) return {progress.warning};
+        if (progress.has_begun || !progress.error.empty()) break;
+    }
+    return {};
+}
+
 }  // namespace
 
 Status check_view_for_files(const sql::CreateView& view, bool replaces_files) {
@@ -487,6 +518,8 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         return dropped;
     } else if (statement.verb == Change::Verb::verify) {
         return request_verification(parts, definition);
+    } else if (statement.is_of_missing) {
+        TRY(request_missing(parts, statement, definition));
     } else if (statement.verb == Change::Verb::resend || statement.verb == Change::Verb::discard) {
         const std::vector<StoredLetter> letters = dead_letters_of(*catalog->objects, definition);
         if (letters.empty()) return catalog::Changed{};
@@ -496,6 +529,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         if (waits_after_restore(parts, definition)) definition.run_base = run_base_after_restore(parts);
         definition.said.from = statement.from;
         definition.said.from_ms = statement.from_ms;
+        definition.missing_revision = 0;
         TRY(bind_relation(parts, ask, TRY(kind_of_endpoint(parts, definition.said)), definition, warnings));
     } else if (statement.verb == Change::Verb::resume && waits_after_restore(parts, definition)) {
         warnings = TRY(continue_after_restore(parts, TRY(kind_of_endpoint(parts, definition.said)), definition));
@@ -519,6 +553,8 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
     changed.warnings = std::move(warnings);
     if (statement.verb == Change::Verb::create) {
         TRY(join_earlier_slot(parts, ask, definition));
+        if (!is_held && !parts.is_trial)
+            std::ranges::move(warnings_of_target(parts, definition), std::back_inserter(changed.warnings));
         std::ranges::move(warnings_of_tombstones(parts, statement), std::back_inserter(changed.warnings));
         std::ranges::move(warnings_of_rounding(parts, definition), std::back_inserter(changed.warnings));
         std::ranges::move(warnings_of_record_parts(parts, definition), std::back_inserter(changed.warnings));

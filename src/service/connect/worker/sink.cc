@@ -4,9 +4,12 @@
 #include "apply/fixed_sinks.h"
 #include "base/encodings.h"
 #include "base/limits.h"
+#include "base/reason.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "connect/worker/changed_ranges.h"
 #include "connect/worker/dead_letters.h"
+#include "connect/worker/missing_events.h"
 #include "connect/worker/pass.h"
 #include "connect/worker/readers.h"
 #include "connect/worker/verifier.h"
@@ -108,11 +111,16 @@ class SinkRun {
                  .ttl_ms = definition.said.ttl_ms,
                  .timeout_s = definition.said.call.timeout_s(),
                  .on_retry = [this](const connection::Retry& retry) { return pause_request(retry); }};
+        sink_.relation_name = definition.said.relation;
         target_ = target::make_target(sink_);
         const std::optional<Position> stored = TRY(target_->begin());
+        // A position that was restored with the table brings its events back.
+        if (traits_.stores_position && (!stored || stored->passed < progress_.position.passed))
+            progress_.batch_ends.clear();
         if (traits_.stores_position)
             progress_.position = stored ? TRY(reader_->continuation(*stored, progress_.position)) : *progress_.start;
         position_ = progress_.position;
+        if (traits_.finds_missing && !definition.is_keyed) losses_.emplace(job_, *target_);
         may_lack_tombstones_ = progress_.warning.starts_with(tombstones_warning);
         show_warning();
         started_ms_ = job_.clock.wall_ms();
@@ -166,8 +174,9 @@ class SinkRun {
     }
 
     void show_warning() {
-        const std::string own = target_->warning(), of_names = warning_of_names();
-        progress_.warning = job_.shown(concat(own, own.empty() || of_names.empty() ? "" : "; ", of_names));
+        std::vector<std::string> all{losses_ ? losses_->warning() : "", target_->warning(), warning_of_names()};
+        std::erase(all, "");
+        progress_.warning = job_.shown(join_with(all, "; "));
         if (!may_lack_tombstones_) return;
         progress_.warning.insert(0, concat(tombstones_warning, progress_.warning.empty() ? "" : "; "));
     }
@@ -184,6 +193,7 @@ class SinkRun {
     // Streams, and final windows.
     Error copy_in_order() {
         TRY(resend());
+        TRY(settle_missing());
         TRY(reader_->seek(position_));
         while (true) {
             // A range that an earlier run has logged is repeated exactly.
@@ -276,6 +286,47 @@ class SinkRun {
         }
     }
 
+    // RESEND or DISCARD MISSING EVENTS. After a crash it begins again, with what the table lacks then.
+    Status settle_missing() {
+        const Definition& definition = job_.definition;
+        if (!losses_ || definition.missing_revision <= progress_.missing_revision) return {};
+        progress_.batch_ends.clear();
+        if (const Status sent = definition.resends_missing ? resend_missing() : Status(); !sent) {
+            if (sent.error().reason == Reason::position_lost) return Error{Errc::recovering, "events have expired"};
+            return make_error(sent.error().code, "the missing events cannot be written: ", sent.error().detail,
+                              ". To go on without them: ALTER SINK ", sql::quoted_if_needed(sink_.name),
+                              " DISCARD MISSING EVENTS");
+        }
+        if (traits_.collects_files) TRY(target_->commit(missing_id(), position_));
+        losses_->forget();
+        progress_.missing_revision = definition.missing_revision;
+        TRY(settle());
+        return job_.save_progress();
+    }
+
+    Status resend_missing() {
+        const PresentEvents present = TRY(PresentEvents::read(*target_));
+        const Position start = TRY(reader_->start());
+        TRY(reader_->seek(start));
+        reader_->stop_at(position_.passed);
+        is_sending_missing_ = true;
+        for (std::int64_t passed = start.passed; passed < position_.passed; passed = rows_.end.passed) {
+            const std::size_t bytes_max = TRY(batch_bytes());
+            TRY(reader_->read(traits_.rows_max, bytes_max, rows_));
+            if (rows_.end.passed == passed) break;
+            if (losses_ && !rows_.rows.empty() && present.has(rows_.rows.back()))
+                losses_->note_batch(rows_.rows.back());
+            std::erase_if(rows_.rows, [&](const target::Row& row) { return present.has(row) || letters_.has(row); });
+            TRY(write());
+            if (target_->is_full() || target_->held_bytes() > allowed_bytes_ / 2)
+                TRY(target_->commit(missing_id(), position_));
+        }
+        is_sending_missing_ = false;
+        return {};
+    }
+
+    std::string missing_id() { return concat(sink_.origin, '-', sink_.epoch, "-missing-", job_.run, '-', ++messages_); }
+
     bool is_full() const { return rows_.rows.size() >= traits_.rows_max || rows_.bytes >= traits_.bytes_max; }
 
     std::string resend_id(std::int64_t after) const {
@@ -298,7 +349,7 @@ class SinkRun {
 
     // After a crash, the whole batch would have another id than the parts of it that the target has.
     Status log_part(const target::Batch& batch) {
-        if (!traits_.deduplicates || job_.definition.is_keyed) return {};
+        if (!traits_.deduplicates || job_.definition.is_keyed || is_sending_missing_) return {};
         progress_.position = position_;
         return log_range(resent_.empty() ? batch.after.passed : progress_.until);
     }
@@ -311,6 +362,7 @@ class SinkRun {
     Status settle() {
         progress_.position = position_;
         TRY(target_->maintain());
+        if (losses_) losses_->look_if_due();
         // A new pass may be on its way to the row that ended the last one.
         if (!is_snapshot_ || has_met_failure_) job_.mark_healthy();
         show_warning();
@@ -323,7 +375,8 @@ class SinkRun {
     Error follow(ViewReader& view) {
         pass_.shape = shape();
         const std::optional<Pass> last = Pass::parse(TRY(job_.ask({Message::Kind::pass})).text(0));
-        if (last && last->shape == pass_.shape && (!traits_.stores_position || position_.written >= last->written)) {
+        if (last && last->shape == pass_.shape &&
+            (traits_.stores_position ? position_.written >= last->written : target_->newest_write() >= last->newest)) {
             TRY(continue_pass(view, *last));
             TRY(write_changes(view, TRY(job_.wait(0))));
         }
@@ -355,6 +408,7 @@ class SinkRun {
     // Tells the server how far the pass has come.
     Status note_pass() {
         pass_.written = position_.written;
+        pass_.newest = target_->newest_write();
         TRY(job_.ask({Message::Kind::note, {pass_.text()}}));
         return {};
     }
@@ -362,6 +416,7 @@ class SinkRun {
     // Also tells it which of the changed keys are written: all before the last one of `left`.
     Status note_changes(const std::vector<std::string>& left) {
         pass_.written = position_.written;
+        pass_.newest = target_->newest_write();
         TRY(job_.ask(
             {Message::Kind::note, {pass_.text(), left.empty() ? "all" : "some", left.empty() ? "" : left.back()}}));
         return {};
@@ -586,6 +641,7 @@ class SinkRun {
             Status written = target_->write(batch);
             if (written) {
                 letters_.settle(batch.rows);
+                if (losses_) losses_->note_batch(batch.rows.back());
                 progress_.refused_in_a_row = 0;
                 position_ = batch.after;
                 if (is_single()) TRY(settle());
@@ -689,6 +745,10 @@ class SinkRun {
         target::Batch batch{
             std::span(rows_.rows).subspan(first, end - first), "", position_, pass_.name, is_snapshot_, rows_.index};
         batch.after.written += std::ssize(batch.rows);
+        if (is_sending_missing_) {
+            batch.id = missing_id();
+            return batch;
+        }
         if (!resent_.empty()) {
             batch.after.resent = resent_[end - 1];
             batch.id = concat(resend_id(position_.resent), '-', batch.after.resent);
@@ -718,6 +778,8 @@ class SinkRun {
     std::unique_ptr<target::Target> target_;
     DeadLetters letters_;
     Verifier verifier_;
+    std::optional<LossWatch> losses_;
+    bool is_sending_missing_ = false;  // rows_ are before position_
     Rows rows_;
     std::vector<std::int64_t> resent_;  // the numbers of rows_, while they are dead letters of a stream or of windows
     std::int64_t started_ms_ = 0;

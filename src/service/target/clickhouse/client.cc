@@ -18,14 +18,16 @@ constexpr int long_statement_s_max = 600;
 constexpr std::size_t texts_bytes_max = 16 * limits::mib, exception_bytes_max = 600;
 
 // The codes of ClickHouse's ErrorCodes.cpp. These say that a value cannot be parsed or converted, or breaks a CHECK.
-constexpr std::array bad_value_codes{6,   25,  26,  27,  38,  41,  69,  72,  117, 130, 131,
-                                     153, 349, 376, 395, 407, 467, 469, 632, 675, 676, 691};
+constexpr std::array bad_value_codes{6,   25,  26,  27,  38,  41,  69,  72,  117, 130, 131, 153,
+                                     190, 349, 376, 395, 407, 467, 469, 632, 675, 676, 691};
 // These errors are temporary: an excess of queries or parts, a timeout, a lack of memory, or a failure of Keeper.
 constexpr std::array passing_codes{159, 202, 209, 210, 225, 241, 242, 252, 319, 999};
 
-// An asynchronous or a queued insert is answered before it is stored.
+// An asynchronous or a queued insert is answered before it is stored. A backlog can span any number of partitions,
+// and its parts would have other tokens.
 constexpr const char* insert_settings =
     "&async_insert=0&insert_distributed_sync=1&insert_deduplicate=1&input_format_null_as_default=1"
+    "&max_partitions_per_insert_block=0"
     "&deduplicate_blocks_in_dependent_materialized_views=1&wait_end_of_query=1&insert_deduplication_token=";
 
 std::string with_backslashes(std::string_view text, char quote) {
@@ -106,7 +108,8 @@ Status ClickHouseClient::send(connection::HttpClient& client, connection::HttpRe
     const connection::HttpResponse response = TRY(client.send(std::move(request)));
     if (!response.is_success() || exception_code(response) != 0) return clickhouse_failure(response);
     if (response.headers.contains("x-clickhouse-query-id")) return {};
-    return make_error(Errc::io, connection_.address(), " does not answer as ClickHouse's HTTP interface does");
+    return make_error(Errc::io, connection_.address(),
+                      " does not answer as ClickHouse's HTTP interface does. Sinks need version 22.2 or later");
 }
 
 Result<std::vector<std::string>> ClickHouseClient::texts(const std::string& query) {

@@ -1,6 +1,8 @@
 #include "target/clickhouse/table.h"
 
 #include "base/ascii.h"
+#include "base/encodings.h"
+#include "base/number_text.h"
 #include "base/text.h"
 #include "target/column_names.h"
 
@@ -54,6 +56,7 @@ class TableOpener {
     }
 
     Result<ClickHouseTable> open() {
+        TRY(check_version());
         TRY(read_columns());
         if (present_.empty()) TRY(create());
         const std::vector<std::string> facts = TRY(client_.texts(
@@ -64,6 +67,9 @@ class TableOpener {
             return make_error(Errc::io, "the table ", table_.name, " was dropped; it is created again");
         table_.uuid = facts[0];
         table_.is_own = facts[3].starts_with(mark_);
+        table_.keeps_rows =
+            facts[1] == "MergeTree" || facts[1] == "ReplicatedMergeTree" || facts[1] == "SharedMergeTree";
+        table_.has_ttl = facts[2].find(" TTL ") != std::string::npos;
         TRY(follow_renames(table_.is_own ? facts[3].substr(mark_.size()) : ""));
         for (std::size_t c = 0; c < columns_.size(); c++)
             TRY(follow_column(c));
@@ -90,6 +96,17 @@ class TableOpener {
         return make_error(Errc::unsupported, "the table ", table_.name, ' ', why, "; change it, then use RESUME SINK");
     }
 
+    // Version 22.2 has brought insert_deduplication_token, and 23.2 the deleted rows of a ReplacingMergeTree.
+    Status check_version() {
+        const std::string version = join_with(TRY(client_.texts("SELECT version()")), "");
+        const std::pair oldest(is_keyed_ ? 23 : 22, 2);
+        if (std::pair(leading_number<int>(version), leading_number<int>(version.substr(version.find('.') + 1))) >=
+            oldest)
+            return {};
+        return make_error(Errc::unsupported, "ClickHouse has version ", version, ", and this sink needs ", oldest.first,
+                          '.', oldest.second, " or later. Upgrade it, then use RESUME SINK");
+    }
+
     Status read_columns() {
         const std::vector<std::string> cells =
             TRY(client_.texts("SELECT name, type, toString(default_kind), default_expression, "
@@ -107,6 +124,17 @@ class TableOpener {
             at =
                 std::ranges::find_if(present_, [&name](const PresentColumn& one) { return same_text(one.name, name); });
         return at == present_.end() ? nullptr : &*at;
+    }
+
+    // A Nested is one Array for each of its columns, named NESTED.COLUMN. The relation may also fill one by that name.
+    std::vector<std::string> nested_columns(std::size_t c) const {
+        const std::string prefix = names_.names[c] + '.';
+        std::vector<std::string> names;
+        for (const PresentColumn& column : present_)
+            if (same_text(column.name.substr(0, prefix.size()), prefix) && column.type.starts_with("Array(") &&
+                std::ranges::count(names_.names, column.name) == 0)
+                names.push_back(column.name);
+        return names;
     }
 
     // The table has no partitions, so that each INSERT is atomic.
@@ -166,6 +194,7 @@ class TableOpener {
         const std::string name = clickhouse_name(names_.names[c]), type = clickhouse_type_of(column);
         const bool is_added = table_.is_own && is_keyed_ && std::ranges::count(names_.added, c) > 0;
         const PresentColumn* const present = find(names_.names[c]);
+        if (present == nullptr && !nested_columns(c).empty()) return {};
         if (present == nullptr)
             return column.is_new || is_added ? alter(concat("ADD COLUMN IF NOT EXISTS ", name, ' ', type)) : Status();
         const bool is_retyped = table_.is_own && is_keyed_ && (is_added || !column.new_type.empty());
@@ -183,15 +212,25 @@ class TableOpener {
         const PresentColumn* const found = find(name);
         if (found == nullptr || found->default_kind == "MATERIALIZED" || found->default_kind == "ALIAS") return false;
         if (found->default_kind == "EPHEMERAL") return false;  // it could not be read back
-        table_.fields.push_back({found->name, ClickHouseType::named(found->type), source, column,
-                                 !found->default_kind.empty(), found->is_in_key});
+        ClickHouseType type = ClickHouseType::named(found->type);
+        // A TEXT has a tuple or a shape as ClickHouse writes it, such as (1, 2).
+        if (type.is_collection() && !found->type.starts_with("Array(") && !found->type.starts_with("Map(") &&
+            columns_.at(column).type != Type::json)
+            (type = {}).declared_name = found->type;
+        table_.fields.push_back(
+            {found->name, std::move(type), source, column, !found->default_kind.empty(), found->is_in_key});
         return true;
     }
 
     Status find_fields() {
         std::vector<std::string> left_out;
-        for (std::size_t c = 0; c < columns_.size(); c++)
-            if (!add_field(names_.names[c], FieldSource::column, c)) left_out.push_back(names_.names[c]);
+        for (std::size_t c = 0; c < columns_.size(); c++) {
+            if (add_field(names_.names[c], FieldSource::column, c)) continue;
+            for (const std::string& name : nested_columns(c))
+                if (add_field(name, FieldSource::column, c))
+                    table_.fields.back().type.member = name.substr(names_.names[c].size() + 1);
+            if (table_.field_of(FieldSource::column, c) == nullptr) left_out.push_back(names_.names[c]);
+        }
         if (table_.fields.empty()) return unusable("has no column of the same name as one of the sink's");
         for (const AddedColumn& column : added_)
             add_field(column.name, column.source);
@@ -228,9 +267,33 @@ class TableOpener {
         if (!sorts_by(FieldSource::key, 0) && !has_key)
             return unusable("must be ordered by all columns of the key, or by a column _key String");
         for (const PresentColumn& column : present_)
-            if (column.is_in_key && std::ranges::count(allowed, column.name) == 0)
-                return unusable(concat("is ordered or partitioned by ", column.name, ", which is not part of the key"));
+            if (column.is_in_key && std::ranges::count(allowed, column.name) == 0) return wider_key(column.name);
         return {};
+    }
+
+    // A view whose key has all those columns deletes the old row when one of them changes.
+    Error wider_key(const std::string& column) const {
+        const std::string why = concat("is ordered or partitioned by ", column, ", which is not part of the key");
+        std::vector<std::string> items, groups;
+        bool has_column = false;
+        for (std::size_t c = 0; c < columns_.size(); c++) {
+            const ClickHouseField* const field = table_.field_of(FieldSource::column, c);
+            const std::string name =
+                in_sql_quotes(columns_[c].new_name.empty() ? columns_[c].name : columns_[c].new_name, '"');
+            const bool is_grouped =
+                (field != nullptr && field->is_in_key) || std::ranges::count(sink_.relation.key, c) > 0;
+            has_column = has_column || (field != nullptr && field->name == column);
+            if (is_grouped) groups.push_back(name);
+            if (is_grouped || field != nullptr)
+                items.push_back(is_grouped ? name : concat("max(", name, ") AS ", name));
+        }
+        if (!has_column) return unusable(why);
+        return make_error(Errc::unsupported, "the table ", table_.name, ' ', why,
+                          ", so a change of it would leave the old row. Create the sink from this view instead: CREATE "
+                          "MATERIALIZED VIEW ",
+                          in_sql_quotes(concat(sink_.relation_name, "_by_", column), '"'), " AS SELECT ",
+                          join_with(items, ", "), " FROM ", in_sql_quotes(sink_.relation_name, '"'), " GROUP BY ",
+                          join_with(groups, ", "));
     }
 
     void check_deduplication(const std::string& engine, const std::string& definition, const std::string& by_default) {
@@ -250,29 +313,32 @@ class TableOpener {
         std::string query =
             "SELECT ifNull(toString(toDate32OrNull('9999-12-31')), ''), "
             "ifNull(toString(toDateTime64OrNull('9999-12-31 00:00:00', 0, 'UTC')), '')";
-        for (const ClickHouseField& field : table_.fields)
+        std::vector<ClickHouseType*> types;  // with their parts
+        types.reserve(table_.fields.size());
+        for (ClickHouseField& field : table_.fields)
+            types.push_back(&field.type);
+        for (std::size_t t = 0; t < types.size(); t++) {
+            for (ClickHouseType& part : types[t]->parts)
+                types.push_back(&part);
             append_all(query, ", ",
-                       field.type.is_converted() ? "toString(assumeNotNull(defaultValueOfTypeName(" +
-                                                       clickhouse_text(find(field.name)->type) + ")))"
-                                                 : "''");
+                       types[t]->is_converted() ? "toString(assumeNotNull(defaultValueOfTypeName(" +
+                                                      clickhouse_text(types[t]->declared_name) + ")))"
+                                                : "''");
+        }
         const std::vector<std::string> cells = TRY(client_.texts(query));
-        if (cells.size() != 2 + table_.fields.size()) return Error{Errc::io, "ClickHouse's answer is incomplete"};
-        for (std::size_t f = 0; f < table_.fields.size(); f++) {
-            ClickHouseField& field = table_.fields[f];
-            set_years(field.type, cells[0].starts_with("9999"), cells[1].starts_with("9999"));
+        if (cells.size() != 2 + types.size()) return Error{Errc::io, "ClickHouse's answer is incomplete"};
+        for (std::size_t t = 0; t < types.size(); t++) {
+            types[t]->has_all_years = cells[types[t]->kind == ClickHouseType::Kind::date ? 0 : 1].starts_with("9999");
+            types[t]->default_text = cells[2 + t];
+        }
+        for (ClickHouseField& field : table_.fields) {
             field.blank.assign(field.type.bytes, '\0');
             if (field.type.is_collection())
                 field.blank = "null";
             else if (field.type.bytes == 0)
-                append_clickhouse_string(field.blank, cells[2 + f]);
+                append_clickhouse_string(field.blank, field.type.default_text);
         }
         return {};
-    }
-
-    static void set_years(ClickHouseType& type, bool has_all_dates, bool has_all_times) {
-        type.has_all_years = type.kind == ClickHouseType::Kind::date ? has_all_dates : has_all_times;
-        for (ClickHouseType& part : type.parts)
-            set_years(part, has_all_dates, has_all_times);
     }
 
     // These columns cannot be sent as Nullable, so the sink sends the value of their DEFAULT in place of a NULL.
@@ -280,6 +346,7 @@ class TableOpener {
         for (ClickHouseField& field : table_.fields) {
             const bool is_collection = field.type.is_collection();
             if (!field.has_default || field.type.is_nullable || !(is_collection || field.type.is_converted())) continue;
+            if (!field.type.member.empty()) continue;  // the arrays of a Nested must have one length
             const PresentColumn& column = *find(field.name);
             const std::string value =
                 concat("CAST((", column.default_expression, "), ", clickhouse_text(column.type), ')');

@@ -39,6 +39,8 @@ struct ClickHouseTable {
     std::string name;  // quoted, with its database
     std::string uuid;
     bool is_own = false;
+    bool keeps_rows = false;  // its engine neither merges rows nor passes them on
+    bool has_ttl = false;
     std::vector<ClickHouseField> fields;
     std::vector<std::string> warnings;
 };

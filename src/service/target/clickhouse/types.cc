@@ -1,6 +1,5 @@
 #include "target/clickhouse/types.h"
 
-#include "base/encodings.h"
 #include "base/json_cursor.h"
 #include "base/number_text.h"
 #include "base/text.h"
@@ -14,9 +13,9 @@
 #include <array>
 #include <bit>
 #include <cmath>
-#include <initializer_list>
 #include <limits>
 #include <optional>
+#include <utility>
 
 namespace weir::target {
 namespace {
@@ -32,10 +31,6 @@ bool unwrap_type(std::string_view& name, std::string_view wrapper) {
     if (!name.starts_with(wrapper) || !name.substr(wrapper.size()).starts_with('(')) return false;
     name = name.substr(wrapper.size() + 1, name.size() - wrapper.size() - 2);
     return true;
-}
-
-std::int64_t floor_divided(std::int64_t number, std::int64_t divisor) {
-    return number / divisor - (number % divisor < 0 ? 1 : 0);
 }
 
 bool append_small_integer(std::string& out, std::int64_t number, const ClickHouseType& to) {
@@ -111,8 +106,12 @@ bool append_boolean(std::string& out, const store::Value& value) {
 }
 
 // A TIMESTAMP counts milliseconds. Any other number is read as a TIMESTAMP column reads it: its size gives its unit.
-std::optional<std::int64_t> microseconds_of_value(Type from, const store::Value& value) {
-    if (value.type == ValueType::text) return record::parse_microseconds(value.text);
+std::optional<std::int64_t> microseconds_of_value(Type from, const store::Value& value, const ClickHouseType& to) {
+    if (value.type == ValueType::text) {
+        const std::optional<std::string> placed =
+            to.zone && from != Type::timestamp ? to.zone->with_offset(value.text) : std::nullopt;
+        return record::parse_microseconds(placed ? std::string_view(*placed) : value.text);
+    }
     if (from == Type::timestamp && value.type == ValueType::integer) {
         std::int64_t us = 0;
         return __builtin_mul_overflow(value.integer, 1000, &us) ? std::nullopt : std::optional(us);
@@ -141,9 +140,7 @@ bool append_date_or_time(std::string& out, std::optional<std::int64_t> us, const
 
 // It is held as two little-endian halves.
 bool append_uuid(std::string& out, std::string_view text) {
-    std::string digits = record::uuid_of_text(text).value_or("");
-    std::erase(digits, '-');
-    const std::string bytes = from_hex(digits).value_or("");
+    const std::string bytes = uuid_bytes(text).value_or("");
     if (bytes.size() != 16) return false;
     out.append(bytes.rbegin() + 8, bytes.rend()).append(bytes.rbegin(), bytes.rbegin() + 8);
     return true;
@@ -156,32 +153,72 @@ void append_as_string(std::string& out, Type from, const store::Value& value) {
     append_clickhouse_string(out, text);
 }
 
-// Returns the place of the comma between a Map's two types. Parentheses and an Enum's names can also have commas.
-std::size_t comma_between_types(std::string_view types) {
+// Returns the place of the first `separator` outside of parentheses and quotes, or else the size.
+std::size_t separator_in_types(std::string_view types, char separator) {
     int depth = 0;
-    bool is_quoted = false;
+    char quote = 0;
     for (std::size_t at = 0; at < types.size(); at++) {
         const char c = types[at];
         if (c == '\\') at++;
-        if (c == '\'') is_quoted = !is_quoted;
-        if (is_quoted) continue;
-        if (c == ',' && depth == 0) return at;
+        if (quote == 0 ? c == '\'' || c == '`' : c == quote) quote = quote == 0 ? c : '\0';
+        if (quote != 0) continue;
+        if (c == separator && depth == 0) return at;
         if (c == '(') depth++;
         if (c == ')') depth--;
     }
-    return std::string_view::npos;
+    return types.size();
 }
 
-ClickHouseType collection_type(std::string_view name, std::initializer_list<std::string_view> parts) {
+// Takes the first item off a list of types. Some versions begin a new line for each element of a Tuple.
+std::string_view take_listed_type(std::string_view& list) {
+    list.remove_prefix(std::min(list.find_first_not_of(", \n"), list.size()));
+    const std::string_view item = list.substr(0, separator_in_types(list, ','));
+    list.remove_prefix(item.size());
+    return item;
+}
+
+std::string element_name(std::string_view spelled) {
+    std::string name;
+    for (std::size_t at = 0; at < spelled.size(); at++)
+        if (spelled[at] != '`') name += spelled[spelled[at] == '\\' && at + 1 < spelled.size() ? ++at : at];
+    return name;
+}
+
+// A Tuple is sent without its names, so ClickHouse takes its elements in order.
+ClickHouseType collection_type(std::string_view name, std::string_view parts) {
     ClickHouseType type;
-    type.kind = ClickHouseKind::collection;
-    std::vector<std::string> names;
-    for (const std::string_view part_name : parts) {
-        const ClickHouseType& part = type.parts.emplace_back(ClickHouseType::named(part_name));
-        names.push_back(part.is_nullable ? concat("Nullable(", part.sent_name, ')') : part.sent_name);
+    type.kind = name == "Tuple" ? ClickHouseKind::tuple : ClickHouseKind::collection;
+    std::vector<std::string> sent;
+    while (!parts.empty()) {
+        std::string_view item = take_listed_type(parts);
+        if (const std::size_t space = separator_in_types(item, ' '); space < item.size()) {
+            type.names.push_back(element_name(item.substr(0, space)));
+            item.remove_prefix(space + 1);
+        }
+        const ClickHouseType& part = type.parts.emplace_back(ClickHouseType::named(item));
+        sent.push_back(part.is_nullable ? concat("Nullable(", part.sent_name, ')') : part.sent_name);
     }
-    type.sent_name = concat(name, '(', join_with(names, ", "), ')');
+    type.sent_name = concat(name, '(', join_with(sent, ", "), ')');
     return type;
+}
+
+// Returns what a type is another name for, or nothing.
+std::string underlying_type(std::string_view name) {
+    if (name == "Point") return "Tuple(Float64, Float64)";
+    if (name == "Ring" || name == "LineString") return "Array(Point)";
+    if (name == "Polygon" || name == "MultiLineString") return "Array(Ring)";
+    if (name == "MultiPolygon") return "Array(Polygon)";
+    if (unwrap_type(name, "Nested")) return concat("Array(Tuple(", name, "))");
+    if (!unwrap_type(name, "SimpleAggregateFunction")) return {};
+    take_listed_type(name);
+    return std::string(take_listed_type(name));
+}
+
+std::optional<record::SessionZone> zone_of_type(std::string_view name) {
+    const std::size_t first = name.find('\'') + 1, end = name.rfind('\'');
+    if (first == 0) return std::nullopt;
+    const auto zone = record::SessionZone::of(std::string(name.substr(first, end - first)));
+    return zone ? std::optional(zone.value()) : std::nullopt;
 }
 
 using JsonTexts = std::vector<std::string_view>;
@@ -200,10 +237,47 @@ bool split_json(std::string_view json, std::vector<JsonTexts>& parts) {
     return in.take(last) && in.at_end();
 }
 
+// Replaces an object by one of its members, or by null. False: it is no object.
+bool take_json_member(std::string_view& json, std::string_view name) {
+    std::vector<JsonTexts> members(2);
+    if (!split_json(std::exchange(json, "null"), members)) return false;
+    for (std::size_t m = 0; m < members.front().size(); m++)
+        if (JsonCursor(members.front()[m]).text() == name) json = members.back()[m];
+    return true;
+}
+
+// A Tuple takes an array with all its elements, or an object if it has names.
+bool split_tuple(std::string_view json, const ClickHouseType& to, std::vector<JsonTexts>& parts) {
+    std::vector<JsonTexts> array(1);
+    JsonTexts& elements = array.front();
+    if (json == "null") {
+        elements.assign(parts.size(), json);
+    } else if (JsonCursor(json).peek() == '{') {
+        for (const std::string& name : to.names)
+            if (!take_json_member(elements.emplace_back(json), name)) return false;
+    } else if (!split_json(json, array)) {
+        return false;
+    }
+    if (elements.size() != parts.size()) return false;
+    for (std::size_t p = 0; p < parts.size(); p++)
+        parts[p].push_back(elements[p]);
+    return true;
+}
+
+// One column of a Nested takes an array of objects, or an object of arrays.
+bool split_nested(std::string_view json, std::string_view member, std::vector<JsonTexts>& parts) {
+    if (JsonCursor(json).peek() == '{') return take_json_member(json, member) && split_json(json, parts);
+    const std::size_t first = parts.front().size();
+    return split_json(json, parts) &&
+           std::ranges::all_of(std::span(parts.front()).subspan(first),
+                               [member](std::string_view& one) { return take_json_member(one, member); });
+}
+
 // A number stays text, so that it keeps all its digits.
 bool append_json_element(std::string& out, std::string_view json, const ClickHouseType& to) {
     if (json == "null") {
-        out.append(std::max<std::size_t>(to.bytes, 1), '\0');  // zero, or an empty String
+        out.append(to.bytes, '\0');
+        if (to.bytes == 0) append_clickhouse_string(out, to.default_text);
         return true;
     }
     JsonCursor in(json);
@@ -221,7 +295,9 @@ bool ClickHouseType::hides_bad_values() const {
 }
 
 ClickHouseType ClickHouseType::named(std::string_view name) {
+    if (const std::string underlying = underlying_type(name); !underlying.empty()) return named(underlying);
     ClickHouseType type;
+    type.declared_name = name;
     unwrap_type(name, "LowCardinality");
     type.is_nullable = unwrap_type(name, "Nullable");
     const auto as = [&type, name](Kind known, std::size_t width, bool has_sign = true) {
@@ -242,6 +318,7 @@ ClickHouseType ClickHouseType::named(std::string_view name) {
     if (name == "String") return as(Kind::string, 0);
     if (name == "Date") return as(Kind::date, 2, false);
     if (name == "Date32") return as(Kind::date, 4);
+    if (name.starts_with("DateTime")) type.zone = zone_of_type(name);
     if (name == "DateTime" || name.starts_with("DateTime(")) return as(Kind::time, 4, false);
     if (unwrap_type(name, "DateTime64")) {
         type.scale = leading_number<int>(name);
@@ -253,11 +330,9 @@ ClickHouseType ClickHouseType::named(std::string_view name) {
         const int digits = type.precision;
         return as(Kind::decimal, digits <= 9 ? 4 : digits <= 18 ? 8 : digits <= 38 ? 16 : 32);
     }
-    if (unwrap_type(name, "Array")) return collection_type("Array", {name});
-    if (unwrap_type(name, "Map")) {
-        const std::size_t comma = comma_between_types(name);
-        if (comma < name.size() - 2) return collection_type("Map", {name.substr(0, comma), name.substr(comma + 2)});
-    }
+    for (const char* collection : {"Array", "Map", "Tuple"})
+        if (!type.is_nullable && unwrap_type(name, collection) && !name.empty())
+            return collection_type(collection, name);
     return type;
 }
 
@@ -280,7 +355,7 @@ void append_clickhouse_string(std::string& out, std::string_view text) {
     out += text;
 }
 
-// A column of collections has the end of each row, and then a column for each part.
+// A column of collections has the end of each row, and then a column for each part. Tuples have no ends.
 bool append_clickhouse_json(std::string& out, std::span<const std::string_view> rows, const ClickHouseType& to) {
     if (!to.is_collection()) {
         for (std::size_t r = 0; to.is_nullable && r < rows.size(); r++)
@@ -289,7 +364,11 @@ bool append_clickhouse_json(std::string& out, std::span<const std::string_view> 
     }
     std::vector<JsonTexts> parts(to.parts.size());
     for (const std::string_view json : rows) {
-        if (!split_json(json, parts)) return false;
+        if (to.kind == ClickHouseKind::tuple) {
+            if (!split_tuple(json, to, parts)) return false;
+            continue;
+        }
+        if (!(to.member.empty() ? split_json(json, parts) : split_nested(json, to.member, parts))) return false;
         WireWriter(out).u64(parts.front().size());
     }
     for (std::size_t p = 0; p < parts.size(); p++)
@@ -308,10 +387,11 @@ bool append_clickhouse_value(std::string& out, Type from, const store::Value& va
             return append_boolean(out, value);
         case ClickHouseKind::date:
         case ClickHouseKind::time:
-            return append_date_or_time(out, microseconds_of_value(from, value), to);
+            return append_date_or_time(out, microseconds_of_value(from, value, to), to);
         case ClickHouseKind::uuid:
             return append_uuid(out, value.text);
         case ClickHouseKind::collection:
+        case ClickHouseKind::tuple:
             return false;
         case ClickHouseKind::string:
         case ClickHouseKind::other:

@@ -4,11 +4,13 @@
 // converted and checked here, for the type that the column has. Pure functions.
 #pragma once
 
+#include "record/session_zone.h"
 #include "store/value.h"
 #include "target/target.h"
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -18,7 +20,19 @@ namespace weir::target {
 
 struct ClickHouseType {
     // A collection is an Array or a Map. A value of the last kind is sent as a String, which ClickHouse converts.
-    enum class Kind : std::uint8_t { integer, real, boolean, decimal, date, time, uuid, string, collection, other };
+    enum class Kind : std::uint8_t {
+        integer,
+        real,
+        boolean,
+        decimal,
+        date,
+        time,
+        uuid,
+        string,
+        collection,
+        tuple,
+        other
+    };
 
     // `name` as system.columns has it.
     static ClickHouseType named(std::string_view name);
@@ -28,12 +42,17 @@ struct ClickHouseType {
     bool is_nullable = false;
     std::size_t bytes = 0;  // of a value; 0: its length comes first
     bool is_signed = true;
-    int precision = 0, scale = 0;       // of a decimal. A time has a scale too
-    bool has_all_years = false;         // of Date32 and DateTime64; older servers have only 1900 to 2299
-    std::vector<ClickHouseType> parts;  // an Array's element, or a Map's key and value
+    int precision = 0, scale = 0;             // of a decimal. A time has a scale too
+    bool has_all_years = false;               // of Date32 and DateTime64; older servers have only 1900 to 2299
+    std::vector<ClickHouseType> parts;        // an Array's element, or a Map's key and value, or a Tuple's elements
+    std::vector<std::string> names;           // of a Tuple's elements, if it names them
+    std::string member;                       // of an Array that is one column of a Nested: its name there
+    std::string declared_name;                // as named() got it
+    std::string default_text;                 // of a converted type
+    std::optional<record::SessionZone> zone;  // of a time, for text without an offset
 
     bool is_converted() const { return kind == Kind::other; }
-    bool is_collection() const { return kind == Kind::collection; }
+    bool is_collection() const { return kind == Kind::collection || kind == Kind::tuple; }
     // ClickHouse stores NULL if it cannot convert a value to a Nullable type.
     bool hides_bad_values() const;
 };

@@ -62,11 +62,13 @@ Result<AvroFile> AvroFile::open(std::string_view bytes) {
         if (left < 0) read_zigzag(in);  // a negative count is followed by a size
         for (; left != 0 && in.ok(); left += left < 0 ? 1 : -1) {
             const std::string_view key = take_sized(in), value = take_sized(in);
+            file.metadata[key] = value;
             if (key == "avro.schema") file.schema = value;
             if (key == "avro.codec") file.codec = value;
         }
     }
     const std::string_view sync = in.take(avro_sync.size());
+    file.is_own = sync == avro_sync && file.codec == "null";
     while (in.ok() && !in.at_end()) {
         const std::int64_t count = read_zigzag(in);
         file.blocks.push_back({count, take_sized(in)});

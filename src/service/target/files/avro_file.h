@@ -46,6 +46,8 @@ struct AvroFile {
     Status read(const std::function<void(const nlohmann::json&)>& on_record) const;
 
     std::string_view schema, codec = "null";
+    std::map<std::string_view, std::string_view> metadata;
+    bool is_own = false;  // encode_avro_file() wrote it
     std::vector<Block> blocks;
 };
 

@@ -19,13 +19,6 @@ constexpr int unknown_outcomes_max = 4;
 constexpr std::int64_t look_after_ms = 500;
 constexpr std::int64_t vended_keys_ms_max = 300'000;  // then they are asked for again, whenever they expire
 
-// Writers differ in how they spell a scheme.
-std::string plain_uri(const std::string& uri) {
-    if (uri.starts_with("s3a://") || uri.starts_with("s3n://")) return "s3" + uri.substr(3);
-    if (uri.starts_with('/')) return "file://" + uri;
-    return uri.starts_with("file:/") && !uri.starts_with("file://") ? "file://" + uri.substr(5) : uri;
-}
-
 std::string namespace_path(const std::vector<std::string>& levels) {
     return "namespaces/" + percent_encoded(join_with(levels, "\x1f"));
 }
@@ -60,6 +53,7 @@ Result<std::optional<std::string>> CatalogTable::load() {
 // Of the credentials, those with the longest prefix count.
 void CatalogTable::take_keys(const Json& loaded) {
     access_ = client_.settings();
+    token_ = string_member(loaded.value("config", Json()), "token");
     if (loaded.value("config", Json()).is_object()) access_.update(loaded.at("config"));
     const std::string location = plain_uri(loaded.at("metadata").at("location")) + '/';
     std::size_t longest = 0;
@@ -150,9 +144,15 @@ Status CatalogTable::create(const TableMetadata& table) {
     RestCatalogClient::Answer answer = TRY(client_.send(tables_path(), request));
     // Some catalogs choose no place themselves.
     if (answer.status == 400 && !sink_.connection.storage.empty()) {
-        const auto storage = file_store(sink_.connection.storage_connection());
-        request["location"] = storage->uri(concat(join_with(namespace_, "/"), '/', name_));
-        answer = TRY(client_.send(tables_path(), request));
+        Json placed = request;
+        placed["location"] =
+            file_store(sink_.connection.storage_connection())->uri(concat(join_with(namespace_, "/"), '/', name_));
+        answer = TRY(client_.send(tables_path(), placed));
+    }
+    // The managed tables of Databricks take no partition transforms.
+    if (Json& partitions = request["partition-spec"]["fields"]; answer.status == 400 && !partitions.empty()) {
+        partitions.clear();
+        if (TRY(client_.send(tables_path(), request)).is_success()) return {};
     }
     if (answer.is_success() || answer.status == 409) return {};
     return make_error(Errc::io, "the table ", sink_.target, " cannot be created: ", answer.failure.detail);
@@ -161,7 +161,7 @@ Status CatalogTable::create(const TableMetadata& table) {
 Result<CatalogTable::Outcome> CatalogTable::commit(const TableMetadata& next) {
     Json request = next.commit_request(TableMetadata(base_));
     request["identifier"] = {{"namespace", namespace_}, {"name", name_}};
-    const auto answer = client_.send_once(concat(tables_path(), '/', percent_encoded(name_)), request);
+    const auto answer = client_.send_once(concat(tables_path(), '/', percent_encoded(name_)), request, token_);
     if (!answer) return look_after(answer.error(), next);
     const int status = answer.value().status;
     if (status >= 500 || status == 408 || status == 429) return look_after(answer.value().failure, next);

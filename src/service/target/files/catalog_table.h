@@ -53,8 +53,9 @@ class CatalogTable {
     std::vector<std::string> namespace_;
     std::string name_;
     std::string uuid_;
-    std::string base_;  // the metadata that the next commit changes
-    Json access_;       // the catalog's settings for the table's files
+    std::string base_;   // the metadata that the next commit changes
+    Json access_;        // the catalog's settings for the table's files
+    std::string token_;  // for its commits; each load renews it
     std::int64_t renew_keys_ms_ = 0;
     int unknown_outcomes_ = 0;  // in a row
     std::unique_ptr<FileStore> store_;

@@ -2,8 +2,8 @@
 
 #include "base/ascii.h"
 #include "base/wire.h"
-#include "record/subtypes.h"
 #include "record/time.h"
+#include "target/files/field_values.h"
 #include "target/values.h"
 
 #include <algorithm>
@@ -17,9 +17,7 @@ namespace {
 
 constexpr std::int64_t ms_a_day = 86'400'000;
 constexpr std::size_t data_bytes_max = 128'000'000;
-constexpr std::size_t open_days_max = 64, main_days_max = 2, main_day_rows_min = 2'000;
-constexpr std::int64_t time_ms_max = 253'402'300'800'000;          // the year 10000
-constexpr std::int64_t exact_integer_max = std::int64_t{1} << 53;  // in a double
+constexpr std::size_t open_days_max = 64, open_partitions_max = 1'024, main_days_max = 2, main_day_rows_min = 2'000;
 
 // Iceberg's metadata columns, which Spark refuses in a table, and the name of our partition field.
 constexpr auto iceberg_names = std::to_array<std::string_view>(
@@ -34,16 +32,6 @@ std::string day_key(const Sink& sink) {
     return key;
 }
 
-// The columns of a view can hold any value.
-bool fits_column(Type type, const store::Value& value) {
-    if (value.type == store::ValueType::null || type == Type::text || type == Type::json || type == Type::blob)
-        return true;
-    if (value.type != store::ValueType::integer)
-        return value.type == store::ValueType::real && (type == Type::real || type == Type::number);
-    if (type == Type::number) return value.integer >= -exact_integer_max && value.integer <= exact_integer_max;
-    return type != Type::timestamp || (value.integer > -time_ms_max && value.integer < time_ms_max);
-}
-
 void take_subtype(parquet::Field& field, const Column& column) {
     if (column.subtype == record::Subtype::date) field.type = parquet::Type::date;
     if (column.subtype == record::Subtype::microseconds) field.type = parquet::Type::timestamp_us;
@@ -52,34 +40,16 @@ void take_subtype(parquet::Field& field, const Column& column) {
     field.scale = column.scale;
 }
 
-// The field holds no text, but the value comes as text.
-bool is_read_from_text(const parquet::Field& field, const store::Value& value) {
-    return field.type == parquet::Type::decimal || field.type == parquet::Type::date ||
-           (field.type == parquet::Type::timestamp_us && value.type == store::ValueType::text);
-}
-
-bool fits_field(const parquet::Field& field, Type type, const store::Value& value) {
-    if (value.type == store::ValueType::null || !is_read_from_text(field, value)) return fits_column(type, value);
-    if (value.type != store::ValueType::text) return false;
-    return field.type == parquet::Type::decimal ? parquet::decimal_bytes(field, value.text).has_value()
-                                                : record::parse_time_literal(value.text).has_value();
-}
-
-Error value_misfit(const std::string& column, const parquet::Field& field) {
+Error value_misfit(const std::string& column, const parquet::Field& field, const store::Value& value) {
+    if (value.type == store::ValueType::null)
+        return make_error(Errc::invalid_argument, column,
+                          " is NULL, but the table requires a value. To keep such rows, make its column optional");
     const std::string limit =
         field.type == parquet::Type::decimal
             ? concat(", which has ", field.precision - field.scale, " digits before the point in these files")
             : "";
     return make_error(Errc::invalid_argument, "the value of ", column, " does not fit the column's type", limit,
-                      ". To keep such values, make the column TEXT");
-}
-
-std::int64_t time_of_cell(const store::Value& value) {
-    return value.type == store::ValueType::text ? record::parse_time_literal(value.text).value_or(0) : value.integer;
-}
-
-std::int32_t day_number(std::int64_t time_ms) {
-    return static_cast<std::int32_t>(time_ms / ms_a_day - (time_ms % ms_a_day < 0 ? 1 : 0));
+                      ". To keep such values, make the column TEXT, or wider in a table of your own");
 }
 
 }  // namespace
@@ -137,51 +107,68 @@ std::int64_t plain_time_ms(const parquet::Field& field, std::string_view value) 
     return field.type == parquet::Type::date ? number * ms_a_day : number / 1000 - (number % 1000 < 0 ? 1 : 0);
 }
 
+DataFiles::DataFiles(const Sink& sink, std::vector<parquet::Field> fields, std::optional<PartitionSpec> spec)
+    : sink_(sink), fields_(std::move(fields)), spec_(std::move(spec)), columns_(sink.relation.columns) {
+    for (const Type type : {Type::integer, Type::integer, Type::timestamp})
+        if (columns_.size() < fields_.size()) columns_.push_back({fields_[columns_.size()].name, type});
+}
+
+store::Value DataFiles::value_of(const Row& row, std::size_t field) const {
+    const std::size_t own = sink_.relation.columns.size();
+    if (field < own) return row.values[field];
+    return store::Value::of(field == own ? row.partition : field == own + 1 ? row.offset : row.time_ms);
+}
+
+std::optional<store::Value> DataFiles::stored(const Row& row, std::size_t field) {
+    // Plain files take any timestamp that a Kafka client has sent.
+    if (!spec_ && field >= sink_.relation.columns.size()) return value_of(row, field);
+    return stored_value(columns_[field], value_of(row, field), fields_[field], scratch_);
+}
+
 Status DataFiles::add(std::span<const Row> rows) {
-    const Relation& relation = sink_.relation;
     const bool is_parquet = sink_.format != FileFormat::ndjson;
     for (const Row& row : rows) {
-        for (std::size_t c = 0; is_parquet && c < relation.columns.size(); c++) {
-            if (!fits_field(fields_[c], relation.columns[c].type, row.values[c]))
-                return value_misfit(relation.columns[c].name, fields_[c]);
-        }
+        for (std::size_t c = 0; is_parquet && c < fields_.size(); c++)
+            if (!stored(row, c)) return value_misfit(columns_[c].name, fields_[c], value_of(row, c));
     }
     if (mixes_ && !rows.empty()) open_main_day(rows);
     for (const Row& row : rows) {
-        const Day day = day_of(row);
+        const Partition& partition = partition_of(row);
         if (is_parquet) {
-            add_parquet_row(next_row_of(!mixes_ || days_.contains(day) ? day : Day(mixed_days)), row);
+            add_parquet_row(!mixes_ || open_.contains(partition) ? next_row_of(partition) : next_row_of({}), row);
             continue;
         }
-        DataFile& file = days_[day].file;
+        DataFile& file = open_[partition].file;
         file.rows++;
         file.bytes.append(row.json).push_back('\n');
     }
     return {};
 }
 
-DataFiles::Day DataFiles::day_of(const Row& row) const {
-    if (sink_.relation.kind == Relation::Kind::keyed) return mixed_days;
-    if (sink_.format != FileFormat::iceberg || !sink_.relation.time_column) return day_number(row.time_ms);
-    const store::Value& time = row.values[*sink_.relation.time_column];  // readers rely on the column's own day
-    return time.type == store::ValueType::null ? Day() : day_number(time_of_cell(time));
+const Partition& DataFiles::partition_of(const Row& row) {
+    if (!spec_) return partition_ = {floor_divided(row.time_ms, ms_a_day)};
+    partition_.clear();
+    for (const PartitionField& field : spec_->fields)
+        partition_.push_back(field.source ? field.apply(stored(row, *field.source).value_or(store::Value()))
+                                          : PartitionValue());
+    return partition_;
 }
 
 // The day with most of these rows gets a file, if there are few files or it has many rows.
 void DataFiles::open_main_day(std::span<const Row> rows) {
-    std::map<Day, std::size_t> counts;
+    std::map<Partition, std::size_t> counts;
     for (const Row& row : rows)
-        counts[day_of(row)]++;
+        counts[partition_of(row)]++;
     const auto main = std::ranges::max_element(counts, {}, [](const auto& day) { return day.second; });
-    if (days_.size() < main_days_max || main->second >= main_day_rows_min) days_.try_emplace(main->first);
+    if (open_.size() < main_days_max || main->second >= main_day_rows_min) open_.try_emplace(main->first);
     // In order, the rows of two days meet at midnight.
-    if (counts.size() == 2 && days_.size() < main_days_max)
+    if (counts.size() == 2 && open_.size() < main_days_max)
         for (const auto& [day, count] : counts)
-            days_.try_emplace(day);
+            open_.try_emplace(day);
 }
 
-parquet::Writer& DataFiles::next_row_of(Day day) {
-    Open& open = days_[day];
+parquet::Writer& DataFiles::next_row_of(const Partition& partition) {
+    Open& open = open_[partition];
     open.file.rows++;
     if (!open.parquet) open.parquet = std::make_unique<parquet::Writer>(fields_);
     return *open.parquet;
@@ -190,7 +177,8 @@ parquet::Writer& DataFiles::next_row_of(Day day) {
 void DataFiles::add_plain(std::span<const parquet::PlainValue> values) {
     const std::size_t time = time_field_of(sink_, fields_);
     const parquet::PlainValue when = values[time];
-    parquet::Writer& writer = next_row_of(when ? day_number(plain_time_ms(fields_[time], *when)) : Day());
+    parquet::Writer& writer =
+        next_row_of({when ? floor_divided(plain_time_ms(fields_[time], *when), ms_a_day) : PartitionValue()});
     for (std::size_t c = 0; c < fields_.size(); c++) {
         const parquet::PlainValue& value = values[c];
         if (!value) continue;
@@ -198,67 +186,51 @@ void DataFiles::add_plain(std::span<const parquet::PlainValue> values) {
             writer.add_bytes(c, *value);
         else if (fields_[c].type == parquet::Type::real)
             writer.add_real(c, std::bit_cast<double>(plain_integer(*value)));
+        else if (fields_[c].type == parquet::Type::real32)
+            writer.add_real(c, double{std::bit_cast<float>(WireReader(*value).u32())});
         else
             writer.add_integer(c, plain_integer(*value));
     }
     writer.end_row();
 }
 
-void DataFiles::add_parquet_row(parquet::Writer& writer, const Row& row) const {
-    const std::vector<Column>& columns = sink_.relation.columns;
-    const auto add_integer = [&](std::size_t c, std::int64_t value) {
-        if (fields_[c].type == parquet::Type::real) return writer.add_real(c, static_cast<double>(value));
-        writer.add_integer(c, fields_[c].type == parquet::Type::timestamp_us ? value * 1000 : value);
-    };
-    for (std::size_t c = 0; c < columns.size(); c++) {
-        const store::Value& value = row.values[c];
-        const Type type = columns[c].type;
-        if (value.type == store::ValueType::null) continue;
-        if (fields_[c].type == parquet::Type::decimal) {
-            writer.add_bytes(c, parquet::decimal_bytes(fields_[c], value.text).value_or(""));
-        } else if (fields_[c].type == parquet::Type::date) {
-            writer.add_integer(c, day_number(time_of_cell(value)));
-        } else if (is_read_from_text(fields_[c], value)) {
-            writer.add_integer(c, record::microseconds_of(value.text, time_of_cell(value)));
-        } else if (value.type == store::ValueType::text || value.type == store::ValueType::blob) {
-            writer.add_bytes(c, value.text);
-        } else if (type == Type::text || type == Type::json || type == Type::blob) {
-            std::string digits;
-            append_plain(digits, type, value);
-            writer.add_bytes(c, digits);
-        } else if (value.type == store::ValueType::real) {
+void DataFiles::add_parquet_row(parquet::Writer& writer, const Row& row) {
+    for (std::size_t c = 0; c < fields_.size(); c++) {
+        const store::Value value = stored(row, c).value_or(store::Value());
+        if (value.type == store::ValueType::integer)
+            writer.add_integer(c, value.integer);
+        else if (value.type == store::ValueType::real)
             writer.add_real(c, value.real);
-        } else {
-            add_integer(c, value.integer);
-        }
+        else if (value.type != store::ValueType::null)
+            writer.add_bytes(c, value.text);
     }
-    const std::array<std::int64_t, 3> added{row.partition, row.offset, row.time_ms};
-    for (std::size_t c = columns.size(); c < fields_.size(); c++)
-        add_integer(c, added.at(c - columns.size()));
     writer.end_row();
 }
 
 std::size_t DataFiles::held_bytes() const {
     std::size_t bytes = 0;
-    for (const auto& [day, open] : days_)
+    for (const auto& [partition, open] : open_)
         bytes += open.parquet ? open.parquet->bytes() : open.file.bytes.size();
     return bytes;
 }
 
 bool DataFiles::is_full() const {
-    return held_bytes() >= data_bytes_max || days_.size() >= open_days_max;
+    return held_bytes() >= data_bytes_max || open_.size() >= (is_daily() ? open_days_max : open_partitions_max);
 }
 
 std::vector<DataFile> DataFiles::take() {
     std::vector<DataFile> files;
-    files.reserve(days_.size());
-    for (auto& [day, open] : days_) {
-        open.file.is_mixed = day == mixed_days;
-        open.file.day = open.file.is_mixed ? Day() : day;
-        open.file.folder =
-            open.file.is_mixed
-                ? "mixed"
-                : day_key(sink_) + '=' + (day ? record::format_rfc3339(*day * ms_a_day).substr(0, 10) : "null");
+    files.reserve(open_.size());
+    for (auto& [partition, open] : open_) {
+        open.file.partition = partition;
+        open.file.is_mixed = mixes_ && partition.empty();
+        if (open.file.is_mixed) {
+            open.file.folder = "mixed";
+        } else if (is_daily()) {
+            const std::int64_t* const day = std::get_if<std::int64_t>(&partition.front());
+            open.file.folder = day_key(sink_) + '=' +
+                               (day != nullptr ? record::format_rfc3339(*day * ms_a_day).substr(0, 10) : "null");
+        }
         if (open.parquet) {
             open.parquet->finish();
             open.file.bytes = open.parquet->take();
@@ -267,7 +239,7 @@ std::vector<DataFile> DataFiles::take() {
         open.file.size = std::ssize(open.file.bytes);
         files.push_back(std::move(open.file));
     }
-    days_.clear();
+    open_.clear();
     return files;
 }
 

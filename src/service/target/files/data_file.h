@@ -1,10 +1,10 @@
-// Rows on their way into Parquet or NDJSON files, one for each day, or one for all rows that can change. They are kept
-// in memory until the commit.
+// Rows on their way into Parquet or NDJSON files, one for each partition. They are kept in memory until the commit.
 #pragma once
 
 #include "base/result.h"
 #include "parquet/values.h"
 #include "parquet/writer.h"
+#include "target/files/partitions.h"
 #include "target/target.h"
 
 #include <cstddef>
@@ -21,9 +21,9 @@
 namespace weir::target {
 
 struct DataFile {
-    std::optional<std::int32_t> day;  // since 1970; nullopt: the rows' time is NULL
-    bool is_mixed = false;            // its rows are of any days
-    std::string folder;               // "day=2026-01-31"
+    Partition partition;
+    bool is_mixed = false;  // its rows are of any days
+    std::string folder;     // "day=2026-01-31"; empty unless the files are by day
     std::string bytes;
     std::int64_t size = 0;  // of the bytes, also once they are moved away
     std::int64_t rows = 0;
@@ -41,8 +41,9 @@ std::int64_t plain_time_ms(const parquet::Field& field, std::string_view value);
 
 class DataFiles {
   public:
-    // `fields`: those of fields_of(), with their ids if they have any. `sink` outlives this object.
-    DataFiles(const Sink& sink, std::vector<parquet::Field> fields) : sink_(sink), fields_(std::move(fields)) {}
+    // `fields`: those of fields_of(), as the table has them. Without `spec`, a row goes to the day of Row::time_ms.
+    // `sink` outlives this object.
+    DataFiles(const Sink& sink, std::vector<parquet::Field> fields, std::optional<PartitionSpec> spec = {});
 
     // All rows or none. Errors: invalid_argument (a value does not fit its column's type).
     Status add(std::span<const Row> rows);
@@ -59,17 +60,23 @@ class DataFiles {
         std::unique_ptr<parquet::Writer> parquet;
         DataFile file;
     };
-    using Day = std::optional<std::int32_t>;
-    static constexpr std::int32_t mixed_days = INT32_MIN;
 
-    Day day_of(const Row& row) const;
+    bool is_daily() const { return !spec_ || spec_->is_daily; }
+    store::Value value_of(const Row& row, std::size_t field) const;
+    // The results of these two last until the next call.
+    std::optional<store::Value> stored(const Row& row, std::size_t field);
+    const Partition& partition_of(const Row& row);
     void open_main_day(std::span<const Row> rows);
-    parquet::Writer& next_row_of(Day day);
-    void add_parquet_row(parquet::Writer& writer, const Row& row) const;
+    parquet::Writer& next_row_of(const Partition& partition);
+    void add_parquet_row(parquet::Writer& writer, const Row& row);
 
     const Sink& sink_;
     const std::vector<parquet::Field> fields_;
-    std::map<Day, Open> days_;
+    const std::optional<PartitionSpec> spec_;
+    std::vector<Column> columns_;     // one for each field
+    std::map<Partition, Open> open_;  // the mixed file has the empty partition
+    Partition partition_;
+    std::string scratch_;
     bool mixes_ = false;
 };
 

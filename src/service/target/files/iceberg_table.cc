@@ -5,13 +5,17 @@
 #include "base/number_text.h"
 #include "base/text.h"
 #include "base/wire.h"
+#include "record/fingerprint.h"
 #include "record/inflate.h"
+#include "record/subtypes.h"
 #include "record/time.h"
 #include "target/column_names.h"
+#include "target/files/avro_file.h"
 #include "target/files/data_file.h"
 #include "target/sinks/sinks.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <set>
 #include <utility>
@@ -22,12 +26,31 @@ namespace {
 constexpr std::int64_t metadata_kept_ms = 86'400'000, replaced_rows_kept_ms = 3'600'000;
 constexpr std::size_t metadata_bytes_max = 64 * limits::mib;
 constexpr std::int64_t commit_us_max = 60'000'000;
-constexpr std::size_t many_snapshots = 1'000;  // then the sink warns
+constexpr std::size_t many_snapshots = 1'000;       // then the sink warns
+constexpr std::size_t catalog_snapshots_max = 500;  // they fit into the 1 MB of metadata that BigQuery's catalog takes
+constexpr std::int64_t failed_expiry_pause_ms = 600'000;
 
 constexpr const char* expired_files_property = "weir.expired-files";  // no longer needed from this version on
 constexpr const char* expired_time_property = "weir.expired-at-ms";   // of the newest snapshot that had them
 constexpr const char* cleaned_property = "weir.cleaned-version";      // the expired files up to this one are removed
 constexpr const char* position_member = "weir.position";              // of a snapshot's summary
+constexpr const char* ranges_member = "weir.ranges";  // of a manifest list's metadata; a summary's has that file's URI
+constexpr std::array manifest_prefixes{"manifest-", "mixed-", "replaced-"};  // by ManifestKind, without a catalog
+
+// It follows from the snapshot's id, so a manifest list shows which manifests are ours.
+std::string commit_uuid(std::int64_t snapshot) {
+    const std::string id(bytes_of(lei64(snapshot)));
+    return record::uuid_of_text(to_hex(id) + to_hex(bytes_of(le64(record::fingerprint({}, id).hi)))).value_or("");
+}
+
+std::string manifest_name_in_catalog(std::int64_t snapshot, IcebergTable::ManifestKind kind) {
+    return concat(commit_uuid(snapshot), "-m", static_cast<int>(kind), ".avro");
+}
+
+// Of a row's two columns for its place. The rows of other programs have none.
+std::string place_text(const parquet::PlainValue& partition, const parquet::PlainValue& offset) {
+    return partition && offset ? place_of(plain_integer(*partition), plain_integer(*offset)) : "NULL";
+}
 
 // The files vN.metadata.json of a table. Other programs may compress theirs.
 class VersionFiles {
@@ -85,6 +108,7 @@ class VersionFiles {
 
 std::string key_text(const parquet::Field& field, const parquet::PlainValue& value) {
     if (!value) return "NULL";
+    if (field.type == parquet::Type::uuid) return record::uuid_of_text(to_hex(*value)).value_or("");
     if (parquet::physical_of(field.type) >= parquet::Physical::bytes) return in_sql_quotes(*value, '\'');
     if (field.type == parquet::Type::timestamp_us) return record::format_rfc3339(plain_time_ms(field, *value));
     if (field.type != parquet::Type::real) return std::to_string(plain_integer(*value));
@@ -155,7 +179,15 @@ Result<std::optional<std::string>> IcebergTable::read_from_folder() {
     const VersionFiles::Range listed = TRY(VersionFiles(store(), folder_).list());
     version_ = listed.newest;
     oldest_ = listed.oldest;
-    if (version_ == 0) return std::optional<std::string>();
+    if (version_ == 0) {
+        TRY(store().list(folder_ + '0', [this](const StoredFile& file) -> Status {
+            if (!file.path.ends_with(".metadata.json")) return {};
+            return unusable(
+                "belongs to a catalog, which would not see the sink's commits. Write through a connection to that "
+                "catalog, or use another target");
+        }));
+        return std::optional<std::string>();
+    }
     std::optional<std::string> text = TRY(read_version(version_));
     if (!text) return busy();
     return text;
@@ -220,6 +252,31 @@ bool IcebergTable::follow_renames() {
     return followed.note != note;
 }
 
+Result<bool> IcebergTable::match_schema() {
+    const Result<bool> is_changed = table_.match_schema(sink_, fields_);
+    return is_changed ? is_changed : unusable(is_changed.error().detail);
+}
+
+bool IcebergTable::is_rolled_back() const {
+    return table_.has_undone(position_member, position_);
+}
+
+bool IcebergTable::is_own(const Manifest& manifest, ManifestKind kind) {
+    const std::string name = name_of(manifest.uri);
+    return name.starts_with(manifest_prefixes.at(static_cast<std::size_t>(kind))) ||
+           name == manifest_name_in_catalog(manifest.snapshot, kind);
+}
+
+Result<std::string> IcebergTable::read_ranges() {
+    const std::string uri = table_.newest_summary(ranges_member);
+    if (uri.empty()) return std::string();
+    Result<std::string> bytes = store().get(path_of(uri));
+    if (!bytes && bytes.error().code == Errc::not_found) return std::string();
+    if (!bytes || uri != table_.current_list()) return bytes;  // of ranges_path()
+    AvroFile list = TRY(AvroFile::open(bytes.value()));
+    return std::string(list.metadata[ranges_member]);
+}
+
 // The hint has just been written, so a store that obeys If-None-Match does not take it again.
 Status IcebergTable::check_store() {
     if (sink_.connection.kind != connection::Kind::s3) return {};
@@ -245,8 +302,8 @@ Result<bool> IcebergTable::is_current() {
 // The metadata is not trusted to stay within the table's folder.
 Result<std::string> IcebergTable::data_path_of(const std::string& uri) const {
     if (const auto in_store = catalog_ ? catalog_->path_of(uri) : std::nullopt) return *in_store;
-    const std::string path = uri.substr(std::min(uri.size(), uri_of("").size()));
-    if (!catalog_ && uri.starts_with(place() + '/') && check_path(path)) return path;
+    const std::string plain = plain_uri(uri), path = plain.substr(std::min(plain.size(), uri_of("").size()));
+    if (!catalog_ && plain.starts_with(place() + '/') && check_path(path)) return path;
     return unusable("has a file outside its folder, " + uri, Errc::io);
 }
 
@@ -264,8 +321,7 @@ OnPlainRow IcebergTable::shower(std::int64_t from_ms, const OnContent& on_row) c
             if (const auto& value = values[c]) WireWriter(content += std::to_string(c)).bytes(*value);
         for (const std::size_t c : relation.key)
             key += (key.empty() ? "" : ", ") + key_text(fields_[c], values[c]);
-        if (relation.kind == Relation::Kind::events)
-            key = place_of(plain_integer(values[own].value_or("")), plain_integer(values[own + 1].value_or("")));
+        if (relation.kind == Relation::Kind::events) key = place_text(values[own], values[own + 1]);
         return on_row(key, content);
     };
 }
@@ -280,10 +336,15 @@ Result<std::vector<OwnFile>> IcebergTable::files_in(const Manifest& manifest) {
     return unusable("has a damaged manifest: " + manifest.uri);
 }
 
-Status IcebergTable::put_manifest(ManifestWriter& manifest, const std::string& name) {
+Status IcebergTable::put_manifest(ManifestWriter& manifest, ManifestKind kind) {
     if (manifest.empty()) return {};
-    const std::string path = folder_ + name;
-    TRY(store().put(path, manifest.finish(uri_of(path), table_.manifest_metadata(manifest.listed().spec))));
+    const Manifest& listed = manifest.listed();
+    const std::string path = folder_ + (catalog_ ? manifest_name_in_catalog(listed.snapshot, kind)
+                                                 : concat(manifest_prefixes.at(static_cast<std::size_t>(kind)),
+                                                          listed.sequence, '-', listed.snapshot, ".avro"));
+    const bool has_defaults =
+        has_catalog() || sink_.in_force >= Format::v7;  // 0.5 does not know the names in a catalog
+    TRY(store().put(path, manifest.finish(uri_of(path), table_.manifest_metadata(listed.spec), has_defaults)));
     manifests_.push_back(manifest.listed());
     return {};
 }
@@ -294,15 +355,23 @@ void IcebergTable::forget_empty_manifests(std::int64_t but_of_snapshot) {
     });
 }
 
+// This is a commit of its own, so rows also reach a catalog that allows no expiry.
+void IcebergTable::expire_in_catalog() {
+    const std::size_t count = table_.snapshot_count();
+    if (count > catalog_snapshots_max && (text_.empty() || clock_.wall_ms() < next_expiry_ms_)) return;
+    snapshots_warning_ = count <= many_snapshots ? ""
+                                                 : "the table has over 1,000 snapshots, which each commit reads. Let "
+                                                   "the catalog expire them, or raise EVERY";
+    if (count <= catalog_snapshots_max || table_.expire_snapshots(clock_.wall_ms(), position_member).gone.empty())
+        return;
+    if (const Result<bool> published = publish(); !published) {
+        snapshots_warning_ = "old snapshots were not expired, so let the catalog do that: " + published.error().detail;
+        next_expiry_ms_ = clock_.wall_ms() + failed_expiry_pause_ms;
+    }
+}
+
 // Notes the metadata files that only the expired snapshots had.
 Status IcebergTable::expire_snapshots() {
-    if (catalog_) {
-        snapshots_warning_ = table_.snapshot_count() <= many_snapshots
-                                 ? ""
-                                 : "the table has over 1,000 snapshots, which each commit reads. Let the catalog "
-                                   "expire them, or raise EVERY";
-        return {};
-    }
     const TableMetadata::Expired expired = table_.expire_snapshots(clock_.wall_ms());
     snapshots_warning_ = table_.snapshot_count() <= many_snapshots
                              ? ""
@@ -390,10 +459,17 @@ void IcebergTable::shut_out_older_runs() {
     table_.set_property(run_property(), std::to_string(sink_.run));
 }
 
-Result<bool> IcebergTable::commit_snapshot(std::int64_t snapshot, Json summary, std::string position) {
+Result<bool> IcebergTable::commit_snapshot(std::int64_t snapshot, Json summary, std::string position,
+                                           std::optional<std::string> ranges) {
     text_.clear();
-    const std::string list = list_path(snapshot);
-    TRY(store().put(list, encode_manifest_list(manifests_)));
+    const std::string list = catalog_ ? concat(folder_, "snap-", snapshot, "-1-", commit_uuid(snapshot), ".avro")
+                                      : concat(folder_, "snap-", table_.next_sequence(), '-', snapshot, ".avro");
+    std::map<std::string, std::string> of_list;
+    if (ranges) {
+        of_list[ranges_member] = std::move(*ranges);
+        summary[ranges_member] = uri_of(list);
+    }
+    TRY(store().put(list, encode_manifest_list(manifests_, std::move(of_list))));
     forget_empty_manifests();
     std::int64_t files = 0, rows = 0;
     for (const Manifest& one : manifests_) {
@@ -408,15 +484,15 @@ Result<bool> IcebergTable::commit_snapshot(std::int64_t snapshot, Json summary, 
     table_.set_property(position_property(), position);
     if (cleaned_ > 0) table_.set_property(cleaned_property, std::to_string(cleaned_));
     shut_out_older_runs();
-    TRY(expire_snapshots());
+    if (!catalog_) TRY(expire_snapshots());
     if (!TRY(publish())) return false;
     position_ = std::move(position);
+    if (catalog_) expire_in_catalog();
     return true;
 }
 
 Status IcebergTable::describe(std::span<const Row> rows, const OnContent& on_row) {
-    DataFiles files(sink_, fields_);
-    files.mix_days();
+    DataFiles files(sink_, fields_, PartitionSpec());
     TRY(files.add(rows));
     for (const DataFile& file : files.take())
         TRY(read_data_file(file.bytes, fields_, shower(INT64_MIN, on_row)));
@@ -428,6 +504,22 @@ Status IcebergTable::scan(std::int64_t from_ms, const OnContent& on_row) {
     for (const Manifest& manifest : manifests_) {
         for (const OwnFile& file : TRY(decode_live_files(TRY(store().get(path_of(manifest.uri))))))
             TRY(read_file(file, shower(from_ms, on_row)));
+    }
+    return {};
+}
+
+// A row that a delete file has removed still counts, because somebody has deleted it on purpose.
+Status IcebergTable::scan_places(const OnContent& on_row) {
+    const std::size_t own = sink_.relation.columns.size();
+    const auto show = [&on_row](std::span<const parquet::PlainValue> values) {
+        return on_row(place_text(values[0], values[1]), "");
+    };
+    for (const Manifest& manifest : manifests_) {
+        if (manifest.content != 0) continue;
+        for (const OwnFile& file : TRY(decode_live_files(TRY(store().get(path_of(manifest.uri)))))) {
+            const StoredFile stored{TRY(data_path_of(file.uri)), "", file.size};
+            TRY(read_data_file(store(), stored, sink_.scratch_dir, {fields_.at(own), fields_.at(own + 1)}, show));
+        }
     }
     return {};
 }

@@ -7,7 +7,8 @@
 // run that wakes up late finds either the next name taken, or its own version gone.
 //
 // A table of an outside catalog (catalog_table.h) has neither file. The catalog may compact and expire it, so the sink
-// expires no snapshot there, and removes no file.
+// removes no file there, and expires its own snapshots only when there are very many. Some catalogs check the names of
+// files, so there they have those of Iceberg's Java library.
 //
 // Calls that look at the metadata belong inside guarded(). Errors: those of target.h. Owner: one thread.
 #pragma once
@@ -33,6 +34,8 @@ namespace weir::target {
 class IcebergTable {
   public:
     static constexpr int commit_attempts_max = 10;
+    // The sink's manifests list files with partitions, mixed files, or the files that a snapshot has replaced.
+    enum class ManifestKind : std::uint8_t { live, mixed, replaced };
 
     explicit IcebergTable(const Sink& sink);  // which outlives it
 
@@ -64,6 +67,8 @@ class IcebergTable {
     Result<bool> is_current();
     // Makes fields(), and renames the table's columns that the relation has renamed. True: the metadata has changed.
     bool follow_renames();
+    Result<bool> match_schema();  // as that of TableMetadata, for fields()
+    bool is_rolled_back() const;  // to before position()
     Status remove_hint_checksum();
     Status write_hint();
     Status check_store();  // after write_hint() or a commit
@@ -71,29 +76,27 @@ class IcebergTable {
     static std::string name_of(const std::string& uri) { return uri.substr(uri.rfind('/') + 1); }
     std::string path_of(const std::string& uri) const;  // of a metadata file
     Result<std::string> data_path_of(const std::string& uri) const;
-    // Returns how the manifests of the next snapshot end. No other run has these names.
-    std::string file_name(std::int64_t snapshot) const {
-        return concat(table_.next_sequence(), '-', snapshot, ".avro");
-    }
-    std::string list_path(std::int64_t snapshot) const { return folder_ + "snap-" + file_name(snapshot); }
-    // Returns the path of a snapshot's key ranges. That file is removed together with its manifest list.
-    std::string ranges_path(const std::string& list_uri) const;
+    static bool is_own(const Manifest& manifest, ManifestKind kind);
+    // Returns the key ranges that commit_snapshot() was given. Empty: another program has changed the table since.
+    Result<std::string> read_ranges();
 
     bool has_delete_files() const;
     Result<std::vector<OwnFile>> files_in(const Manifest& manifest);
     Status read_file(const OwnFile& file, const OnPlainRow& on_row);
-    // These two work as those of Target do.
+    // These three work as those of Target do.
     Status describe(std::span<const Row> rows, const OnContent& on_row);
     Status scan(std::int64_t from_ms, const OnContent& on_row);
+    Status scan_places(const OnContent& on_row);
 
     void begin_changes() { text_.clear(); }  // until they are committed, is_current() is false
-    // Adds a manifest to manifests(), unless it is empty. One named "replaced-..." has the files that are to go.
-    Status put_manifest(ManifestWriter& manifest, const std::string& name);
+    // Adds a manifest to manifests(), unless it is empty.
+    Status put_manifest(ManifestWriter& manifest, ManifestKind kind);
     // A manifest that only names deleted files matters only to the snapshot that deleted them.
     void forget_empty_manifests(std::int64_t but_of_snapshot = -1);
     void shut_out_older_runs();  // from the next version on
     // Commits manifests() as a snapshot, and adds their totals to `summary`. False: somebody else has committed first.
-    Result<bool> commit_snapshot(std::int64_t snapshot, Json summary, std::string position);
+    Result<bool> commit_snapshot(std::int64_t snapshot, Json summary, std::string position,
+                                 std::optional<std::string> ranges = {});
     Result<bool> publish();  // commits metadata() as it is. False: it must be read again
 
     // Removes each version a day after the next one took its place, with the files that had expired by then.
@@ -113,6 +116,9 @@ class IcebergTable {
     Result<std::vector<Manifest>> read_list(const std::string& uri);
     OnPlainRow shower(std::int64_t from_ms, const OnContent& on_row) const;
     Status expire_snapshots();
+    void expire_in_catalog();
+    // Versions up to 0.5 kept a snapshot's key ranges in this file. It is removed together with the manifest list.
+    std::string ranges_path(const std::string& list_uri) const;
     Result<bool> create_version(const std::string& text);
     Status remove_replaced_files(const std::string& manifest_uri);
     Status remove_expired_files(const TableMetadata& of_version);
@@ -129,7 +135,7 @@ class IcebergTable {
     std::int64_t version_ = 0, oldest_ = INT64_MAX;
     std::int64_t cleaned_ = 0;     // the expired files up to this version are removed
     std::int64_t checked_us_ = 0;  // when version_ was last known to be the newest
-    std::int64_t next_removal_ms_ = 0, next_cleaning_ms_ = 0;
+    std::int64_t next_removal_ms_ = 0, next_cleaning_ms_ = 0, next_expiry_ms_ = 0;
     std::string position_;
     std::string store_warning_, snapshots_warning_, names_warning_;
 };

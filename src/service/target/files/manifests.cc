@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <utility>
 
 namespace weir::target {
@@ -16,8 +17,12 @@ namespace {
 
 enum EntryStatus : std::uint8_t { entry_existing = 0, entry_added = 1, entry_deleted = 2 };
 
-std::string avro_field(const char* name, const std::string& type, int id) {
-    return concat(R"({"name":")", name, R"(","type":)", type, R"(,"field-id":)", id, '}');
+constexpr std::string_view null_default = R"(,"default":null)";
+
+// The only unions are those of avro_optional().
+std::string avro_field(std::string_view name, const std::string& type, int id) {
+    return concat(R"({"name":")", name, R"(","type":)", type, type.starts_with('[') ? null_default : "",
+                  R"(,"field-id":)", id, '}');
 }
 std::string avro_record(const std::string& name, const std::vector<std::string>& fields) {
     return concat(R"({"type":"record","name":")", name, R"(","fields":[)", join_with(fields, ","), "]}");
@@ -36,15 +41,85 @@ std::string avro_map(const char* name, int id, int key_id, const char* value_typ
     return avro_field(name, avro_optional(R"({"type":"array","logicalType":"map","items":)" + item + '}'), id);
 }
 
-std::string manifest_schema(bool has_day) {
-    std::vector<std::string> day;
-    if (has_day) day.push_back(avro_field("_day", avro_optional(R"({"type":"int","logicalType":"date"})"), 1000));
+std::string avro_type_of(const PartitionField& field) {
+    using enum parquet::Type;
+    const parquet::Type type = field.result_type();
+    if (type == date) return R"({"type":"int","logicalType":"date"})";
+    if (type == time_us) return R"({"type":"long","logicalType":"time-micros"})";
+    if (type == uuid) return concat(R"({"type":"fixed","size":16,"logicalType":"uuid","name":"uuid_)", field.id, "\"}");
+    if (type == timestamp_us || type == local_timestamp_us)
+        return concat(R"({"type":"long","logicalType":"timestamp-micros","adjust-to-utc":)",
+                      type == timestamp_us ? "true}" : "false}");
+    return type == boolean ? "\"boolean\""
+           : type == int32 ? avro_int
+           : type == int64 ? avro_long
+           : type == text  ? avro_string
+                           : avro_bytes;
+}
+
+// Readers find a field by its id, so any name can stand for one that Avro does not allow.
+std::string avro_name_of(const PartitionField& field) {
+    const auto is_allowed = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_'; };
+    return std::ranges::all_of(field.name, is_allowed) && field.name >= "A" ? field.name : concat("_field_", field.id);
+}
+
+void put_partition_value(AvroOut& out, parquet::Type type, const PartitionValue& value) {
+    out.present(value != PartitionValue());
+    if (const auto* number = std::get_if<std::int64_t>(&value)) {
+        if (type == parquet::Type::boolean)
+            out.out += static_cast<char>(*number);
+        else
+            out.number(*number);
+    } else if (const auto* bytes = std::get_if<std::string>(&value)) {
+        if (type != parquet::Type::uuid) out.number(std::ssize(*bytes));
+        out.out += *bytes;
+    }
+}
+
+PartitionValue take_partition_value(WireReader& in, std::string_view avro_type) {
+    if (read_zigzag(in) == 0) return {};
+    if (avro_type == "boolean") return std::int64_t{in.u8()};
+    if (avro_type == "int" || avro_type == "long") return read_zigzag(in);
+    return std::string(in.take(avro_type == "fixed" ? 16 : static_cast<std::size_t>(read_zigzag(in))));
+}
+
+// Returns Avro's type of each partition field in a manifest_schema().
+Result<std::vector<std::string>> partition_types_in(std::string_view schema) {
+    std::vector<std::string> types;
+    try {
+        const nlohmann::json file = nlohmann::json::parse(schema).at("fields").at(4).at("type");
+        for (const nlohmann::json& field : file.at("fields").at(3).at("type").at("fields")) {
+            const nlohmann::json& type = field.at("type").at(1);
+            types.push_back((type.is_object() ? type.at("type") : type).get<std::string>());
+        }
+    } catch (const nlohmann::json::exception& failure) {
+        return Error{Errc::corrupt, failure.what()};
+    }
+    return types;
+}
+
+// The table spec's "single-value serialization".
+std::optional<std::string> bound_bytes(parquet::Type type, const PartitionValue& value) {
+    if (const auto* bytes = std::get_if<std::string>(&value)) return *bytes;
+    const auto* const number = std::get_if<std::int64_t>(&value);
+    if (number == nullptr) return std::nullopt;
+    const bool is_short = parquet::physical_of(type) == parquet::Physical::int32;
+    return std::string(bytes_of(lei64(*number)).substr(0, type == parquet::Type::boolean ? 1 : is_short ? 4 : 8));
+}
+
+std::string manifest_schema(const PartitionSpec& spec) {
+    std::vector<std::string> partition;
+    partition.reserve(spec.fields.size());
+    for (const PartitionField& field : spec.fields)
+        partition.push_back(
+            avro_field(spec.is_daily ? "_day" : avro_name_of(field), avro_optional(avro_type_of(field)), field.id));
     const std::string file = avro_record(
-        "r2", {avro_field("content", avro_int, 134), avro_field("file_path", avro_string, 100),
-               avro_field("file_format", avro_string, 101), avro_field("partition", avro_record("r102", day), 102),
-               avro_field("record_count", avro_long, 103), avro_field("file_size_in_bytes", avro_long, 104),
-               avro_map("value_counts", 109, 119, avro_long), avro_map("null_value_counts", 110, 121, avro_long),
-               avro_map("lower_bounds", 125, 126, avro_bytes), avro_map("upper_bounds", 128, 129, avro_bytes)});
+        "r2",
+        {avro_field("content", avro_int, 134), avro_field("file_path", avro_string, 100),
+         avro_field("file_format", avro_string, 101), avro_field("partition", avro_record("r102", partition), 102),
+         avro_field("record_count", avro_long, 103), avro_field("file_size_in_bytes", avro_long, 104),
+         avro_map("value_counts", 109, 119, avro_long), avro_map("null_value_counts", 110, 121, avro_long),
+         avro_map("lower_bounds", 125, 126, avro_bytes), avro_map("upper_bounds", 128, 129, avro_bytes)});
     return avro_record(
         "manifest_entry",
         {avro_field("status", avro_int, 0), avro_field("snapshot_id", avro_optional(avro_long), 1),
@@ -104,9 +179,9 @@ Manifest listed_manifest(const nlohmann::json& record, std::map<int, std::string
 
 }  // namespace
 
-ManifestWriter::ManifestWriter(std::int64_t snapshot, std::int64_t sequence, std::optional<std::int64_t> plain_spec)
-    : has_days_(!plain_spec) {
-    listed_.spec = plain_spec.value_or(0);
+ManifestWriter::ManifestWriter(std::int64_t snapshot, std::int64_t sequence, const PartitionSpec& spec)
+    : spec_(spec), bounds_(spec.fields.size()) {
+    listed_.spec = spec.id;
     listed_.snapshot = snapshot;
     listed_.sequence = listed_.min_sequence = sequence;
 }
@@ -117,8 +192,8 @@ void ManifestWriter::add(const DataFile& file, const std::string& uri, const std
     entry.number(entry_added).present().number(listed_.snapshot);
     entry.present().number(listed_.sequence).present().number(listed_.sequence);
     entry.number(0).bytes(uri).bytes("PARQUET");
-    if (has_days_) entry.present(file.day.has_value());
-    if (file.day) entry.number(*file.day);
+    for (std::size_t f = 0; f < spec_.fields.size(); f++)
+        put_partition_value(entry, spec_.fields[f].result_type(), file.partition.at(f));
     entry.number(file.rows).number(file.size);
     using Statistics = parquet::ColumnStatistics;
     for (const auto count : {&Statistics::values, &Statistics::nulls}) {
@@ -137,13 +212,17 @@ void ManifestWriter::add(const DataFile& file, const std::string& uri, const std
     entries_.push_back(std::move(entry.out));
     listed_.added_files++;
     listed_.added_rows += file.rows;
-    note_day(file.day);
+    note_partition(file.partition);
 }
 
-void ManifestWriter::note_day(std::optional<std::int32_t> day) {
-    has_null_day_ |= !day;
-    first_day_ = std::min(first_day_, day.value_or(INT32_MAX));
-    last_day_ = std::max(last_day_, day.value_or(INT32_MIN));
+void ManifestWriter::note_partition(const Partition& partition) {
+    const PartitionValue null;
+    for (std::size_t f = 0; f < std::min(bounds_.size(), partition.size()); f++) {
+        Bounds& bounds = bounds_[f];
+        bounds.has_null |= partition[f] == null;
+        if (partition[f] != null && (bounds.lower == null || partition[f] < bounds.lower)) bounds.lower = partition[f];
+        if (bounds.upper < partition[f]) bounds.upper = partition[f];
+    }
 }
 
 void ManifestWriter::keep(const OwnFile& file) {
@@ -151,36 +230,38 @@ void ManifestWriter::keep(const OwnFile& file) {
     listed_.min_sequence = std::min(listed_.min_sequence, file.sequence);
     listed_.existing_files++;
     listed_.existing_rows += file.rows;
-    note_day(file.day);
+    note_partition(file.partition);
 }
 
 void ManifestWriter::remove(const OwnFile& file) {
     entries_.push_back(AvroOut().number(entry_deleted).present().number(listed_.snapshot).out + file.entry);
     listed_.deleted_files++;
     listed_.deleted_rows += file.rows;
-    note_day(file.day);
+    note_partition(file.partition);
 }
 
-std::string ManifestWriter::finish(const std::string& uri, const std::map<std::string, std::string>& metadata) {
-    std::string file = encode_avro_file(manifest_schema(has_days_), metadata, entries_);
+std::string ManifestWriter::finish(const std::string& uri, const std::map<std::string, std::string>& metadata,
+                                   bool has_defaults) {
+    std::string schema = manifest_schema(spec_);
+    while (!has_defaults && schema.find(null_default) != std::string::npos)
+        schema.erase(schema.find(null_default), null_default.size());
+    std::string file = encode_avro_file(schema, metadata, entries_);
     listed_.uri = uri;
     listed_.bytes = std::ssize(file);
     std::vector<PartitionSummary>& summaries = listed_.partitions.emplace();
-    if (!has_days_) return file;
-    PartitionSummary& days = summaries.emplace_back();
-    days.has_null = has_null_day_;
-    if (first_day_ <= last_day_) {
-        days.lower = bytes_of(lei32(first_day_));
-        days.upper = bytes_of(lei32(last_day_));
+    for (std::size_t f = 0; f < bounds_.size(); f++) {
+        const parquet::Type type = spec_.fields[f].result_type();
+        summaries.push_back(
+            {bounds_[f].has_null, bound_bytes(type, bounds_[f].lower), bound_bytes(type, bounds_[f].upper)});
     }
     return file;
 }
 
 Result<std::vector<OwnFile>> decode_own_manifest(std::string_view bytes) {
     const AvroFile manifest = TRY(AvroFile::open(bytes));
-    const bool has_day = manifest.schema == manifest_schema(true);
     Error damaged{Errc::corrupt, "it does not have the entries that a sink writes"};
-    if (manifest.codec != "null" || (!has_day && manifest.schema != manifest_schema(false))) return damaged;
+    if (!manifest.is_own) return damaged;
+    const std::vector<std::string> partition_types = TRY(partition_types_in(manifest.schema));
     std::vector<OwnFile> files;
     for (const AvroFile::Block& block : manifest.blocks) {
         WireReader in(block.bytes);
@@ -195,7 +276,8 @@ Result<std::vector<OwnFile>> decode_own_manifest(std::string_view bytes) {
         file.sequence = after(1);
         file.uri = in.take(static_cast<std::size_t>(after(3)));
         (void)in.take(static_cast<std::size_t>(after(0)));
-        if (has_day && after(0) == 1) file.day = static_cast<std::int32_t>(after(0));
+        for (const std::string& type : partition_types)
+            file.partition.push_back(take_partition_value(in, type));
         file.rows = after(0);
         file.size = after(0);
         while (after(1) == 1 && in.ok())
@@ -219,7 +301,7 @@ Result<std::vector<OwnFile>> decode_live_files(std::string_view bytes) {
     return files;
 }
 
-std::string encode_manifest_list(const std::vector<Manifest>& manifests) {
+std::string encode_manifest_list(const std::vector<Manifest>& manifests, std::map<std::string, std::string> metadata) {
     std::vector<std::string> records;
     records.reserve(manifests.size());
     for (const Manifest& one : manifests) {
@@ -240,7 +322,8 @@ std::string encode_manifest_list(const std::vector<Manifest>& manifests) {
         }
         records.push_back(std::move(record.out));
     }
-    return encode_avro_file(manifest_list_schema(), {{"format-version", "2"}}, records);
+    metadata["format-version"] = "2";
+    return encode_avro_file(manifest_list_schema(), std::move(metadata), records);
 }
 
 Result<std::vector<Manifest>> decode_manifest_list(std::string_view bytes) {

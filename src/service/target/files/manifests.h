@@ -38,7 +38,7 @@ struct Manifest {
 // An entry of a manifest that ManifestWriter wrote.
 struct OwnFile {
     std::string uri;
-    std::optional<std::int32_t> day;
+    Partition partition;
     std::int64_t snapshot = 0, sequence = 0, rows = 0, size = 0;
     std::vector<std::int64_t> field_ids;
     std::string entry;  // from its sequence number on
@@ -50,26 +50,32 @@ Result<std::vector<OwnFile>> decode_live_files(std::string_view bytes);
 // Builds a manifest of one snapshot.
 class ManifestWriter {
   public:
-    // `plain_spec`: the id of a spec without partitions. Without it, the files follow spec 0, which is by day.
-    ManifestWriter(std::int64_t snapshot, std::int64_t sequence, std::optional<std::int64_t> plain_spec = {});
+    ManifestWriter(std::int64_t snapshot, std::int64_t sequence, const PartitionSpec& spec);
     void add(const DataFile& file, const std::string& uri, const std::vector<parquet::Field>& fields);
     void keep(const OwnFile& file);
     void remove(const OwnFile& file);
     bool empty() const { return entries_.empty(); }
-    // Returns the file. `metadata` has the table's schema and partition spec.
-    std::string finish(const std::string& uri, const std::map<std::string, std::string>& metadata);
+    // Returns the file. `metadata` has the table's schema and partition spec. Iceberg asks for the defaults of optional
+    // fields, but version 0.5 takes a manifest with them for damaged.
+    std::string finish(const std::string& uri, const std::map<std::string, std::string>& metadata, bool has_defaults);
     const Manifest& listed() const { return listed_; }  // whole after finish()
 
   private:
-    void note_day(std::optional<std::int32_t> day);
+    struct Bounds {
+        bool has_null = false;
+        PartitionValue lower, upper;
+    };
+
+    void note_partition(const Partition& partition);
 
     Manifest listed_;
-    bool has_days_ = true, has_null_day_ = false;
-    std::int32_t first_day_ = INT32_MAX, last_day_ = INT32_MIN;
+    PartitionSpec spec_;
+    std::vector<Bounds> bounds_;  // for each of its fields
     std::vector<std::string> entries_;
 };
 
-std::string encode_manifest_list(const std::vector<Manifest>& manifests);
+std::string encode_manifest_list(const std::vector<Manifest>& manifests,
+                                 std::map<std::string, std::string> metadata = {});
 Result<std::vector<Manifest>> decode_manifest_list(std::string_view bytes);  // Errors: corrupt
 
 }  // namespace weir::target

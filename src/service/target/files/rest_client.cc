@@ -62,6 +62,14 @@ Result<RestCatalogClient::Answer> ask_for_json(const std::string& who, connectio
     return make_error(Errc::io, who, " did not answer with a JSON object; check the connection's url");
 }
 
+std::string catalog_origin(const connection::Url& url) {
+    return concat(url.scheme.substr(url.scheme.find('+') + 1), "://", url.hosts);
+}
+
+std::string catalog_root(const connection::Url& url) {
+    return url.path.substr(0, url.path.find_last_not_of('/') + 1) + "/v1/";
+}
+
 }  // namespace
 
 std::string string_member(const Json& object, const std::string& name) {
@@ -71,11 +79,12 @@ std::string string_member(const Json& object, const std::string& name) {
 RestCatalogClient::RestCatalogClient(const connection::Connection& catalog, connection::OnRetry on_retry)
     : catalog_(catalog),
       on_retry_(std::move(on_retry)),
-      origin_(concat(catalog.parts.scheme.substr(catalog.parts.scheme.find('+') + 1), "://", catalog.parts.hosts)),
-      root_(catalog.parts.path.substr(0, catalog.parts.path.find_last_not_of('/') + 1) + "/v1/"),
+      origin_(catalog_origin(catalog.parts)),
+      root_(catalog_root(catalog.parts)),
       aws_(catalog.storage_connection()),
       signing_keys_(aws_, on_retry_),
-      client_(origin_, catalog.ca_file, {catalog.uses_environment, on_retry_}) {}
+      client_(std::make_unique<connection::HttpClient>(origin_, catalog.ca_file,
+                                                       connection::HttpOptions{catalog.uses_environment, on_retry_})) {}
 
 Status RestCatalogClient::log_in() {
     const connection::Url& url = catalog_.parts;
@@ -106,53 +115,71 @@ Status RestCatalogClient::authorise(const SignedRequest& request, connection::Ht
 }
 
 Result<RestCatalogClient::Answer> RestCatalogClient::exchange(connection::HttpClient& client, const std::string& target,
-                                                              const Json& body) {
+                                                              const Json& body, const std::string& token) {
     connection::HttpRequest request{body.is_null() ? "GET" : "POST", target, {}, body.is_null() ? "" : json_text(body)};
     if (!body.is_null()) request.headers["content-type"] = "application/json";
     if (catalog_.storage.empty()) request.headers["x-iceberg-access-delegation"] = "vended-credentials";
     connection::add_own_headers(request, catalog_);
     // Except for S3, AWS signs a path that is encoded twice.
     const std::size_t query_at = std::min(target.find('?'), target.size());
-    SignedRequest covered{origin_,
+    SignedRequest covered{used_origin_,
                           request.method,
                           percent_encoded(target.substr(0, query_at), "/") + target.substr(query_at),
                           os::hex_of(os::Sha256().of(request.body)),
                           catalog_.parts.option("region"),
                           catalog_.parts.option("sign")};
     if (covered.region.empty() && !covered.service.empty()) covered.region = aws_.region();
-    request.on_attempt = [&](connection::HttpHeaders& headers) { return authorise(covered, headers); };
+    request.on_attempt = [&](connection::HttpHeaders& headers) {
+        if (token.empty() || !covered.service.empty()) return authorise(covered, headers);
+        headers["authorization"] = "Bearer " + token;
+        return os::is_host_text(token) ? Status() : Error{Errc::io, "the table's token must be one word of ASCII"};
+    };
     Answer answer = TRY(ask_for_json("the catalog", client, request));
     // The token may have ended before its time. The request has had no effect then.
     if ((answer.status == 401 || answer.status == 419) && !catalog_.parts.user.empty()) {
         if (tokens_) tokens_->forget(token_);
         answer = TRY(ask_for_json("the catalog", client, std::move(request)));
     }
-    answer.failure.detail = S3Keys{"", "", token_}.without_secrets(std::move(answer.failure.detail));
+    answer.failure.detail = S3Keys{"", token, token_}.without_secrets(std::move(answer.failure.detail));
     return answer;
+}
+
+// The login goes to the new address too, so one that drops TLS is ignored.
+void RestCatalogClient::move_to(const std::string& uri) {
+    const auto moved = connection::make_connection("", "iceberg+" + uri);
+    if (!moved || (origin_.starts_with("https:") && !uri.starts_with("https:"))) return;
+    const connection::Url& url = moved.value().parts;
+    used_origin_ = catalog_origin(url);
+    used_root_ = catalog_root(url);
+    client_ = std::make_unique<connection::HttpClient>(used_origin_, catalog_.ca_file,
+                                                       connection::HttpOptions{catalog_.uses_environment, on_retry_});
 }
 
 Status RestCatalogClient::read_settings() {
     if (prefix_) return {};
     const std::string warehouse = catalog_.parts.option("warehouse");
-    const Answer answer = TRY(exchange(
-        client_, concat(root_, "config", warehouse.empty() ? "" : "?warehouse=", percent_encoded(warehouse)), nullptr));
+    const Answer answer = TRY(
+        exchange(*client_, concat(root_, "config", warehouse.empty() ? "" : "?warehouse=", percent_encoded(warehouse)),
+                 nullptr));
     if (!answer.is_success()) return answer.failure;
     for (const char* part : {"defaults", "overrides"})
         if (answer.body.contains(part) && answer.body.at(part).is_object()) settings_.update(answer.body.at(part));
     const std::string prefix = string_member(settings_, "prefix");
-    prefix_ = root_ + percent_encoded(prefix, "/%:") + (prefix.empty() || prefix.ends_with('/') ? "" : "/");
+    move_to(string_member(answer.body.value("overrides", Json()), "uri"));
+    prefix_ = used_root_ + percent_encoded(prefix, "/%:") + (prefix.empty() || prefix.ends_with('/') ? "" : "/");
     return {};
 }
 
 Result<RestCatalogClient::Answer> RestCatalogClient::send(const std::string& path, const Json& body) {
     TRY(read_settings());
-    return exchange(client_, prefix_.value_or("") + path, body);
+    return exchange(*client_, prefix_.value_or("") + path, body);
 }
 
-Result<RestCatalogClient::Answer> RestCatalogClient::send_once(const std::string& path, const Json& body) {
+Result<RestCatalogClient::Answer> RestCatalogClient::send_once(const std::string& path, const Json& body,
+                                                               const std::string& token) {
     TRY(read_settings());
-    connection::HttpClient client(origin_, catalog_.ca_file, {catalog_.uses_environment});
-    return exchange(client, prefix_.value_or("") + path, body);
+    connection::HttpClient client(used_origin_, catalog_.ca_file, {catalog_.uses_environment});
+    return exchange(client, prefix_.value_or("") + path, body, token);
 }
 
 }  // namespace weir::target

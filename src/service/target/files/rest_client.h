@@ -12,6 +12,7 @@
 #include "target/files/s3_keys.h"
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -35,21 +36,25 @@ class RestCatalogClient {
     // `path` follows the catalog's prefix, such as "namespaces". With a body it is a POST.
     Result<Answer> send(const std::string& path, const Json& body = nullptr);
     // The same, but it is never repeated. After an error or a status from 500 on, the outcome is unknown.
-    Result<Answer> send_once(const std::string& path, const Json& body);
+    // A table's own `token` takes the place of the login, unless it is empty.
+    Result<Answer> send_once(const std::string& path, const Json& body, const std::string& token);
     const Json& settings() const { return settings_; }  // the catalog's defaults and overrides, after a request
 
   private:
+    void move_to(const std::string& uri);
     Status read_settings();
     Status log_in();
     Status authorise(const SignedRequest& request, connection::HttpHeaders& headers);
-    Result<Answer> exchange(connection::HttpClient& client, const std::string& target, const Json& body);
+    Result<Answer> exchange(connection::HttpClient& client, const std::string& target, const Json& body,
+                            const std::string& token = {});
 
     const connection::Connection& catalog_;
     const connection::OnRetry on_retry_;
-    const std::string origin_, root_;
+    const std::string origin_, root_;                        // as the connection has them
+    std::string used_origin_ = origin_, used_root_ = root_;  // the catalog may name others
     const AwsSettings aws_;
     S3KeySource signing_keys_;
-    connection::HttpClient client_;
+    std::unique_ptr<connection::HttpClient> client_;
     Json settings_ = Json::object();
     std::optional<std::string> prefix_;  // of each path; nothing until the settings are read
     std::string token_;

@@ -1,9 +1,11 @@
 #include "target/files/table_files.h"
 
+#include "base/wire.h"
 #include "parquet/writer.h"
 #include "target/files/descriptor.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 #include <map>
 #include <utility>
@@ -17,12 +19,27 @@ constexpr std::int64_t merged_bytes_max = 48 << 20, small_file_bytes = merged_by
 Status read_fields(parquet::Source source, const std::vector<parquet::Field>& fields, const OnPlainRow& on_row) {
     source.rows_max = SIZE_MAX;
     const parquet::Footer footer = TRY(parquet::read_footer(source));
+    using parquet::Physical;
     std::vector<std::size_t> columns;
+    std::map<std::size_t, lei64> promoted;  // by field: the file has an int or a float, which was widened since
     for (const parquet::Field& field : fields) {
         const auto at = std::ranges::find(footer.columns, field.id, &parquet::Footer::Column::id);
-        if (at != footer.columns.end() && at->type != parquet::physical_of(field.type))
+        const Physical type = parquet::physical_of(field.type), stored = at == footer.columns.end() ? type : at->type;
+        if ((stored == Physical::int32 && type == Physical::int64) ||
+            (stored == Physical::real32 && type == Physical::real))
+            promoted.emplace(columns.size(), lei64(0));
+        else if (stored != type)
             return make_error(Errc::corrupt, "the column ", field.name, " has another type");
         columns.push_back(static_cast<std::size_t>(at - footer.columns.begin()));
+    }
+    // Another program's file may have nested columns, which cannot be read. If it has none of the fields, they need not
+    // be.
+    if (std::ranges::count(columns, footer.columns.size()) == std::ssize(columns)) {
+        const std::vector<parquet::PlainValue> nulls(fields.size());
+        for (const parquet::Footer::RowGroup& group : footer.row_groups)
+            for (std::size_t left = group.rows; left > 0; left--)
+                TRY(on_row(nulls));
+        return {};
     }
     std::vector<parquet::PlainValue> row(fields.size());
     // An older file may have a decimal with fewer digits, and so with fewer bytes.
@@ -36,6 +53,13 @@ Status read_fields(parquet::Source source, const std::vector<parquet::Field>& fi
             if (stored.empty() || stored.size() >= decimals[c].size()) continue;
             const char sign = (stored.front() & 0x80) != 0 ? '\xff' : '\0';
             row[c] = decimals[c].assign(decimals[c].size() - stored.size(), sign).append(stored);
+        }
+        for (auto& [c, wide] : promoted) {
+            if (!row[c]) continue;
+            const std::int32_t narrow = WireReader(row[c].value_or("")).i32();
+            const bool is_real = fields[c].type == parquet::Type::real;
+            wide = lei64(is_real ? std::bit_cast<std::int64_t>(double{std::bit_cast<float>(narrow)}) : narrow);
+            row[c] = bytes_of(wide);
         }
         return on_row(row);
     });
@@ -75,9 +99,11 @@ std::int64_t cut_to_one_commit(std::vector<OwnFile>& files) {
 
 std::vector<OwnFile> choose_small_files(std::vector<OwnFile> files, std::int32_t today) {
     std::ranges::stable_sort(files, {}, &OwnFile::size);
-    std::map<std::optional<std::int32_t>, std::vector<OwnFile>> days;
+    const Partition unfinished{std::int64_t{today}};
+    std::map<Partition, std::vector<OwnFile>> days;
     for (OwnFile& file : files)
-        if (file.day < today && file.size < small_file_bytes) days[file.day].push_back(std::move(file));
+        if (file.partition < unfinished && file.size < small_file_bytes)
+            days[file.partition].push_back(std::move(file));
     std::vector<OwnFile> chosen;
     std::int64_t chosen_bytes = 0;
     for (auto& [day, small] : days) {

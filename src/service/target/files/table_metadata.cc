@@ -6,8 +6,12 @@
 #include "base/number_text.h"
 #include "base/wire.h"
 #include "os/clock.h"
+#include "target/files/data_file.h"
+#include "target/files/field_values.h"
+#include "target/sinks/sinks.h"
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <utility>
 
@@ -18,18 +22,63 @@ constexpr std::int64_t snapshots_kept_min = 50;
 constexpr std::size_t expired_at_once_max = 8;
 constexpr int day_field_id = 1000;
 
+using IcebergType = std::pair<parquet::Type, std::string_view>;
+constexpr auto iceberg_types = std::to_array<IcebergType>({{parquet::Type::boolean, "boolean"},
+                                                           {parquet::Type::int32, "int"},
+                                                           {parquet::Type::int64, "long"},
+                                                           {parquet::Type::real32, "float"},
+                                                           {parquet::Type::real, "double"},
+                                                           {parquet::Type::date, "date"},
+                                                           {parquet::Type::time_us, "time"},
+                                                           {parquet::Type::local_timestamp_us, "timestamp"},
+                                                           {parquet::Type::timestamp_us, "timestamptz"},
+                                                           {parquet::Type::text, "string"},
+                                                           {parquet::Type::uuid, "uuid"},
+                                                           {parquet::Type::blob, "binary"}});
+
 std::string iceberg_type(const parquet::Field& field) {
-    using enum parquet::Type;
-    const parquet::Type type = field.type;
-    if (type == decimal) return concat("decimal(", field.precision, ", ", field.scale, ")");
-    if (type == date) return "date";
-    return type == boolean        ? "boolean"
-           : type == int32        ? "int"
-           : type == int64        ? "long"
-           : type == real         ? "double"
-           : type == timestamp_us ? "timestamptz"
-           : type == blob         ? "binary"
-                                  : "string";
+    if (field.type == parquet::Type::decimal) return concat("decimal(", field.precision, ", ", field.scale, ")");
+    const auto* const known = std::ranges::find(iceberg_types, field.type, &IcebergType::first);
+    return std::string(known == iceberg_types.end() ? "string" : known->second);
+}
+
+std::string type_name_of(const Json& column) {  // "list" for any list
+    const Json& type = column.at("type");
+    return (type.is_object() ? type.at("type") : type).get<std::string>();
+}
+
+// Returns nothing for a type that sinks cannot write.
+std::optional<parquet::Field> field_of_column(const Json& column) {
+    constexpr std::string_view decimal = "decimal(";
+    parquet::Field field{column.at("name").get<std::string>(), parquet::Type::decimal,
+                         column.at("id").get<std::int32_t>(), column.value("required", false)};
+    std::string type = type_name_of(column);
+    std::erase(type, ' ');
+    if (type.starts_with(decimal)) {
+        field.precision = leading_number<std::uint8_t>(type.substr(decimal.size()));
+        field.scale = leading_number<std::uint8_t>(type.substr(type.find(',') + 1));
+        return field.precision <= 38 ? std::optional(field) : std::nullopt;
+    }
+    const auto* const known = std::ranges::find(iceberg_types, std::string_view(type), &IcebergType::second);
+    if (known == iceberg_types.end()) return std::nullopt;
+    field.type = known->first;
+    return field;
+}
+
+bool may_round(const parquet::Field& own, const parquet::Field& other) {
+    if (own.type == other.type) return other.scale < own.scale;
+    return own.type != parquet::Type::int32 && other.type != parquet::Type::text;
+}
+
+// Most readers ignore the case of names, and would fail on two columns that differ only in that.
+Json* column_for(const parquet::Field& field, const std::vector<parquet::Field>& all, Json& columns) {
+    Json* similar = nullptr;
+    for (Json& column : columns) {
+        const std::string name = column.at("name");
+        if (name == field.name) return &column;
+        if (same_text(name, field.name) && std::ranges::count(all, name, &parquet::Field::name) == 0) similar = &column;
+    }
+    return similar;
 }
 
 // Writers differ in "decimal(9,2)" and "decimal(9, 2)".
@@ -59,6 +108,12 @@ std::string random_uuid() {
 
 }  // namespace
 
+std::string plain_uri(const std::string& uri) {
+    if (uri.starts_with("s3a://") || uri.starts_with("s3n://")) return "s3" + uri.substr(3);
+    if (uri.starts_with('/')) return "file://" + uri;
+    return uri.starts_with("file:/") && !uri.starts_with("file://") ? "file://" + uri.substr(5) : uri;
+}
+
 // Catalogs leave out what is empty.
 TableMetadata::TableMetadata(std::string_view text) : json_(nlohmann::json::parse(text)) {
     for (const char* list : {"snapshots", "snapshot-log"})
@@ -83,10 +138,13 @@ std::string TableMetadata::text(std::int64_t now_ms) {
 }
 
 Status TableMetadata::check(const std::string& location) const {
-    if (json_.at("location") != location) return Error{Errc::unsupported, "was moved here from another place"};
+    if (plain_uri(json_.at("location")) != plain_uri(location))
+        return Error{Errc::unsupported, "was moved here from another place. Move it back, or use another target"};
     if (json_.at("format-version") == 2) return {};
     return make_error(Errc::unsupported, "has format version ", json_.at("format-version").dump(),
-                      ", and sinks write only version 2. Create a sink with another target");
+                      ", and sinks write only version 2. ",
+                      json_.at("format-version") == 1 ? "Set its property format-version to 2, then use RESUME SINK"
+                                                      : "Create a sink with another target");
 }
 
 std::string TableMetadata::property(const std::string& name) const {
@@ -112,35 +170,94 @@ bool TableMetadata::has_column(const std::string& name) const {
                        [&](const nlohmann::json& one) { return one.at("name") == name; });
 }
 
-Result<bool> TableMetadata::match_schema(std::vector<parquet::Field>& fields, std::size_t time_field) {
+bool TableMetadata::is_created_by_sink() const {
+    const Json* const spec = find("partition-specs", "spec-id", 0);
+    return spec == nullptr || (spec->at("fields").size() == 1 && spec->at("fields").at(0).at("name") == "_day");
+}
+
+Result<bool> TableMetadata::match_schema(const Sink& sink, std::vector<parquet::Field>& fields) {
     Json next = schema();
     Json& columns = next.at("fields");
-    for (parquet::Field& field : fields) {
-        const auto at =
-            std::find_if(columns.begin(), columns.end(), [&](const Json& one) { return one.at("name") == field.name; });
-        if (at != columns.end()) {
-            if (is_narrower_decimal(at->at("type"), field)) (*at)["type"] = iceberg_type(field);
-            if (without_spaces(at->at("type")) != without_spaces(iceberg_type(field)))
-                return make_error(Errc::unsupported, "has another type in the column ", field.name);
-            field.id = at->at("id");
+    bool has_match = columns.empty();
+    for (std::size_t c = 0; c < fields.size(); c++) {
+        parquet::Field& field = fields[c];
+        Json* const column = column_for(field, fields, columns);
+        if (column == nullptr) {
+            field.id = json_.at("last-column-id").get<std::int32_t>() + 1;
+            json_["last-column-id"] = field.id;
+            columns.push_back(
+                {{"id", field.id}, {"name", field.name}, {"required", false}, {"type", iceberg_type(field)}});
             continue;
         }
-        field.id = json_.at("last-column-id").get<std::int32_t>() + 1;
-        json_["last-column-id"] = field.id;
-        columns.push_back({{"id", field.id}, {"name", field.name}, {"required", false}, {"type", iceberg_type(field)}});
+        if (is_narrower_decimal(column->at("type"), field) &&
+            (is_created_by_sink() || sink.relation.columns.at(c).is_widened))
+            (*column)["type"] = iceberg_type(field);
+        const std::optional<parquet::Field> found = field_of_column(*column);
+        // Nobody has chosen the types of a table that the sink has created, so they must not round a value.
+        if (!found || !can_fill(field.type, found->type) || (is_created_by_sink() && may_round(field, *found)))
+            return make_error(
+                Errc::unsupported, "has the type ", type_name_of(*column), " in the column ", field.name,
+                ", where the sink has values of the type ", iceberg_type(field),
+                ". Rename that column there and use RESUME SINK, which adds a new one. Or write a derived "
+                "stream or view that casts it or leaves it out");
+        field = *found;
+        has_match = true;
     }
-    // Our files of one day always follow spec 0, also if somebody has added another.
-    const parquet::Field& time = fields.at(time_field);
-    Json day{{"name", "_day"}, {"transform", "day"}, {"source-id", time.id}, {"field-id", day_field_id}};
-    if (json_.at("partition-specs").empty())
-        json_["partition-specs"].push_back({{"spec-id", 0}, {"fields", Json::array({day})}});
-    const Json* const spec = find("partition-specs", "spec-id", 0);
-    if (spec != nullptr && !spec->at("fields").empty()) day["name"] = spec->at("fields").at(0).at("name");
-    if (spec == nullptr || spec->at("fields") != Json::array({day}))
-        return make_error(Errc::unsupported, "is not partitioned by the day of ", time.name);
+    for (const Json& column : columns) {
+        if (column.value("required", false) &&
+            std::ranges::count(fields, column.at("id").get<std::int32_t>(), &parquet::Field::id) == 0)
+            return lacks_required_column(sink, column.at("name"), "Make it optional");
+    }
+    if (!has_match && !sink.overwrites)
+        return make_error(Errc::unsupported,
+                          "has no column of the same name as one of the sink's. Use another target, "
+                          "or give it the sink's columns: RESUME SINK ",
+                          sink.name, " OVERWRITE");
     if (next == schema()) return false;
     add_schema(std::move(next));
     return true;
+}
+
+Result<PartitionSpec> TableMetadata::match_spec(const Sink& sink, const std::vector<parquet::Field>& fields) {
+    Json day{{"name", "_day"},
+             {"transform", "day"},
+             {"source-id", fields.at(time_field_of(sink, fields)).id},
+             {"field-id", day_field_id}};
+    if (json_.at("partition-specs").empty())
+        json_["partition-specs"].push_back({{"spec-id", 0}, {"fields", Json::array({day})}});
+    const Json* const first = find("partition-specs", "spec-id", 0);
+    if (first != nullptr && !first->at("fields").empty()) day["name"] = first->at("fields").at(0).at("name");
+    const bool began_daily = first != nullptr && first->at("fields") == Json::array({day});
+    // Version 0.5 also writes to a table that began by day, and takes a manifest with other partitions for damaged.
+    const std::int64_t id =
+        began_daily && sink.in_force < Format::v7 ? 0 : json_.at("default-spec-id").get<std::int64_t>();
+    Result<PartitionSpec> spec = read_spec(id, fields);
+    if (!spec && began_daily) spec = read_spec(0, fields);  // files may follow any spec of their table
+    if (spec) spec.value().is_daily = began_daily && spec.value().id == 0;
+    return spec;
+}
+
+Result<PartitionSpec> TableMetadata::read_spec(std::int64_t id, const std::vector<parquet::Field>& fields) const {
+    const Json* const listed = find("partition-specs", "spec-id", id);
+    if (listed == nullptr) return Error{Errc::unsupported, "lacks its default partition spec. Use another target"};
+    PartitionSpec spec{id};
+    for (const Json& part : listed->at("fields")) {
+        const std::string name = part.at("name"), transform = part.at("transform");
+        std::optional<parquet::Field> source;
+        for (const Json& column : schema().at("fields"))
+            if (column.at("id") == part.at("source-id")) source = field_of_column(column);
+        std::optional<PartitionField> field = source ? PartitionField::of(transform, source->type) : std::nullopt;
+        if (!source || !field)
+            return make_error(Errc::unsupported, "has the partition field ", name, " (", transform,
+                              "), which the sink cannot compute for that column's type. Drop it from the table's "
+                              "partition spec, then use RESUME SINK");
+        field->name = name;
+        field->id = part.at("field-id");
+        if (const auto filled = std::ranges::find(fields, source->id, &parquet::Field::id); filled != fields.end())
+            field->source = static_cast<std::size_t>(filled - fields.begin());
+        spec.fields.push_back(std::move(*field));
+    }
+    return spec;
 }
 
 bool TableMetadata::replace_schema(std::vector<parquet::Field>& fields) {
@@ -232,6 +349,25 @@ std::string TableMetadata::newest_summary(const std::string& member) const {
     return current->at("summary").value(member, "");
 }
 
+bool TableMetadata::has_undone(const std::string& member, const std::string& value) const {
+    const auto has_it = [&](const Json& snapshot) {
+        return snapshot.contains("summary") && snapshot.at("summary").value(member, "") == value;
+    };
+    const Json& snapshots = json_.at("snapshots");
+    std::int64_t first = INT64_MAX;
+    for (const Json& snapshot : snapshots)
+        if (has_it(snapshot)) first = std::min(first, snapshot.at("sequence-number").get<std::int64_t>());
+    if (value.empty() || first == INT64_MAX) return false;
+    const Json* at = find("snapshots", "snapshot-id", json_.value("current-snapshot-id", Json()));
+    if (at == nullptr) return true;
+    for (std::size_t left = snapshots.size(); left > 0 && at != nullptr && !has_it(*at); left--) {
+        const Json parent = at->value("parent-snapshot-id", Json());
+        if (parent.is_null() || at->value("sequence-number", std::int64_t{0}) < first) return true;
+        at = find("snapshots", "snapshot-id", parent);
+    }
+    return false;
+}
+
 std::optional<std::vector<std::string>> TableMetadata::tagged_lists() const {
     std::vector<std::string> lists;
     for (const auto& reference : json_.at("refs").items()) {
@@ -307,6 +443,13 @@ nlohmann::json TableMetadata::commit_request(const TableMetadata& base) const {
         updates.push_back({{"action", "add-snapshot"}, {"snapshot", snapshot}});
         updates.push_back(branch);
     }
+    std::set<std::int64_t> kept;
+    for (const Json& snapshot : json_.at("snapshots"))
+        kept.insert(snapshot.at("snapshot-id").get<std::int64_t>());
+    // Older catalogs take only one id in each update.
+    for (const Json& snapshot : base.json_.at("snapshots"))
+        if (const std::int64_t id = snapshot.at("snapshot-id"); !kept.contains(id))
+            updates.push_back({{"action", "remove-snapshots"}, {"snapshot-ids", Json::array({id})}});
     Json changed = Json::object();
     for (const auto& one : json_.at("properties").items())
         if (one.value() != base.property(one.key())) changed[one.key()] = one.value();
@@ -348,8 +491,12 @@ std::set<std::int64_t> TableMetadata::retained_snapshots(std::int64_t now_ms) co
     return retained;
 }
 
-TableMetadata::Expired TableMetadata::expire_snapshots(std::int64_t now_ms) {
+TableMetadata::Expired TableMetadata::expire_snapshots(std::int64_t now_ms, const char* only_with) {
     if (!allows_gc()) return {};
+    // A catalog may list them in any order.
+    if (only_with != nullptr)
+        std::ranges::stable_sort(json_.at("snapshots").get_ref<Json::array_t&>(), {},
+                                 [](const Json& one) { return one.value("sequence-number", std::int64_t{0}); });
     const std::set<std::int64_t> retained = retained_snapshots(now_ms);
     Json &snapshots = json_.at("snapshots"), &history = json_.at("snapshot-log");
     std::set<std::int64_t> gone, kept;
@@ -358,7 +505,9 @@ TableMetadata::Expired TableMetadata::expire_snapshots(std::int64_t now_ms) {
     std::size_t older_count = 0;  // of those that remain: how many are older than one that is gone
     for (Json& snapshot : snapshots) {
         const std::int64_t id = snapshot.at("snapshot-id");
-        if (!retained.contains(id) && gone.size() < expired_at_once_max) {
+        const bool may_go =
+            only_with == nullptr || (snapshot.contains("summary") && snapshot.at("summary").contains(only_with));
+        if (may_go && !retained.contains(id) && gone.size() < expired_at_once_max) {
             gone.insert(id);
             expired.gone.push_back(snapshot.at("manifest-list"));
             expired.newest_ms = std::max(expired.newest_ms, snapshot.at("timestamp-ms").get<std::int64_t>());

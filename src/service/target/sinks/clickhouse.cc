@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "base/varint.h"
 #include "base/wire.h"
+#include "os/clock.h"
 #include "record/fingerprint.h"
 #include "target/clickhouse/client.h"
 #include "target/clickhouse/table.h"
@@ -24,6 +25,7 @@ namespace weir::target {
 namespace {
 
 constexpr int insert_number_bits = 40;
+constexpr std::int64_t quick_check_us = 250'000, rest_per_slow_check = 20, check_every_us_max = 60'000'000;
 constexpr char row_mark = 1;  // begins each row of a scan, unlike the text of an exception
 
 struct RowVersion {
@@ -51,13 +53,16 @@ class ClickHouseTarget final : public Target {
 
     Status write(const Batch& batch) override {
         if (batch.rows.empty()) return {};
+        if (is_keyed()) TRY(check_not_restored());
         if (is_keyed()) begin_step(batch.pass);
         std::string body = concat("INSERT INTO ", table_.name, " (", names_of(all_fields()), ") FORMAT Native\n");
         append_varint(body, table_.fields.size());
         append_varint(body, batch.rows.size());
         for (const ClickHouseField& field : table_.fields)
             TRY(append_column(body, field, batch.rows));
-        return client_.insert(std::move(body), batch.id);
+        TRY(client_.insert(std::move(body), batch.id));
+        newest_ = {version_.run, version_.step};
+        return {};
     }
 
     // A deletion needs only the columns that place the row.
@@ -76,12 +81,32 @@ class ClickHouseTarget final : public Target {
     std::string identity() const override {
         return concat(table_.uuid, ' ', version_.era, ' ', names_of(all_fields()));
     }
+    WriteNumber newest_write() const override { return newest_; }
     bool follows_names() const override { return true; }
     bool owns_columns() const override { return table_.is_own; }
     std::string warning() const override { return join_with(table_.warnings, "; "); }
 
     bool has_places() const override {
         return table_.field_of(Source::partition) != nullptr && table_.field_of(Source::offset) != nullptr;
+    }
+
+    Result<bool> lacks_any(std::span<const EventPlace> written) override {
+        if (!table_.keeps_rows || written.empty()) return false;
+        const std::int64_t found =
+            TRY(count(from_places(table_.name, clickhouse_name(table_.field_of(Source::partition)->name),
+                                  clickhouse_name(table_.field_of(Source::offset)->name), written)));
+        return found < std::ssize(written);
+    }
+
+    Result<std::optional<std::int64_t>> count_rows() override {
+        if (!table_.keeps_rows || table_.has_ttl) return std::optional<std::int64_t>();
+        return std::optional(TRY(count(" FROM " + table_.name)));
+    }
+
+    // A table that merges rows would take the events that it has merged a second time.
+    Status scan_places(const OnContent& on_row) override {
+        if (table_.keeps_rows) return scan(INT64_MIN, on_row);
+        return make_error(Errc::unsupported, "the engine of ", table_.name, " does not keep a row for each event");
     }
 
     // Encodes the rows as scan() gets them.
@@ -121,6 +146,12 @@ class ClickHouseTarget final : public Target {
     bool is_keyed() const { return sink_.relation.kind == Relation::Kind::keyed; }
     bool has_keys() const { return table_.field_of(Source::key) != nullptr; }
 
+    // It is not repeated, because rows wait for it.
+    Result<std::int64_t> count(const std::string& from) const {
+        const std::string query = concat("SELECT toString(count())", from, " SETTINGS max_execution_time = 5");
+        return leading_number<std::int64_t>(join_with(TRY(ClickHouseClient(sink_.connection, {}).texts(query)), ""));
+    }
+
     Fields all_fields() const {
         Fields all;
         all.reserve(table_.fields.size());
@@ -145,18 +176,38 @@ class ClickHouseTarget final : public Target {
         });
     }
 
-    Status take_table() {
+    Result<RowVersion> read_newest_version() {
         const std::vector<std::string> newest =
             TRY(client_.texts("SELECT toString(reinterpretAsFixedString(max(_version))) FROM " + table_.name));
         std::string bytes = newest.empty() ? "" : newest[0];
         bytes.resize(32);
         WireReader in(bytes);
-        const std::uint64_t owner = in.u64();
-        in.u64();
-        const std::uint64_t run = in.u64(), era = in.u64();
-        version_ = {era, sink_.run, 0, record::fingerprint({sink_.log}, sink_.id).hi};
-        if (owner == version_.owner && run > sink_.run) return superseded();
-        if (owner == version_.owner) return {};
+        const std::uint64_t owner = in.u64(), step = in.u64(), run = in.u64();
+        return RowVersion{in.u64(), run, step, owner};
+    }
+
+    // The next INSERT would hide a restore. The run after this error writes all rows again. With a TTL that might never
+    // end.
+    Status check_not_restored() {
+        const std::int64_t began_us = os::RealClock().monotonic_us();
+        if (table_.has_ttl || began_us < next_check_us_) return {};
+        const RowVersion found = TRY(read_newest_version());
+        const std::int64_t took_us = os::RealClock().monotonic_us() - began_us;
+        if (took_us > quick_check_us)
+            next_check_us_ = began_us + std::min(took_us * rest_per_slow_check, check_every_us_max);
+        if (found.era > version_.era ||
+            (found.era == version_.era ? WriteNumber(found.run, found.step) : WriteNumber()) >= newest_)
+            return {};
+        return Error{Errc::recovering, "the table has lost its newest rows"};
+    }
+
+    Status take_table() {
+        const RowVersion found = TRY(read_newest_version());
+        version_ = {found.era, sink_.run, 0, record::fingerprint({sink_.log}, sink_.id).hi};
+        if (found.owner == version_.owner) {
+            newest_ = {found.run, found.step};
+            return found.run > sink_.run ? superseded() : Status();
+        }
         version_.era++;
         if (sink_.overwrites || sink_.has_begun) return {};
         const std::string foreign =
@@ -296,6 +347,8 @@ class ClickHouseTarget final : public Target {
     ClickHouseTable table_;
     Fields compared_;  // by a verification
     RowVersion version_;
+    WriteNumber newest_;
+    std::int64_t next_check_us_ = 0;
     std::string version_bytes_;
 };
 

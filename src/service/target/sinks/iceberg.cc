@@ -1,7 +1,8 @@
-// An Iceberg table of rows that are only added, partitioned by day (files/iceberg_table.h).
+// An Iceberg table of rows that are only added (files/iceberg_table.h). A new one is partitioned by day.
 //
 //   TARGET/data/day=2026-01-31/*.parquet
 //   TARGET/data/mixed/*.parquet          a commit's rows of other days than its main ones, in a spec without partitions
+//   TARGET/data/*.parquet                of a table with other partitions, or with none. They are not merged
 //
 // Other programs can compact or change the table. A commit that finds a newer version is made again on top of that one,
 // as long as the sink's position there is unchanged. The position is part of the commit, so each row is in the table
@@ -47,12 +48,13 @@ class IcebergTarget final : public Target {
     Result<std::optional<Position>> begin() override {
         TRY(lake_.guarded([this]() -> Status {
             TRY(open_table());
+            was_rolled_back_ = lake_.is_rolled_back();
             // A restart must not put off the next round.
             round_ms_ = number_from<std::int64_t>(lake_.metadata().property(round_property))
                             .value_or(lake_.metadata().updated_ms());
             return lake_.check_store();
         }));
-        files_ = std::make_unique<DataFiles>(sink_, lake_.fields());
+        files_ = std::make_unique<DataFiles>(sink_, lake_.fields(), spec_);
         if (merges()) files_->mix_days();
         return stored_position(lake_.position());
     }
@@ -101,22 +103,39 @@ class IcebergTarget final : public Target {
     }
 
     Status scan(std::int64_t from_ms, const OnContent& on_row) override {
-        TRY(lake_.guarded([this]() -> Status { return TRY(lake_.is_current()) ? Status() : follow_others(); }));
+        TRY(catch_up());
         return lake_.scan(from_ms, on_row);
     }
 
+    Status scan_places(const OnContent& on_row) override {
+        TRY(catch_up());
+        return lake_.scan_places(on_row);
+    }
+
+    // The position is a property of the table, which a rollback leaves as it is.
+    Result<bool> lacks_any(std::span<const EventPlace> /*written*/) override {
+        return std::exchange(was_rolled_back_, false);
+    }
+
   private:
-    bool merges() const { return sink_.in_force >= Format::v4 && !lake_.has_catalog(); }
+    using ManifestKind = IcebergTable::ManifestKind;
+
+    bool merges() const { return sink_.in_force >= Format::v4 && !lake_.has_catalog() && spec_.is_daily; }
+
+    Status catch_up() {
+        return lake_.guarded([this]() -> Status { return TRY(lake_.is_current()) ? Status() : follow_others(); });
+    }
 
     Status open_table() {
         for (int attempt = 0; attempt < IcebergTable::commit_attempts_max; attempt++) {
             TRY(lake_.read_newest_version());
             const bool has_renamed = lake_.follow_renames();
-            const Result<bool> is_changed =
-                lake_.metadata().match_schema(lake_.fields(), time_field_of(sink_, lake_.fields()));
-            if (!is_changed) return lake_.unusable(is_changed.error().detail);
+            const bool is_changed = TRY(lake_.match_schema());
+            Result<PartitionSpec> spec = lake_.metadata().match_spec(sink_, lake_.fields());
+            if (!spec) return lake_.unusable(spec.error().detail);
+            spec_ = std::move(spec).value();
             TRY(lake_.remove_hint_checksum());
-            if (!is_changed.value() && !has_renamed) return lake_.write_hint();
+            if (!is_changed && !has_renamed) return lake_.write_hint();
             if (TRY(lake_.publish())) return {};
         }
         return lake_.busy();
@@ -126,24 +145,30 @@ class IcebergTarget final : public Target {
     Status follow_others() {
         const std::string position = lake_.position();
         const std::vector<parquet::Field> fields = lake_.fields();
+        const PartitionSpec spec = spec_;
+        const bool knew_rollback = lake_.is_rolled_back();
         is_void_ = true;
         TRY(open_table());
         if (lake_.position() != position) return superseded();
-        is_void_ = !std::ranges::equal(fields, lake_.fields(), {}, &parquet::Field::id, &parquet::Field::id);
-        return is_void_ ? Error{Errc::recovering, "the table's columns were changed"} : Status();
+        // The next run notes a rollback in the log, before a commit hides it.
+        is_void_ = fields != lake_.fields() || spec != spec_ || (lake_.is_rolled_back() && !knew_rollback);
+        return is_void_ ? Error{Errc::recovering, "the table was altered or rolled back"} : Status();
     }
 
     Status put_files(DataFiles& files, const std::string& name, Change& change) {
         for (DataFile& file : files.take()) {
-            const std::string path = concat(lake_.data_folder(), file.folder, '/', name, ".parquet");
+            const std::string path = file.folder.empty()
+                                         ? concat(lake_.data_folder(), name, '-', change.added.size(), ".parquet")
+                                         : concat(lake_.data_folder(), file.folder, '/', name, ".parquet");
             TRY(lake_.store().put(path, std::move(file.bytes)));
             change.added.emplace_back(lake_.uri_of(path), std::move(file));
         }
         return {};
     }
 
-    static bool is_own(const Manifest& one, bool is_mixed) {
-        return IcebergTable::name_of(one.uri).starts_with(is_mixed ? "mixed-" : "manifest-");
+    bool is_own(const Manifest& one, bool is_mixed) const {
+        if (is_mixed) return IcebergTable::is_own(one, ManifestKind::mixed);
+        return one.spec == spec_.id && IcebergTable::is_own(one, ManifestKind::live);
     }
 
     // Files that were committed during this round wait for the next, or it would never end. A file with a column that
@@ -194,11 +219,14 @@ class IcebergTarget final : public Target {
     }
 
     Status rewrite(Change& change) {
-        DataFiles files(sink_, lake_.fields());
+        DataFiles files(sink_, lake_.fields(), spec_);
         const auto put = [&] { return put_files(files, concat("merged-", os::random_u64()), change); };
         for (const OwnFile& file : change.removed) {
             std::int64_t rows = 0;
-            TRY(lake_.read_file(file, [&](std::span<const parquet::PlainValue> values) {
+            TRY(lake_.read_file(file, [&](std::span<const parquet::PlainValue> values) -> Status {
+                for (std::size_t c = 0; c < values.size(); c++)
+                    if (!values[c] && lake_.fields()[c].is_required)
+                        return make_error(Errc::io, "the required column ", lake_.fields()[c].name, " has a NULL");
                 files.add_plain(values);
                 return ++rows % 256 == 0 && files.held_bytes() > merge_memory_bytes_max ? put() : Status();
             }));
@@ -213,19 +241,17 @@ class IcebergTarget final : public Target {
         lake_.begin_changes();
         const auto snapshot = static_cast<std::int64_t>(os::random_u64() >> 1);
         const std::int64_t sequence = lake_.metadata().next_sequence();
-        const std::string name = lake_.file_name(snapshot);
         for (const bool is_mixed : {false, true}) {
             const auto is_added = [is_mixed](const auto& file) { return file.second.is_mixed == is_mixed; };
             const bool removes = !change.removed.empty() && change.removes_mixed == is_mixed;
             if (!removes && std::ranges::none_of(change.added, is_added)) continue;
-            ManifestWriter live(snapshot, sequence,
-                                is_mixed ? std::optional(lake_.metadata().mixed_spec()) : std::nullopt),
+            ManifestWriter live(snapshot, sequence, is_mixed ? PartitionSpec{lake_.metadata().mixed_spec()} : spec_),
                 gone = live;
             for (const auto& file : change.added)
                 if (is_added(file)) live.add(file.second, file.first, lake_.fields());
             TRY(take_over_manifests(removes ? change.removed : std::vector<OwnFile>(), live, gone));
-            TRY(lake_.put_manifest(live, (is_mixed ? "mixed-" : "manifest-") + name));
-            TRY(lake_.put_manifest(gone, "replaced-" + name));
+            TRY(lake_.put_manifest(live, is_mixed ? ManifestKind::mixed : ManifestKind::live));
+            TRY(lake_.put_manifest(gone, ManifestKind::replaced));
         }
         if (!lake_.has_catalog()) lake_.metadata().set_property(round_property, std::to_string(round_ms_));
         return lake_.commit_snapshot(snapshot, summary(change), std::move(position));
@@ -233,7 +259,7 @@ class IcebergTarget final : public Target {
 
     // Of our manifests with the spec of `live`: those that have a removed file, and the small ones if there are many.
     Status take_over_manifests(const std::vector<OwnFile>& removed, ManifestWriter& live, ManifestWriter& gone) {
-        const bool is_mixed = live.listed().spec != 0;
+        const bool is_mixed = live.listed().spec != spec_.id;
         const auto is_small = [&](const Manifest& one) {
             return one.bytes < small_manifest_bytes && is_own(one, is_mixed);
         };
@@ -271,6 +297,8 @@ class IcebergTarget final : public Target {
     const Sink& sink_;
     IcebergTable lake_;
     os::RealClock clock_;
+    PartitionSpec spec_;
+    bool was_rolled_back_ = false;  // when this run began, and the runner has not asked yet
     std::unique_ptr<DataFiles> files_;
     bool is_void_ = false;                             // follow_others() has failed, so this run must end
     std::int64_t round_sequence_ = 0;                  // the first of this round of merges; 0: there is none

@@ -2,11 +2,10 @@
 // delete files: each data file has one range of keys, and a commit replaces those that differ.
 //
 //   TARGET/data/SEQUENCE-SINK-LOG-RUN-N.parquet
-//   TARGET/metadata/ranges-of-snap-*.txt   a line for each data file: its name, @ and its last key, rows, bytes,
-//   checksum
 //
-// A snapshot's summary names its file of ranges. If the current snapshot has none, another program has changed the
-// table, and all files are written again. New columns and types are committed together with the files that have them.
+// The metadata of a snapshot's manifest list has a line for each data file: its name, @ and its last key, rows, bytes
+// and checksum. If the current snapshot lacks that, another program has changed the table, and all files are written
+// again. New columns and types are committed together with the files that have them.
 #include "base/json.h"
 #include "base/number_text.h"
 #include "base/wire.h"
@@ -26,8 +25,8 @@
 namespace weir::target {
 namespace {
 
-constexpr const char* ranges_member = "weir.ranges";          // of a snapshot's summary
-constexpr const char* owned_property = "weir.replaces-rows";  // such a sink has taken the table
+constexpr const char* owned_property = "weir.replaces-rows";       // such a sink has taken the table
+constexpr const char* kept_schema_property = "weir.keeps-schema";  // another program has created it
 constexpr std::int64_t look_at_table_ms_min = 1'000;
 
 struct RangeFile {
@@ -64,10 +63,10 @@ class IcebergRangesTarget final : public Target {
             TRY(lake_.check_store());
             list_ = lake_.metadata().current_list();
             TRY(read_ranges());
-            follow_columns();
+            TRY(follow_columns());
             return {};
         }));
-        rows_ = std::make_unique<DataFiles>(sink_, lake_.fields());
+        rows_ = std::make_unique<DataFiles>(sink_, lake_.fields(), PartitionSpec());
         return stored_position(lake_.position());
     }
 
@@ -184,15 +183,20 @@ class IcebergRangesTarget final : public Target {
             TRY(lake_.read_newest_version());
             TableMetadata& table = lake_.metadata();
             if (table.has_partitions())
-                return lake_.unusable("has partitions, so it cannot take rows that change. Use another target");
+                return lake_.unusable(
+                    "has partitions, so it cannot take rows that change. Drop its partition fields and use RESUME "
+                    "SINK, or use another target");
             const bool is_owned = table.property(owned_property) == "true";
             if (!is_owned && !lake_.manifests().empty() && !sink_.overwrites)
                 return has_foreign_rows(sink_, "delete them");
             TRY(lake_.remove_hint_checksum());
             const std::vector<std::string> abandoned = TRY(abandoned_files());
             if (is_owned && abandoned.empty()) return lake_.write_hint();
-            if (lake_.version() == 0) {
-                follow_columns();
+            if (!is_owned && lake_.version() > 0 && !may_replace_schema()) {
+                table.set_property(kept_schema_property, "true");
+                TRY(follow_columns());
+            } else if (lake_.version() == 0) {
+                TRY(follow_columns());
                 table.mixed_spec();
             }
             table.set_property(owned_property, "true");
@@ -217,12 +221,22 @@ class IcebergRangesTarget final : public Target {
         return paths;
     }
 
-    // Changes the schema in memory only. It takes two turns, because a column may get the name of one that is dropped.
-    void follow_columns() {
+    // A sort order names columns, so readers would refuse a schema without them.
+    bool may_replace_schema() { return sink_.overwrites && !lake_.metadata().is_sorted(); }
+
+    // Changes the schema in memory only.
+    Status follow_columns() {
+        if (lake_.metadata().property(kept_schema_property) == "true" && !may_replace_schema()) {
+            has_new_schema_ |= lake_.follow_renames();
+            has_new_schema_ |= TRY(lake_.match_schema());
+            return {};
+        }
+        // It takes two turns, because a column may get the name of one that is dropped.
         for (int turn = 0; turn < 2; turn++) {
             has_new_schema_ |= lake_.follow_renames();
             has_new_schema_ |= lake_.metadata().replace_schema(lake_.fields());
         }
+        return {};
     }
 
     Status read_manifests() {
@@ -240,11 +254,8 @@ class IcebergRangesTarget final : public Target {
     // Leaves files_ empty unless the ranges name exactly the files of the current snapshot.
     Status read_ranges() {
         TRY(read_manifests());
-        const std::string uri = lake_.metadata().newest_summary(ranges_member);
-        if (uri.empty() || has_foreign_files_) return {};
-        const Result<std::string> text = lake_.store().get(lake_.path_of(uri));
-        if (!text) return text.error().code == Errc::not_found ? Status() : text.error();
-        files_ = decode_ranges(text.value());
+        if (has_foreign_files_) return {};
+        files_ = decode_ranges(TRY(lake_.read_ranges()));
         const auto is_listed = [this](const auto& file) { return listed_.contains(file.second.name); };
         if (files_.size() != listed_.size() || !std::ranges::all_of(files_, is_listed)) files_.clear();
         return {};
@@ -259,10 +270,9 @@ class IcebergRangesTarget final : public Target {
         TRY(lake_.read_newest_version());
         TRY(lake_.remove_hint_checksum());
         const bool had_new_schema = has_new_schema_;
-        follow_columns();
+        TRY(follow_columns());
         is_outdated_ = lake_.version() == 0 || lake_.metadata().current_list() != list_ ||
-                       lake_.position() != position || has_new_schema_ != had_new_schema ||
-                       !std::ranges::equal(fields, lake_.fields(), {}, &parquet::Field::id, &parquet::Field::id);
+                       lake_.position() != position || has_new_schema_ != had_new_schema || fields != lake_.fields();
         if (!is_outdated_ || lake_.has_catalog()) return {};
         for (const auto& file : std::exchange(added_, {}))
             TRY(lake_.store().remove(data_path(file.first)));
@@ -274,7 +284,7 @@ class IcebergRangesTarget final : public Target {
         lake_.begin_changes();
         TableMetadata& table = lake_.metadata();
         const auto snapshot = static_cast<std::int64_t>(os::random_u64() >> 1);
-        ManifestWriter live(snapshot, table.next_sequence(), table.mixed_spec()), gone = live;
+        ManifestWriter live(snapshot, table.next_sequence(), {table.mixed_spec()}), gone = live;
         std::set<std::string> kept;
         for (const auto& [last, file] : files_) {
             kept.insert(file.name);
@@ -286,17 +296,14 @@ class IcebergRangesTarget final : public Target {
         for (const auto& [name, file] : listed_)
             if (!kept.contains(name)) gone.remove(file);
         lake_.manifests().clear();
-        TRY(lake_.put_manifest(live, "manifest-" + lake_.file_name(snapshot)));
-        TRY(lake_.put_manifest(gone, "replaced-" + lake_.file_name(snapshot)));
-        const std::string ranges_file = lake_.ranges_path(lake_.list_path(snapshot));
-        TRY(lake_.store().put(ranges_file, encode_ranges(files_)));
+        TRY(lake_.put_manifest(live, IcebergTable::ManifestKind::live));
+        TRY(lake_.put_manifest(gone, IcebergTable::ManifestKind::replaced));
         Json summary{{"operation", "overwrite"},
                      {"added-data-files", std::to_string(live.listed().added_files)},
                      {"added-records", std::to_string(live.listed().added_rows)},
                      {"deleted-data-files", std::to_string(gone.listed().deleted_files)},
-                     {"deleted-records", std::to_string(gone.listed().deleted_rows)},
-                     {ranges_member, lake_.uri_of(ranges_file)}};
-        return lake_.commit_snapshot(snapshot, std::move(summary), std::move(position));
+                     {"deleted-records", std::to_string(gone.listed().deleted_rows)}};
+        return lake_.commit_snapshot(snapshot, std::move(summary), std::move(position), encode_ranges(files_));
     }
 
     const Sink& sink_;

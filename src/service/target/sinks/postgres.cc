@@ -52,6 +52,15 @@ WITH RECURSIVE c(name, type, prefix, fills, generation) AS (
 SELECT name, prefix || ltrim(typname, '_'), fills, generation FROM c JOIN pg_type t ON t.oid = type
 WHERE typtype <> 'd' AND (typcategory <> 'A' OR typelem = 0))sql";
 
+// The columns that need a value from each INSERT. A rule or a BEFORE INSERT trigger may supply any of them.
+constexpr const char* postgres_required_columns = R"sql(
+SELECT attname FROM pg_attribute JOIN pg_type t ON t.oid = atttypid JOIN pg_class c ON c.oid = attrelid
+WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped AND relkind IN ('r', 'p') AND NOT relhasrules
+  AND (attnotnull OR typnotnull) AND NOT atthasdef AND attidentity = '' AND typdefault IS NULL
+  AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgtype & 7 = 7
+    AND (tgrelid = c.oid OR tgrelid IN (SELECT relid FROM pg_partition_tree(c.oid))))
+ORDER BY attnum)sql";
+
 std::string sql_name(std::string_view name) {
     return in_sql_quotes(name, '"');
 }
@@ -226,6 +235,19 @@ class PostgresTarget final : public Target {
         return key_.empty() && field_of(columns_.size() - 2) != nullptr && field_of(columns_.size() - 1) != nullptr;
     }
 
+    // A large table has no index for this, and the user may lack SELECT. Then this run does not ask again.
+    Result<bool> lacks_any(std::span<const EventPlace> written) override {
+        if (!may_copy_ || !may_search_ || written.empty()) return false;
+        Texts found;
+        const Status searched = transaction(position_, [&]() -> Status {
+            TRY(database_.run("SET LOCAL statement_timeout = '1s'"));
+            found = TRY(database_.run("SELECT count(*)" + from_places(table_, "_partition", "_offset", written)));
+            return {};
+        });
+        may_search_ = searched.has_value();
+        return may_search_ && leading_number<std::size_t>(found.at(0)) < written.size();
+    }
+
     std::string warning() const override {
         if (left_out_.empty()) return names_warning_;
         return concat(
@@ -328,6 +350,7 @@ class PostgresTarget final : public Target {
         TRY(claim());
         TRY(match_columns());
         if (is_keyed_ || is_upsert()) TRY(find_key());
+        TRY(check_required_columns());
         if (is_keyed_) TRY(take_table(is_first_run && !sink_.overwrites));
         const char* const storage = "SELECT oid, relfilenode FROM pg_class WHERE oid = to_regclass($1)";
         if (is_keyed_) identity_ = join_with(TRY(database_.run(storage, {table_})), " ") + listed(fields_);
@@ -507,6 +530,15 @@ class PostgresTarget final : public Target {
                 left_out_.push_back(columns_[c].name);
         }
         return fields_.empty() ? unusable("has no column of the same name as one of the sink's") : Status();
+    }
+
+    Status check_required_columns() {
+        for (const std::string& name : TRY(database_.run(postgres_required_columns, {table_}))) {
+            if (std::ranges::count(fields_, sql_name(name), &Field::name) > 0) continue;
+            return make_error(Errc::unsupported, "the table ", table_, ' ',
+                              lacks_required_column(sink_, name, "Give it a default or drop its NOT NULL").detail);
+        }
+        return {};
     }
 
     Status find_key() {
@@ -740,7 +772,7 @@ class PostgresTarget final : public Target {
     Texts left_out_;
     std::string names_warning_;
     bool is_own_ = false;  // the sink has created its table
-    bool may_copy_ = false;
+    bool may_copy_ = false, may_search_ = true;
     SeenKeys seen_;
     std::string cell_;
 };

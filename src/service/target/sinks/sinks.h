@@ -35,6 +35,23 @@ inline Error has_foreign_rows(const Sink& sink, const std::string& loss) {
                    ". Use another target, or allow it: RESUME SINK ", sink.name, " OVERWRITE")};
 }
 
+// Its text is the end of a sentence about the table.
+inline Error lacks_required_column(const Sink& sink, const std::string& column, const char* cure) {
+    return make_error(Errc::unsupported, "requires a value in the column ", column, ", which ", sink.relation_name,
+                      " does not have. ", cure, " there, or add it to ", sink.relation_name, ". Then use RESUME SINK ",
+                      sink.name);
+}
+
+// The end of a query for the places among `written` that a table has.
+inline std::string from_places(const std::string& table, const std::string& partition, const std::string& offset,
+                               std::span<const EventPlace> written) {
+    std::string places;
+    for (const EventPlace& place : written)
+        append_all(places, places.empty() ? "(" : ", (", place.first, ", ", place.second, ')');
+    return concat(" FROM (SELECT DISTINCT ", partition, ", ", offset, " FROM ", table, " WHERE (", partition, ", ",
+                  offset, ") IN (", places, ") LIMIT ", written.size(), ") AS found");
+}
+
 inline Error superseded() {
     return {Errc::conflict, "the position in the target has changed: another run has taken over, or it was reset"};
 }
