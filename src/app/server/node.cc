@@ -143,10 +143,12 @@ struct Node::Opening {
     std::unique_ptr<http::StartingServer> waiting = {};  // has the HTTP port of a cluster's node until the door opens
 };
 
-Node::Node(const LoadedSettings& loaded) : settings_(loaded) {}
+Node::Node(const LoadedSettings& loaded, Clock* test_clock)
+    : settings_(loaded), clock_(test_clock != nullptr ? *test_clock : real_clock_) {}
 
 Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSettings read_again,
-                                          const Starting& starting, const std::function<bool()>& is_reload_due) {
+                                          const Starting& starting, const std::function<bool()>& is_reload_due,
+                                          Clock* test_clock) {
     os::begin_heap();
     const std::uint64_t files = os::raise_open_files();
     if (files > 0 && files < open_files_min)
@@ -158,7 +160,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
                   {"wanted", std::to_string(open_files_wanted)},
                   {"try", "ulimit -n 65536"}});
     }
-    auto node = std::unique_ptr<Node>(new Node(loaded));
+    auto node = std::unique_ptr<Node>(new Node(loaded, test_clock));
     Opening opening{loaded.settings, starting, files, std::clamp<std::uint64_t>(files / 8, 32, 8'192)};
     TRY(node->open_directory(opening));
     node->make_metrics(opening);
@@ -199,6 +201,7 @@ Status Node::open_directory(Opening& opening) {
     TRY(check_not_falling_open(*disk_, settings));
     opening.identity = TRY(load_identity(*disk_, settings.data_dir, settings.is_clustered() ? settings.node_id : ""));
     catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
+    catalog_->set_clock(clock_);
     catalog_->set_fault_finder(
         [this, sources = std::make_shared<connect::SourceFaults>()](const catalog::CatalogSnapshot& present) {
             return sources->find(present, settings_.now()->settings.alerts.lag_ms);
@@ -346,6 +349,7 @@ Status Node::open_shard(const Opening& opening) {
     shard.wal.may_lose_end = member_ != nullptr;
     shard.log_files_max = opening.log_files;
     shard.defers_rows = true;
+    shard.expires = &clock_ == &real_clock_;  // expiry follows checkpoints, so a test would depend on its own speed
     shard.incarnation = incarnation_of(identity);
     shard.seed = os::random_u64();
     shard.fingerprint_key = {identity.hash_seed};

@@ -58,9 +58,11 @@ class Node {
   public:
     // Opens everything and listens; reads its log in the background: ready() says when it serves.
     // `is_reload_due` is asked just before the ports open: a start can take hours, and keys may be revoked during it.
+    // `test_clock` replaces the real one, and outlives the node. Only TestNode has one.
     // Errors: conflict (another process has the directory), io (address in use), corrupt, invalid_argument, disk_full.
     static Result<std::unique_ptr<Node>> start(const LoadedSettings& loaded, ReadSettings read_again,
-                                               const Starting& starting, const std::function<bool()>& is_reload_due);
+                                               const Starting& starting, const std::function<bool()>& is_reload_due,
+                                               Clock* test_clock = nullptr);
     ~Node();  // drains, checkpoints, stops
 
     // A single node is ready even with a full disk. A node of a cluster is ready once it has joined and caught up.
@@ -71,11 +73,12 @@ class Node {
     const tcp::Server* tcp_server() const { return tcp_.get(); }
     const kafka::Server* kafka_server() const { return kafka_.get(); }
     const postgres::Server* postgres_server() const { return postgres_.get(); }
+    catalog::Catalog& own_catalog() { return *catalog_; }
     void reload() { reloader_->ask(); }  // has the settings read again; the log tells what came of it
 
   private:
     struct Opening;
-    explicit Node(const LoadedSettings& loaded);
+    Node(const LoadedSettings& loaded, Clock* test_clock);
 
     // The steps of start(), in their order.
     Status open_directory(Opening& opening);  // and waits for its place in a cluster
@@ -99,7 +102,8 @@ class Node {
     cluster::NodeState self_;  // gets its address when the door is open
     bool holds_format_ = false;
     std::unique_ptr<os::Disk> disk_;
-    os::RealClock clock_;
+    os::RealClock real_clock_;
+    Clock& clock_;
     std::unique_ptr<os::DirLock> lock_;         // nobody else touches the directory
     std::unique_ptr<auth::Activity> activity_;  // usage and audit rows of all doors
     std::unique_ptr<obs::Metrics> metrics_;

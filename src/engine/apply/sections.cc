@@ -172,6 +172,7 @@ class Applier::Sections {
         View* view = find_view(flush.view);
         if (view == nullptr) return answer(Error{Errc::not_found, "the view was dropped"});
         TRY(self_.flush_logs());  // their segments tell the highest event time
+        if (flush.closes_all) return close_all(*view);
         // Else it is refused, and the build must not find it.
         const bool is_built = !view->build && view->stateful();
         Status flushed = self_.apply_flush(*view);
@@ -293,6 +294,14 @@ class Applier::Sections {
     }
 
   private:
+    // No journal has this, so a flow that is built later has open windows again.
+    Status close_all(View& view) {
+        if (view.build || view.stopped() || !view.stateful()) return answer({});
+        if (view.op) close_view(*view.op, view.plan.aggregation, view.inputs[0]->highest_time_until_ms(INT64_MAX));
+        if (view.waiting) close_inputs(*view.waiting, view.inputs.size());
+        return answer(self_.apply_flush(view));
+    }
+
     static log::DefineStream hidden_definition(ObjectId id) {
         if (id == log::staging_stream) return {id, 1, "staged_transactions", staging_statement};
         return {id, 1, "answers", answers_statement};

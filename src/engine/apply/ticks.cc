@@ -170,6 +170,24 @@ void flush_inputs(stream::Stateful& op, const std::vector<record::StreamPtr>& in
         flush_to(op.watermarks(input), highest_ms, op.watermarks(input).flush_lag_ms(inputs[input]->schema.delay_ms));
 }
 
+void close_view(stream::Operator& view, const stream::AggregationPlan& plan, std::int64_t stream_highest_ms) {
+    view.release_rows();
+    // With CLOCKS UNTRUSTED, only the stream knows of a time that was ahead.
+    const std::int64_t highest_ms = std::max(stream_highest_ms, highest_event_ms(view.partitions()));
+    if (highest_ms == INT64_MIN || plan.windows.is_all_time()) return;
+    std::int64_t end_ms = plan.windows.end_ms(plan.windows.last_start_ms(highest_ms));
+    if (plan.session_gap_ms > 0)
+        end_ms =
+            plus(plus(end_ms, plan.session_gap_ms), plan.lateness_ms == stream::never_late_ms ? 0 : plan.lateness_ms);
+    flush_to(view, end_ms, 0);
+}
+
+void close_inputs(stream::Stateful& op, std::size_t input_count) {
+    constexpr std::int64_t end_of_9999_ms = 253'402'300'799'999;
+    for (std::size_t input = 0; input < input_count; input++)
+        flush_to(op.watermarks(input), end_of_9999_ms, 0);
+}
+
 std::int64_t tick_due_ms(const stream::Operator& view, const stream::AggregationPlan& plan, const Arrivals& arrivals,
                          std::int64_t idle_after_ms) {
     return std::min(view.rows_due_at_ms(), watermarks_due_ms(view, plan, arrivals, idle_after_ms));

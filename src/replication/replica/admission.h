@@ -197,6 +197,7 @@ struct AdmissionOptions {
     std::function<std::uint64_t()> disk_room = nullptr;
     std::function<Readers(ObjectId stream)> readers_of = nullptr;
     std::int64_t archive_keep_ms = 0;
+    bool expires = true;  // false: events and dedup ids stay, whatever their age
     // Offers work to other threads, which need not do it. Null: admission compresses all batches itself.
     std::function<void(std::function<void()>)> offer_work = nullptr;
 };

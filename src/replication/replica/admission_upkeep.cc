@@ -23,7 +23,7 @@ void Admission::expire() {
               "the machine's clock is an hour or more ahead of the log's time, or that time has moved by over 30 days "
               "within the last day"}});
     }
-    if (paused) return;
+    if (paused || !options_.expires) return;
     board_->archive_expired_ms = clock_.older_than(options_.archive_keep_ms, now_ms);
     for (auto& [id, state] : streams_) {
         log::Retain retain;

@@ -362,6 +362,7 @@ Status Shard::open(obs::Metrics& metrics,
     };
     admission.readers_of = [this](ObjectId stream) { return readers_of(stream); };
     admission.archive_keep_ms = options_.archive_keep_ms;
+    admission.expires = options_.expires;
     admission.offer_work = [this](std::function<void()> work) { (void)compressors_.post(std::move(work)); };
     replica::Leadership::Outputs led;
     led.admission.propose = [this](replica::Proposal&& proposal) {

@@ -83,6 +83,7 @@ struct LocalShardOptions {
     std::function<Status()> heal_identity = {};  // a scrub calls it
     std::uint64_t archive_wal_bytes = 0;         // log that is kept until the archive has it; 0: there is no archive
     std::int64_t archive_keep_ms = 0;
+    bool expires = true;  // see replica::AdmissionOptions
 };
 
 class LocalShard : public shard::Handle {

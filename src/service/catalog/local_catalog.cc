@@ -642,7 +642,8 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
                                        bool ids_from_now, const sql::AlterStream::Migration* migration) {
     // Without such a column SQLite reads these as something else, and so do the views and CHECKs that are there.
     constexpr std::array<std::string_view, 5> known = {"true", "false", "rowid", "oid", "_rowid_"};
-    const std::int64_t now_ms = std::max(shard_->append_clock_ms(), os::RealClock().wall_ms());
+    const std::int64_t now_ms =
+        std::max(shard_->append_clock_ms(), clock_ != nullptr ? clock_->wall_ms() : os::RealClock().wall_ms());
     for (record::Column& column : next.schema.columns) {
         // Stored events get the time at which the column was added, as in PostgreSQL.
         if (record::has_now_default(column) && column.number > stream.schema.last_number && !next.query)

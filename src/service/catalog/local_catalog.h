@@ -31,6 +31,7 @@ class LocalCatalog final : public Catalog {
     // The shard that the catalog proposes to; once, before any statement.
     void attach(shard::Handle& shard) { shard_ = &shard; }
     void set_claims(Claims claims) { claims_ = std::move(claims); }  // the same
+    void set_clock(Clock& clock) { clock_ = &clock; }                // the same; it outlives the catalog
     // Sets what finds the faults that definitions do not show; once, before any read. It must be thread-safe.
     using FindFaults = std::function<Findings(const CatalogSnapshot&)>;
     void set_fault_finder(FindFaults find) { find_faults_ = std::move(find); }
@@ -95,7 +96,8 @@ class LocalCatalog final : public Catalog {
 
     const bool undeclared_;
     shard::Handle* shard_ = nullptr;
-    Claims claims_;  // empty: this is shard 0, or the node is alone
+    Clock* clock_ = nullptr;  // null: the real one
+    Claims claims_;           // empty: this is shard 0, or the node is alone
     os::Snapshot<CatalogSnapshot> snapshot_{std::make_shared<CatalogSnapshot>()};
     mutable os::Progress changes_;  // of the snapshot
     FindFaults find_faults_;        // may be empty
