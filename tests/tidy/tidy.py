@@ -223,6 +223,7 @@ TOKENIZERS = {
     "engine/pgsql/detail/lexer.cc": "is the tokenizer of PostgreSQL's dialect",
     "engine/pgsql/outline.cc": "parses a change that only our own grammar has",
     "protocol/postgres/command.cc": "parses the commands of a session",
+    "app/cli/test/test_file.cc": "parses the statements of `weir test`, and the comments between them",
     "engine/sql/definition_text.cc": "lays out stored definitions",
     "service/statement/detail/plain_views.cc": "puts views in front of a query that may not parse",
     "protocol/http/routes/dashboards_route.cc": "numbers the variables of a query that may not parse",
@@ -259,6 +260,7 @@ def check_tokenizers():
 # The files that may search the text of an error, and whose text it is. SQLite's messages go into the table of
 # store/sqlite_reasons.cc.
 ERROR_TEXT_READERS = {
+    "app/cli/test/test_verdict.cc": "any error, for the part that a test file expects",
     "engine/query/explain.cc": "the column `detail` of SQLite's query plans",
     "engine/query/view_joins.cc": "the column `detail` of SQLite's query plans",
     "service/target/sinks/mongo.cc": "MongoDB's messages",

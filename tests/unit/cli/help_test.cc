@@ -61,7 +61,7 @@ TEST_CASE("programs read what a command can do, and its options") {
     }
     CHECK(beyond_reading ==
           "serve: write\ndemo: write\nconfig reload: write\nkey add: write\nkey rm: destroy\nsql: destroy\nproduce: "
-          "write\napply: destroy\n"
+          "write\napply: destroy\ntest: write\n"
           "dead-letters resend: write\nquery save: write\n"
           "query rm: destroy\nschema register: write\ndashboard import: write\ndashboard rm: destroy\n"
           "connection add: write\nconnection rm: destroy\n"
