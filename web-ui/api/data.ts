@@ -325,7 +325,7 @@ export const dataPaths: Paths = {
       summary: "Run a saved query",
       about: "The query's own parameters follow in the URL. With a key or a token, this description has a path for each saved query, with its parameters and columns. A token can take the place of the key.",
       role: "reader",
-      parameters: [savedQuery, query("format", "The form of the result. Without it, the result is a ServedRows.", choice(["ndjson", "csv", "excel", "JSON"])), ifNoneMatch],
+      parameters: [savedQuery, query("format", "The form of the result. Without it, the result is a ServedRows.", choice(["ndjson", "csv", "excel", "JSON"])), query("require_current", "Fails with 409 instead of warning if the rows are not current.", flag()), ifNoneMatch],
       responses: {
         200: response("All rows of the result.", { ...json({ anyOf: [ref("ServedRows"), anyObject()] }), "application/x-ndjson": text(), "text/csv": text() }, { ETag: "Changes with the result." }),
         304: response("The result still has this ETag."),

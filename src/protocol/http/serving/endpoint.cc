@@ -3,6 +3,7 @@
 #include "base/encodings.h"
 #include "base/json_text.h"
 #include "base/text.h"
+#include "http/detail/read_wait.h"
 #include "query/short_reads.h"
 #include "record/json.h"
 #include "record/time.h"
@@ -141,8 +142,13 @@ Result<BoundQuery> bind_call(std::shared_ptr<const Endpoint> endpoint, const Cal
     const auto formats = std::erase_if(url, [](const auto& given) { return given.first == "format"; });
     if (!format || *format == ResultFormat::parquet || formats > 1)
         return bad_input("parameter format must be ndjson, csv, excel or JSON, and be given once");
-    std::vector<query::OwnedValue> values = TRY(bind_values(*endpoint, url, call.grant.get()));
-    return BoundQuery{std::move(endpoint), std::move(values), *format};
+    BoundQuery bound{.endpoint = std::move(endpoint), .format = *format};
+    if (!bound.endpoint->uses("require_current")) {  // a query's own parameter comes first
+        bound.requires_current = TRY(flag_parameter(url, "require_current"));
+        std::erase_if(url, [](const auto& given) { return given.first == "require_current"; });
+    }
+    bound.values = TRY(bind_values(*bound.endpoint, url, call.grant.get()));
+    return bound;
 }
 
 Error target_changed() {

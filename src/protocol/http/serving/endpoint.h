@@ -39,6 +39,7 @@ struct BoundQuery {
     ResultFormat format = ResultFormat::rows;
     std::string time_zone = {};
     bool is_for_page = false;  // which shows that a result was cut, and needs the time buckets of its columns
+    bool requires_current = false;
 };
 
 // Takes each value from the token, or else from the URL, or else from its default. `grant` may be null.
@@ -47,7 +48,8 @@ Result<std::vector<query::OwnedValue>> bind_values(const Endpoint& endpoint, con
                                                    const auth::Grant* grant);
 // Returns values for a query that is only described: the defaults, and else NULL.
 std::vector<query::OwnedValue> default_values(const Endpoint& endpoint);
-// As bind_values(), for a call of /v1/queries/{query}/rows, which also has `format`. Errors: also as check_target().
+// As bind_values(), for a call of /v1/queries/{query}/rows, which also has `format` and `require_current`.
+// Errors: also as check_target().
 Result<BoundQuery> bind_call(std::shared_ptr<const Endpoint> endpoint, const Call& call, Parameters url);
 
 // Whether the token opens this, as it is now. Errors: forbidden; unauthorised, if it has changed since.

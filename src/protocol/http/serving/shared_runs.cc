@@ -28,6 +28,7 @@ std::string name_of_run(const Call& call) {
     out.bytes(call.caller.streams.text(","));
     out.u8(call.grant != nullptr ? 1 : 0);
     out.u8(static_cast<std::uint8_t>(query.format));
+    out.u8(query.requires_current ? 1 : 0);
     for (const query::OwnedValue& value : query.values) {
         out.u8(static_cast<std::uint8_t>(value.type));
         out.i64(value.integer);
