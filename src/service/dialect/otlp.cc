@@ -427,9 +427,7 @@ Result<record::Translated> read_otlp(std::string_view body, Signal signal, OtlpE
                                      std::size_t bytes_max) {
     Result<record::Translated> events = otlp::read_request(body, signal, encoding, bytes_max);
     if (events || events.error().code == Errc::too_large) return events;
-    LineWriter out(bytes_max, 0);
-    out.refuse(body, events.error().detail);
-    return std::move(out).finish();
+    return LineWriter(bytes_max, 0).refuse_all(body, events.error().detail);
 }
 
 }  // namespace weir::dialect

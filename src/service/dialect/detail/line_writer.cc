@@ -182,6 +182,13 @@ Result<record::Translated> LineWriter::finish() && {
     return out;
 }
 
+Result<record::Translated> LineWriter::refuse_all(std::string_view body, std::string_view message) && {
+    std::string().swap(text_);
+    LineWriter out(bytes_max_, 0);
+    out.refuse(body, message);
+    return std::move(out).finish();
+}
+
 Error too_large_as_json(std::size_t bytes_max) {
     return {Errc::too_large, concat("as JSON, the records are larger than ", bytes_max / limits::mib,
                                     " MiB; nothing was stored, send smaller batches")};

@@ -41,6 +41,12 @@ class LineWriter {
         if (!plain.empty()) std::memcpy(at + 1, plain.data(), plain.size());
     }
     void text(std::string_view any);  // invalid UTF-8 stays, so the event becomes a dead letter
+    void member(std::string_view any_name, std::string_view any_text) {
+        comma();
+        text(any_name);
+        put(':');
+        text(any_text);
+    }
     void integer(std::int64_t value);
     void count(std::uint64_t value);
     void real(double value);                // always with a point or an exponent; "NaN" and "Infinity" as text
@@ -57,6 +63,8 @@ class LineWriter {
 
     // Errors: too_large.
     Result<record::Translated> finish() &&;
+    // Like finish(), with one dead letter in the place of all lines.
+    Result<record::Translated> refuse_all(std::string_view body, std::string_view message) &&;
 
   private:
     char* extend(std::size_t more) {

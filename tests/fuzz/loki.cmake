@@ -1,0 +1,1 @@
+fuzz_target(loki SOURCE loki.cc USES dialect record base)

@@ -1,0 +1,1 @@
+fuzz_target(prometheus SOURCE prometheus.cc USES dialect record base)
