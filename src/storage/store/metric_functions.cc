@@ -1,12 +1,13 @@
-// Rates and percentiles of OpenTelemetry metrics. A point is the JSON that the OTLP route stores.
+// Rates and percentiles of OpenTelemetry metrics. A point is the JSON that OTLP or remote write stores.
 //
 //   otel_series(point)                    the same text for all points of one series
 //   otel_delta(point, previous, since)    the point with delta temporality
 //   otel_rate(delta)                      aggregate: the increase per second, summed over series
-//   otel_percentile(delta, q)             aggregate: a percentile of explicit and exponential histograms
+//   otel_percentile(delta, q)             aggregate: a percentile of histograms, or of series with the label le
 //
 // Resets follow "Resets and Gaps" of the OpenTelemetry metrics data model.
 #include "base/concat.h"
+#include "base/number_text.h"
 #include "record/time.h"
 #include "schemas/json_tree.h"
 #include "store/detail/aggregate_calls.h"
@@ -32,7 +33,8 @@ namespace {
 using PointJson = schemas::JsonNode;
 using BucketCounts = std::map<std::int64_t, double>;  // by index
 
-constexpr std::size_t metric_parts_max = 100'000;  // series or distinct buckets in one group
+constexpr std::size_t metric_parts_max = 100'000;      // series or distinct buckets in one group
+constexpr std::size_t bucket_samples_max = 2'000'000;  // with the label le, in one group
 constexpr double unbounded = std::numeric_limits<double>::infinity();
 constexpr double histogram_scale_max = 30, histogram_offset_max = 2147483648.0;
 
@@ -285,6 +287,61 @@ class MetricRate {
     std::int64_t first_ms_ = INT64_MAX, last_ms_ = INT64_MIN;  // of the points' times
 };
 
+using CountsByEnds = std::map<std::pair<double, double>, double>;
+
+// Prometheus's classic histograms. Each bucket is a counter of its own, which counts the values up to its label le.
+// The buckets of one scrape have the same time.
+class BucketSeries {
+  public:
+    // False: the point is not such a bucket.
+    bool add(const MetricPoint& point) {
+        const PointJson* labels = point.json->find("attributes");
+        if (labels == nullptr || point.json->find("value") == nullptr) return false;
+        const std::string_view le = labels->text_of("le");
+        const std::optional<double> bound = number_from<double>(le.substr(le.starts_with('+') ? 1 : 0));
+        if (!bound || std::isnan(*bound)) return false;
+        std::string histogram(point.json->text_of("event_type"));
+        if (const PointJson* resource = point.json->find("resource")) schemas::append_canonical(*resource, histogram);
+        for (const PointJson& label : *labels)
+            if (label.name != "le") schemas::append_canonical(label, histogram += label.name);
+        Scrape& scrape = scrapes_[histogram][point.end_ms];
+        scrape.insert(std::ranges::upper_bound(scrape, *bound, {}, &Sample::bound), {*bound, point.amount});
+        ++samples_;
+        return true;
+    }
+    std::size_t samples() const { return samples_; }
+
+    // A scrape can arrive in several requests. It counts once it is whole, or else the newest percentile would jump.
+    void add_to(CountsByEnds& counts) const {
+        for (const auto& [histogram, by_time] : scrapes_) {
+            const Scrape& fullest =
+                std::ranges::max_element(by_time, {}, [](const auto& one) { return one.second.size(); })->second;
+            for (const auto& [time, scrape] : by_time) {
+                const bool is_part = scrape.size() < fullest.size() &&
+                                     std::ranges::includes(fullest, scrape, {}, &Sample::bound, &Sample::bound);
+                if (!is_part && scrape.back().bound == unbounded) add_scrape(scrape, counts);
+            }
+        }
+    }
+
+  private:
+    struct Sample {
+        double bound, count;
+    };
+    using Scrape = std::vector<Sample>;  // sorted by bound
+
+    static void add_scrape(const Scrape& scrape, CountsByEnds& counts) {
+        Sample below{-unbounded, 0};
+        for (const Sample& sample : scrape) {
+            if (sample.count > below.count) counts[{below.bound, sample.bound}] += sample.count - below.count;
+            below = {sample.bound, std::max(sample.count, below.count)};
+        }
+    }
+
+    std::map<std::string, std::map<std::int64_t, Scrape>> scrapes_;  // by histogram and time
+    std::size_t samples_ = 0;
+};
+
 // Values count as evenly spread in their bucket. Buckets may overlap, so series can differ in bounds and scale.
 class MetricPercentile {
   public:
@@ -292,6 +349,9 @@ class MetricPercentile {
         share_ = sqlite3_value_type(arguments[1]) == SQLITE_NULL ? -1 : sqlite3_value_double(arguments[1]);
         if (share_ < 0 || share_ > 1) return fail_with(context, "a percentile is a number from 0 to 1, such as 0.99");
         const std::optional<MetricPoint> point = delta_argument(context, tree_, arguments[0]);
+        if (point && series_.add(*point) && series_.samples() > bucket_samples_max)
+            return fail_with(context, concat("a group has more than ", bucket_samples_max,
+                                             " samples of buckets; filter, or group by time or by a label"));
         if (!point || point->amount <= 0) return;
         least_ = std::min(least_, finite_number(point->json->find("min")).value_or(-unbounded));
         most_ = std::max(most_, finite_number(point->json->find("max")).value_or(unbounded));
@@ -338,7 +398,9 @@ class MetricPercentile {
     // Without min and max, the first bucket begins at 0, and the last one has all its values at its lower bound.
     std::vector<Bucket> finite_buckets() const {
         std::vector<Bucket> buckets;
-        for (const auto& [ends, count] : counts_) {
+        CountsByEnds counts = counts_;
+        series_.add_to(counts);
+        for (const auto& [ends, count] : counts) {
             double low = std::max(ends.first, least_), high = std::min(ends.second, most_);
             if (std::isinf(low) && std::isinf(high)) continue;
             if (std::isinf(low)) low = std::min(0.0, high);
@@ -360,7 +422,8 @@ class MetricPercentile {
     }
 
     schemas::JsonTree tree_;
-    std::map<std::pair<double, double>, double> counts_;  // by the bucket's ends
+    CountsByEnds counts_;
+    BucketSeries series_;
     double least_ = unbounded, most_ = -unbounded;
     double share_ = 0;
 };

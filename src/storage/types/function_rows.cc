@@ -222,7 +222,7 @@ constexpr Function all[] = {
      "a metric's point as the change from the previous one; a first point counts if its series began at or after "
      "since"},
     {"otel_percentile", of(document, number), to_real, never, "delta, 0.99",
-     "an estimate of the percentile of explicit or exponential histograms", aggregate},
+     "an estimate of the percentile of histograms, or of counters with the label le", aggregate},
     {"otel_rate", of(document), to_real, never, "delta",
      "the increase of a counter or of a histogram's count per second, summed over series", aggregate},
     {"otel_series", of(document), to_text, never, "point", "the same text for all points of one series of a metric"},
