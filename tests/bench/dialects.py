@@ -1,8 +1,11 @@
 #!/usr/bin/env python3
-"""Throughput of each foreign format beside NDJSON, for the same records. usage: dialects.py WEIR [RECORDS]
+"""Throughput of each foreign format beside NDJSON, for the same records.
+
+usage: dialects.py WEIR [RECORDS [NAME-PART ...]]
 
 Each format gets a new server and an undeclared stream. Bodies of 1,000 records are built first, and then sent on four
 connections. The bytes are those of the bodies. "per CPU s" divides by the server's CPU time instead of the clock's.
+Prometheus sends samples instead of log records. Snappy compresses its bodies and Loki's Protobuf, so compare records.
 """
 import concurrent.futures
 import json
@@ -66,7 +69,45 @@ def influx(numbers):
                    + f' message="{message(n)}" {foreign.START_NS + n}\n' for n in numbers)
 
 
-# The body, its path and type, and the NDJSON to compare with: every Influx point has an id, which costs a look-up.
+def loki_streams(numbers):
+    """The host and the region are labels, and the rest is structured metadata."""
+    streams = {}
+    for n in numbers:
+        rest = labels(n)
+        shared = tuple((name, rest.pop(name)) for name in ("host", "region"))
+        streams.setdefault(shared, []).append((foreign.START_NS + n, message(n), rest))
+    return [(dict(shared), entries) for shared, entries in streams.items()]
+
+
+def loki_protobuf(numbers):
+    return foreign.snappy(b"".join(foreign.loki_stream(*stream) for stream in loki_streams(numbers)))
+
+
+def loki_json(numbers):
+    return compact({"streams": [{"stream": shared, "values": [[str(ns), *rest] for ns, *rest in entries]}
+                                for shared, entries in loki_streams(numbers)]})
+
+
+def sample(n):
+    """Name, labels, milliseconds and value, of 10,000 counters that are scraped every 15 seconds."""
+    scrape, at = divmod(n, 10_000)
+    pairs = {"code": str(200 + at % 2 * 300), "handler": f"/api/route-{at // 2 % 10}",
+             "instance": f"web-{at // 1000}:9100", "job": "shop"}
+    return (f"shop_step_{at // 20 % 50}_requests_total", pairs, foreign.START_NS // 10**6 + scrape * 15_000,
+            (scrape + at) * 100 + n * 7919 % 97)
+
+
+def ndjson_samples(numbers):
+    return "".join(compact({"event_id": str(n), "event_type": name, "timestamp": ms, "value": value, **pairs}) + "\n"
+                   for n in numbers for name, pairs, ms, value in [sample(n)])
+
+
+def prometheus(numbers):
+    return foreign.snappy(b"".join(foreign.series(name, pairs, [point])
+                                   for name, pairs, *point in map(sample, numbers)))
+
+
+# The body, its path and type, and the NDJSON to compare with: an id costs a look-up.
 FORMATS = [
     (ndjson, "/v1/streams/bench/events", "application/x-ndjson", ndjson),
     (envelope, "/v1/streams/bench/events?each=$.metrics", "application/json", ndjson),
@@ -75,6 +116,10 @@ FORMATS = [
     (otlp_json, "/v1/logs", "application/json", ndjson),
     (ndjson_with_ids, "/v1/streams/bench/events", "application/x-ndjson", ndjson_with_ids),
     (influx, "/write?db=bench", "text/plain", ndjson_with_ids),
+    (loki_protobuf, "/loki/api/v1/push", "application/x-protobuf", ndjson_with_ids),
+    (loki_json, "/loki/api/v1/push", "application/json", ndjson_with_ids),
+    (ndjson_samples, "/v1/streams/bench/events", "application/x-ndjson", ndjson_samples),
+    (prometheus, "/api/v1/write", "application/x-protobuf", ndjson_samples),
 ]
 
 
@@ -100,13 +145,17 @@ def main():
         sys.exit(__doc__)
     harness.WEIR = os.path.abspath(sys.argv[1])
     count = max(int(sys.argv[2]) if len(sys.argv) > 2 else 1_000_000, 2 * BATCH)
-    print(f"{'format':16}{'records/s':>11}{'MB/s':>8}{'of NDJSON':>11}{'MB per CPU s':>14}{'of NDJSON':>11}")
+    wanted = {one for make, _, _, base in FORMATS for one in (make, base)
+              if any(part in make.__name__ for part in sys.argv[3:] or [""])}
+    print(f"{'format':16}{'records/s':>11}{'of NDJSON':>11}{'MB/s':>8}{'of NDJSON':>11}{'MB per CPU s':>14}"
+          f"{'of NDJSON':>11}{'CPU us a record':>17}")
     rates = {}
-    for make, path, kind, base in FORMATS:
+    for make, path, kind, base in (one for one in FORMATS if one[0] in wanted):
         size, seconds, cpu_seconds = measure(make, path, kind, count)
-        rate, cpu_rate = rates[make] = size / seconds / 1e6, size / cpu_seconds / 1e6
-        print(f"{make.__name__:16}{(count - BATCH) / seconds:11,.0f}{rate:8.1f}{rate / rates[base][0]:11.2f}"
-              f"{cpu_rate:14.1f}{cpu_rate / rates[base][1]:11.2f}", flush=True)
+        own = rates[make] = (count - BATCH) / seconds, size / seconds / 1e6, size / cpu_seconds / 1e6
+        shares = [rate / other for rate, other in zip(own, rates[base])]
+        print(f"{make.__name__:16}{own[0]:11,.0f}{shares[0]:11.2f}{own[1]:8.1f}{shares[1]:11.2f}{own[2]:14.1f}"
+              f"{shares[2]:11.2f}{cpu_seconds / (count - BATCH) * 1e6:17.2f}", flush=True)
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ import logging
 import os
 import signal
 import socket
+import subprocess
 import sys
 import tempfile
 import threading
@@ -104,6 +105,25 @@ def python_influx(url):
         yield lambda numbers: writer.write("points", record=[f"cpu n={n}i {foreign.START_NS + n}" for n in numbers])
 
 
+@contextlib.contextmanager
+def node_logger(logger, url):
+    script = f"""const host = "{url}", key = "{KEY}", logger = {logger};
+        Date.now = () => {foreign.START_NS // 10**6};
+        require("readline").createInterface(process.stdin).on("line", (line) => logger.info(line));"""
+    with subprocess.Popen(["node", "-e", script], cwd=sys.argv[2], stdin=subprocess.PIPE, text=True) as child:
+        try:
+            yield lambda numbers: print(*(f"message {n}" for n in numbers), sep="\n", file=child.stdin, flush=True)
+        finally:
+            child.kill()
+
+
+# pino-loki never retries, so it loses a batch that is under way when the leader dies.
+pino_loki = functools.partial(node_logger, """require("pino")({ transport: {
+    target: require.resolve("pino-loki"), options: { host, basicAuth: { username: "app", password: key } } } })""")
+winston_loki = functools.partial(node_logger, """require("winston").createLogger({
+    transports: [new (require("winston-loki"))({ host, basicAuth: "app:" + key })] })""")
+
+
 def telegraf_with(*lines):
     return functools.partial(telegraf, "\n".join(lines))
 
@@ -121,6 +141,8 @@ SENDERS = {
     "python_otel": (python_otel, "otel_traces", "$.attributes.n"),
     "python_elasticsearch": (python_elasticsearch, "docs", "$.n"),
     "python_influx": (python_influx, "points", "$.fields.n"),
+    "pino_loki": (pino_loki, "loki_logs", "$.message"),
+    "winston_loki": (winston_loki, "loki_logs", "$.message"),
 }
 
 
@@ -148,7 +170,11 @@ def deliver(sender, stream, path, count):
 
         with sender(f"http://127.0.0.1:{node.port}") as send:
             for first in range(0, count, CHUNK):
-                if first == count // CHUNK // 2 * CHUNK:
+                is_middle = first == count // CHUNK // 2 * CHUNK
+                if is_middle and sender is pino_loki:
+                    wait_until_stored(first)
+                    leader.kill()
+                elif is_middle:
                     # A stopped leader leaves requests unanswered, so some are under way when it dies.
                     leader.process.send_signal(signal.SIGSTOP)
                     threading.Timer(1, leader.kill).start()

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the programs that senders.py runs into a folder. Needs Go, Python and their registries; takes ten minutes.
+# Installs the programs that senders.py runs into a folder. Needs Go, Python, npm and their registries; takes ten minutes.
 #
 #   tests/interop/senders_install.sh FOLDER
 set -euo pipefail
@@ -9,6 +9,7 @@ export GOFLAGS=-mod=mod
 
 python3 -m venv py
 py/bin/pip -q install opentelemetry-sdk opentelemetry-exporter-otlp-proto-http elasticsearch influxdb-client pandas
+npm install --prefix . --ignore-scripts pino pino-loki winston winston-loki
 
 # A Collector with only the OTLP receiver and the OTLP/HTTP exporter.
 cd otel

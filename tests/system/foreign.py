@@ -1,11 +1,13 @@
-"""Bodies in the formats of other systems, and rsyslog as a sender. For system tests, tests/interop and tests/bench."""
+"""Bodies in the formats of other systems, and real senders. For system tests, tests/interop and tests/bench."""
 import contextlib
+import ctypes
+import json
 import os
 import socket
 import struct
 import tempfile
 
-from neighbours import free_port, rsyslog_for_elasticsearch, running
+from neighbours import free_port, program, rsyslog_for_elasticsearch, running
 
 START_NS = 1_700_000_000_000_000_000
 
@@ -31,6 +33,47 @@ def log_record(time_ns, body, pairs=None):
 def export_request(records, service="shop"):
     scope = b"".join(field(2, record) for record in records)
     return field(1, field(1, attributes(1, {"service.name": service})) + field(2, scope))
+
+
+def snappy(plain):
+    size = ctypes.c_size_t(32 + 2 * len(plain))
+    packed = ctypes.create_string_buffer(size.value)
+    library = ctypes.CDLL("libsnappy.so.1")
+    assert library.snappy_compress(plain, ctypes.c_size_t(len(plain)), packed, ctypes.byref(size)) == 0
+    return packed[:size.value]
+
+
+def label_fields(number, pairs):
+    return b"".join(field(number, field(1, name) + field(2, value)) for name, value in pairs.items())
+
+
+def series(name, labels, samples):
+    """A part of a remote write request. A sample is its milliseconds and its value."""
+    points = (field(2, b"\x09" + struct.pack("<d", value) + b"\x10" + varint(ms)) for ms, value in samples)
+    return field(1, label_fields(1, {"__name__": name, **labels}) + b"".join(points))
+
+
+def loki_stream(labels, entries):
+    """A part of a Loki request. An entry is its nanoseconds, its line and its metadata."""
+    text = "{" + ", ".join(f"{name}={json.dumps(value)}" for name, value in labels.items()) + "}"
+    lines = (field(1, b"\x08" + varint(ns // 10**9) + b"\x10" + varint(ns % 10**9)) + field(2, line)
+             + label_fields(3, metadata) for ns, line, metadata in entries)
+    return field(1, field(1, text) + b"".join(field(2, line) for line in lines))
+
+
+@contextlib.contextmanager
+def prometheus(http_port, key):
+    """A Prometheus that scrapes itself each second, and sends the samples on. Yields its port."""
+    port = free_port()
+    job = {"job_name": "self", "scrape_interval": "1s", "static_configs": [{"targets": [f"127.0.0.1:{port}"]}]}
+    remote = {"url": f"http://127.0.0.1:{http_port}/api/v1/write", "authorization": {"credentials": key}}
+    with tempfile.TemporaryDirectory(prefix="weir-prometheus-") as folder:
+        with open(f"{folder}/prometheus.yml", "w") as f:
+            json.dump({"scrape_configs": [job], "remote_write": [remote]}, f)
+        with running([program("prometheus", "prometheus"), f"--config.file={folder}/prometheus.yml",
+                      f"--storage.tsdb.path={folder}/tsdb", f"--web.listen-address=127.0.0.1:{port}",
+                      "--log.level=error"], port):
+            yield port
 
 
 @contextlib.contextmanager

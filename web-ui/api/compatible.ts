@@ -80,6 +80,14 @@ const influxPaths: Paths = {
   "/health": { get: influx({ id: "getInfluxHealth", summary: "Answer a sender's health check", role: "none", responses: ok(object({ name: text(), status: text(), checks: list({}) })) }) },
 };
 
+const push = (tag: string, id: string, summary: string, body: Bodies) => ({
+  post: operationsOf(tag, { "text/plain": text() })({ id, summary, role: "sender", body, responses: { 204: response("They are stored.") }, fails: sending }),
+});
+const pushPaths: Paths = {
+  "/api/v1/write": push("Prometheus", "sendPrometheusSamples", "Store samples of remote write 1.0 in prometheus_metrics", protobuf),
+  "/loki/api/v1/push": push("Loki", "sendLokiLines", "Store log lines in loki_logs", { ...json(object({ streams: list(anyObject("Labels in `stream`, and lines in `values`.")) })), ...protobuf }),
+};
+
 const registryJson = (schema: Part): Bodies => ({ "application/vnd.schemaregistry.v1+json": schema });
 const registryOperation = operationsOf("Schema registry", { ...registryJson(object({ error_code: integer(), message: text() })), ...problem });
 const registry = (id: string, summary: string, result: Part, parameters: Part[] = [], more: Partial<Operation> = {}) =>
@@ -165,4 +173,4 @@ const icebergPaths: Paths = {
   "/iceberg/v1/namespaces/{namespace}/tables/{table}/metrics": { post: iceberg("reportIcebergMetrics", "Accept a client's metrics, and ignore them", { 204: response("They were ignored.") }, table) },
 };
 
-export const compatiblePaths: Paths = { ...otlpPaths, ...elasticPaths, ...influxPaths, ...registryPaths, ...icebergPaths };
+export const compatiblePaths: Paths = { ...otlpPaths, ...elasticPaths, ...influxPaths, ...pushPaths, ...registryPaths, ...icebergPaths };

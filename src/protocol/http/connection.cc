@@ -25,11 +25,15 @@ constexpr std::size_t discard_bytes_max =
 
 constexpr std::int64_t unapplied_us_max = 10'000'000;  // that a retry waits for apply to write its answer
 
+constexpr std::string_view http2_preface = "PRI * HTTP/2.0";
+
 constexpr std::string_view home_text =
     "This is weir. It stores the events that you send, removes duplicates, and answers SQL.\n"
     "\n"
     "  POST /v1/streams/{stream}/events      events: a JSON object, an array, NDJSON, or CloudEvents\n"
     "  POST /v1/logs, /es/_bulk, /write ...  events from OpenTelemetry, Elasticsearch and Influx senders\n"
+    "  POST /api/v1/write                    samples from Prometheus remote write\n"
+    "  POST /loki/api/v1/push                logs from Loki's clients\n"
     "  POST /v1/hooks/{hook}                 signed webhooks\n"
     "  POST /v1/public/{stream}?key=         events from web pages, with a public key\n"
     "  GET  /v1/streams/{stream}/events      events in log order\n"
@@ -110,6 +114,10 @@ std::size_t Loop::drive(Connection& c, std::string_view bytes) {
             c.began_us = 0;
         }
         const RequestParser::Put put = c.parser->put(bytes.substr(used));
+        if (put.step == ParseStep::failed && c.head_bytes == 0 && bytes.substr(used).starts_with(http2_preface)) {
+            refuse_http2(c);
+            break;
+        }
         used += put.consumed;
         if (c.state == ConnectionState::head) c.head_bytes += put.consumed;
         if (put.step == ParseStep::failed) {

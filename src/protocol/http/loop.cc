@@ -206,6 +206,21 @@ std::string Loop::answer_to_plain_text() const {
     return whole_answer(answer_of(problem), {.keep_alive = false, .date = date_}, false);
 }
 
+// A gRPC client cannot show the response, so the log says it too.
+void Loop::refuse_http2(Connection& c) {
+    constexpr const char* advice =
+        "this port speaks HTTP/1.1, not gRPC or HTTP/2; nothing was stored. For an OpenTelemetry SDK, set "
+        "OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf";
+    if (const std::int64_t now_us = parts_.clock.monotonic_us(); now_us >= next_http2_warning_us_) {
+        next_http2_warning_us_ = now_us + limit_warning_every_us;
+        obs::log(obs::Level::warning, "grpc_not_supported",
+                 {{"peer", c.link->peer().host_port().text()}, {"error", advice}});
+    }
+    Problem problem = c.parser->failure();
+    problem.detail = advice;
+    fail(c, problem, Refusal::http2);
+}
+
 void Loop::on_refused(net::Connection& link, net::Refusal /*reason*/, const std::string& why) {
     metrics_.refused(why == net::late_handshake ? Refusal::header_time : Refusal::tls);
     Connection& c = *connections_.at(link.id());

@@ -42,7 +42,8 @@ bool Loop::is_over_limit(Connection& c) {
         return false;
     }
     Problem problem = rate_problem(c.caller, wait_us);
-    if (c.route->id == RouteId::influx) problem.status = 503;  // Telegraf's output for version 1 drops after any 4xx
+    // Prometheus, and Telegraf's output for Influx 1, drop their data after a 429.
+    if (c.route->id == RouteId::influx || c.route->id == RouteId::prometheus) problem.status = 503;
     refuse(c, problem, Refusal::rate_limit);
     return true;
 }

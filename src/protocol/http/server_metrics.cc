@@ -14,9 +14,9 @@ std::string route_name(RouteId id) {
 
 // In the order of Refusal.
 constexpr std::array<const char*, refusals> refusal_names{
-    "connections", "bad_request",   "header_time",  "body_time", "write_time", "idle_time", "body_memory",
-    "head_memory", "answer_memory", "pool_queue",   "too_large", "media_type", "method",    "route",
-    "host",        "cross_origin",  "unauthorised", "forbidden", "tls",        "rate_limit"};
+    "connections", "bad_request",   "header_time",  "body_time", "write_time", "idle_time",  "body_memory",
+    "head_memory", "answer_memory", "pool_queue",   "too_large", "media_type", "method",     "route",
+    "host",        "cross_origin",  "unauthorised", "forbidden", "tls",        "rate_limit", "http2"};
 
 constexpr const char* requests_name = "weir_http_requests_total";
 constexpr const char* requests_help = "HTTP requests completed, by route and status code.";

@@ -35,6 +35,9 @@ struct Table {
 
 inline constexpr std::size_t public_events_max = 500;
 
+// A stream that a body of this type creates keeps its ids for an hour. Samples are many, and are retried at once.
+inline constexpr std::string_view samples_content_type = "application/x-protobuf;proto=prometheus.WriteRequest";
+
 struct Plan {
     std::string stream;
     std::string content_type;                // as sent; kept with dead letters

@@ -130,6 +130,8 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
                                               {RouteId::otlp, "w"},
                                               {RouteId::elastic, "w"},
                                               {RouteId::influx, "w"},
+                                              {RouteId::prometheus, "w"},
+                                              {RouteId::loki, "w"},
                                               {RouteId::influx_ping, "all"},
                                               {RouteId::get_sql, "r"},
                                               {RouteId::sql, "r"},
@@ -260,7 +262,8 @@ TEST_CASE("a sender and a limited admin get only the routes that are listed for 
         RouteId::dashboards,  RouteId::dashboard,  RouteId::get_sql,    RouteId::otlp,
         RouteId::elastic,     RouteId::influx,     RouteId::groups,     RouteId::group,
         RouteId::reset_group, RouteId::drop_group, RouteId::login,      RouteId::first_key_offer,
-        RouteId::unpack,      RouteId::query_rows, RouteId::make_token, RouteId::embedded_dashboard};
+        RouteId::unpack,      RouteId::query_rows, RouteId::make_token, RouteId::embedded_dashboard,
+        RouteId::prometheus,  RouteId::loki};
     for (const Route& route : routes) {
         if (route.needs == Permission::open || route.needs == Permission::any_key) continue;
         const auto status = [&](const std::string& secret, const char* name) {

@@ -205,6 +205,7 @@ class Loop final : private net::Protocol {
     void turn_away(Connection& c);
     void refuse(Connection& c, const Problem& problem, Refusal reason);
     void fail(Connection& c, const Problem& problem, Refusal reason);  // answer and end the connection
+    void refuse_http2(Connection& c);
     void finish(Connection& c);
     bool authenticate(Connection& c);  // false: refused
     void probe(Connection& c);
@@ -281,7 +282,7 @@ class Loop final : private net::Protocol {
     std::int64_t answers_short_us_ = 0;  // until then who holds some must be quick: lately one found no room
     std::int64_t tails_short_us_ = 0;    // likewise, who follows something and has more than this on its way
     std::size_t tails_short_holders_ = 0;
-    std::int64_t next_limit_warning_us_ = 0;
+    std::int64_t next_limit_warning_us_ = 0, next_http2_warning_us_ = 0;
     std::int64_t next_return_us_ = 0;  // of memory to the system, while there is little room
     bool owes_memory_ = false;         // many have waited: their memory goes back to the system when they are gone
     struct Unapplied {

@@ -33,8 +33,9 @@ enum class Refusal : std::uint8_t {
     forbidden,
     tls,
     rate_limit,
+    http2,  // the alert sys.grpc_sender reads this count
 };
-inline constexpr std::size_t refusals = 20;
+inline constexpr std::size_t refusals = 21;
 
 class ServerMetrics {
   public:

@@ -1,5 +1,6 @@
 #include "http/foreign/request.h"
 
+#include "base/ascii.h"
 #include "http/detail/ingest_plan.h"
 #include "http/detail/media_type.h"
 #include "sql/relation_statements.h"
@@ -13,11 +14,13 @@ std::unique_ptr<ForeignRequest> ForeignRequest::of(const Route* route, const Req
     if (id == RouteId::otlp) return otlp_request(head);
     if (id == RouteId::elastic) return elastic_request();
     if (id == RouteId::influx || id == RouteId::influx_ping) return influx_request();
+    if (id == RouteId::prometheus || id == RouteId::loki) return push_request(id);
     return nullptr;
 }
 
 std::optional<Problem> ForeignRequest::begin(const RequestHead& head, const SenderAccess& access, intake::Plan& plan) {
-    const auto coding = coding_of(head.content_encoding);
+    const bool is_snappy = reads_snappy() && same_text(head.content_encoding, "snappy");
+    const std::optional<Coding> coding = is_snappy ? Coding::identity : coding_of(head.content_encoding);
     if (!coding) return unsupported_coding(head.content_encoding);
     plan.coding = *coding;
     plan.content_type = head.content_type.substr(0, 200);

@@ -42,6 +42,7 @@ class ForeignRequest {
     Answer refusal(Problem problem) const;
 
   private:
+    virtual bool reads_snappy() const { return false; }  // Plan::translate then decompresses the body itself
     virtual std::optional<Problem> make_plan(const RequestHead& head, const SenderAccess& access,
                                              intake::Plan& plan) = 0;
     // Adds the protocol's own headers and body to a response that has its status.
@@ -55,6 +56,7 @@ bool retries_only_after_close(const RequestHead& head);
 std::unique_ptr<ForeignRequest> otlp_request(const RequestHead& head);
 std::unique_ptr<ForeignRequest> elastic_request();
 std::unique_ptr<ForeignRequest> influx_request();
+std::unique_ptr<ForeignRequest> push_request(RouteId route);  // Prometheus or Loki
 
 // Whether the name can be a stream's, and the key may use it. Any thread. Errors: invalid_argument, not_found.
 Status check_destination(auth::Authenticator& keys, const auth::Caller& caller, std::string_view stream);

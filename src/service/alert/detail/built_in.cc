@@ -170,6 +170,15 @@ Findings check_query_lag(const Health& health, const State&) {
                              " behind the stored events. Check its CPU and disk, and drop costly views.")}};
 }
 
+// The span is longer than the two minutes that a gRPC client waits at most before it connects again.
+Findings check_grpc(const Health& health, const State&) {
+    if (health.http2_refusals.back() == health.http2_refusals.front()) return Found();
+    return Found{{health.node, concat("Node ", health.node,
+                                      " takes no gRPC or HTTP/2, so nothing was stored. For an OpenTelemetry SDK, set "
+                                      "OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf. The log has the client's address, "
+                                      "under grpc_not_supported.")}};
+}
+
 // A single upload is not regular, and a stream with long pauses gets more time.
 Findings check_silence(const Health& health, const State& state) {
     const std::int64_t limit_ms = health.reloadable.settings.silent_after_ms;
@@ -391,6 +400,7 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.key_expiry", "An API key expires", Subject::server, check_key_expiry},
     BuiltIn{"sys.clock", "The clock differs from the log's time", Subject::server, check_clock},
     BuiltIn{"sys.query_lag", "Views and queries lag behind ingest", Subject::own_node, check_query_lag},
+    BuiltIn{"sys.grpc_sender", "A client sends gRPC", Subject::own_node, check_grpc},
     BuiltIn{"sys.stream_silent", "A stream went silent", Subject::relation, check_silence},
     BuiltIn{"sys.dead_letters", "Dead letters rise", Subject::relation, check_dead_letters},
     BuiltIn{"sys.late_events", "Late events rise", Subject::relation, check_late_events},

@@ -220,6 +220,8 @@ void read_node_health(const Parts& parts, Health& health) {
         health.free_bytes.pop_front();
         health.logged_bytes.pop_front();
     }
+    health.http2_refusals.push_back(parts.metrics.read("weir_http_refused_total", {{"reason", "http2"}}).value);
+    if (health.http2_refusals.size() > trend_checks + 1) health.http2_refusals.pop_front();
     auto& unapplied = health.unapplied;
     if (unapplied.size() < unapplied_max) unapplied.emplace_back(monotonic_ms, parts.own_shard.committed());
     while (!unapplied.empty() && unapplied.front().second <= parts.own_shard.visible())

@@ -21,7 +21,7 @@ namespace weir::alert {
 
 // In checks.
 inline constexpr std::size_t rate_checks = 6;    // the span over which shares of events are measured
-inline constexpr std::size_t trend_checks = 30;  // the span of the disk's trend
+inline constexpr std::size_t trend_checks = 30;  // the span of the disk's trend, and of http2_refusals
 
 // The counts of one check.
 struct Counts {
@@ -68,6 +68,7 @@ struct Health {
     std::deque<double> logged_bytes;                         // by this node, at the same times
     std::deque<std::pair<std::int64_t, LogIndex>> unapplied;  // what was committed at these times, and is not visible
     std::int64_t query_lag_ms = 0;
+    std::deque<double> http2_refusals{0};  // the count at the start and at each check; oldest first
 
     // The events of a stream since its last silence.
     struct Activity {

@@ -283,6 +283,7 @@ Step Decoder::find_stream(Work& work) {
     } else {
         work.first = look_at_first_event(work.shape, work.json(), name);
         if (work.plan.has_documents) prefer_document_members(work.json(), work.first);
+        work.first.is_sample = work.plan.content_type == samples_content_type;
     }
     work.first.owner = work.plan.owner;
     work.creates_stream = !work.plan.dry_run && !is_view;
