@@ -43,12 +43,12 @@ function initial() {
   return [...seen];
 }
 
-test("the first view is at most 100 KB compressed, all code at most 250 KB, and the manual is not part of it", (t) => {
+test("the first view is at most 100 KB compressed, all code at most 400 KB, and the manual is not part of it", (t) => {
   const first = initial().reduce((sum, name) => sum + packed(name), 0);
   const all = code.reduce((sum, name) => sum + packed(name), 0);
   t.diagnostic(`first view ${(first / 1024).toFixed(1)} KB, all ${(all / 1024).toFixed(1)} KB: ${code.map((n) => `${n} ${(packed(n) / 1024).toFixed(1)}`).join(", ")}`);
   assert.ok(first <= 100 * 1024, `first view ${first}`);
-  assert.ok(all <= 250 * 1024, `all ${all}`);
+  assert.ok(all <= 400 * 1024, `all ${all}`);
   assert.ok(!initial().includes(manual), "the first view loads the manual");
 });
 

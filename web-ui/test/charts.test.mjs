@@ -165,3 +165,29 @@ test("the builder charts the rate of an OTLP counter and a percentile of an OTLP
   noFaults(page);
   await page.context().close();
 });
+
+test("the builder charts the rate of a Prometheus counter and a percentile of its buckets", async () => {
+  const varint = (n) => (n < 128 ? [n] : [(n % 128) + 128, ...varint(Math.floor(n / 128))]);
+  const field = (number, bytes) => [number * 8 + 2, ...varint(bytes.length), ...Buffer.from(bytes)];
+  const stale = [2, 0, 0, 0, 0, 0, 0xf0, 0x7f];
+  // A scrape each minute, of which the fifth fails.
+  const series = (labels, perMinute) => field(1, [
+    ...Object.entries(labels).flatMap(([name, value]) => field(1, [...field(1, name), ...field(2, value)])),
+    ...Array.from({ length: 10 }, (_, i) => field(2, [9, ...(i === 4 ? stale : new Uint8Array(Float64Array.of(i * perMinute).buffer)), 16, ...varint(end - (9 - i) * minute)])).flat(),
+  ]);
+  for (const plain of [series({ __name__: "hits_total" }, 60), ...[["0.1", 60], ["0.3", 120], ["+Inf", 120]].map(([le, n]) => series({ __name__: "delay_seconds_bucket", le }, n))]) {
+    const snappy = [...varint(plain.length), ...plain.flatMap((byte) => [0, byte])]; // literals of one byte
+    assert.equal((await node.ask("/api/v1/write", { body: Buffer.from(snappy) })).status, 204);
+  }
+  const page = await tab(`${node.url}/s/prometheus_metrics/chart`, { size });
+  const choose = (label, option) => page.getByLabel(label, { exact: true }).selectOption(option);
+  await reading(page, /^p95 of delay_seconds_bucket.* 280 ms to 280 ms/);
+  await choose("Measure 1", "rate");
+  await reading(page, /^Rate of delay_seconds_bucket by le.*0\.3 2 \/s to 2 \/s/);
+  await choose("Metric", "hits_total");
+  await reading(page, /^Rate of hits_total.* 1 \/s to 1 \/s/);
+  await choose("Measure 1", "increase");
+  await reading(page, /^Increase of hits_total.* to 120/);
+  noFaults(page);
+  await page.context().close();
+});

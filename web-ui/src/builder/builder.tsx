@@ -1,7 +1,7 @@
 // The Chart tab of a stream: measures, a split and a bucket over the events that match. All choices are in the address.
 import { useSignal } from "@preact/signals";
 import { useMemo } from "preact/hooks";
-import { answerTo, ident, quote, sql, useResource } from "../api.ts";
+import { answerTo, ident, sql, useResource } from "../api.ts";
 import { shownZone } from "../calendar.ts";
 import { AddToDashboard } from "../dashboard/add.tsx";
 import { autoMark, bucketFor, buckets } from "../dashboard/buckets.ts";
@@ -24,7 +24,7 @@ import { Copy } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { serverNow } from "../views.ts";
-import { type Measure, type Metric, type Plan, splitName, statementOf, titleOf, unitOf, waysOf } from "./statement.ts";
+import { type Measure, type Metric, metricOf, type Plan, pointsOf, splitName, statementOf, titleOf, unitOf, waysOf } from "./statement.ts";
 
 const types = [["columns", "Columns"], ["line", "Lines"], ["bars", "Bars"], ["number", "Number"]] as const;
 const measuresMost = 4;
@@ -41,17 +41,16 @@ interface Found {
 }
 
 const timeOf = ({ info, fields }: Props) => (info.settings.event_time ? eventTimeSql(info) : timeSql(info, fields));
-const hasMetrics = (fields: Field[]) => [/^\$\.(temporality|resource\..*|scope)$/, /^\$\.(value|count)$/, /^\$\.type$/, /^\$\.event_type$/].every((path) => fields.some((field) => path.test(field.path)));
+const hasMetrics = (fields: Field[]) => [/^\$\.(temporality|resource\..*|scope)$/, /^\$\.(value|count|flags|non_finite)$/, /^\$\.type$/, /^\$\.event_type$/].every((path) => fields.some((field) => path.test(field.path)));
 
 async function find(props: Props, signal: AbortSignal): Promise<Found> {
   const { info, fields } = props, time = timeOf(props);
   const events = `FROM ${ident(eventsName(info))}${whereOf(rangeSql(info, time))}`;
   const ageMs = isNarrowed() ? undefined : f.durationMs(ageNow(info));
   const [first, last] = ageMs ? [serverNow() - ageMs, serverNow()] : (await sql(`SELECT epoch_ms(min(${time})), epoch_ms(max(${time})) ${events}`, { signal })).rows[0]!;
-  const listed = hasMetrics(fields) ? (await sql(`SELECT _value ->> 'event_type', max(_value ->> 'type'), max(_value ->> 'unit'), max(_value ->> 'monotonic'), min(CAST(_value AS TEXT)), max(CAST(_value AS TEXT)) ${events} GROUP BY 1 ORDER BY 1 LIMIT 2000`, { signal })).rows : [];
+  const listed = hasMetrics(fields) ? (await sql(`SELECT _value ->> 'event_type', max(_value ->> 'type'), max(_value ->> 'unit'), max(_value ->> 'monotonic'), min(CAST(_value AS TEXT)), max(CAST(_value AS TEXT)) ${events} GROUP BY 1 ORDER BY 1 LIMIT 10000`, { signal })).rows : [];
   const metrics = listed.map(([name, type, unit, grows, ...examples]) => ({
-    name: String(name), unit: String(unit ?? ""), examples: examples.map(String),
-    kind: /histogram/i.test(String(type)) ? "histogram" as const : type === "summary" ? "summary" as const : Number(grows) ? "counter" as const : "gauge" as const,
+    ...metricOf(String(name), String(type), String(unit ?? ""), Number(grows) > 0, examples.map(String)), examples: examples.map(String),
   }));
   return { from: timeNow("from_ms") ?? Number(first ?? serverNow()), to: timeNow("to_ms") ?? Number(last ?? serverNow()), metrics };
 }
@@ -80,13 +79,18 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   const numbers = [...new Set([...measuresOf(fields), ...fields.filter((field) => field.kind === "number")])];
   const takenBy = (how: string) => (ways[how]!.takes === "any" ? fields : ways[how]!.takes ? numbers : []);
   const offered = Object.keys(ways).filter((how) => !ways[how]!.takes || takenBy(how).length > 0);
-  const splits = useMemo(() => {
+  const isBucketRate = metric?.kind === "buckets" && asked("measure") === "rate";
+  // A percentile needs all buckets, whereas the sum of their rates has no meaning.
+  const isSplit = (field: Field) => metric?.kind !== "buckets" || (field.name === "attributes.le") === isBucketRate;
+  const labels = useMemo(() => {
     const all = metric ? fieldsOf(info, metric.examples).filter((field) => /^(attributes|resource)\./.test(field.name)) : fields.filter((field) => field.kind !== "time" && !field.isMeasure && !field.isIdentity && field.type !== "JSON");
     return all.map((field) => (field.isLevel ? { ...field, name: "level", isDeclared: false, sql: levelNameSql(field.sql, field) } : field));
   }, [fields, metric]);
+  const splits = labels.filter(isSplit);
+  const searched = metric ? [...fields, ...labels] : fields; // the newest events may all be of other metrics
 
   const wanted = types.find(([id]) => id === asked("chart"))?.[0];
-  const by = wanted === "number" ? undefined : splits.find((field) => field.name === asked("by")) ?? (wanted === "bars" ? splits[0] : undefined);
+  const by = wanted === "number" ? undefined : splits.find((field) => field.name === asked("by")) ?? (wanted === "bars" || isBucketRate ? splits[0] : undefined);
   // Over time, the series are either the measures or the values of the split.
   const most = wanted === "number" || (by && wanted !== "bars") ? 1 : measuresMost;
   const texts = [...new Set(query.value.getAll("measure"))].filter((text) => offered.includes(text.split(":")[0]!));
@@ -110,7 +114,7 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   const time = timeOf({ info, fields });
   const planOf = (age: string | undefined): Plan => ({
     stream: eventsName(info), time, metric, measures, by,
-    conditions: [...(age ? [`${time} >= ago('${age}')`] : rangeSql(info, time)), ...(metric ? [`event_type = ${quote(metric.name)}`] : []), ...filterOf(fields)],
+    conditions: [...(age ? [`${time} >= ago('${age}')`] : rangeSql(info, time)), ...(metric ? pointsOf(metric) : []), ...filterOf(searched)],
     since: age ? `ago('${age}')` : timeLiteral(timeNow("from_ms") ?? 0),
     bucket: !isOverTime ? undefined : size ? `'${size}'` : `'${fitting}' ${autoMark(least)}`,
   });
@@ -134,7 +138,7 @@ function Built({ info, fields, found }: Props & { found: Found }) {
           ))}
           {measures.length < most && unused && <button type="button" class="button quiet" onClick={() => setMeasures([...measures, { how: unused, of: measures.at(-1)!.of }])}><Icon name="plus" /> Add measure</button>}
           <span class="spring" />
-          {chart !== "number" && <Pick label="Split by" of={[...(chart === "bars" ? [] : [["", "nothing"] as const]), ...named(splits)]} now={by?.name ?? ""} set={(name) => setQuery({ by: name })} />}
+          {chart !== "number" && <Pick label="Split by" of={[...(chart === "bars" || isBucketRate ? [] : [["", "nothing"] as const]), ...named(splits)]} now={by?.name ?? ""} set={(name) => setQuery({ by: name })} />}
           {isOverTime && <Pick label="Bucket" of={[["", `Auto (${fitting})`], ...buckets.map((one) => [one, one] as const)]} now={size ?? ""} set={(bucket) => setQuery({ bucket })} />}
         </div>
         <div class="panel-head">

@@ -1,14 +1,26 @@
 // The measures that the chart builder offers, and the SQL that it writes.
 import { ident } from "../sql/ident.ts";
-import type { Field } from "../stream/fields.ts";
+import { type Field, literal, tokenAt } from "../stream/fields.ts";
 import { whereOf } from "../stream/scope.ts";
 import { columnName, fieldItem, numberSql } from "../stream/statements.ts";
 
 export interface Metric {
   name: string;
-  kind: "counter" | "histogram" | "summary" | "gauge";
+  kind: "counter" | "histogram" | "summary" | "gauge" | "buckets"; // buckets: a counter for each value of the label le
   unit: string;
+  isScraped: boolean;
 }
+
+// `examples`: some of its events. Prometheus has the unit and the kind of a histogram only in the name.
+export function metricOf(name: string, type: string, unit: string, grows: boolean, examples: string[]): Metric {
+  const isScraped = examples.some((event) => tokenAt(event, "$.scope") === '"prometheus"');
+  const hasBounds = name.endsWith("_bucket") && examples.some((event) => tokenAt(event, "$.attributes.le"));
+  const kind = /histogram/i.test(type) ? "histogram" : type === "summary" ? "summary" : !grows ? "gauge" : hasBounds ? "buckets" : "counter";
+  return { name, kind, isScraped, unit: isScraped ? /_(seconds|bytes)(_total|_sum|_bucket)?$/.exec(name)?.[1] ?? "" : unit };
+}
+
+// A failed scrape leaves a stale marker. Without it, the next sample is compared with the one before the gap.
+export const pointsOf = (metric: Metric) => [`event_type = ${literal(metric.name)}`, ...(metric.isScraped ? ["_value ->> 'flags' IS NULL"] : [])];
 
 interface Way {
   label: string;
@@ -20,6 +32,7 @@ const percentiles = (sql: (of: string, share: number) => string, takes?: "number
   Object.fromEntries([95, 50, 90, 99].map((n): [string, Way] => [`p${n}`, { label: n === 50 ? "Median" : `${n}th percentile`, sql: (of) => sql(of, n / 100), takes }]));
 const simple = (label: string, call: string, takes?: "number"): Way => ({ label, sql: (of) => `${call}(${of})`, takes });
 const rate = simple("Rate per second", "otel_rate");
+const estimates = percentiles((delta, share) => `otel_percentile(${delta}, ${share})`);
 const mean: Way = { label: "Mean", sql: (delta) => `total(${delta} ->> 'sum') / nullif(sum(${delta} ->> 'count'), 0)` };
 
 const ways: Record<Metric["kind"] | "events", Record<string, Way>> = {
@@ -33,7 +46,8 @@ const ways: Record<Metric["kind"] | "events", Record<string, Way>> = {
     distinct: { label: "Distinct values", sql: (of) => `count(DISTINCT ${of})`, takes: "any" },
   },
   counter: { rate, increase: { label: "Increase", sql: (delta) => `sum(${delta} ->> 'value')`, addsUp: true } },
-  histogram: { ...percentiles((delta, share) => `otel_percentile(${delta}, ${share})`), mean, rate },
+  histogram: { ...estimates, mean, rate },
+  buckets: { ...estimates, rate },
   summary: { mean, rate },
   gauge: { mean: simple("Mean", "avg"), min: simple("Minimum", "min"), max: simple("Maximum", "max") },
 };

@@ -50,6 +50,8 @@ function nextStep({ name, object }: Fault): [icon: IconName, button: string, to:
       return ["warn", "Show connectors", "/connectors"];
     case "sys.node_down": case "sys.no_majority": case "sys.damaged_data":
       return ["warn", "Show the cluster", "/cluster"];
+    case "sys.grpc_sender":
+      return ["warn", "Show the settings", "/manual/senders#opentelemetry"];
     default:
       return ["bell", "Show alerts", "/alerts"];
   }
