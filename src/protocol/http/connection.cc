@@ -122,6 +122,11 @@ std::size_t Loop::drive(Connection& c, std::string_view bytes) {
         if (c.state == ConnectionState::head) c.head_bytes += put.consumed;
         if (put.step == ParseStep::failed) {
             const Problem problem = c.parser->failure();
+            if (c.state == ConnectionState::head && problem.status == 413) {
+                c.parser->drop_prefix(rules_->base_path);
+                const RequestHead& head = c.parser->head();
+                c.foreign = ForeignRequest::of(match_route(head.method, head.path()).route, head);
+            }
             fail(c, problem, problem.status == 413 ? Refusal::too_large : Refusal::bad_request);
             break;
         }
