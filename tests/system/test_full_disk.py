@@ -58,15 +58,20 @@ def test_full_disk_dead_letters_can_be_deleted() -> None:
         server.sql("CREATE STREAM strict (text INTEGER)")
         for _ in range(3):
             assert server.post("strict", EVENTS)[0] == 400
-        assert server.sql("SELECT count(*) FROM strict_dead_letters") == [[192]]
-        fill(point)
+        wait_for(lambda: server.sql("SELECT count(*) FROM strict_dead_letters") == [[192]], "the dead letters")
+        ballast = fill(point)
+        os.truncate(ballast, os.path.getsize(ballast) - 80 * MIB)  # too little for events, enough for a rewrite
         wait_until_full(server, "kept")
         assert b"disk_full" in server.sql_answer("DELETE FROM kept WHERE true")[2]
-        server.sql("DELETE FROM strict_dead_letters WHERE id <> 7")
+        server.sql("DELETE FROM strict_dead_letters WHERE id = 7")
+        wait_for(lambda: server.sql("SELECT count(*) FROM strict_dead_letters") == [[191]], "the rewrite", 60)
+        os.rename(ballast, ballast + ".first")
+        fill(point)
+        server.sql("DELETE FROM strict_dead_letters WHERE true")
         wait_for(lambda: free_bytes(point) >= 10 * MIB, "the room that it makes", 60)
         server.kill()
         server.start()
-        assert server.sql("SELECT id FROM strict_dead_letters") == [[7]]
+        assert server.sql("SELECT count(*) FROM strict_dead_letters") == [[0]]
 
 
 def test_full_disk_refuses_to_write_the_rows_of_a_table_again() -> None:

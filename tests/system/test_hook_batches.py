@@ -6,6 +6,7 @@ import json
 import pathlib
 import threading
 
+from archives import Vault, wait_for_state
 from harness import Server, counters, wait_for
 from test_hooks import KEYS, OPS, STANDARD_SECRET, beacon, deliver, hook_table, public_key, rows, signed
 
@@ -41,9 +42,21 @@ def test_hook_batches_a_new_key_finds_the_positions_of_stored_events():
     with Server(env=HOOK) as server:
         server.sql(EVENTS.replace("KEY (id)", "KEY (n)") + " PARTITIONS 1")
         assert send_signed(server, numbered([1, 1, 2])) == 200
-        server.sql("ALTER STREAM events SET DEDUP KEY (id)")
+        server.sql("ALTER STREAM events SET DEDUP KEY (id) WITHIN 1h")
         assert send_signed(server, numbered([7, 8, 9])) == 200
         assert server.sql("SELECT n FROM events ORDER BY n") == [[1], [2], [8]]
+
+
+def test_hook_batches_an_undo_brings_back_one_event_of_a_delivery():
+    with Vault() as vault, Server(env=vault.env | HOOK) as server:
+        wait_for_state(server, "running")
+        server.sql(EVENTS)
+        assert send_signed(server, numbered(range(3))) == 200
+        server.sql("DELETE FROM events WHERE n > 0 FORGET IDS")
+        assert send_signed(server, numbered(range(2))) == 200
+        assert vault.undo(server, "events")[1]["events"][0] == 1
+        assert send_signed(server, numbered(range(3))) == 200
+        assert server.sql("SELECT n FROM events ORDER BY n") == [[0], [1], [2]]
 
 
 def test_hook_batches_of_public_keys_and_api_keys_have_no_positions():

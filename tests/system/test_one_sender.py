@@ -6,6 +6,7 @@ import os
 
 from harness import ROOT, Server, noise, wait_for, wait_live
 from test_hooks import FIREFOX, KEYS, OPS, SHOP, beacon, otlp_logs, public_key, rows
+from three_nodes import Cluster
 
 BEHIND_PROXY = KEYS | {"WEIR_HTTP_PROXIES": "127.0.0.1"}
 AHEAD_MS = 59 * 60_000
@@ -28,6 +29,8 @@ def warnings(server, statement):
 def send_events(server, stream, events):
     status, answer = server.post(stream, json.dumps(events), "application/json", OPS)
     assert status == 200 and answer["rejected"] == 0, answer
+    waited = json.dumps({"query": "SELECT 1", "min_index": answer["applied_index"]})
+    assert server.request("POST", "/v1/sql", waited, OPS | {"Content-Type": "application/json"})[0] == 200
 
 
 def restart_after_doctor(server):
@@ -70,8 +73,25 @@ def test_one_sender_of_malformed_huge_and_future_events_leaves_other_customers_e
         assert server.post("visits", "backend" * 20_000, headers=OPS)[0] == 400
         assert rows(server, "SELECT count(*) FROM visits_dead_letters WHERE length(raw) = 140000") == [[1]]
         rows(server, "DELETE FROM visits_dead_letters WHERE true")
-        wait_for(lambda: beacon(server, key, "{", visitor(1)) and rows(server, "SELECT 1 FROM visits_dead_letters"),
-                 "a new dead letter", 60)
+
+        def keeps_letter():
+            beacon(server, key, huge[:-1], visitor(1))
+            return rows(server, "SELECT 1 FROM visits_dead_letters")
+
+        wait_for(keeps_letter, "a new dead letter", 60)
+
+
+def test_one_sender_has_one_allowance_of_dead_letters_on_all_nodes():
+    with Cluster(env=KEYS, headers=OPS) as cluster:
+        cluster.start()
+        leader = cluster.leader()
+        rows(leader, "CREATE STREAM visits (n INTEGER) RETAIN 1d MAX 1MB")
+        key = public_key(leader)
+        for node in cluster.nodes:
+            wait_for(lambda node=node: beacon(node, key, "{}")[0] == 200, "the key")
+            assert beacon(node, key, "x" * 60_000)[0] == 400
+            wait_for(lambda: rows(leader, "SELECT count(*) FROM visits_dead_letters") == [[1]], "one dead letter")
+        wait_for(lambda: rows(leader, "SELECT dead_lettered, refused FROM sys.counters") == [[1, 2]], "the counts")
 
 
 def test_one_sender_has_a_budget_in_bytes():
@@ -82,7 +102,7 @@ def test_one_sender_has_a_budget_in_bytes():
         assert set(statuses) == {200, 429} and 16 <= statuses[200] < 30, statuses
         assert rows(server, "SELECT count(*) FROM visits") == [[statuses[200]]]
         # Each record of an envelope repeats its resource.
-        assert beacon(server, key, otlp_logs(*[{}] * 50, padding="x" * 50_000), visitor(2))[0] == 200
+        assert beacon(server, key, otlp_logs(*[{}] * 30, padding="x" * 50_000), visitor(2))[0] == 200
         status, answer = beacon(server, key, "{}", visitor(2))
         assert status == 429 and "too many bytes" in answer["detail"], answer
 
@@ -100,7 +120,7 @@ def test_one_sender_with_a_wrong_clock_makes_no_event_late():
         assert "Run ALTER STREAM trusting SET" in warnings(server, "ALTER STREAM s SET CLOCKS UNTRUSTED")
         rows(server, "CREATE STREAM heir AS SELECT k FROM s")
         rows(server, "CREATE STREAM united AS SELECT k FROM trusting UNION ALL SELECT k FROM s")
-        rows(server, "CREATE STREAM running AS SELECT count(*) OVER (PARTITION BY k ORDER BY ts) AS n FROM s")
+        rows(server, "CREATE STREAM running AS SELECT count(*) OVER (ORDER BY ts) AS n FROM s LATENESS 1m")
         windows = {"TUMBLE(s, 1m)": 3, "SESSION(s, 1m)": 3, "TUMBLE(heir, 1m)": 3, "TUMBLE(united, 1m)": 6,
                    "TUMBLE(trusting, 1m)": 1}
         for v, window in enumerate(windows):

@@ -397,10 +397,7 @@ void Applier::Rewrites::begin_next() {
         const std::tuple rank(std::ranges::all_of(waiting, &log::Removal::is_compaction), place <= last_, place);
         if (!best || rank < *best) best = rank;
     }
-    if (!best) return;
-    // Deleting dead letters is a way out of a full disk, so it may use the last free bytes.
-    const Place next = std::get<Place>(*best);
-    begin(next, next.second == dead_letter_partition && free_bytes() <= free_bytes_min() ? 0 : free_bytes_min());
+    if (best) begin(std::get<Place>(*best), free_bytes_min());
 }
 
 // What the job's last step has made. Errors: those of that step.

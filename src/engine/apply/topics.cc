@@ -19,14 +19,17 @@ constexpr std::int64_t lane_kept_ms = 10'000;
 
 }  // namespace
 
+// DELETE also trims dead letters, on a full disk.
 // The offset -1 is the end. Errors: not_found, invalid_argument (not an offset of the partition), building (ask again
 // later).
 Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
     const auto found = streams_.find(trim.stream);
-    if (found == streams_.end() || trim.partition < 0 || trim.partition >= found->second->def->schema.partitions)
+    const bool is_of_letters = trim.partition == dead_letter_partition && format() >= Format::v7;
+    if (found == streams_.end() || (trim.partition < 0 && !is_of_letters) ||
+        trim.partition >= found->second->def->schema.partitions)
         return Error{Errc::not_found, "the stream was dropped"};
     Stream& stream = *found->second;
-    if (stream.flow != nullptr)
+    if (stream.flow != nullptr && !is_of_letters)
         return Error{Errc::conflict, "only RETAIN removes events of a derived stream or a table"};
     log::PartitionLog& partition = stream.partition(trim.partition);
     const std::int64_t offset = trim.offset == -1 ? partition.end_offset() : trim.offset;
@@ -38,11 +41,11 @@ Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
         return make_error(Errc::building, view->name, " is being built, and needs these events");
     TRY(flush_logs());
     // As with MAX, their ids are still needed, and can no longer be rebuilt from them.
-    stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, append_ms);
+    if (!is_of_letters) stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, append_ms);
     purge_->note_expired(append_ms);
-    if (format() >= Format::v5) stream.note_removal(partition, offset);
+    if (!is_of_letters && format() >= Format::v5) stream.note_removal(partition, offset);
     unlink_later(partition.advance_start(offset), false);
-    unlink_later(stream.trim_journal(append_ms), false);
+    if (!is_of_letters) unlink_later(stream.trim_journal(append_ms), false);
     stream.touched_partitions.insert(trim.partition);
     drop_late_rows(stream, trim.partition, offset);
     touch(stream);

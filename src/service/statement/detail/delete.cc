@@ -144,6 +144,8 @@ class Deletion {
             return make_error(Errc::not_found, "there is no stream, table or view named ", name);
         Doomed doomed{concat(owner->name, suffix), is_late ? "late rows" : "dead letters", owner->id};
         TRY(is_late ? search_.find_rows(doomed, nullptr) : search_.find_dead_letters(doomed));
+        if (!doomed.offsets.empty() && !is_late && home_.disk_full() && all_->format >= Format::v7)
+            trim_ = log::Trim{owner->id, dead_letter_partition, TRY(search_.first_kept_letter(doomed))};
         streams_.push_back(owner->name);
         parts_.push_back({std::move(doomed)});
         return {};
@@ -514,6 +516,7 @@ class Deletion {
             TRY(log_keys(part->doomed));
             if (part->erase) TRY(part->erase());
         }
+        if (trim_) TRY(log_entry(*trim_));
         // No query finds what Kafka's DeleteRecords has hidden, or the staged batches of transactions that have ended.
         for (const Part& part : parts_)
             if (part.doomed.kind == "stream")
@@ -605,6 +608,7 @@ class Deletion {
     std::shared_ptr<const catalog::CatalogSnapshot> all_, visible_;
     std::vector<Part> parts_;           // the target's is the first
     std::vector<ObjectId> reached_;     // the target, and the flows below it
+    std::optional<log::Trim> trim_;     // frees whole files of dead letters, where a rewrite may have no room
     std::vector<std::string> streams_;  // that lose events or dead letters
     std::string mark_;                  // for the next entry
     std::vector<std::string> warnings_;

@@ -280,6 +280,13 @@ Result<bool> DeleteSearch::find_groups(const sql::EventGrouping& grouping, Doome
     return true;
 }
 
+Result<std::int64_t> DeleteSearch::first_kept_letter(const Doomed& doomed) {
+    std::int64_t id = doomed.offsets.back().second + 1;
+    TRY(select("SELECT id" + from(sql::quoted_name(doomed.name)), " IS NOT TRUE ORDER BY id LIMIT 1",
+               [&id](const Values& row) { id = std::min(id, row[0].integer); }));
+    return id;
+}
+
 Result<std::int64_t> DeleteSearch::count(const std::string& name) {
     std::int64_t rows = 0;
     TRY(select("SELECT count(*)" + from(sql::quoted_name(name)), "",

@@ -87,6 +87,8 @@ class DeleteSearch {
     Status find_rows(Doomed& doomed, const record::Stream* shape);  // null: late rows. The keys must be listed
     Status find_dead_letters(Doomed& doomed) { return find_offsets("-1, id, message", doomed); }  // by their columns
     Status find_dead_letters(const record::Stream& stream, Doomed& doomed);
+    // Returns an id below which all dead letters go. `doomed` has at least one.
+    Result<std::int64_t> first_kept_letter(const Doomed& doomed);
     // The groups of a row view whose keys meet the condition for their stream. False: it reads more than those have.
     Result<bool> find_groups(const sql::EventGrouping& grouping, Doomed& doomed);
     Result<std::int64_t> count(const std::string& name);
