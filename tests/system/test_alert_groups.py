@@ -58,7 +58,7 @@ def test_alert_groups_fire_resolve_and_are_silenced_one_by_one() -> None:
         change(server, -1, *storm)
         assert hears(chat, "many groups", "firing", "resolved")["rows"][1]["count"] == 300
 
-        server.sql("ALTER STREAM h RENAME COLUMN n TO m")
+        server.sql("ALTER STREAM h DROP COLUMN n")
         assert "The query failed" in chat.hears("down", "firing")["text"]
         assert chat.states("down", "c") == ["firing"]
         server.sql("DROP ALERT down")

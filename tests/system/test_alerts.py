@@ -376,7 +376,7 @@ def test_alerts_a_rename_names_the_alerts_and_saved_queries_that_read_the_old_na
             server.sql(f"CREATE ALERT alert_{name} AS SELECT n FROM {name} WHERE n > 1")
             server.sql(f"CREATE QUERY query_{name} (:n INTEGER) AS SELECT n FROM {name} WHERE n > :n")
         warnings = json.loads(server.sql_answer("ALTER STREAM s RENAME TO t")[2])["warnings"]
-        assert len(warnings) == 2 and ": alert_s. " in warnings[0] and ": query_s. " in warnings[1], warnings
+        assert len(warnings) == 1 and "breaks saved query query_s, alert alert_s: " in warnings[0], warnings
 
 
 def test_alerts_built_in_about_the_node_itself() -> None:

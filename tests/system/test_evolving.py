@@ -228,12 +228,12 @@ def test_evolving_a_rename_that_cannot_be_followed_is_refused_whole():
                        "MATERIALIZED VIEW member AS SELECT * FROM (SELECT max(email) AS who, sum(n) AS n FROM s)",
                        "STREAM joined AS SELECT n, label FROM s JOIN t ON t.g = s.g",
                        "VIEW by_name AS SELECT label FROM s JOIN t USING (g)",
-                       "VIEW unsure AS SELECT (SELECT m FROM by_name) AS m FROM s"):
+                       "VIEW above AS SELECT (SELECT m FROM by_name) AS m FROM s"):
             server.sql("CREATE " + reader)
         definitions = "SELECT statement FROM sys.changes UNION ALL SELECT sql FROM sys.plain_views"
         before = server.sql(definitions), statement_of(server, "s")
         for change, names in (("n TO total", ["hidden"]), ("n TO email", ["member"]), ("n TO label", ["joined"]),
-                              ("g TO k", ["by_name", "USING"]), ("m TO k", ["unsure"]),
+                              ("g TO k", ["by_name", "USING"]),
                               ("n TO total, RENAME g TO k", ["hidden", "by_name"])):
             said = refusal(server, "ALTER STREAM s RENAME " + change)
             assert all(name in said for name in names) and "fine" not in said, said
@@ -243,8 +243,10 @@ def test_evolving_a_rename_that_cannot_be_followed_is_refused_whole():
         server.sql("CREATE ALERT high AS SELECT g FROM s WHERE n > 9")
         server.sql("CREATE ALERT other AS SELECT g FROM s WHERE m > 9")
         assert server.request("PUT", "/v1/queries/sums", json.dumps({"sql": "SELECT sum(n) FROM s"}))[0] == 200
-        said = warnings_of(server, "ALTER STREAM s RENAME n TO amount")
-        assert "high" in said and "sums" in said and "other" not in said, said
+        assert not warnings_of(server, "ALTER STREAM s RENAME n TO amount, RENAME m TO k")
+        assert server.sql("SELECT sql FROM sys.stored_sql WHERE name <> 'by_name' ORDER BY name") == [
+            ["SELECT (SELECT k FROM by_name) AS m FROM s"], ["SELECT g FROM s WHERE amount > 9"],
+            ["SELECT g FROM s WHERE k > 9"], ['SELECT sum(amount) AS "sum(n)" FROM s']]
 
 
 def test_evolving_a_table_changes_under_its_readers():
@@ -429,13 +431,14 @@ def test_evolving_stays_within_a_keys_scope_and_works_on_the_postgres_port():
         assert session.execute("SELECT m, c FROM t").fetchall() == [(2, "x")]
 
 
-def test_evolving_a_plain_view_in_another_shard_refuses_a_rename():
+def test_evolving_a_plain_view_in_another_shard_is_named_by_a_rename():
     with Sharded((1, 1)) as cluster:
         cluster.start()
         home = cluster.shards[0][0]
         home.sql("CREATE TABLE t (k TEXT PRIMARY KEY, n INTEGER, m INTEGER) SHARD 1")
         home.sql("CREATE VIEW v AS SELECT n FROM t")
-        assert "another shard" in refusal(home, "ALTER TABLE t RENAME n TO x")
+        assert "breaks plain view v" in warnings_of(home, "ALTER TABLE t RENAME n TO x")
+        home.sql("ALTER TABLE t RENAME x TO n")
         home.sql("ALTER TABLE t RENAME m TO x, ADD c TEXT DEFAULT 'c'")
         home.sql("INSERT INTO t (k, n, x) VALUES ('a', 1, 2)")
         assert home.sql("SELECT * FROM t, v") == [["a", 1, 2, "c", 1]]

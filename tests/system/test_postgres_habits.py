@@ -189,7 +189,7 @@ def test_postgres_habits_rename_under_plain_views() -> None:
                           "CREATE VIEW hidden AS WITH t AS (SELECT 1 AS s) SELECT s FROM s"):
             session.execute(statement)
         said = server.sql_answer("ALTER TABLE s RENAME TO t")[2]
-        assert b"now read t: p, a" in said and b"(hidden) still read" in said, said
+        assert b"now read t: p, a" in said and b"breaks plain view hidden" in said, said
         assert state(session, "ALTER VIEW p RENAME TO t") is not None
         session.execute("ALTER VIEW p RENAME TO q")
         assert rows(session, "SELECT n, m FROM q, a") == [(4, 8)]

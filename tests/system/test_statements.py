@@ -215,12 +215,12 @@ def test_statements_rename_warns_of_plain_views() -> None:
         ops.sql("CREATE VIEW recent AS SELECT * FROM Shop_A")
         ops.sql("CREATE VIEW secret AS SELECT * FROM shop_c JOIN pay USING (n)")
         assert "warnings" not in ops.attempt("ALTER STREAM shop_ab RENAME TO shop_x")[1]
-        assert "plain views over shop_a (recent) still read" in ops.attempt("ALTER STREAM shop_a RENAME TO shop_y")[1]
+        assert "plain view recent: no such table: shop_a" in ops.attempt("ALTER STREAM shop_a RENAME TO shop_y")[1]
         ops.sql("CREATE STREAM shop_a (n INTEGER)")
         ops.sql("INSERT INTO shop_a VALUES (7)")
         assert ops.sql("SELECT n FROM recent") == [[7]]
         said = shop.attempt("ALTER STREAM shop_c RENAME TO shop_z")[1]
-        assert "plain views" in said and "secret" not in said, said
+        assert "breaks stored SQL" in said and "secret" not in said, said
 
 
 def test_statements_weir_sql_parses_a_script_before_it_changes_anything() -> None:

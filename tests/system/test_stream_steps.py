@@ -256,7 +256,7 @@ def test_stream_steps_reach_tails_sinks_alerts_and_the_drawing():
         wait_for(lambda: any(b'"step":-77' in body for _, body in list(hook.messages)), "the sink has it")
         wait_for(lambda: server.sql("SELECT state FROM sys.alerts WHERE name = 'falls'") == [["firing"]], "it fires")
         assert server.sql("SELECT source, target FROM sys.lineage WHERE source NOT NULL ORDER BY 1") == \
-            [["s", "u"], ["t", "u"], ["u", "steps"]]
+            [["s", "u"], ["steps", "falls"], ["t", "u"], ["u", "steps"]]
 
 
 def test_stream_steps_a_limited_key_needs_every_stream_of_a_union():

@@ -9,6 +9,7 @@ const saved = operationsOf("Saved queries and dashboards");
 const groups = operationsOf("Consumer groups");
 
 const stream = segment("stream", "The stream's name.", "orders");
+const withBindings = query("bindings", "Adds the bindings, for a client that runs the SQL itself.", flag());
 const savedQuery = segment("query", "The saved query's name.", "revenue");
 const dashboard = segment("dashboard", "The dashboard's name.", "shop");
 const group = segment("group", "The group's name.", "billing");
@@ -315,7 +316,7 @@ export const dataPaths: Paths = {
     get: saved({ id: "listQueries", summary: "List saved queries", role: "reader", responses: ok(object({ queries: list(ref("SavedQuery")) })) }),
   },
   "/v1/queries/{query}": {
-    get: saved({ id: "getQuery", summary: "Get a saved query", role: "reader", parameters: [savedQuery], responses: ok(ref("SavedQuery")), fails: [404] }),
+    get: saved({ id: "getQuery", summary: "Get a saved query", role: "reader", parameters: [savedQuery, withBindings], responses: ok(ref("SavedQuery")), fails: [404] }),
     put: saved({ id: "saveQuery", summary: "Save a query", role: "writer", parameters: [savedQuery], body: json(ref("QueryDefinition")), responses: ok(ref("Changed")), fails: [404, 409, 504] }),
     delete: saved({ id: "deleteQuery", summary: "Delete a saved query", role: "writer", parameters: [savedQuery], responses: ok(ref("Changed")), fails: [404, 504] }),
   },
@@ -347,7 +348,7 @@ export const dataPaths: Paths = {
     get: saved({ id: "listDashboards", summary: "List dashboards", role: "reader", responses: ok(object({ dashboards: list(ref("ListedDashboard")) })) }),
   },
   "/v1/dashboards/{dashboard}": {
-    get: saved({ id: "getDashboard", summary: "Get a dashboard", role: "reader", parameters: [dashboard], responses: ok(ref("Dashboard")), fails: [404] }),
+    get: saved({ id: "getDashboard", summary: "Get a dashboard", role: "reader", parameters: [dashboard, withBindings], responses: ok(ref("Dashboard")), fails: [404] }),
     put: saved({ id: "saveDashboard", summary: "Save a dashboard", role: "writer", parameters: [dashboard], body: json(ref("DashboardDefinition")), responses: ok(ref("Changed")), fails: [404, 409, 504] }),
     delete: saved({ id: "deleteDashboard", summary: "Delete a dashboard", role: "writer", parameters: [dashboard], responses: ok(ref("Changed")), fails: [404, 504] }),
   },

@@ -18,6 +18,7 @@ const savedQuery = {
   "max_age?": text("How old a result may be, such as 5s.", { examples: ["5s"] }),
   "timeout?": text("How long it may run at its address, up to 10s.", { examples: ["2s"] }),
 };
+const bindings = { "bindings?": anyObject("From each SQL text to its binding, which /v1/sql takes.") };
 const bucket = { "bucket?": text("The size of the buckets that its values start, such as 1d or 3mo."), "time_zone?": text("The zone in which they were cut.") };
 const dashboard = {
   title: label,
@@ -119,6 +120,7 @@ export const schemas: Record<string, Part> = {
     "timeout_ms?": count(1, undefined, 10_000),
     "max_rows?": count(1, undefined, 10_000),
     "require_current?": flag("Fails with 409 instead of warning if the rows are not current."),
+    "binding?": text("Of the saved query or tile that this query was made from. It then fails if a name has changed its meaning."),
     "time_zone?": text("The zone of days, hours and times without an offset. The default is UTC.", { examples: ["Europe/Berlin"] }),
   }),
   SqlResult: object({
@@ -232,7 +234,7 @@ export const schemas: Record<string, Part> = {
     next: orNull(integer("The after of the next page.")),
     applied_index: appliedIndex,
   }),
-  Changed: object({ name: text(), applied_index: appliedIndex }),
+  Changed: object({ name: text(), applied_index: appliedIndex, "warnings?": list(text()) }),
   Display: closed(
     optional({ chart: choice(["line", "columns", "bars", "number", "table"]), x: label, y: label, by: label, unit: label, refresh: text("From 1s to 1d."), warn_above: number() }),
   ),
@@ -253,11 +255,11 @@ export const schemas: Record<string, Part> = {
     "requests_per_second?": count(1, 1_000_000, 20),
   }),
   QueryDefinition: closed(savedQuery),
-  SavedQuery: object({ name: text(), ...savedQuery, ...stamps }),
+  SavedQuery: object({ name: text(), ...savedQuery, ...stamps, ...bindings }),
   Tile: closed({ title: label, sql: savedQuery.sql, "width?": count(1, 6), "height?": count(1, 4), "display?": ref("Display") }),
   DashboardDefinition: closed(dashboard),
   ListedDashboard: object({ name: text(), ...dashboard, ...stamps }),
-  Dashboard: object({ name: text(), ...dashboard, ...stamps, shared: flag("Whether it has a link."), views: list(list(text()), "The views that each tile reads.") }),
+  Dashboard: object({ name: text(), ...dashboard, ...stamps, ...bindings, shared: flag("Whether it has a link."), views: list(list(text()), "The views that each tile reads.") }),
   Group: object(group),
   GroupDetails: object({
     ...group,

@@ -158,13 +158,14 @@ interface How {
   params?: (string | null)[];
   timeoutMs?: number;
   zone?: string;
+  binding?: string; // of the stored SQL that the statement was made from
   signal?: AbortSignal;
 }
 // The page's own queries begin with this, so that the query log can tell them from what people run.
 export const pageMark = "/* page */";
-export function answerTo(statement: string, { params, timeoutMs, zone, signal: abort }: How) {
+export function answerTo(statement: string, { params, timeoutMs, zone, binding, signal: abort }: How) {
   const query = /^\s*(select|with|explain)\b/i.test(statement) ? `${pageMark} ${statement}` : statement;
-  return text("/v1/sql", { body: JSON.stringify({ query, params, timeout_ms: timeoutMs, time_zone: zone }), type: "application/json", signal: abort });
+  return text("/v1/sql", { body: JSON.stringify({ query, params, timeout_ms: timeoutMs, time_zone: zone, binding }), type: "application/json", signal: abort });
 }
 
 // One statement. Numbers that a double would change are Exact.

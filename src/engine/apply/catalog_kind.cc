@@ -1,6 +1,7 @@
 #include "apply/catalog_kind.h"
 
 #include "apply/kinds/kinds.h"
+#include "apply/stored_sql.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "log/entry.h"
@@ -68,6 +69,7 @@ std::string select_objects(const CatalogKind& kind) {
     std::string now = "SELECT name", before = " UNION ALL SELECT name";
     for (std::size_t i = 0; i < kind.members.size(); i++) {
         const CatalogKind::Member& member = kind.members[i];
+        if (is_binding(member)) continue;
         const std::string absent = member.is_json ? "NULL" : "''", name = store::quote_name(member.name);
         now += concat(", coalesce(m", i, ", ", absent, ") AS ", name);
         before += ", " + (i < log::saved_query_members ? name : absent);

@@ -1,14 +1,19 @@
 #include "apply/object_json.h"
 
+#include "apply/stored_sql.h"
+
 #include <algorithm>
 #include <cstddef>
 
 namespace weir::apply {
 
 std::string member_names(const CatalogKind& kind) {
-    std::string text;
+    std::vector<std::string> names;
     for (const CatalogKind::Member& member : kind.members)
-        text += (text.empty() ? "" : &member == &kind.members.back() ? " and " : ", ") + member.name;
+        if (!is_binding(member)) names.push_back(member.name);
+    std::string text;
+    for (const std::string& name : names)
+        text += (text.empty() ? "" : &name == &names.back() ? " and " : ", ") + name;
     return text;
 }
 
@@ -16,7 +21,7 @@ Result<ObjectBody> object_body_of(const CatalogKind& kind, const Json& json) {
     ObjectBody body(kind.members.size());
     for (const auto& item : json.items()) {
         const auto member = std::ranges::find(kind.members, item.key(), &CatalogKind::Member::name);
-        if (member == kind.members.end()) {
+        if (member == kind.members.end() || is_binding(*member)) {
             return make_error(Errc::invalid_argument, "unknown member ", item.key().substr(0, 100), "; a ", kind.noun,
                               " has ", member_names(kind));
         }
@@ -33,7 +38,7 @@ Result<ObjectBody> object_body_of(const CatalogKind& kind, const Json& json) {
 OrderedJson json_of_object(const CatalogKind& kind, const ObjectBody& body) {
     OrderedJson json = OrderedJson::object();
     for (std::size_t i = 0; i < kind.members.size(); ++i) {
-        if (body[i].empty()) continue;
+        if (body[i].empty() || is_binding(kind.members[i])) continue;
         json[kind.members[i].name] = kind.members[i].is_json ? json_or_discarded(body[i]) : OrderedJson(body[i]);
     }
     return json;

@@ -1,6 +1,7 @@
 #include "apply/object_store.h"
 
 #include "apply/checkpoint.h"
+#include "apply/stored_sql.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/wire.h"
@@ -20,13 +21,6 @@ Result<const CatalogKind*> known_kind(std::string_view name, std::size_t members
     if (kind != nullptr && members <= kind->members.size()) return kind;
     return make_error(Errc::corrupt, "a catalog object of the kind ", name.substr(0, 40),
                       " was written by a newer version: upgrade Weirhouse on this node");
-}
-
-std::size_t object_bytes(std::string_view name, const ObjectBody& body) {
-    std::size_t bytes = name.size();
-    for (const std::string& member : body)
-        bytes += member.size();
-    return bytes;
 }
 
 std::string encode_object(const CatalogKind& kind, const CatalogObject& object, bool in_format2) {
@@ -62,6 +56,14 @@ Status write_object_row(store::Database& database, const ObjectName& name, const
 }
 
 }  // namespace
+
+std::size_t object_bytes(const ObjectName& name, const ObjectBody& body) {
+    const std::optional<std::size_t> binding = binding_place(*find_catalog_kind(name.first));
+    std::size_t bytes = name.second.size();
+    for (std::size_t i = 0; i < body.size(); ++i)
+        bytes += i == binding ? 0 : body[i].size();
+    return bytes;
+}
 
 Result<NamedObject> decode_object(std::string_view key, std::string_view value) {
     const bool in_format2 = key.starts_with(format2_prefix);
@@ -107,7 +109,7 @@ RowWrite ObjectStore::adopt(ObjectMap objects, Format in_force, const std::vecto
     std::vector<RowWrite> rows;
     for (const auto& [name, object] : objects_) {
         totals_[name.first].count++;
-        totals_[name.first].bytes += object_bytes(name.second, object->body);
+        totals_[name.first].bytes += object_bytes(name, object->body);
         if (std::ranges::count(kinds, name.first) > 0) rows.push_back(changed(name));
     }
     return [rows = std::move(rows)](store::Database& database) -> Status {
@@ -124,14 +126,16 @@ Result<RowWrite> ObjectStore::put(const log::ObjectPut& section, std::int64_t ap
     const ObjectName name{section.kind, section.name};
     const auto at = objects_.find(name);
     Total& total = totals_[section.kind];
-    std::size_t others = total.count, bytes = total.bytes + object_bytes(section.name, object.body);
-    if (kind->may_follow != nullptr &&
-        !kind->may_follow(at == objects_.end() ? nullptr : &at->second->body, object.body))
+    std::size_t others = total.count, bytes = total.bytes + object_bytes(name, object.body);
+    const ObjectBody* present = at == objects_.end() ? nullptr : &at->second->body;
+    if (TRY(is_rebinding(*kind, present, object.body)))
+        object.updated_at_ms = at->second->updated_at_ms;
+    else if (kind->may_follow != nullptr && !kind->may_follow(present, object.body))
         return make_error(Errc::conflict, "the ", kind->noun, " was changed at the same time; send it again");
     if (at != objects_.end()) {
         object.created_at_ms = at->second->created_at_ms;
         others--;
-        bytes -= object_bytes(section.name, at->second->body);
+        bytes -= object_bytes(name, at->second->body);
     }
     if (others >= kind->count_max) {
         return make_error(Errc::too_large, "there are ", others, " ", kind->nouns,
@@ -152,7 +156,7 @@ Result<RowWrite> ObjectStore::drop(const log::ObjectDrop& section) {
     const auto at = objects_.find(name);
     if (at == objects_.end()) return no_object(*kind, section.name);
     totals_[section.kind].count--;
-    totals_[section.kind].bytes -= object_bytes(section.name, at->second->body);
+    totals_[section.kind].bytes -= object_bytes(name, at->second->body);
     objects_.erase(name);
     return changed(name);
 }

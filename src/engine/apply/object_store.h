@@ -26,6 +26,8 @@
 
 namespace weir::apply {
 
+std::size_t object_bytes(const ObjectName& name, const ObjectBody& body);  // towards its kind's bytes_max
+
 // The objects of a checkpoint. Errors: corrupt, io.
 Result<ObjectMap> read_objects(stream::StateReader& state);
 // One item of the state store, whose key begins with "k" or "q". Errors: corrupt.

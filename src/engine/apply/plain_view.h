@@ -14,12 +14,18 @@ namespace weir::apply {
 
 constexpr const char* plain_view_kind_name = "plain_view";
 
+// Places in an ObjectBody.
+struct PlainViewMember {
+    static constexpr std::size_t sql = 0, columns = 1, revision = 3, types = 4;
+};
+
 struct PlainView {
     std::string name;
     std::string sql;
     std::string columns = {};    // as SQL: "(a, b)". Empty: the query names them
     std::string reads = {};      // the tables that `sql` names, with a space between two
     std::uint64_t revision = 0;  // a put must have the next one
+    std::string binding = {};    // encoded (stored_sql.h); set only for a query that reads the view
 
     ObjectBody body() const;
 };

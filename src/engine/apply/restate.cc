@@ -4,11 +4,13 @@
 #include "apply/flow_plan.h"
 #include "apply/migration.h"
 #include "apply/plain_view.h"
+#include "apply/stored_sql.h"
 #include "apply/tables.h"
 #include "apply/widening.h"
 #include "base/ascii.h"
 #include "base/crc32c.h"
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "base/text.h"
 #include "sql/alter_columns.h"
 #include "sql/row_plan.h"
@@ -133,6 +135,61 @@ class Restater {
     const sql::FindStream before_, after_;
 };
 
+// Returns the object with the new names. A text that fails already, or cannot follow, keeps its words, and its binding
+// notes the rename. `followed` gets the reason why one cannot; if that is an error already, none follows.
+StoredSql renamed_object(StoredSql object, Relations& relations, const sql::Renaming& renaming, Status& followed) {
+    constexpr std::size_t earlier_texts_max = 4;
+    const bool may_follow = followed.has_value();
+    if (object.has_tokens()) object.digest = object.token_digest();
+    for (StoredText& text : object.texts) {
+        const bool works = !relations.drift(text.bound);
+        if (works) text.bound = relations.bind(text.bound);
+        const Result<sql::BoundSql> next = text.bound.restated(renaming);
+        text.bound.note(renaming);
+        for (sql::BoundSql& earlier : text.earlier)
+            earlier.note(renaming);
+        if (works && !next) followed = next.error();
+        if (!works || !next || !may_follow) continue;
+        if (next.value().sql != text.bound.sql) text.earlier.push_back(text.bound);
+        // The first is what its author wrote.
+        if (text.earlier.size() > earlier_texts_max) text.earlier.erase(text.earlier.begin() + 1);
+        text.bound = next.value();
+    }
+    return object;
+}
+
+// Only a plain view can be an obstacle. Any writer can save the others, so they must not hold up a rename.
+void restate_stored_sql(const Definitions& present, const sql::Renaming& renaming, std::vector<log::Restated>& readers,
+                        std::vector<std::string>& obstacles) {
+    sql::TableShape shape;
+    Relations relations(
+        query_shapes(present, shape), [&present](std::string_view name) { return present.source(name); },
+        [&present](const std::string& name) { return bound_plain_view(*present.objects, name); });
+    const auto fits = [](const StoredSql& one) { return check_object(*one.kind, one.name, one.stored(), Format::v7); };
+    for (const StoredSql& object : StoredSql::all(*present.objects, renaming.table)) {
+        const bool is_view = object.kind->name == plain_view_kind_name;
+        Status followed;
+        StoredSql next = renamed_object(object, relations, renaming, followed);
+        const auto is_same = [](const StoredText& a, const StoredText& b) {
+            return a.bound.sql == b.bound.sql &&
+                   std::ranges::equal(a.bound.tables, b.bound.tables, {}, &sql::BoundSql::Table::renamed,
+                                      &sql::BoundSql::Table::renamed);
+        };
+        if (followed && std::ranges::equal(object.texts, next.texts, is_same)) continue;
+        if (Status size = fits(next); !size)
+            next = renamed_object(object, relations, renaming, followed = std::move(size));
+        if (is_view && !followed)
+            obstacles.push_back(concat(object.name, " cannot follow: ", followed.error().detail));
+        else if (present.format >= Format::v7)
+            readers.push_back(next.restatement());
+        else if (is_view && next.texts[0].bound.sql != object.texts[0].bound.sql)
+            readers.push_back({{},
+                               object.name,
+                               leading_number<std::uint64_t>(object.body[PlainViewMember::revision]),
+                               next.texts[0].bound.sql});
+    }
+}
+
 }  // namespace
 
 sql::FindShape query_shapes(const Definitions& present, sql::TableShape& shape) {
@@ -189,18 +246,7 @@ Result<std::vector<log::Restated>> restated_readers(const Definitions& present, 
         add({flow.id, flow.name, own == nullptr ? crc32c(0, flow.statement) : own->version, {}}, flow.statement,
             restater.statement_of(flow));
     }
-    const CatalogKind& kind = *find_catalog_kind(plain_view_kind_name);
-    for (const auto& named : objects_of(*present.objects, kind)) {
-        std::optional<PlainView> view = find_plain_view(*present.objects, named.first);
-        if (!view) continue;
-        sql::TableShape shape;
-        const std::string before = view->sql;
-        Result<std::string> text = sql::renamed_in_query(before, query_shapes(present, shape), restater.renaming());
-        if (text) view->sql = text.value();
-        if (const Status fits = check_object(kind, view->name, view->body(), present.format); !fits)
-            text = fits.error();
-        add({{}, view->name, view->revision, {}}, before, text);
-    }
+    restate_stored_sql(present, restater.renaming(), readers, obstacles);
     std::size_t bytes = 0;
     for (const log::Restated& reader : readers)
         bytes += reader.name.size() + reader.text.size();

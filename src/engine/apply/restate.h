@@ -1,4 +1,4 @@
-// RENAME COLUMN and wider types under flows and plain views: their new definitions. The node that gets the statement
+// RENAME COLUMN and wider types under flows and stored SQL: their new definitions. The node that gets the statement
 // makes them, and the entry carries them, so that no node binds them by other rules.
 #pragma once
 

@@ -373,6 +373,8 @@ Status CatalogReader::add_system_table(const std::string& name) {
     }
     TRY(reader_.query_internal(select, [&](const Row& row) {
         if (!visible.contains(row[system->object_column].text)) return;
+        // A saved query can have the name of a stream that the key sees.
+        if (name == "sys.lineage" && apply::find_catalog_kind(row[2].text) != nullptr) return;
         OwnedRow kept(row.size());
         std::ranges::transform(row, kept.begin(), own);
         if (name == "sys.changes") {

@@ -41,6 +41,12 @@ struct QueryRequest {
     bool wants_buckets = false;  // in the result's columns
     // Another shard can read this from format 7 on.
     std::int64_t series_rows_max = 0;  // see store::ReadLimits
+    // Of the stored SQL that `sql` was made from (bindings.h). Another shard can read them from format 7 on.
+    struct Binding {
+        std::string view;  // empty: the query itself
+        std::string encoded;
+    };
+    std::vector<Binding> bindings = {};
 };
 
 struct QueryColumn {

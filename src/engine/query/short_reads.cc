@@ -1,6 +1,7 @@
 #include "query/short_reads.h"
 
 #include "base/number_text.h"
+#include "query/bindings.h"
 #include "query/catalog_reader.h"
 #include "query/row_source.h"
 #include "query/shown_values.h"
@@ -75,6 +76,7 @@ class ViewPages final : public ShortReads {
         if (!can_be_parameters(page, *catalog_->find(page.table))) return no_page();
         if (page.literals.empty() && !bind_as_they_are(page, request.parameters, *catalog_->find(page.table)))
             return no_page();
+        TRY(check_bindings(*catalog_, request));
         const sql::RewrittenQuery& query = *TRY(rewritten(page));
         TRY(catalog_->add_tables(query.tables));
         std::vector<store::Value> parameters;

@@ -1,6 +1,7 @@
 #include "query/stored_tables.h"
 
 #include "apply/catalog_kind.h"
+#include "apply/stored_sql.h"
 #include "apply/tables.h"
 #include "apply/undo_step.h"
 #include "query/groups.h"
@@ -141,8 +142,12 @@ std::vector<StoredTable> make_stored_tables() {
          "o LEFT JOIN main._flows f ON f.id = o.id LEFT JOIN main._sources i ON i.flow = o.id "
          "LEFT JOIN (SELECT DISTINCT json_extract(m2, '$.answers_id') AS answers, json_extract(m2, '$.relation_id') "
          "AS input FROM main._catalog_objects WHERE kind = 'connector') c ON c.answers = o.id "
-         "LEFT JOIN main._objects s ON s.id = coalesce(i.source, o.stream, c.input)",
+         "LEFT JOIN main._objects s ON s.id = coalesce(i.source, o.stream, c.input) "
+         "UNION ALL SELECT DISTINCT json_extract(r.value, '$.name'), b.name, b.kind FROM (" +
+             apply::select_stored_sql() + ") b, json_each(b.binding, '$.tables') r",
          nullptr, 1},
+        {"sys.stored_sql", RowsFrom::every_shard, Access::unlimited,
+         typed_columns("kind TEXT, name TEXT, part TEXT, sql TEXT, binding JSON"), apply::select_stored_sql()},
         // These show the last completed generation: only the coordinator knows of a rebalance that is under way.
         {"sys.groups", RowsFrom::first_shard, Access::unlimited,
          typed_columns("group_name TEXT, state TEXT, generation INTEGER, members INTEGER, type TEXT"),
@@ -190,7 +195,7 @@ std::vector<StoredTable> make_stored_tables() {
                           kind.name == apply::undo_kind_name ? RowsFrom::every_shard : RowsFrom::first_shard,
                           Access::unlimited, typed_columns("name TEXT"), apply::select_objects(kind)};
         for (const apply::CatalogKind::Member& member : kind.members)
-            table.columns.emplace_back(member.name, member.is_json ? "JSON" : "TEXT");
+            if (!apply::is_binding(member)) table.columns.emplace_back(member.name, member.is_json ? "JSON" : "TEXT");
         table.columns.insert(table.columns.end(), {{"created_at", "TIMESTAMP"}, {"updated_at", "TIMESTAMP"}});
         all.push_back(std::move(table));
     }

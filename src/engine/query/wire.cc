@@ -178,10 +178,11 @@ Result<Hello> read_hello(std::string_view body) {
 std::string query_frame(const QueryRequest& request) {
     return frame_of(FrameType::query, [&](MessageWriter& out) {
         query_fields(out, request);
-        const bool limits_series = request.series_rows_max > 0;
-        if (request.wants_buckets || !request.time_zone.empty() || limits_series)
+        const bool needs_format7 = request.series_rows_max > 0 || !request.bindings.empty();
+        if (request.wants_buckets || !request.time_zone.empty() || needs_format7)
             out(request.time_zone, request.wants_buckets);
-        if (limits_series) out(request.series_rows_max);
+        if (needs_format7) out(request.series_rows_max);
+        if (!request.bindings.empty()) out.list(request.bindings, [&](const auto& one) { out(one.view, one.encoded); });
     });
 }
 
@@ -195,7 +196,11 @@ Result<QueryRequest> read_query(std::string_view body) {
     }
     if (in.goes_on()) {
         in(request.series_rows_max);
-        in.require(request.series_rows_max > 0);
+        in.require(request.series_rows_max > 0 || (request.series_rows_max == 0 && in.goes_on()));
+    }
+    if (in.goes_on()) {
+        in.list(request.bindings, [&](auto& one) { in(one.view, one.encoded); });
+        in.require(!request.bindings.empty());
     }
     for (const TableRows& table : request.tables)
         in.require(!table.columns.empty());

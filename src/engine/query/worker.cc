@@ -15,6 +15,7 @@
 #include "os/thread.h"
 #include "os/unnamed_file.h"
 #include "os/usage.h"
+#include "query/bindings.h"
 #include "query/catalog_reader.h"
 #include "query/explain.h"
 #include "query/pool.h"
@@ -459,6 +460,7 @@ class QueryWorker {
 
     Result<Done> run_in_snapshot(const QueryRequest& request, std::int64_t deadline_us) {
         TRY(catalog_->begin(request));
+        TRY(check_bindings(*catalog_, request));
         const auto explain = read_explain(request.sql);
         if (explain && explain->is_view) return answer_lines(TRY(catalog_->explain_view(explain->text)));
         if (explain && explain->is_describe) return describe(explain->text);

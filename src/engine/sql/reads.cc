@@ -91,22 +91,6 @@ std::string star_written_out(const std::vector<ColumnRead>& reads, const ColumnR
     return list;
 }
 
-// Gives each item without an alias that an edit changes the name that it has had.
-void keep_item_names(const syntax::Tree& tree, std::vector<Edit>& edits) {
-    const std::vector<Edit> changes = edits;
-    for (const syntax::Select& select : tree.selects) {
-        for (const syntax::Item& item : select.items) {
-            if (item.value == nullptr || item.alias) continue;
-            const std::size_t from = tree.begin(item.span), to = tree.end(item.span);
-            if (std::ranges::none_of(changes, [=](const Edit& edit) { return from <= edit.from && edit.from < to; }))
-                continue;
-            const std::vector<syntax::Name>& path = item.value->bare().path;
-            const std::string name(path.empty() ? tree.text(item.span) : path.back().text);
-            edits.push_back({Edit::Order::names, to, to, " AS " + quoted_if_needed(name)});
-        }
-    }
-}
-
 Result<std::string> renamed_query(std::string_view text, const FindShape& find, const Renaming& renaming,
                                   bool is_view) {
     const auto parsed = TRY(read_query(text, syntax::Grammar::weir));
@@ -125,7 +109,7 @@ Result<std::string> renamed_query(std::string_view text, const FindShape& find, 
             edits.push_back(
                 {Edit::Order::opens, read.name.from, read.name.to, star_written_out(before, read, renaming)});
     }
-    keep_item_names(parsed.tree, edits);
+    keep_item_names(parsed.tree, edits, is_view);
     std::string renamed = apply_edits(text, 0, text.size(), edits).sql;
     TableShape last;
     const FindShape later = [&](std::string_view name) {

@@ -64,7 +64,8 @@ Result<Answer> ShortSql::read(const Call& call) {
     auto parsed = read_sql_request(call.content_type, call.body, parameters.value());
     if (!parsed) return for_a_worker();
     SqlRequest& request = parsed.value();
-    if (request.format == ResultFormat::parquet || !request.time_zone.empty()) return for_a_worker();
+    if (request.format == ResultFormat::parquet || !request.time_zone.empty() || !request.binding.empty())
+        return for_a_worker();
     // A key that asks for more than it may is refused where other statements are.
     const bool asks_for_more =
         request.rows_max > limits::sql_rows_default || request.timeout_ms > limits::sql_timeout_ms_default;
@@ -86,6 +87,7 @@ Result<Answer> ShortSql::read(const Call& call, const BoundQuery& query) {
     SqlRequest request;
     request.statement = query.endpoint->sql;
     request.parameters = query.values;
+    request.binding = query.endpoint->binding;
     TextSink sink(query.format);
     if (TRY(read_page(call, std::move(request), sink)).truncated) return for_a_worker();
     return rows_answer(query.format, std::move(sink.text), {});
@@ -103,6 +105,7 @@ Result<query::QuerySummary> ShortSql::read_page(const Call& call, SqlRequest req
     query::QueryRequest query;
     query.sql = std::move(request.statement);
     query.parameters = std::move(request.parameters);
+    if (!request.binding.empty()) query.bindings.push_back({"", std::move(request.binding)});
     query.rows_max = request.rows_max;
     query.now_ms = parts_.clock.wall_ms();
     query.append_ms = shard.append_clock_ms();

@@ -94,9 +94,13 @@ Status read_json(std::string_view body, SqlRequest& out) {
         } else if (name == "time_zone") {
             if (!value.is_string()) return bad_input("time_zone must be a string: \"Europe/Berlin\"");
             out.time_zone = TRY(zone_named(value.get_ref<const std::string&>()));
+        } else if (name == "binding") {
+            if (!value.is_string()) return bad_input("binding must be a string, as the server gave it");
+            out.binding = value.get<std::string>();
         } else {
-            return bad_input("unknown member " + name.substr(0, 100) +
-                             "; known are query, params, min_index, timeout_ms, max_rows, require_current, time_zone");
+            return bad_input(
+                "unknown member " + name.substr(0, 100) +
+                "; known are query, params, min_index, timeout_ms, max_rows, require_current, time_zone, binding");
         }
     }
     if (!json.contains("query")) return bad_input("member query is missing");

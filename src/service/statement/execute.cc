@@ -8,6 +8,7 @@
 #include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
 #include "statement/detail/source_warnings.h"
+#include "statement/detail/sql_check.h"
 #include "statement/detail/table_edit.h"
 #include "statement/freshness.h"
 #include "statement/other_shards.h"
@@ -158,6 +159,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     TRY(check_names_current(run, parsed));
     const std::int64_t began_us = context.clock.monotonic_us();
     RowFate fate = TRY(fate_of_rows(run, parsed));
+    SqlWatch stored_sql(run, parsed);
     Outcome outcome = std::visit(
         [&](auto& one) {
             if constexpr (requires { one.sent; }) one.sent = {caller.name, request.text, request.owner};
@@ -169,6 +171,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
         std::holds_alternative<sql::CreateStream>(parsed))
         if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
     if (outcome.has_changed && outcome.summary) announce(run, parsed, std::move(fate), outcome);
+    stored_sql.finish(outcome);
     account(run, parsed, outcome, began_us);
     return outcome;
 }

@@ -18,6 +18,7 @@
 #include "statement/detail/retyping.h"
 #include "statement/detail/run.h"
 #include "statement/detail/saved.h"
+#include "statement/detail/sql_steps.h"
 #include "statement/freshness.h"
 #include "statement/row_fate.h"
 #include "store/expression.h"
@@ -86,6 +87,12 @@ const std::string* query_of_object(const PipelineObject& object) {
     if (const auto* view = object.as<sql::CreatePlainView>()) return view->fields_of.empty() ? &view->query : nullptr;
     const auto* alert = object.as<sql::ChangeAlert>();
     return alert == nullptr ? nullptr : &alert->query;
+}
+
+// Returns the query of an alert, which a rename may have changed. Empty: there is no such alert.
+std::string stored_alert_query(const Context& context, const std::string& name) {
+    const auto alert = apply::StoredSql::find(*context.catalog.snapshot()->objects, "alert", name);
+    return alert && !alert->texts.empty() ? alert->texts[0].bound.sql : "";
 }
 
 class Planner {
@@ -311,6 +318,11 @@ class Planner {
         return {.has_collations = std::ranges::any_of(views, may_collate)};
     }
 
+    Status check_meaning(const char* kind, const std::string& name, sql::BoundSql text) const {
+        return check_same_meaning(running_, context_,
+                                  {apply::find_catalog_kind(kind), name, {}, {{"", std::move(text)}}});
+    }
+
     Result<std::vector<Proposal>> propose(Goal& goal) const {
         const PipelineObject& object = *goal.object;
         const auto present = context_.catalog.snapshot();
@@ -325,6 +337,7 @@ class Planner {
             return propose_for_view(goal, *present, *flow);
         const auto* plain = object.as<sql::CreatePlainView>();
         if (const auto view = plain == nullptr ? std::nullopt : apply::find_plain_view(*present->objects, name)) {
+            TRY(check_meaning(apply::plain_view_kind_name, view->name, {plain->query, plain->columns}));
             const bool is_same = sql::is_same_query(view->sql, plain->query, reading_of_queries(*present)) &&
                                  view->columns == plain->columns;
             return replacing(object, is_same || !plain->fields_of.empty(), "alter");
@@ -332,13 +345,15 @@ class Planner {
         // A plain view has no rows to lose, and its readers go by its name.
         if (object.as<sql::CreateView>() != nullptr && apply::find_plain_view(*present->objects, name))
             return std::vector<Proposal>{{"drop", "DROP VIEW " + sql::quoted_if_needed(name), {}, true}};
+        if (const auto* alert = object.as<sql::ChangeAlert>()) TRY(check_meaning("alert", object.name, {alert->query}));
         if (!goal.taken.empty()) return std::vector<Proposal>();
         const auto stored = stored_by_key_.find(object.key());
         if (stored == stored_by_key_.end()) return creating(object);
         if (const auto* alert = object.as<sql::ChangeAlert>()) {
             const sql::ChangeAlert& old = *stored->second->as<sql::ChangeAlert>();
             return replacing(object,
-                             sql::is_same_query(old.query, alert->query, reading_of_queries(*present)) &&
+                             sql::is_same_query(stored_alert_query(context_, object.name), alert->query,
+                                                reading_of_queries(*present)) &&
                                  old.each == alert->each && old.every_ms == alert->every_ms &&
                                  old.for_ms == alert->for_ms && old.connection == alert->connection,
                              "alter");
@@ -452,11 +467,13 @@ class Planner {
     std::string breakage_of(const PipelineObject& object, bool is_listed) const {
         const std::string* query = query_of_object(object);
         if (query == nullptr || steps_.empty()) return {};
-        // A rename rewrites the plain views that the file does not list.
-        const bool is_by_name = !is_listed && object.as<sql::CreatePlainView>() != nullptr;
-        const Request request = request_for("EXPLAIN QUERY PLAN " +
-                                            (is_by_name ? "SELECT * FROM " + sql::quoted_name(object.name) : *query));
         const auto explain = [&](const Context& where) {
+            // A rename rewrites what the file does not list.
+            const std::string text = is_listed ? *query
+                                     : object.as<sql::ChangeAlert>() != nullptr
+                                         ? stored_alert_query(where, object.name)
+                                         : "SELECT * FROM " + sql::quoted_name(object.name);
+            const Request request = request_for("EXPLAIN QUERY PLAN " + text);
             EachRow none;
             return read_rows({where, caller_, request, none}, where.own_queries, request.text, none);
         };
@@ -522,7 +539,8 @@ Result<std::vector<PlanStep>> make_plan(const Context& context, const auth::Call
     tried.declared = context.declared;
     if (context.make_trial) context.make_trial(tried);
     std::vector<PlanStep> steps = TRY(Planner(context, tried, *trial, caller, request).run(listed));
-    add_saved_steps(tried, caller, saved, steps);
+    add_saved_steps(context, tried, caller, saved, steps);
+    note_stored_sql(context, tried, steps);
     return steps;
 }
 

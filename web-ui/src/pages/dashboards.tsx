@@ -87,7 +87,7 @@ function Sources() {
 
 // With `link`, everything is read through the dashboard's own route, which needs no key.
 function One({ name, link }: { name: string; link: string | null }) {
-  const board = useResource((signal) => get<Dashboard & { views: string[][] }>(link ? sharedApi(name, link) : dashboardApi(name), { signal }), 10_000);
+  const board = useResource((signal) => get<Dashboard & { views: string[][]; bindings?: Record<string, string> }>(link ? sharedApi(name, link) : `${dashboardApi(name)}?bindings=true`, { signal }), 10_000);
   const open = useSignal<number | "add" | "filter" | "settings" | "share" | "delete" | undefined>(undefined); // a number: that tile
   const failed = useSignal("");
   const draft = draftOf(name);
@@ -117,7 +117,7 @@ function One({ name, link }: { name: string; link: string | null }) {
     board.reload();
   };
   const save = (then?: typeof open.value) => draft.save().then(() => {
-    board.data.value = { ...d, views: d.tiles.map(viewsOf) };
+    board.data.value = { ...d, views: d.tiles.map(viewsOf), bindings: stored.bindings };
     open.value = then;
     leave();
   }, (e: Error) => (failed.value = e.message));
@@ -128,7 +128,7 @@ function One({ name, link }: { name: string; link: string | null }) {
   const zone = zoneOf(d);
   const runSql = async (sql: string, signal: AbortSignal) => {
     const { query: statement, params } = bound(withFittingBuckets(sql, spanMsOf(chosen)), untracked(() => valuesOf(chosen)));
-    return answerTo(statement, { params, zone, signal });
+    return answerTo(statement, { params, zone, binding: stored.bindings?.[sql] || undefined, signal });
   };
   const run = (tile: Tile, at: number, signal: AbortSignal) =>
     link ? text(`${sharedApi(name, link)}&tile=${at}${zone ? `&time_zone=${encodeURIComponent(zone)}` : ""}`, { signal }) : runSql(tile.sql, signal);

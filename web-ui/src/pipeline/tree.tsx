@@ -14,7 +14,7 @@ import { Name } from "../ui/values.tsx";
 // `count` only grows, so it gives a rate. Connectors, groups and alerts have names of their own, and are leaves of the tree:
 // a source is filed under each stream or table that it fills.
 export const statement = `SELECT source, target, kind, NULL AS place, NULL AS state, NULL AS count, NULL AS lag_ms, health, cause FROM sys.lineage
-  LEFT JOIN (SELECT name, health, cause FROM sys.health WHERE health <> 'current') ON name = target
+  LEFT JOIN (SELECT name, health, cause FROM sys.health WHERE health <> 'current') ON name = target AND kind NOT IN ('query', 'dashboard') WHERE kind <> 'alert'
 UNION ALL SELECT relation, name, 'sink', connection, state, written, lag_ms, nullif(health, 'current'), NULL FROM sys.sinks
 UNION ALL SELECT relation, name, 'source', connection, state, written, lag_ms, NULL, NULL FROM sys.sources WHERE relation IS NOT NULL
 UNION ALL SELECT t.relation, s.name, 'source', s.connection, iif(t.state = 'stopped', t.state, s.state), NULL, s.lag_ms, NULL, NULL
@@ -42,7 +42,8 @@ export interface Graph {
   leafRates: Map<string, number>; // by keyOf()
 }
 
-const isLeaf = (e: Edge) => ["sink", "source", "alert", "consumer group"].includes(e.kind);
+const isLeaf = (e: Edge) => ["sink", "source", "alert", "consumer group", "query", "dashboard"].includes(e.kind);
+const isStoredSql = (e: Edge) => ["query", "dashboard", "plain_view"].includes(e.kind);
 export const loadEdges = (signal: AbortSignal) => rows<Edge>(statement, { signal });
 const keyOf = (e: Edge) => `${e.kind} ${e.source} ${e.target}`;
 
@@ -108,6 +109,10 @@ export const Tree = ({ g, roots }: { g: Graph; roots: Edge[] }) => (
 interface Box { icon: IconName; kind: string; facts?: string; to?: string; rate: number | null; lagS: number | null }
 
 function boxOf(g: Graph, e: Edge): Box {
+  if (isStoredSql(e)) {
+    const to = e.kind === "query" ? "/queries" : e.kind === "dashboard" ? `/dashboards/${encodeURIComponent(e.target)}` : undefined;
+    return { icon: "views", kind: e.kind === "query" ? "saved query" : e.kind.replace("_", " "), to, rate: null, lagS: null };
+  }
   if (isLeaf(e)) {
     const flow = { kind: e.kind, rate: g.leafRates.get(keyOf(e)) ?? null, lagS: e.lag_ms === null ? null : Number(e.lag_ms) / 1000 };
     const paused = e.state === "paused" || e.state === "held";
@@ -145,10 +150,10 @@ function Branches({ g, edges, above }: { g: Graph; edges: Edge[]; above: Edge[] 
         const box = boxOf(g, e), { rate, lagS } = box;
         const why = trouble(g, e);
         // A view that joins a table is below its stream too, and is followed from there.
-        const from = isLeaf(e) ? undefined : g.views.get(e.source ?? "")?.kind;
+        const from = isLeaf(e) || isStoredSql(e) ? undefined : g.views.get(e.source ?? "")?.kind;
         const isJoin = from === "table" && g.views.get(e.target)?.stream !== e.source;
         // Rows pass here, and only events have a rate.
-        const passesRows = from === "table" || from === "view";
+        const passesRows = from === "table" || from === "view" || isStoredSql(e);
         const around = (isLeaf(e) || isJoin ? undefined : g.edges.get(e.target)) ?? [];
         const sources = around.filter((n) => n.kind === "source"), next = around.filter((n) => n.kind !== "source");
         return (

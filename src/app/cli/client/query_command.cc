@@ -81,6 +81,9 @@ Exit run_query_save(const Console& console, Client& client, const std::string& n
     const Json body = {{"sql", sql.value()}, {"description", description}};
     const Client::Outcome answer = client.put(path_of(name), "application/json", to_text(body));
     if (!answer.ok()) return report(console, answer.problem);
+    const Json saved = parse_or_null(answer.answer.body);
+    for (const Json& warning : member(saved, "warnings"))
+        console.say("warning: " + printable(string_of(warning)));
     console.say("saved; weir query run " + name);
     return Exit::ok;
 }
@@ -90,11 +93,12 @@ Exit run_query_remove(const Console& console, Client& client, const std::string&
 }
 
 Exit run_query(const Console& console, Client& client, const std::string& name, SqlOptions options) {
-    const Client::Outcome answer = client.get(path_of(name));
+    const Client::Outcome answer = client.get(path_of(name) + "?bindings=true");
     if (!answer.ok()) return report(console, answer.problem);
     const Json query = parse_or_null(answer.answer.body);
     if (!member(query, "sql").is_string()) return not_understood(console);
     options.statement = string_of(member(query, "sql"));
+    options.binding = string_of(member(member(query, "bindings"), options.statement.c_str()));
     // Servers before this version kept any statement, and it would run with the key of who asks.
     if (const Status reads = sql::check_reads(options.statement); !reads) {
         return report(console, problem_of(make_error(Errc::invalid_argument,

@@ -195,6 +195,7 @@ std::string sql_request(const std::string& statement, const SqlOptions& options)
     if (options.rows_max > 0) request["max_rows"] = options.rows_max;
     if (options.requires_current) request["require_current"] = true;
     if (!options.time_zone.empty()) request["time_zone"] = options.time_zone;
+    if (!options.binding.empty()) request["binding"] = options.binding;
     return to_text(request);
 }
 

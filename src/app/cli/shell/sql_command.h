@@ -22,6 +22,7 @@ struct SqlOptions {
     std::int64_t rows_max = 0;    // 0: the server's default
     bool requires_current = false;
     std::string time_zone{};  // "": UTC
+    std::string binding{};    // of a saved query
 };
 
 struct Asking;

@@ -4,11 +4,13 @@
 // A flow that runs is not opened again, because its state since the last checkpoint would be lost. It goes on with the
 // columns that it was planned with, and finds their values by their numbers. Only a wider type needs more (widen.cc).
 #include "apply/flows/flows.h"
-#include "apply/plain_view.h"
+#include "apply/stored_sql.h"
 #include "apply/tables.h"
 #include "base/ascii.h"
+#include "base/check.h"
 #include "base/crc32c.h"
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "base/text.h"
 #include "sql/alter_columns.h"
 #include "sql/column_paths.h"
@@ -201,13 +203,15 @@ Status Applier::Flows::check_readers(const Alteration& change) const {
 // Checks that the entry's readers are still as its proposer saw them, and that their new texts fit.
 Status Applier::Flows::check_restated(const std::vector<log::Restated>& readers, std::size_t more,
                                       std::size_t less) const {
-    const CatalogKind& kind = *find_catalog_kind(plain_view_kind_name);
-    std::size_t plain_bytes = 0;
+    std::map<std::string, std::size_t> added_bytes;  // by kind of object
     for (const log::Restated& reader : readers) {
         if (reader.flow.is_null()) {
-            const std::optional<PlainView> view = find_plain_view(self_.objects_.all(), reader.name);
-            if (!view || view->revision != reader.version) return was_changed_meanwhile(reader.name);
-            plain_bytes += reader.text.size() + 1 - std::min(reader.text.size(), view->sql.size());
+            const std::optional<log::ObjectPut> put = restated_object(self_.objects_.all(), reader);
+            if (!put) return was_changed_meanwhile(reader.name);
+            const ObjectName name{put->kind, put->name};
+            const std::size_t bytes = object_bytes(name, put->body);
+            const std::size_t before = object_bytes(name, self_.objects_.all().find(name)->second->body);
+            added_bytes[put->kind] += bytes + 1 - std::min(bytes, before);  // its revision may get another digit
             continue;
         }
         const auto flow = self_.views_.find(reader.flow);
@@ -222,10 +226,12 @@ Status Applier::Flows::check_restated(const std::vector<log::Restated>& readers,
     }
     if (readers.empty()) return {};
     TRY(self_.check_definition_bytes(std::max(more, less), less));
-    if (plain_bytes == 0) return {};
-    plain_bytes += self_.objects_.bytes_of_kind(kind.name);
-    if (plain_bytes <= kind.bytes_max) return {};
-    return Error{Errc::too_large, "with the new names, the plain views would be above their limit: drop some first"};
+    for (const auto& [name, bytes] : added_bytes)
+        if (const CatalogKind& kind = *find_catalog_kind(name);
+            self_.objects_.bytes_of_kind(name) + bytes > kind.bytes_max)
+            return make_error(Errc::too_large, "with the new names, the ", kind.nouns,
+                              " would be above their limit: drop some first");
+    return {};
 }
 
 // Returns the plan of the stream's own flow, if OR REPLACE gives it another SELECT.
@@ -349,13 +355,13 @@ Status Applier::Flows::restate(const std::vector<log::Restated>& readers, std::i
     const std::vector<ObjectId> migrated = std::exchange(migrated_, {});
     for (const log::Restated& reader : readers) {
         if (reader.flow.is_null()) {
-            ObjectBody body = self_.objects_.all().find({plain_view_kind_name, reader.name})->second->body;
-            PlainView view = find_plain_view(self_.objects_.all(), reader.name).value_or(PlainView());
-            view.sql = reader.text;
-            ++view.revision;
-            log::ObjectPut put{plain_view_kind_name, reader.name, view.body()};
-            put.body.back() = std::move(body.back());  // the types of its columns
-            TRY(self_.change_objects(self_.objects_.put(put, append_ms)));
+            std::optional<log::ObjectPut> put = restated_object(self_.objects_.all(), reader);
+            CHECK(put.has_value());  // check_restated() has passed
+            const CatalogKind& kind = *find_catalog_kind(put->kind);
+            for (std::size_t i = 0; i < put->body.size(); ++i)
+                if (kind.members[i].name == "revision")
+                    put->body[i] = concat(leading_number<std::uint64_t>(put->body[i]) + 1);
+            TRY(self_.change_objects(self_.objects_.put(*put, append_ms)));
             continue;
         }
         View& flow = *self_.views_.at(reader.flow);

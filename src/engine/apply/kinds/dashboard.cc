@@ -1,6 +1,7 @@
 // Dashboards, and the links that open one without a key. A link is an object of its own with its dashboard's name, so
 // saving a dashboard cannot bring back a revoked link.
 #include "apply/kinds/kinds.h"
+#include "apply/stored_sql.h"
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/utf8.h"
@@ -151,7 +152,8 @@ CatalogKinds dashboard_kinds() {
                          {.name = "tiles", .bytes_max = 128 * limits::kib, .is_required = true, .is_json = true},
                          {.name = "range", .bytes_max = 16, .since = Format::v4},
                          {.name = "variables", .bytes_max = 32 * limits::kib, .is_json = true, .since = Format::v4},
-                         {.name = "time_zone", .bytes_max = 64, .since = Format::v6}},
+                         {.name = "time_zone", .bytes_max = 64, .since = Format::v6},
+                         binding_member()},
              .count_max = 200,
              .bytes_max = 8 * limits::mib,
              .check = check_dashboard},

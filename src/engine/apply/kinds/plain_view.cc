@@ -1,6 +1,7 @@
 #include "apply/plain_view.h"
 
 #include "apply/kinds/kinds.h"
+#include "apply/stored_sql.h"
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/number_text.h"
@@ -20,7 +21,8 @@ CatalogKinds plain_view_kinds() {
                          {.name = "columns", .bytes_max = text_bytes_max},
                          {.name = "reads", .bytes_max = text_bytes_max},
                          {.name = "revision", .bytes_max = limits::kib},
-                         {.name = "types", .bytes_max = text_bytes_max}},
+                         {.name = "types", .bytes_max = text_bytes_max},
+                         binding_member()},
              .count_max = 1'000,
              .bytes_max = 8 * limits::mib,
              .may_follow = [](const ObjectBody* present, const ObjectBody& next) {

@@ -1,6 +1,7 @@
 // Sinks and sources, and what they have done so far; alerts, their states and their silences. connect/ and alert/ read
-// and write the text; here it is opaque.
+// and write the text; here it is opaque, except for the query of an alert (stored_sql.h).
 #include "apply/kinds/kinds.h"
+#include "apply/stored_sql.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 
@@ -36,6 +37,7 @@ CatalogKinds revised_kinds() {
     CatalogKind connector = revised_kind("connector", "sink or source", "sinks and sources", 100);
     CatalogKind alert = revised_kind("alert", "definition of an alert", "alerts", 200);
     connector.is_claimed = alert.is_claimed = true;
+    alert.members.push_back(binding_member());
     // connect/ keeps them well below these limits, so that one can always be replaced.
     CatalogKind dead_letter = revised_kind("sink_dead_letter", "sink's dead letter", "dead letters of sinks", 20'000);
     dead_letter.since = Format::v4;

@@ -2,6 +2,7 @@
 #include "apply/saved_query.h"
 
 #include "apply/kinds/kinds.h"
+#include "apply/stored_sql.h"
 #include "base/limits.h"
 #include "log/entry.h"
 #include "record/time.h"
@@ -53,7 +54,8 @@ CatalogKinds saved_query_kinds() {
               {.name = "display", .bytes_max = limits::kib, .is_json = true},
               {.name = "parameters", .bytes_max = 8 * limits::kib, .is_json = true, .since = Format::v6},
               {.name = "max_age", .bytes_max = 16, .since = Format::v6},
-              {.name = "timeout", .bytes_max = 16, .since = Format::v7}},
+              {.name = "timeout", .bytes_max = 16, .since = Format::v7},
+              binding_member()},
          .count_max = limits::saved_queries_max,
          .bytes_max = limits::saved_queries_bytes_max,
          .check = check_saved_query}};

@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/reason.h"
+#include "base/text.h"
 #include "record/path.h"
 #include "record/subtypes.h"
 #include "sql/binder/decimals.h"
@@ -213,7 +214,95 @@ class Binder {
         return std::move(*reads_);
     }
 
+    TableShape shape_of(const Query& whole) {
+        Outputs outputs;
+        query(whole, nullptr, outputs);
+        TableShape shape;
+        for (const Column& column : outputs.columns)
+            shape.columns.emplace_back(column.name, name_of(common_type(column.type)));
+        return shape;
+    }
+
+    Meanings meanings_of(const Query& whole) {
+        reads_.emplace();
+        meanings_.emplace();
+        Outputs outputs;
+        query(whole, nullptr, outputs);
+        for (const Column& column : outputs.columns)
+            note_meaning(whole.span.last, column.name, meaning_of(column));
+        return std::move(*meanings_);
+    }
+
   private:
+    // What names mean.
+
+    static Meaning meaning_of(const Column& column) {
+        if (column.entry == 0) return {Meaning::Kind::alias};
+        return {Meaning::Kind::column, column.entry, column.table, column.name};
+    }
+
+    static Meaning meaning_of(const Resolved& found, const Scope& inner) {
+        if (found.column == nullptr) return {found.is_alias ? Meaning::Kind::alias : Meaning::Kind::nothing};
+        Meaning meaning = meaning_of(*found.column);
+        if (!found.names_column) meaning.kind = Meaning::Kind::member;
+        const Scope* scope = &inner;
+        while (std::ranges::none_of(scope->sources, [&found](const Source& one) { return &one == found.source; }))
+            scope = scope->parent;
+        meaning.is_outer = scope != &inner;
+        const auto has_it = [&found](const Source& source) {
+            const Column* column = source.find(found.column->name);
+            return column != nullptr && !column->is_merged && !source.only_filters;
+        };
+        meaning.is_ambiguous = found.part == 0 && std::ranges::count_if(scope->sources, has_it) > 1;
+        return meaning;
+    }
+
+    void note_meaning(std::size_t token, const std::string& name, Meaning meaning) {
+        if (meanings_) meanings_->try_emplace({token, name}, std::move(meaning));
+    }
+
+    // SQLite lets the arguments of a function in FROM also read the tables behind it.
+    void note_later_tables(const Table& function, std::span<const Source> later) {
+        const auto note = [&](const Expr& name) {
+            if (name.path.size() != 1) return true;
+            Meaning& meaning = (*meanings_)[{name.span.first, name.path[0].text}];
+            for (const Source& other : later) {
+                const Column* column = other.find(name.path[0].text);
+                if (column != nullptr && meaning.kind != Meaning::Kind::member) meaning = meaning_of(*column);
+            }
+            return true;
+        };
+        for (const Expr* argument : function.args)
+            syntax::walk(*argument, note);
+    }
+
+    void rename_by_position(std::size_t token, const std::vector<std::string>& names, Source& source) {
+        source.columns.resize(std::max(source.columns.size(), names.size()));
+        for (std::size_t c = 0; c < names.size(); ++c) {
+            Column& column = source.columns[c];
+            note_meaning(token, names[c], column.name.empty() ? Meaning() : meaning_of(column));
+            column.name = names[c];
+            column.entry = 0;
+        }
+    }
+
+    // Gives an entry of FROM the columns that it has once the query is restructured.
+    void name_columns(const Table& table, Source& source) {
+        if (table.form == Table::Form::function && !source.is_known) {
+            if (table.alias) source.columns.push_back({*table.alias, of::unknown, true});
+            source.is_known = meanings_.has_value();
+        }
+        if (source.series_name.empty() && table.form != Table::Form::name)
+            rename_by_position(table.span.first, table.columns, source);
+        if (!meanings_) return;
+        source.only_filters = table.keeps != syntax::Keeps::pairs;
+        for (Column& column : source.columns) {
+            if (column.entry != 0) continue;
+            column.entry = table.span.first;
+            column.table = source.table;
+        }
+    }
+
     // What is read.
 
     TextSpan text_span(syntax::TokenSpan span) const {
@@ -391,6 +480,9 @@ class Binder {
         const Resolved found = resolve(typed_, scope, node, reads_members_);
         const std::optional<Member>& member = found.member;
         note_name(node, written, found, scope);
+        if (meanings_)
+            note_meaning(written.span.first, dotted_name(written.path),
+                         result_names_.contains(&written) ? Meaning{Meaning::Kind::alias} : meaning_of(found, scope));
         if (found.column != nullptr && !member) node.bucket = found.column->bucket;
         if (node.type.has(held_types) && typed_.semantics() < 5)
             typed_.fail_near(node, concat("a ", held_name(node.type), " column needs SEMANTICS 5"));
@@ -491,6 +583,9 @@ class Binder {
                 branches[first].token = one->span.first - 1;
             for (std::size_t b = first; b < branches.size(); ++b) {
                 branches[b].select = one;
+                const std::vector<Column>&names = branches[0].columns, &own = branches[b].columns;
+                for (std::size_t c = 0; meanings_ && b > 0 && c < std::min(names.size(), own.size()); ++c)
+                    note_meaning(one->span.first, names[c].name, meaning_of(own[c]));
                 if (&whole == outermost_ || one->from.empty()) branches[b].keep_all_digits(typed_);
             }
             if (common != nullptr && first == 0) define(*common, branches[0], true);
@@ -551,8 +646,7 @@ class Binder {
             source.columns.resize(outputs.values.size());
             source.columns.resize(table.columns.size());
             source.is_known = true;
-            for (std::size_t c = 0; c < table.columns.size(); ++c)
-                source.columns[c].name = table.columns[c];
+            rename_by_position(table.token, table.columns, source);
         }
         common_of(table).source = std::move(source);
     }
@@ -761,6 +855,8 @@ class Binder {
         const std::vector<const Table*> tables = syntax::tables_of(one.from);
         for (const Table* table : tables)
             join(*table, source(*table, scope, owner), scope);
+        for (std::size_t t = 0; meanings_ && t < tables.size(); ++t)
+            note_later_tables(*tables[t], std::span(scope.sources).subspan(t + 1));
         note_aliases(earlier_aliases(scope, one), one);
         Outputs outputs;
         // In `ms / 1000 AS ms`, the alias hides the member only where an aggregate's alias would, and in GROUP BY.
@@ -809,7 +905,11 @@ class Binder {
                             "(SELECT * FROM ...) AS name",
                             Errc::unsupported);
             conditions(table.tables, scope, owner);
+            // Only its own condition sees the table of a SEMI or ANTI JOIN.
+            const auto own = std::ranges::find(scope.sources, table.qualifier(), &Source::qualifier);
+            const bool only_filters = own != scope.sources.end() && std::exchange(own->only_filters, false);
             condition(table.on, scope, owner);
+            if (only_filters) own->only_filters = true;
         }
     }
 
@@ -844,7 +944,9 @@ class Binder {
                 if (column.is_hidden || (column.is_merged && qualifier.empty()) ||
                     outputs.columns.size() >= outputs_max)
                     continue;
-                outputs.add({column.name, column.type, false, false, column.stream, column.bucket}, nullptr);
+                outputs.add(
+                    {column.name, column.type, false, false, column.stream, column.bucket, column.entry, column.table},
+                    nullptr);
                 note_read(source, column, ColumnRead::By::star, one.span);
                 if (reads_ && qualifier.empty())
                     reads_->columns.back().is_sure = std::ranges::all_of(scope.sources, &Source::is_known);
@@ -878,6 +980,7 @@ class Binder {
                 "an alias cannot name columns of a function: write (SELECT key, value FROM json_each(x)) AS t(a, b)",
                 Errc::unsupported);
         if (table.alias) found.qualifier = *table.alias;
+        if (reads_ && !is_view_) name_columns(table, found);
         if (table.end == table.span.last + 1 &&
             tree_.tokens[table.span.last].is_one_of({"ANY", "POSITIONAL", "PASTE"}) &&
             tree_.tokens[table.end].is_one_of({"JOIN", "LEFT", "INNER"}))
@@ -962,6 +1065,7 @@ class Binder {
 
     // USING and NATURAL compare columns in a place where they cannot be converted.
     void join(const Table& table, Source right, Scope& scope) {
+        std::set<std::string> compared;
         for (Column& column : right.columns) {
             if (table.is_natural ? column.is_hidden : !find_named(table.using_columns, column.name)) continue;
             for (const Source& source : scope.sources) {
@@ -971,6 +1075,9 @@ class Binder {
                 const std::size_t word = table.is_natural ? table.join_span.first : table.end;
                 note_read(source, *left, ColumnRead::By::join, table.join_span);
                 note_read(right, column, ColumnRead::By::join, table.join_span);
+                note_meaning(table.join_span.first, column.name, meaning_of(*left));
+                note_meaning(table.end, column.name, meaning_of(column));
+                compared.insert(lower_ascii(column.name));
                 if ((left->type & held_types).bits != (column.type & held_types).bits)
                     typed_.fail(word,
                                 concat("column ", column.name, " is a ", held_name(left->type | column.type),
@@ -986,6 +1093,14 @@ class Binder {
                                 concat("write ON a.", column.name, " = b.", column.name));
             }
         }
+        if (table.is_natural || !table.using_columns.empty())
+            note_meaning(
+                table.join_span.first,
+                table.is_natural ? "NATURAL JOIN" : concat("USING (", join_with(table.using_columns, ", "), ')'),
+                {compared.size() < table.using_columns.size() ? Meaning::Kind::nothing : Meaning::Kind::join,
+                 0,
+                 {},
+                 join_with({compared.begin(), compared.end()}, ", ")});
         scope.sources.push_back(std::move(right));
     }
 
@@ -1023,6 +1138,9 @@ class Binder {
     void sort_term(const Expr& term, Scope& scope, const std::vector<Outputs>& branches, Node& owner) {
         const Outputs& first = branches[0];
         const std::optional<std::size_t> column = output_named(term.bare(), first);
+        if (const Expr& name = term.bare(); column && meanings_)
+            note_meaning(name.span.first, name.path.empty() ? "ORDER BY " + name.text : name.path[0].text,
+                         meaning_of(first.columns[*column]));
         if (branches.size() > 1) {  // its terms must be columns of the result
             if (!column && term.bare().path.size() != 1) expression(term, scope, owner);
             if (column && first.columns[*column].type.is_json())
@@ -1053,7 +1171,8 @@ class Binder {
     std::size_t mentions_ = 0, forward_reads_ = 0;
     std::vector<std::string> shown_;
     RewrittenQuery out_;
-    std::optional<Reads> reads_;  // set: it only finds what is read
+    std::optional<Reads> reads_;        // set: it only finds what is read
+    std::optional<Meanings> meanings_;  // only with reads_
     bool is_view_ = false;
     std::map<const Node*, std::size_t> read_of_;  // the nodes that are a column or a member of one: which of reads_
     std::set<const Expr*> result_names_;
@@ -1085,6 +1204,14 @@ Result<Placed> bind_members(const syntax::Tree& tree, const Expr& expr, std::spa
 
 Reads query_reads(const syntax::Tree& tree, const Query& query, const FindShape& find, bool is_view) {
     return Binder(tree, view_semantics, &find).reads_of(query, is_view);
+}
+
+TableShape query_shape(const syntax::Tree& tree, const Query& query, const FindShape& find) {
+    return Binder(tree, view_semantics, &find).shape_of(query);
+}
+
+Meanings query_meanings(const syntax::Tree& tree, const Query& query, const FindShape& find) {
+    return Binder(tree, view_semantics, &find).meanings_of(query);
 }
 
 std::vector<TimeBucket> query_buckets(const syntax::Tree& tree, const Query& query, const FindShape& find) {

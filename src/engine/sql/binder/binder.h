@@ -9,8 +9,11 @@
 #include "sql/rewrite.h"
 #include "syntax/tree.h"
 
+#include <cstdint>
+#include <map>
 #include <span>
 #include <string>
+#include <utility>
 
 namespace weir::sql::binder {
 
@@ -27,5 +30,20 @@ Result<Placed> bind_members(const syntax::Tree& tree, const syntax::Expr& expr, 
 Reads query_reads(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find, bool is_view);
 std::vector<TimeBucket> query_buckets(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find);
 Reads expression_reads(const syntax::Tree& tree, const syntax::Expr& expr, std::span<const NamedShape> sources);
+TableShape query_shape(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find);  // of its result
+
+// What a name stands for. A column that has passed a star is still that of its table.
+struct Meaning {
+    enum class Kind : std::uint8_t { nothing, column, member, alias, join };
+    Kind kind = Kind::nothing;
+    std::size_t entry = 0;    // the token of its entry in FROM
+    std::string table = {};   // empty: a subquery or a function
+    std::string column = {};  // of a member: the one that has it. Of USING and NATURAL: all that they compare
+    bool is_ambiguous = false;
+    bool is_outer = false;  // it belongs to a SELECT around that of the name
+};
+// By token and name. Where a star's columns get names by their positions, those names are included.
+using Meanings = std::map<std::pair<std::size_t, std::string>, Meaning>;
+Meanings query_meanings(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find);
 
 }  // namespace weir::sql::binder

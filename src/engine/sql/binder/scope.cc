@@ -29,17 +29,20 @@ class Resolver {
           reads_members_(reads_members) {}
 
     Resolved run() {
-        if (names_series()) return {};
+        if (names_series()) return {.is_alias = true};
         for (const Scope* scope = &scope_; scope != nullptr; scope = scope->parent)
             for (const Source& source : scope->sources)
                 for (std::size_t parts = 1; parts < std::min<std::size_t>(path_.size(), 4); ++parts)
                     if (same_word(source.qualifier, dotted_name(path_.first(parts))) && qualified(source, parts))
                         return found_;
         if (const std::optional<TypeSet> type = unqualified(path_[0].text)) {
+            found_.is_alias = found_.column == nullptr;
             if (path_.size() == 1) node_.give_type(typed_.is_early() ? early::type_of_column(*type) : *type);
             if (path_.size() > 1 && type->is_json()) read(quoted_if_needed(path_[0].text), path_.subspan(1), nullptr);
         } else if (may_be_member()) {
             event_member();
+        } else {
+            found_.is_alias = is_truth_word(node_);
         }
         return found_;
     }

@@ -20,6 +20,9 @@ struct Column {
     bool is_merged = false;   // USING or NATURAL: * has the column of an earlier table in its place
     std::string stream = {};  // of a stream's own `payload`
     TimeBucket bucket = {};
+    // As in a Meaning, and only while those are wanted. 0: an item computes it.
+    std::size_t entry = 0;
+    std::string table = {};
 };
 
 // An entry of FROM.
@@ -33,6 +36,7 @@ struct Source {
     std::string table = {};             // its name in the catalog; empty: a subquery, a WITH or a function
     std::vector<std::string> key = {};  // of a table
     std::string event_clock = {};       // as in TableShape
+    bool only_filters = false;          // SEMI JOIN or ANTI JOIN
 
     const Column* find(std::string_view name) const { return find_named(columns, name, &Column::name); }
     // As SQLite calls it.
@@ -65,6 +69,7 @@ struct Resolved {
     std::size_t part = 0;      // of the name, at which the column stands, or else the member begins
     bool names_column = true;  // false: it is the bare name of a member
     std::optional<Member> member = {};
+    bool is_alias = false;  // of an item or a series; or a word such as TRUE, which a column would hide too
 };
 
 // Gives a column reference its type. One that names a member becomes `payload ->> '$.name'`. Whatever is left, SQLite

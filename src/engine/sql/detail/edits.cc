@@ -22,6 +22,26 @@ void keep_names(const syntax::Tree& tree, std::vector<Edit>& edits) {
     }
 }
 
+void keep_item_names(const syntax::Tree& tree, std::vector<Edit>& edits, bool names_all) {
+    const std::vector<Edit> changes = edits;
+    std::set<const syntax::Select*> nameless;
+    for (const syntax::Expr& expr : tree.exprs)
+        if (!names_all && expr.query != nullptr && expr.query->order_by.empty())
+            nameless.insert(expr.query->selects.begin(), expr.query->selects.end());
+    for (const syntax::Select& select : tree.selects) {
+        if (nameless.contains(&select)) continue;
+        for (const syntax::Item& item : select.items) {
+            if (item.value == nullptr || item.alias) continue;
+            const std::size_t from = tree.begin(item.span), to = tree.end(item.span);
+            if (std::ranges::none_of(changes, [=](const Edit& edit) { return from <= edit.from && edit.from < to; }))
+                continue;
+            const std::vector<syntax::Name>& path = item.value->bare().path;
+            const std::string name(path.empty() ? tree.text(item.span) : path.back().text);
+            edits.push_back({Edit::Order::names, to, to, " AS " + quoted_if_needed(name)});
+        }
+    }
+}
+
 Edit replacing(const syntax::Tree& tree, TokenSpan span, std::string text) {
     return {Edit::Order::opens, tree.begin(span), tree.end(span), std::move(text)};
 }

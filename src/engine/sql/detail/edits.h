@@ -24,6 +24,9 @@ struct Edit {
 // A column without a name is called by its text, which is the user's and not what became of it: where an edit changes
 // one, its text as it was becomes its name, unless an edit names it.
 void keep_names(const syntax::Tree& tree, std::vector<Edit>& edits);
+// The same for a text that is stored, where `t.a` keeps the name `a`. Without `names_all`, it leaves out the subqueries
+// of expressions, whose names nothing reads.
+void keep_item_names(const syntax::Tree& tree, std::vector<Edit>& edits, bool names_all);
 
 Edit replacing(const syntax::Tree& tree, TokenSpan span, std::string text);
 // Gives each parameter the number that SQLite would, so that it can move.

@@ -24,6 +24,7 @@ struct SqlRequest {
     ResultFormat format = ResultFormat::rows;
     bool requires_current = false;
     std::string time_zone;  // empty: UTC
+    std::string binding;    // as in a statement::Request
 };
 
 // From the body (the statement, or JSON) and the URL (format, and the rest for plain statements; query if there is no

@@ -1,6 +1,7 @@
 // What /v1/dashboards has beyond other catalog objects (objects_route.cc): the views that tiles read, and the links
 // that open a dashboard without a key.
 #include "apply/archive_objects.h"
+#include "apply/stored_sql.h"
 #include "base/json.h"
 #include "cluster/shard_calls.h"
 #include "http/detail/call.h"
@@ -34,6 +35,7 @@ struct StoredDashboard {
     const apply::CatalogObject* link = nullptr;            // null: it is not shared
     std::optional<statement::VisibleTables> visible = {};  // to a limited key
 
+    apply::StoredSql texts() const { return apply::StoredSql::of(kind_of_dashboards(), "", object->body); }
     Json tiles() const { return json_or_discarded<Json>(object->body[2]); }
     const std::string& range() const { return object->body[3]; }
     const std::string& time_zone() const { return object->body[5]; }
@@ -82,7 +84,8 @@ Answer dashboard_answer(const Json& json) {
     return {.headers = "Cache-Control: no-store\r\n", .body = json_text(json) + '\n'};
 }
 
-Answer whole_dashboard(const RouteContext& context, const std::string& name, const StoredDashboard& stored) {
+Answer whole_dashboard(const RouteContext& context, const std::string& name, const StoredDashboard& stored,
+                       bool with_bindings = false) {
     Json out = Json::object();
     out["name"] = name;
     out["title"] = stored.object->body[0];
@@ -101,6 +104,7 @@ Answer whole_dashboard(const RouteContext& context, const std::string& name, con
         views.push_back(Json(named));
     }
     out["tiles"] = tiles;
+    if (with_bindings) out["bindings"] = stored.texts().bindings();
     out["views"] = std::move(views);
     return dashboard_answer(out);
 }
@@ -139,6 +143,7 @@ Result<std::string> tile_request(const StoredDashboard& stored, const std::strin
     }
     Json request = Json::object();
     request["query"] = query + text.substr(copied);
+    request["binding"] = stored.texts().binding_of(text);
     request["params"] = std::move(params);
     const std::string zone(stored.time_zone() == apply::zone_of_viewer ? viewer_zone : stored.time_zone());
     if (!zone.empty()) request["time_zone"] = zone;
@@ -147,8 +152,9 @@ Result<std::string> tile_request(const StoredDashboard& stored, const std::strin
 
 }  // namespace
 
-Result<Answer> handle_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    return whole_dashboard(context, call.parameter, TRY(called_dashboard(context, call)));
+Result<Answer> handle_dashboard(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+    const bool with_bindings = TRY(flag_parameter(parameters, "bindings"));
+    return whole_dashboard(context, call.parameter, TRY(called_dashboard(context, call)), with_bindings);
 }
 
 Result<Answer> handle_drop_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {

@@ -1,12 +1,14 @@
 // List, get, put and drop for every kind of catalog object (apply/catalog_kind.h): /v1/PLURAL and /v1/PLURAL/{name}.
 #include "apply/catalog_kind.h"
 #include "apply/object_json.h"
+#include "apply/stored_sql.h"
 #include "base/check.h"
 #include "base/json_text.h"
 #include "http/detail/call.h"
 #include "http/detail/json_object.h"
 #include "http/detail/read_wait.h"
 #include "record/time.h"
+#include "statement/stored_sql.h"
 #include "statement/visible.h"
 
 #include <algorithm>
@@ -47,15 +49,19 @@ Result<std::shared_ptr<const apply::ObjectMap>> visible_objects(const RouteConte
 }
 
 void append_catalog_object(std::string& out, const CatalogKind& kind, std::string_view name,
-                           const apply::CatalogObject& object) {
+                           const apply::CatalogObject& object, bool with_bindings = false) {
     out += '{';
     append_member(out, "name", name);
     for (std::size_t i = 0; i < kind.members.size(); i++) {
         const CatalogKind::Member& member = kind.members[i];
+        if (apply::is_binding(member)) continue;
         if (member.since >= Format::v6 && object.body[i].empty()) continue;  // older versions do not have it
         if (!member.is_json) append_member(out, member.name, object.body[i]);
         if (member.is_json && !object.body[i].empty()) append_members(out, {{member.name, RawJson{object.body[i]}}});
     }
+    if (with_bindings)
+        append_members(
+            out, {{"bindings", RawJson{json_text(Json(apply::StoredSql::of(kind, name, object.body).bindings()))}}});
     append_member(out, "created_at", record::format_rfc3339(object.created_at_ms));
     append_member(out, "updated_at", record::format_rfc3339(object.updated_at_ms));
     out += '}';
@@ -63,7 +69,9 @@ void append_catalog_object(std::string& out, const CatalogKind& kind, std::strin
 
 Answer object_changed(const RouteContext& context, const Call& call, const catalog::Changed& changed) {
     return json_answer(
-        {{"name", call.parameter}, {"applied_index", index_text(context.parts.catalog.home().id(), changed.index)}});
+        {{"name", call.parameter},
+         {"applied_index", index_text(context.parts.catalog.home().id(), changed.index)},
+         JsonMember("warnings", RawJson{json_strings(changed.warnings)}).only_if(!changed.warnings.empty())});
 }
 
 }  // namespace
@@ -80,13 +88,13 @@ Result<Answer> handle_objects(const RouteContext& context, const Call& call, con
     return Answer{.body = std::move(out) + "]}\n"};
 }
 
-Result<Answer> handle_object(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
+Result<Answer> handle_object(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     const CatalogKind& kind = kind_of_call(call);
     const auto objects = TRY(visible_objects(context, call));
     const auto found = objects->find({kind.name, call.parameter});
     if (found == objects->end()) return apply::no_object(kind, call.parameter);
     std::string out;
-    append_catalog_object(out, kind, call.parameter, *found->second);
+    append_catalog_object(out, kind, call.parameter, *found->second, TRY(flag_parameter(parameters, "bindings")));
     return Answer{.body = out + '\n'};
 }
 
@@ -96,7 +104,8 @@ Result<Answer> handle_put_object(const RouteContext& context, const Call& call, 
         TRY(read_json_object(call.body, "the body must be a JSON object with " + apply::member_names(kind)));
     apply::ObjectBody body = TRY(apply::object_body_of(kind, json));
     TRY(statement::check_disk_space(context.statements));
-    return object_changed(context, call, TRY(context.parts.catalog.put_object(kind, call.parameter, std::move(body))));
+    return object_changed(context, call,
+                          TRY(statement::save_sql(context.statements, kind, call.parameter, std::move(body))));
 }
 
 Result<Answer> handle_drop_object(const RouteContext& context, const Call& call, const Parameters&, Reply&) {

@@ -208,7 +208,8 @@ Result<Answer> handle_sql(const RouteContext& context, const Call& call, const P
         .worst_health = asked.requires_current ? catalog::Health::current : catalog::Health::stopped,
         .hides_causes = is_shared_tile,
         .query_zone = asked.time_zone,
-        .wants_buckets = true};
+        .wants_buckets = true,
+        .binding = std::move(asked.binding)};
     const statement::Outcome outcome = statement::execute(context.statements, call.caller, request, sink);
     if (outcome.elsewhere) {
         reply.pass_to(*outcome.elsewhere, outcome.is_read);

@@ -87,14 +87,6 @@ Json dashboard_list(const apply::CatalogObject& dashboard, std::size_t member) {
     return dashboard.body[member].empty() ? Json::array() : json_or_discarded<Json>(dashboard.body[member]);
 }
 
-os::Digest dashboard_digest(const apply::CatalogObject& dashboard) {
-    std::vector<std::string> queries;
-    for (const Json& tile : dashboard_list(dashboard, DashboardMember::tiles))
-        queries.push_back(tile.value("sql", ""));
-    std::ranges::sort(queries);  // moving a tile ends no token
-    return os::Sha256().of(json_strings(queries) + dashboard.body[DashboardMember::variables]);
-}
-
 Status check_dashboard_for(const auth::Grant& grant, const apply::CatalogObject& dashboard) {
     for (const Json& tile : dashboard_list(dashboard, DashboardMember::tiles))
         TRY(prefixed(check_dashboard_query(grant, dashboard, tile), "tile \"", tile.value("title", ""), "\": "));
@@ -112,7 +104,8 @@ Result<Answer> handle_embedded_dashboard(const RouteContext& context, const Call
     const auth::Grant& grant = *call.grant;
     (void)catch_up_with_leader(context);
     const auto dashboard = TRY(find_saved(context, call, true, call.parameter));
-    TRY(check_target(grant, true, call.parameter, dashboard_digest(*dashboard)));
+    const apply::StoredSql stored = stored_sql_of(*dashboard, true);
+    TRY(check_target(grant, true, call.parameter, stored.token_digest()));
     if (parameters.empty()) return embedded_layout(grant, *dashboard);
     std::vector<apply::DeclaredParameter> declared = dashboard_parameters(*dashboard, context.parts.clock.wall_ms());
     Parameters values;
@@ -126,8 +119,10 @@ Result<Answer> handle_embedded_dashboard(const RouteContext& context, const Call
         else
             values.emplace_back(name.substr(2), value);
     }
-    BoundQuery query{
-        std::make_shared<const Endpoint>(TRY(Endpoint::of(TRY(asked_sql(grant, *dashboard, parameters)), declared)))};
+    const std::string text = TRY(asked_sql(grant, *dashboard, parameters));
+    Endpoint endpoint = TRY(Endpoint::of(text, declared));
+    endpoint.binding = stored.binding_of(text);
+    BoundQuery query{std::make_shared<const Endpoint>(std::move(endpoint))};
     query.values = TRY(bind_values(*query.endpoint, values, &grant));
     query.time_zone = dashboard->body[DashboardMember::time_zone];
     if (query.time_zone == apply::zone_of_viewer) query.time_zone = parameter(parameters, "time_zone").value_or("");

@@ -103,7 +103,9 @@ Result<Endpoint> Endpoint::of_saved(const apply::CatalogObject& query) {
     if (const auto page = query::parse_page_statement(endpoint.sql); page && endpoint.checks_sql.empty())
         endpoint.page_table = page->table;
     endpoint.max_age_ms = record::parse_duration_ms(query.body[apply::QueryMember::max_age]).value_or(0);
-    endpoint.digest = os::Sha256().of(concat(text, '\0', declared));
+    const apply::StoredSql stored = stored_sql_of(query, false);
+    endpoint.digest = stored.token_digest();
+    endpoint.binding = stored.binding_of(text);
     return endpoint;
 }
 
@@ -149,6 +151,10 @@ Result<BoundQuery> bind_call(std::shared_ptr<const Endpoint> endpoint, const Cal
     }
     bound.values = TRY(bind_values(*bound.endpoint, url, call.grant.get()));
     return bound;
+}
+
+apply::StoredSql stored_sql_of(const apply::CatalogObject& object, bool is_dashboard) {
+    return apply::StoredSql::of(*apply::find_catalog_kind(is_dashboard ? "dashboard" : "query"), "", object.body);
 }
 
 Error target_changed() {

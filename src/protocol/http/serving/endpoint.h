@@ -4,6 +4,7 @@
 
 #include "apply/catalog_kind.h"
 #include "apply/saved_query.h"
+#include "apply/stored_sql.h"
 #include "auth/token.h"
 #include "http/detail/call.h"
 #include "http/detail/result_writer.h"
@@ -25,7 +26,8 @@ struct Endpoint {
     std::string checks_sql =
         {};  // takes the same values as `sql`. Gives the text of the first CHECK that fails, or NULL
     std::int64_t max_age_ms = 0, timeout_ms = limits::sql_timeout_ms_default;
-    os::Digest digest{};  // of a saved query's SQL and parameters
+    os::Digest digest{};       // that the tokens of a saved query carry
+    std::string binding = {};  // as in a statement::Request
 
     bool uses(std::string_view name) const;
     // Errors of both: invalid_argument, if the SQL has a parameter without a name, or one that the URL needs itself.
@@ -52,6 +54,8 @@ std::vector<query::OwnedValue> default_values(const Endpoint& endpoint);
 // Errors: also as check_target().
 Result<BoundQuery> bind_call(std::shared_ptr<const Endpoint> endpoint, const Call& call, Parameters url);
 
+apply::StoredSql stored_sql_of(const apply::CatalogObject& object, bool is_dashboard);
+
 // Whether the token opens this, as it is now. Errors: forbidden; unauthorised, if it has changed since.
 Status check_target(const auth::Grant& grant, bool is_dashboard, std::string_view name, const os::Digest& digest);
 Error target_changed();  // unauthorised
@@ -77,8 +81,7 @@ struct TaggedAnswer {
 TaggedAnswer tagged(Answer answer);
 
 Json dashboard_list(const apply::CatalogObject& dashboard, std::size_t member);  // its tiles or its variables
-// Of a dashboard (embedded_route.cc). The digest is of the SQL of its tiles and of its variables.
-os::Digest dashboard_digest(const apply::CatalogObject& dashboard);
+// Of a dashboard (embedded_route.cc).
 // Whether each query that a holder could run uses all that `grant` fixes. Errors: invalid_argument.
 Status check_dashboard_for(const auth::Grant& grant, const apply::CatalogObject& dashboard);
 Status check_endpoint_for(const auth::Grant& grant, const Endpoint& endpoint);

@@ -158,7 +158,8 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
         .worst_health = query.requires_current ? catalog::Health::current : catalog::Health::stopped,
         .hides_causes = is_holder,
         .query_zone = query.time_zone,
-        .wants_buckets = query.is_for_page};
+        .wants_buckets = query.is_for_page,
+        .binding = query.endpoint->binding};
     ServedRows rows(query.format, call);
     const statement::Outcome outcome = statement::execute(context.statements, call.caller, request, rows);
     if (!rows.fits() || (outcome.summary && outcome.summary.value().truncated && !query.is_for_page))
@@ -177,13 +178,19 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
 Result<Answer> handle_query_rows(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     // The loop binds what it can. The rest is wrong, or names a query that this node does not have yet.
     if (call.bound == nullptr) (void)catch_up_with_leader(context);
-    if (call.bound != nullptr && (call.grant != nullptr || !call.caller.streams.is_limited()))
-        return run_bound(context, call, *call.bound);
-    const auto object = TRY(find_saved(context, call, false, call.parameter));
-    Result<Endpoint> endpoint = Endpoint::of_saved(*object);
-    if (!endpoint) return call.grant != nullptr ? target_changed() : endpoint.error();
-    const auto shared = std::make_shared<const Endpoint>(std::move(endpoint).value());
-    return run_bound(context, call, TRY(bind_call(shared, call, parameters)));
+    const auto bind_anew = [&]() -> Result<BoundQuery> {
+        Result<Endpoint> endpoint = Endpoint::of_saved(*TRY(find_saved(context, call, false, call.parameter)));
+        if (!endpoint) return call.grant != nullptr ? target_changed() : endpoint.error();
+        return bind_call(std::make_shared<const Endpoint>(std::move(endpoint).value()), call, parameters);
+    };
+    const bool is_bound = call.bound != nullptr && (call.grant != nullptr || !call.caller.streams.is_limited());
+    const BoundQuery query = is_bound ? *call.bound : TRY(bind_anew());
+    Answer answer = run_bound(context, call, query);
+    if (answer.status != 400) return answer;
+    // A rename may have restated the query while it waited.
+    const Result<BoundQuery> again = bind_anew();
+    if (!again || again.value().endpoint->sql == query.endpoint->sql) return answer;
+    return run_bound(context, call, again.value());
 }
 
 }  // namespace weir::http

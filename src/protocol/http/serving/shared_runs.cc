@@ -29,6 +29,9 @@ std::string name_of_run(const Call& call) {
     out.u8(call.grant != nullptr ? 1 : 0);
     out.u8(static_cast<std::uint8_t>(query.format));
     out.u8(query.requires_current ? 1 : 0);
+    // A text with the same digest may have its parameters in another order.
+    for (const apply::DeclaredParameter& one : query.endpoint->parameters)
+        out.bytes(one.name);
     for (const query::OwnedValue& value : query.values) {
         out.u8(static_cast<std::uint8_t>(value.type));
         out.i64(value.integer);

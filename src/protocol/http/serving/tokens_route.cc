@@ -109,7 +109,7 @@ void limit_to_key_expiry(auth::Grant& grant, const login::InForce& in_force, con
 Result<os::Digest> checked_digest(const auth::Grant& grant, bool is_dashboard, const apply::CatalogObject& object) {
     if (is_dashboard) {
         TRY(check_dashboard_for(grant, object));
-        return dashboard_digest(object);
+        return stored_sql_of(object, true).token_digest();
     }
     const Endpoint endpoint = TRY(Endpoint::of_saved(object));
     TRY(check_endpoint_for(grant, endpoint));

@@ -376,6 +376,14 @@ Findings check_transactions(const Health& health, const State&) {
     return found;
 }
 
+Findings check_stored_sql(const Health& health, const State&) {
+    if (!health.sql_faults) return std::nullopt;
+    Found found;
+    for (const auto& [title, fault] : *health.sql_faults)
+        found.push_back({title, concat("The ", foreign(fault), '.')});
+    return found;
+}
+
 Findings check_archive(const Health& health, const State&) {
     const shard::ArchiveState archive = health.cluster.archive.value_or(shard::ArchiveState());
     if (archive.error.empty() && archive.lag_ms < archive_lag_ms_max) return Found();
@@ -409,6 +417,7 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.view_stopped", "A view has stopped", Subject::relation, check_stopped_views},
     BuiltIn{"sys.view_limit", "A view or table is near a limit", Subject::relation, check_view_limits},
     BuiltIn{"sys.view_lag", "A view waits for a partition", Subject::relation, check_view_lag},
+    BuiltIn{"sys.broken_sql", "A change has broken stored SQL", Subject::server, check_stored_sql},
     BuiltIn{"sys.group_lag", "A consumer group lags", Subject::relation, check_lag<Consumer::Kind::group>},
     BuiltIn{"sys.group_retention", "A consumer group is about to miss events", Subject::relation,
             check_retention<Consumer::Kind::group>},

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -82,7 +83,8 @@ struct Health {
     std::int64_t log_ahead_ms = 0;  // the append clock minus the wall clock
     std::vector<TypeChange> type_changes;
     std::vector<Consumer> consumers;
-    std::map<std::string, std::int64_t> old_transactions;  // their age, by transactional id
+    std::map<std::string, std::int64_t> old_transactions;          // their age, by transactional id
+    std::optional<std::map<std::string, std::string>> sql_faults;  // of the last statement::SqlReview
 
     void add(Counts next);
 };

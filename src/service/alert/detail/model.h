@@ -45,6 +45,7 @@ struct Definition {
     std::vector<std::string> reads;  // streams, views and system tables
     std::int64_t revision = 0;
     std::string silence_id = {};
+    std::string binding = {};  // of its query (apply/stored_sql.h); set only for a check
 
     std::string statement() const;
     // `visible`: what a key with `asker` sees of the catalog.

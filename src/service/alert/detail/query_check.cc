@@ -31,6 +31,7 @@ Result<query::QuerySummary> run_as_author(const Parts& parts, const Definition& 
     request.rows_max = sink.rows_max();
     request.arrived_us = parts.statements.clock.monotonic_us();
     request.pool = &pool;
+    request.binding = definition.binding;
     request.on_read = std::move(on_read);
     request.worst_health = catalog::Health::behind;  // on incomplete or stopped rows, it could stay quiet for good
     return statement::execute(parts.statements, author, request, sink).summary;

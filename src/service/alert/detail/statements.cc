@@ -9,6 +9,7 @@
 #include "base/ascii.h"
 #include "base/format.h"
 #include "sql/rewrite.h"
+#include "statement/stored_sql.h"
 
 #include <array>
 #include <atomic>
@@ -70,7 +71,7 @@ Changed create_alert(const Parts& parts, const sql::ChangeAlert& said, const aut
     if (!said.connection.empty()) TRY(find_webhook(*parts.reloadable().connections, said.connection));
     Definition definition{said, catalog::random_id(), caller.name, caller.streams, {}};
     TRY(compile_query(parts, definition));
-    std::vector<std::string> warnings = TRY(validate_groups(parts, definition));
+    const std::vector<std::string> warnings = TRY(validate_groups(parts, definition));
     definition.reads = relations_read(*parts.statements.catalog.snapshot(), said.query);
     definition.silence_id = definition.id;
     // The state has values of events, so it only passes to a replacement that the same keys see.
@@ -82,9 +83,10 @@ Changed create_alert(const Parts& parts, const sql::ChangeAlert& said, const aut
         if (keeps_id || parts.statements.catalog.snapshot()->format >= Format::v6)
             definition.silence_id = visible->silence_id;
     }
-    catalog::Changed changed = TRY(catalog::put_revised(parts.statements.catalog, definition_kind, said.name,
-                                                        {present.revision + 1, "", encode_definition(definition)}));
-    changed.warnings = std::move(warnings);
+    const Revised next{present.revision + 1, "", encode_definition(definition)};
+    catalog::Changed changed =
+        TRY(statement::save_sql(parts.statements, *apply::find_catalog_kind(definition_kind), said.name, next.body()));
+    changed.warnings.insert(changed.warnings.end(), warnings.begin(), warnings.end());
     return changed;
 }
 

@@ -1,6 +1,8 @@
 #include "alert/detail/watcher.h"
 
 #include "apply/archive_objects.h"
+#include "apply/stored_sql.h"
+#include "cluster/shard_calls.h"
 #include "obs/log.h"
 #include "os/thread.h"
 
@@ -12,6 +14,7 @@ namespace weir::alert {
 namespace {
 
 constexpr std::int64_t step_every_us = 200'000;
+constexpr std::int64_t review_gap_us = 1'000'000;
 constexpr std::int64_t write_retry_us = 1'000'000;
 constexpr std::int64_t send_retry_us_min = 250'000, send_retry_us_max = 60'000'000;
 // A view that changes all the time is checked no more often than this, and with at most a fifth of the slot's time.
@@ -79,6 +82,7 @@ void Watcher::run() {
     }
     if (!watched_.empty()) parts_.feed.watch(subscriber_, parts_.statements.catalog.home(), {});
     check_.reset();
+    review_.reset();
     sending_.clear();
 }
 
@@ -109,6 +113,7 @@ void Watcher::step() {
         alert.state.connection = alert.definition ? alert.definition->said.connection : reloadable_.settings.to;
         alert.state.has_groups = alert.definition && !alert.definition->said.each.empty();
     }
+    review_stored_sql(is_built_in_due);
     if (is_built_in_due) check_built_in();
     finish_check();
     finish_deliveries();
@@ -226,6 +231,27 @@ void Watcher::check_built_in() {
     }
 }
 
+// The leader binds what was saved before its tables or before format 7, and finds what fails.
+void Watcher::review_stored_sql(bool is_built_in_due) {
+    if (!leads_) health_.sql_faults.reset();
+    if (!leads_ || (is_built_in_due && cluster::is_sharded(parts_.statements.shards))) reviewed_.reset();
+    if (const statement::SqlReview* found = review_ != nullptr ? review_->result() : nullptr) {
+        health_.sql_faults = found->faults;
+        if (!found->rebindings.empty()) reviewed_.reset();  // a proposal may be lost
+        for (const log::ObjectPut& put : found->rebindings)
+            if (leads_ && !parts_.statements.catalog.home().disk_full())
+                parts_.own_shard.propose({log::encode_section(put), [](LogIndex, const Status&) {}});
+        review_at_us_ = now_us_ + review_gap_us;
+        review_.reset();
+    }
+    if (!leads_ || review_ != nullptr || now_us_ < review_at_us_) return;
+    review_at_us_ = now_us_ + review_gap_us;
+    const std::uint32_t checksum = statement::review_checksum(parts_.statements);
+    if (std::exchange(reviewed_, checksum) == checksum) return;
+    review_ = std::make_unique<Job<statement::SqlReview>>("weir-bindings", *bell_,
+                                                          [this] { return statement::review_sql(parts_.statements); });
+}
+
 void Watcher::finish_check() {
     if (!check_ || check_->job->result() == nullptr) return;
     const Check check = std::move(*check_);
@@ -266,6 +292,8 @@ void Watcher::begin_check() {
     if (next == nullptr) return;
     *next->has_view_changed = false;
     next->check_at_us = now_us_ + next->definition->said.every_ms * 1000;
+    if (const auto stored = apply::StoredSql::find(*catalog_->objects, definition_kind, next->definition->said.name))
+        next->definition->binding = stored->binding_of(next->definition->said.query);
     const auto work = [this, definition = *next->definition] { return check_query(parts_, definition, is_stopping_); };
     check_ = Check{*next->definition, now_us_, std::make_unique<Job<QueryOutcome>>("weir-alert-sql", *bell_, work)};
 }

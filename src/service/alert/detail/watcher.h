@@ -14,6 +14,7 @@
 #include "log/entry.h"
 #include "os/bell.h"
 #include "os/snapshot.h"
+#include "statement/stored_sql.h"
 
 #include <atomic>
 #include <cstdint>
@@ -81,6 +82,7 @@ class Watcher {
     void watch_views();
     void take(Tracked& alert, const std::vector<Finding>& findings, std::int64_t for_ms, bool may_resolve = true);
     void check_built_in();
+    void review_stored_sql(bool is_built_in_due);
     void finish_check();
     void begin_check();
     void finish_deliveries();
@@ -110,6 +112,9 @@ class Watcher {
     std::set<std::string> dropped_silences_;  // of alerts that are gone; proposed under this leadership
     Health health_;
     std::optional<Check> check_;
+    std::unique_ptr<Job<statement::SqlReview>> review_;
+    std::optional<std::uint32_t> reviewed_;  // its checksum; nothing: another review is due
+    std::int64_t review_at_us_ = 0;
     std::map<std::string, Sending> sending_;               // by connection
     std::map<std::string, std::int64_t> paused_until_us_;  // by connection, after Retry-After
     std::jthread thread_;

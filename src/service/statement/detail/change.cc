@@ -303,7 +303,8 @@ Outcome changed(const Run& run, const Result<catalog::Changed>& change) {
         return {std::move(error)};
     }
     // IF [NOT] EXISTS that did nothing rests on what is visible now.
-    const query::QuerySummary summary{change.value().index.value > 0 ? change.value().index : shard.visible()};
+    query::QuerySummary summary{change.value().index.value > 0 ? change.value().index : shard.visible()};
+    summary.warnings = change.value().warnings;
     return {summary, Cause::statement, change.value().did};
 }
 
@@ -423,7 +424,6 @@ Outcome perform(const Run& run, const sql::AlterView& as_written) {
     if (outcome.has_changed) outcome.summary.value().warnings = std::move(warnings).value();
     if (alter.new_name.empty()) return outcome;
     follow_rename(run, alter.name, alter.new_name, outcome);
-    warn_of_old_name(run, alter.name, alter.new_name, outcome);
     return outcome;
 }
 
@@ -465,7 +465,6 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     if (!alter.new_name.empty() && !alter.is_swap) {
         // Scripts rely on ALTER STREAM leaving plain views at the name, so that they read the stream that gets it next.
         if (as_written.is_table) follow_rename(run, alter.name, alter.new_name, outcome);
-        warn_of_old_name(run, alter.name, alter.new_name, outcome);
     }
     if (alter.new_name.empty()) warn_of_unread_values(run, before, alter.name, outcome);
     return outcome;
@@ -494,10 +493,7 @@ Outcome perform(const Run& run, const sql::ChangeConnector& change) {
     if (!allowed) return {allowed.error(), Cause::access};
     if (!run.context.change_connector) return Error{Errc::unsupported, "this server runs no sinks or sources"};
     TRY(check_ready(run.context));
-    const Result<catalog::Changed> result = run.context.change_connector(change);
-    Outcome outcome = changed(run, result);
-    if (outcome.summary) outcome.summary.value().warnings = result.value().warnings;
-    return outcome;
+    return changed(run, run.context.change_connector(change));
 }
 
 // alert/ applies the key's scope.
@@ -509,10 +505,9 @@ Outcome perform(const Run& run, const sql::ChangeAlert& change) {
     Outcome outcome = changed(run, result);
     if (!outcome.summary || change.verb != sql::ChangeAlert::Verb::create) return outcome;
     // Nobody reads the warnings of its checks, so its author gets those that the text alone gives.
+    std::vector<std::string>& warnings = outcome.summary.value().warnings;
     if (const auto query = sql::rewrite_query(change.query, [](std::string_view) { return nullptr; }))
-        outcome.summary.value().warnings = query.value().warnings;
-    for (const std::string& warning : result.value().warnings)
-        outcome.summary.value().warnings.push_back(warning);
+        warnings.insert(warnings.begin(), query.value().warnings.begin(), query.value().warnings.end());
     return outcome;
 }
 

@@ -56,7 +56,6 @@ class ColumnChangeCheck {
         if (renaming_.columns.empty()) return std::move(warnings_);
         TRY(check_plain_views());
         TRY(check_sinks_of_views());
-        warn_of_queries();
         return std::move(warnings_);
     }
 
@@ -234,10 +233,11 @@ class ColumnChangeCheck {
         return queries;
     }
 
-    // Plain views are in shard 0, and one entry cannot change two shards.
+    // Plain views are in shard 0, and one entry cannot change two shards. Without a binding, they would not fail.
     Status check_plain_views() const {
         const cluster::Shards* shards = run_.context.shards;
-        const bool is_elsewhere = cluster::is_sharded(shards) && shards->own() != cluster::first_shard;
+        const bool is_elsewhere =
+            present_.format < Format::v7 && cluster::is_sharded(shards) && shards->own() != cluster::first_shard;
         if (!is_elsewhere && !run_.caller.streams.is_limited()) return {};
         const std::string all = "SELECT name, sql FROM sys.plain_views";
         const NamedTexts views = TRY(ask(unlimited_, all)), readers = readers_among(views);
@@ -276,22 +276,6 @@ class ColumnChangeCheck {
                               ") have its name in their keys. Replace the view with one that selects it");
         }
         return {};
-    }
-
-    void warn_of_queries() {
-        NamedTexts alerts = ask_for_warning("SELECT DISTINCT name, statement FROM sys.alerts WHERE statement <> ''");
-        for (auto& [name, text] : alerts) {
-            const Result<sql::Statement> parsed = sql::parse(text);
-            const auto* alert = parsed ? std::get_if<sql::ChangeAlert>(&parsed.value()) : nullptr;
-            text = alert == nullptr ? "" : alert->query;
-        }
-        const auto warn = [this](const char* kind, const NamedTexts& users) {
-            if (users.empty()) return;
-            warnings_.push_back(concat("these ", kind, " read a renamed column, and keep their text: ", names_of(users),
-                                       ". Save them again with the new name"));
-        };
-        warn("alerts", readers_among(std::move(alerts)));
-        warn("saved queries", readers_among(ask_for_warning("SELECT name, sql FROM sys.queries")));
     }
 
     const Run& run_;

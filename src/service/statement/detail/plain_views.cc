@@ -1,5 +1,6 @@
 #include "statement/detail/plain_views.h"
 
+#include "apply/stored_sql.h"
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/number_text.h"
@@ -9,7 +10,9 @@
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
 #include "statement/detail/placement.h"
+#include "statement/detail/sql_check.h"
 #include "statement/detail/untyped_columns.h"
+#include "statement/stored_sql.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -25,18 +28,6 @@ bool has_same_name(const std::vector<std::string>& names, std::string_view name)
     return std::ranges::any_of(names, [name](const std::string& one) { return same_text(one, name); });
 }
 
-Result<std::optional<apply::PlainView>> look_up_view(const Run& run, const std::string& name) {
-    const cluster::Shards* shards = run.context.shards;
-    if (!cluster::is_sharded(run.context.shards) || shards->own() == cluster::first_shard)
-        return apply::find_plain_view(*run.context.catalog.snapshot()->objects, name);
-    if (is_placed_table(run, name)) return std::optional<apply::PlainView>();
-    const query::TableRows found =
-        TRY(ask_first_shard(run, "SELECT name, sql, columns FROM sys.plain_views WHERE lower(name) = " +
-                                     sql::quote_string(lower_ascii(name))));
-    if (found.rows.empty()) return std::optional<apply::PlainView>();
-    return std::optional(apply::PlainView{found.rows[0][0].text, found.rows[0][1].text, found.rows[0][2].text});
-}
-
 // The names that a leading WITH defines. `first` is the token of the first one.
 std::vector<std::string> names_of_with(const std::vector<sql::Token>& tokens, std::size_t first) {
     std::vector<std::string> names{sql::token_value(tokens[first])};
@@ -48,14 +39,6 @@ std::vector<std::string> names_of_with(const std::vector<sql::Token>& tokens, st
         if (tokens[i].is(",")) names.push_back(sql::token_value(tokens[i + 1]));
     }
     return names;
-}
-
-// A limited key sees a view only if it sees all that the view reads.
-Result<bool> sees_view(const Run& run, const std::string& name) {
-    if (!run.caller.streams.is_limited()) return true;
-    EachRow none;
-    const std::string text = "SELECT 1 FROM sys.plain_views WHERE name = " + sql::quote_string(name);
-    return TRY(read_rows(run, run.context.own_queries, text, none)).rows > 0;
 }
 
 const apply::CatalogKind& kind_of_plain_views() {
@@ -75,6 +58,47 @@ std::string zone_of_views(const Request& request) {
 }
 
 }  // namespace
+
+Result<std::optional<apply::PlainView>> look_up_view(const Run& run, const std::string& name) {
+    const auto present = run.context.catalog.snapshot();
+    if (!cluster::is_sharded(run.context.shards) || run.context.shards->own() == cluster::first_shard) {
+        std::optional<apply::PlainView> view = apply::find_plain_view(*present->objects, name);
+        if (!view) return view;
+        if (const auto stored = apply::StoredSql::find(*present->objects, apply::plain_view_kind_name, view->name))
+            view->binding = stored->binding_of(view->sql);
+        return view;
+    }
+    if (is_placed_table(run, name)) return std::optional<apply::PlainView>();
+    const std::string is_it = "lower(name) = " + sql::quote_string(lower_ascii(name));
+    const std::string binding =
+        present->format < Format::v7
+            ? "''"
+            : "(SELECT binding FROM sys.stored_sql WHERE kind = 'plain_view' AND " + is_it + ")";
+    const query::TableRows found = TRY(
+        ask_first_shard(run, concat("SELECT name, sql, columns, ", binding, " FROM sys.plain_views WHERE ", is_it)));
+    if (found.rows.empty()) return std::optional<apply::PlainView>();
+    const auto& row = found.rows[0];
+    return std::optional(
+        apply::PlainView{.name = row[0].text, .sql = row[1].text, .columns = row[2].text, .binding = row[3].text});
+}
+
+Result<bool> sees_view(const Run& run, const std::string& name) {
+    if (!run.caller.streams.is_limited()) return true;
+    EachRow none;
+    const std::string text = "SELECT 1 FROM sys.plain_views WHERE name = " + sql::quote_string(name);
+    return TRY(read_rows(run, run.context.own_queries, text, none)).rows > 0;
+}
+
+// A view without a binding still gives its columns to those that read it.
+std::vector<query::QueryRequest::Binding> ExpandedQuery::bindings() const {
+    std::vector<query::QueryRequest::Binding> all;
+    for (const Part& part : parts_) {
+        const apply::PlainView& view = part.view;
+        all.push_back(
+            {view.name, view.binding.empty() ? apply::encode_binding({view.sql, view.columns}) : view.binding});
+    }
+    return all;
+}
 
 Result<std::optional<ExpandedQuery>> ExpandedQuery::make(const Run& run, const std::string& text,
                                                          const apply::PlainView* candidate) {
@@ -191,8 +215,8 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
             return {make_error(Errc::already_exists, "the name ", create.name, " is taken; choose another")};
         if (create.if_not_exists) return changed(run, catalog::Changed{});
         if (before->sql == view.sql && before->columns == view.columns)
-            same_query_columns =
-                present->objects->lower_bound({apply::plain_view_kind_name, before->name})->second->body.back();
+            same_query_columns = present->objects->lower_bound({apply::plain_view_kind_name, before->name})
+                                     ->second->body[apply::PlainViewMember::types];
         if (!create.or_replace)
             return {make_error(Errc::already_exists, "view ", before->name, " already exists; OR REPLACE changes it")};
         view.name = before->name;
@@ -217,12 +241,14 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
         return {std::move(error)};
     }
     // The same query has other columns after an ALTER of what it reads.
-    if (same_query_columns == columns) return changed(run, catalog::Changed{});
+    if (same_query_columns == columns && plain_view_works(run.context, view.name))
+        return changed(run, catalog::Changed{});
     TRY(check_disk_space(run.context));
     apply::ObjectBody body = view.body();
-    body.back() = std::move(columns);
-    Outcome outcome = changed(run, run.context.catalog.put_object(kind_of_plain_views(), view.name, std::move(body)));
-    if (outcome.summary) outcome.summary.value().warnings = std::move(described.value().warnings);
+    body[apply::PlainViewMember::types] = std::move(columns);
+    Outcome outcome = changed(run, save_sql(run.context, kind_of_plain_views(), view.name, std::move(body)));
+    if (outcome.summary)
+        std::ranges::move(described.value().warnings, std::back_inserter(outcome.summary.value().warnings));
     warn_of_untyped_columns(run, view.name, view.sql, outcome);
     return outcome;
 }

@@ -22,6 +22,7 @@ class ExpandedQuery {
                                                      const apply::PlainView* candidate = nullptr);
 
     const std::string& text() const { return text_; }
+    std::vector<query::QueryRequest::Binding> bindings() const;  // of its views
     // An error of text(), for whoever wrote the query. A position within the candidate counts from its SQL.
     Error in_own_text(Error error) const;
 
@@ -43,6 +44,10 @@ class ExpandedQuery {
     std::string text_;
     std::size_t added_at_ = 0, added_bytes_ = 0;
 };
+
+Result<std::optional<apply::PlainView>> look_up_view(const Run& run, const std::string& name);  // with its binding
+// A limited key sees a view only if it sees all that the view reads.
+Result<bool> sees_view(const Run& run, const std::string& name);
 
 // DROP VIEW of a plain view. Nothing: there is none of this name that the caller may drop.
 std::optional<Outcome> drop_plain_view(const Run& run, const sql::DropObject& drop);

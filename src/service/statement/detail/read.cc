@@ -59,6 +59,10 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     const std::optional<ExpandedQuery> expanded = TRY(ExpandedQuery::make(run, text, candidate));
     query.sql = std::move(text);
     if (expanded) query.sql = expanded->text();
+    if (context.catalog.snapshot()->format >= Format::v7) {
+        if (expanded) query.bindings = expanded->bindings();
+        if (!run.request.binding.empty()) query.bindings.push_back({"", run.request.binding});
+    }
     query.parameters = run.request.parameters;
     query.timeout_ms = std::max<std::int64_t>(1, left_ms - (clock.monotonic_us() - began_us) / 1000);
     query.rows_max = run.request.rows_max;

@@ -216,21 +216,6 @@ Warnings swap_warnings(const Run& run, const sql::AlterStream& alter) {
     return stream == nullptr || other == nullptr ? Warnings() : warnings_of_swap(run, *stream, *other);
 }
 
-Warnings rename_warnings(const Run& run, const std::string& name, const std::string& new_name) {
-    std::string reads = "0";
-    for (const std::string_view suffix : {std::string_view(), sql::dead_letters_suffix, sql::late_suffix})
-        append_all(reads, " OR instr(' ' || lower(reads) || ' ', ",
-                   sql::quote_string(concat(" ", lower_ascii(name), suffix, " ")), ") > 0");
-    const std::string text = "SELECT name FROM sys.plain_views WHERE " + reads + " ORDER BY 1 LIMIT 20";
-    const std::optional<std::string> all = listed_by(run, without_scope(run.caller), text);
-    if (all == "") return {};
-    const std::string seen = (run.caller.streams.is_limited() ? listed_by(run, run.caller, text) : all).value_or("");
-    return {concat("some plain views over ", name, seen.empty() ? "" : " (" + seen + ")",
-                   " still read that name. They now fail, and later read whatever gets it. Use CREATE OR REPLACE "
-                   "VIEW to make them read ",
-                   new_name)};
-}
-
 Warnings partial_column_warnings(const Run& run, const sql::AlterView& alter) {
     const auto present = run.context.catalog.snapshot();
     const apply::ViewPtr view = present->view(present->declared_name(alter.name));

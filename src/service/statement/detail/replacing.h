@@ -1,4 +1,4 @@
-// Warnings of the statements that put one stream or view in the place of another: a copy, SWAP, RENAME TO, OR REPLACE
+// Warnings of the statements that put one stream or view in the place of another: a copy, SWAP, OR REPLACE
 // and REBUILD. Each is asked before its statement changes anything. A query of theirs that fails does not stop the
 // statement.
 #pragma once
@@ -16,8 +16,6 @@ std::vector<std::string> copy_warnings(const Run& run, const record::Stream& tar
                                        const std::vector<query::QueryColumn>& shown);
 
 std::vector<std::string> swap_warnings(const Run& run, const sql::AlterStream& alter);
-// This one is asked afterwards, and names the plain views that still read the old name.
-std::vector<std::string> rename_warnings(const Run& run, const std::string& name, const std::string& new_name);
 
 std::vector<std::string> replaced_view_warnings(const Run& run, const std::string& name);
 

@@ -12,6 +12,8 @@
 #include "sql/tokens.h"
 #include "statement/definitions.h"
 #include "statement/detail/run.h"
+#include "statement/detail/sql_steps.h"
+#include "statement/stored_sql.h"
 
 #include <algorithm>
 #include <iterator>
@@ -94,7 +96,8 @@ std::string failure_of_saved(const Context& trial, const auth::Caller& caller, c
     return explained ? "" : "with NULL for its parameters, it fails: " + explained.error().detail;
 }
 
-Result<PlanStep> step_of_saved(const Context& trial, const auth::Caller& caller, const PipelineObject& object) {
+Result<PlanStep> step_of_saved(const Context& running, const Context& trial, const auth::Caller& caller,
+                               const PipelineObject& object) {
     if (trial.catalog.home().id() != cluster::first_shard)
         return Error{Errc::conflict, "it belongs to shard 0: move it to that shard's file"};
     const sql::ChangeSaved& change = *object.as<sql::ChangeSaved>();
@@ -103,12 +106,18 @@ Result<PlanStep> step_of_saved(const Context& trial, const auth::Caller& caller,
     const auto present = trial.catalog.snapshot();
     TRY(apply::check_object(kind, change.name, wanted, present->format));
     PlanStep step{object.name, object.kind(), "unchanged"};
-    const auto stored = present->objects->find({kind.name, change.name});
-    if (stored == present->objects->end()) {
+    apply::StoredSql listed = apply::StoredSql::of(kind, change.name, wanted);
+    TRY(check_same_meaning(running, trial, listed));
+    const auto stored = apply::StoredSql::find(*present->objects, kind.name, change.name);
+    for (std::size_t i = 0; stored && i < listed.texts.size(); ++i)  // formatting is no change
+        if (const auto [own, version] = stored->version_like(listed.texts[i].bound);
+            own != nullptr && version == &own->bound)
+            listed.texts[i].bound = *version;
+    if (!stored) {
         step.action = "create";
         step.statement = sql::as_create(object.text);
-    } else if (create_of_saved(change.is_dashboard, change.name, stored->second->body) !=
-               create_of_saved(change.is_dashboard, change.name, wanted)) {
+    } else if (create_of_saved(change.is_dashboard, change.name, stored->body) !=
+               create_of_saved(change.is_dashboard, change.name, listed.stored())) {
         step.action = "alter";
         step.statement = sql::as_replacement(object.text);
     }
@@ -137,7 +146,7 @@ Outcome perform(const Run& run, const sql::ChangeSaved& change) {
     if (exists && !change.or_replace)
         return make_error(Errc::already_exists, kind.noun, ' ', change.name, " already exists; use CREATE OR REPLACE");
     TRY(check_disk_space(run.context));
-    return changed(run, catalog.put_object(kind, change.name, TRY(body_of_saved(change))));
+    return changed(run, save_sql(run.context, kind, change.name, TRY(body_of_saved(change))));
 }
 
 std::vector<Definition> saved_definitions(const Context& context, const std::string& name) {
@@ -164,11 +173,11 @@ std::vector<PipelineObject> take_saved(std::vector<PipelineObject>& listed) {
     return saved;
 }
 
-void add_saved_steps(const Context& trial, const auth::Caller& caller, const std::vector<PipelineObject>& saved,
-                     std::vector<PlanStep>& steps) {
+void add_saved_steps(const Context& running, const Context& trial, const auth::Caller& caller,
+                     const std::vector<PipelineObject>& saved, std::vector<PlanStep>& steps) {
     const auto changes = [](const PlanStep& step) { return !step.statement.empty() && step.action != "refused"; };
     for (const PipelineObject& object : saved) {
-        Result<PlanStep> step = step_of_saved(trial, caller, object);
+        Result<PlanStep> step = step_of_saved(running, trial, caller, object);
         if (!step) step = PlanStep{object.name, object.kind(), "refused", {}, {step.error().detail}};
         const auto place = changes(step.value()) ? std::ranges::find_if_not(steps, changes) : steps.end();
         steps.insert(place, std::move(step).value());

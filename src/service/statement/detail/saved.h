@@ -11,7 +11,7 @@ namespace weir::statement {
 std::vector<PipelineObject> take_saved(std::vector<PipelineObject>& listed);  // moves them out of `listed`
 
 // Adds a step for each, after the other changes. `trial` has taken `steps` already.
-void add_saved_steps(const Context& trial, const auth::Caller& caller, const std::vector<PipelineObject>& saved,
-                     std::vector<PlanStep>& steps);
+void add_saved_steps(const Context& running, const Context& trial, const auth::Caller& caller,
+                     const std::vector<PipelineObject>& saved, std::vector<PlanStep>& steps);
 
 }  // namespace weir::statement

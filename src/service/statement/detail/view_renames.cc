@@ -5,7 +5,7 @@
 #include "sql/tokens.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/plain_views.h"
-#include "statement/detail/replacing.h"
+#include "statement/detail/sql_check.h"
 #include "statement/other_shards.h"
 #include "syntax/parser.h"
 
@@ -68,24 +68,18 @@ Result<std::vector<sql::CreatePlainView>> visible_plain_views(const Run& run) {
     return views;
 }
 
-// `listing` selects names and texts, of queries or of CREATE ALERT. Returns the names of those that read the old name.
-// A listing that fails does not hold up the statement.
-std::string readers_of_old_name(const Run& run, const std::string& listing, const std::string& name,
-                                const std::string& new_name) {
-    std::string names;
-    EachRow rows([&](const auto& row) {
-        const std::string text(row[1].text);
-        const Result<sql::Statement> parsed = sql::parse(text);
-        const auto* alert = parsed ? std::get_if<sql::ChangeAlert>(&parsed.value()) : nullptr;
-        if (query_after_rename(alert != nullptr ? alert->query : text, name, new_name))
-            append_all(names, names.empty() ? "" : ", ", row[0].text);
-    });
-    const Request request{.text = listing,
-                          .rows_max = INT32_MAX,
-                          .arrived_us = run.context.clock.monotonic_us(),
-                          .committed = run.request.committed};
-    (void)read_rows({run.context, run.caller, request, rows}, run.context.own_queries, listing, rows);
-    return names;
+// A view's new text is bound afresh, which would give a view that fails another meaning.
+bool may_follow_rename(SqlCheck& check, const std::string& view, const std::string& name, const std::string& new_name) {
+    const sql::BoundSql* bound = check.relations.view(view);
+    if (bound == nullptr) return false;
+    const auto renamed = [&](std::string_view table) { return same_text(table, name) ? new_name : std::string(table); };
+    apply::Relations before([&](std::string_view table) { return check.relations.find(renamed(table)); },
+                            [&](std::string_view table) { return check.definitions().source(renamed(table)); },
+                            [&](const std::string& table) {
+                                const sql::BoundSql* other = check.relations.view(table);
+                                return other != nullptr ? std::optional(*other) : std::nullopt;
+                            });
+    return !before.drift(*bound);
 }
 
 bool replace_plain_view(const Run& run, sql::CreatePlainView view) {
@@ -104,10 +98,11 @@ bool replace_plain_view(const Run& run, sql::CreatePlainView view) {
 void follow_rename(const Run& run, const std::string& name, const std::string& new_name, Outcome& outcome) {
     if (!outcome.summary || !outcome.has_changed || same_text(name, new_name)) return;
     std::vector<sql::CreatePlainView> waiting;
+    SqlCheck check(run.context);
     if (auto views = visible_plain_views(run)) {
         for (sql::CreatePlainView& view : views.value()) {
             std::optional<std::string> query = query_after_rename(view.query, name, new_name);
-            if (!query) continue;
+            if (!query || !may_follow_rename(check, view.name, name, new_name)) continue;
             view.query = std::move(*query);
             waiting.push_back(std::move(view));
         }
@@ -127,22 +122,6 @@ void follow_rename(const Run& run, const std::string& name, const std::string& n
     }
 }
 
-void warn_of_old_name(const Run& run, const std::string& name, const std::string& new_name, Outcome& outcome) {
-    if (!outcome.summary || !outcome.has_changed || same_text(name, new_name)) return;
-    query::QuerySummary& summary = outcome.summary.value();
-    for (std::string& warning : rename_warnings(run, name, new_name))
-        summary.warnings.push_back(std::move(warning));
-    const auto warn = [&](const char* kind, const std::string& listing) {
-        const std::string names = readers_of_old_name(run, listing, name, new_name);
-        if (names.empty()) return;
-        summary.warnings.push_back(concat("these ", kind, " still read ", name,
-                                          ", and fail while nothing has that name: ", names,
-                                          ". Save them again with the new name"));
-    };
-    warn("alerts", "SELECT DISTINCT name, statement FROM sys.alerts WHERE statement <> '' ORDER BY 1");
-    warn("saved queries", "SELECT name, sql FROM sys.queries ORDER BY 1");
-}
-
 // The old view is dropped last, so its readers work at every step.
 std::optional<Outcome> rename_plain_view(const Run& run, const sql::AlterView& alter) {
     if (alter.new_name.empty() || !run.caller.streams.has(alter.name) ||
@@ -151,6 +130,7 @@ std::optional<Outcome> rename_plain_view(const Run& run, const sql::AlterView& a
     const std::vector<sql::CreatePlainView> views = TRY(visible_plain_views(run));
     const sql::CreatePlainView* old = sql::find_named(views, alter.name, &sql::CreatePlainView::name);
     if (old == nullptr) return std::nullopt;
+    TRY(prefixed(plain_view_works(run.context, old->name), "in view ", old->name, ": "));
     sql::CreatePlainView next = *old;
     next.name = alter.new_name;
     Outcome outcome = perform(run, next);
@@ -160,7 +140,6 @@ std::optional<Outcome> rename_plain_view(const Run& run, const sql::AlterView& a
         return Outcome{std::move(error), outcome.cause};
     }
     follow_rename(run, old->name, next.name, outcome);
-    warn_of_old_name(run, old->name, next.name, outcome);
     std::optional<Outcome> dropped = drop_plain_view(run, {.is_view = true, .name = old->name, .if_exists = true});
     if (!dropped) return outcome;
     if (!dropped->summary) {

@@ -12,8 +12,6 @@ namespace weir::statement {
 // Makes the plain views that read `name` read `new_name`, if the rename has happened. A warning in `outcome` names
 // them.
 void follow_rename(const Run& run, const std::string& name, const std::string& new_name, Outcome& outcome);
-// After a rename: warns of the plain views, alerts and saved queries that still read `name`.
-void warn_of_old_name(const Run& run, const std::string& name, const std::string& new_name, Outcome& outcome);
 
 // Nothing: the statement does not rename a plain view that the caller sees.
 std::optional<Outcome> rename_plain_view(const Run& run, const sql::AlterView& alter);

@@ -1,0 +1,13 @@
+// Checks the stored SQL in a query against the snapshot that the query reads, so that no ALTER can come in between.
+#pragma once
+
+#include "base/result.h"
+#include "query/catalog_reader.h"
+#include "query/pool.h"
+
+namespace weir::query {
+
+// Errors: invalid_argument (a name has another meaning, or a binding is malformed); not_found.
+Status check_bindings(CatalogReader& catalog, const QueryRequest& request);
+
+}  // namespace weir::query

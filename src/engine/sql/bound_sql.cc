@@ -1,0 +1,249 @@
+#include "sql/bound_sql.h"
+
+#include "base/reason.h"
+#include "sql/binder/binder.h"
+#include "sql/binder/type_set.h"
+#include "sql/detail/edits.h"
+#include "sql/detail/restructure.h"
+#include "sql/script.h"
+#include "sql/tokens.h"
+#include "syntax/parser.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::sql {
+namespace {
+
+using binder::Meaning;
+
+BoundSql::Table bound_table(const std::string& name, const TableShape& shape) {
+    BoundSql::Table table{same_word(name, shape.name) ? shape.name : name, {}, shape.hidden};
+    for (const auto& [column, type] : shape.columns) {
+        table.columns.push_back(column);
+        if (same_word(column, "payload")) table.has_members = binder::set_named(type).is(binder::of::json);
+    }
+    return table;
+}
+
+// `bound` outlives the result.
+FindShape finder_in(const BoundSql& bound) {
+    return [&bound, shape = TableShape()](std::string_view name) mutable -> const TableShape* {
+        const BoundSql::Table* table = find_named(bound.tables, name, &BoundSql::Table::name);
+        if (table == nullptr || table->columns.empty()) return nullptr;
+        shape = {table->name, {}, table->hidden};
+        for (const std::string& column : table->columns)
+            shape.columns.emplace_back(column, table->has_members && same_word(column, "payload") ? "JSON" : "");
+        return &shape;
+    };
+}
+
+std::string as_it_runs(std::string_view statement) {
+    return respelled_statement(statement).value_or(std::string(statement));
+}
+
+std::vector<std::string> queries_in(const BoundSql& bound) {
+    if (!bound.columns.empty())
+        return {concat("WITH \"plain view\"", bound.columns, " AS (", bound.sql, "\n) SELECT * FROM \"plain view\"")};
+    std::vector<std::string> queries;
+    for (const ScriptStatement& statement : statements_of(bound.sql))
+        queries.push_back(as_it_runs(statement.text));
+    return queries;
+}
+
+binder::Meanings meanings_in(std::string_view query, const BoundSql& bound) {
+    const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
+    if (!parsed) return {};
+    return binder::query_meanings(parsed.value().tree, *parsed.value().root, finder_in(bound));
+}
+
+Meaning with_present_name(Meaning meaning, const BoundSql& bound) {
+    const BoundSql::Table* table = find_named(bound.tables, meaning.table, &BoundSql::Table::name);
+    if (table == nullptr || table->renamed.empty()) return meaning;
+    if (const std::string* column = find_named(table->columns, meaning.column))
+        meaning.column = table->renamed[static_cast<std::size_t>(column - table->columns.data())];
+    return meaning;
+}
+
+bool is_of_same_table(const Meaning& a, const Meaning& b) {
+    return a.entry == b.entry && same_word(a.table, b.table);
+}
+
+bool keeps_meaning(const Meaning& before, const Meaning& now, const HasOtherPath& has_other_path) {
+    if (before.kind == Meaning::Kind::nothing) return true;
+    if (!is_of_same_table(before, now) || (now.is_ambiguous && !before.is_ambiguous)) return false;
+    if (before.kind == Meaning::Kind::member && now.kind == Meaning::Kind::column)
+        return !has_other_path(now.table, now.column);
+    return before.kind == now.kind && same_word(before.column, now.column);
+}
+
+std::string meaning_words(const Meaning& meaning) {
+    const std::string column =
+        meaning.table.empty() ? meaning.column + " of a subquery" : concat(meaning.table, '.', meaning.column);
+    if (meaning.is_ambiguous) return "a column of several tables";
+    if (meaning.kind == Meaning::Kind::member) return "a member of " + column;
+    if (meaning.kind == Meaning::Kind::join) return concat("a join on (", meaning.column, ')');
+    return meaning.kind == Meaning::Kind::alias ? "an alias" : "the column " + column;
+}
+
+Error drift_error(const std::string& name, const Meaning& before, const Meaning& now) {
+    const std::string meant = concat(" meant ", meaning_words(before), " when the SQL was saved");
+    const std::string what = now.kind == Meaning::Kind::nothing
+                                 ? concat("no such column: ", name, "; it", meant)
+                                 : concat(name, meant, ", and would now mean ", meaning_words(now));
+    return with_reason(Reason::no_such_column,
+                       {Errc::invalid_argument, what + ". Edit the SQL so that it names what it should read"}, name);
+}
+
+std::size_t ambiguous_names(std::string_view query, const BoundSql& bound) {
+    const auto is_ambiguous = [](const auto& name) { return name.second.is_ambiguous; };
+    return static_cast<std::size_t>(std::ranges::count_if(meanings_in(query, bound), is_ambiguous));
+}
+
+// Qualifies the renamed columns, and the names that they could capture.
+Result<std::string> qualified_for(const std::string& query, const BoundSql& bound, const Renaming& renaming) {
+    const auto parsed = TRY(syntax::read_query(query, syntax::Grammar::weir));
+    const Reads reads = binder::query_reads(parsed.tree, *parsed.root, finder_in(bound), false);
+    std::vector<Edit> edits;
+    for (const syntax::Expr& name : parsed.tree.exprs) {
+        if (name.kind != syntax::Kind::column) continue;
+        const std::size_t at = parsed.tree.begin(name.span);
+        const auto read = std::ranges::find(reads.columns, at, [](const ColumnRead& one) { return one.name.from; });
+        if (read == reads.columns.end() || !read->is_sure || read->qualifier.empty()) continue;
+        if (renaming.new_name(*read) == nullptr &&
+            !find_named(renaming.columns, name.path[0].text, &Renaming::Column::to))
+            continue;
+        const std::string event = read->by == ColumnRead::By::member ? read->column + '.' : "";
+        edits.push_back({Edit::Order::opens, at, at, concat(quoted_if_needed(read->qualifier), '.', event)});
+    }
+    keep_item_names(parsed.tree, edits, false);
+    std::string qualified = apply_edits(query, 0, query.size(), edits).sql;
+    // An inner table may have the same qualifier.
+    const auto is_same = [](const ColumnRead& a, const ColumnRead& b) {
+        return a.table == b.table && a.column == b.column;
+    };
+    const Reads after = TRY(query_reads(qualified, finder_in(bound)));
+    return std::ranges::equal(reads.columns, after.columns, is_same) ? qualified : query;
+}
+
+}  // namespace
+
+BoundSql BoundSql::bound_to(const FindShape& find) const {
+    BoundSql next{sql, columns, tables};
+    for (const std::string& query : tables.empty() ? queries_in(*this) : std::vector<std::string>()) {
+        const Result<Reads> reads = query_reads(query, [](std::string_view) { return nullptr; });
+        for (const std::string& name : reads ? reads.value().tables : std::vector<std::string>())
+            if (!find_named(next.tables, name, &Table::name)) next.tables.push_back({name});
+    }
+    for (Table& table : next.tables)
+        if (const TableShape* shape = find(table.name)) table = bound_table(table.name, *shape);
+    return next;
+}
+
+std::optional<Drift> BoundSql::drift(const FindShape& find, const HasOtherPath& has_other_path) const {
+    if (tables.empty()) return std::nullopt;
+    const BoundSql present = bound_to(find);
+    if (present.tables == tables) return std::nullopt;
+    BoundSql saved = *this;
+    for (std::size_t t = 0; t < tables.size(); ++t)
+        if (tables[t].columns.empty()) saved.tables[t] = present.tables[t];
+    std::optional<Drift> found;
+    for (const std::string& query : queries_in(*this)) {
+        const binder::Meanings all_now = meanings_in(query, present);
+        for (const auto& [place, meant] : meanings_in(query, saved)) {
+            const auto at = all_now.find(place);
+            if (at == all_now.end()) continue;  // a star may lose columns
+            const Meaning before = with_present_name(meant, saved), &now = at->second;
+            if (keeps_meaning(before, now, has_other_path)) continue;
+            found = {drift_error(place.second, before, now),
+                     now.kind == Meaning::Kind::column && !now.is_ambiguous && is_of_same_table(before, now)};
+            if (!found->is_within_table) return found;
+        }
+    }
+    return found;
+}
+
+void BoundSql::note(const Renaming& renaming) {
+    for (Table& table : tables) {
+        if (table.renamed.empty()) table.renamed = table.columns;
+        for (std::string& column : table.renamed)
+            if (const std::string* name = renaming.new_name({table.name, {}, column})) column = *name;
+        if (table.renamed == table.columns) table.renamed.clear();
+    }
+}
+
+Result<BoundSql> BoundSql::restated(const Renaming& renaming) const {
+    BoundSql next = *this;
+    next.note(renaming);
+    if (next.tables == tables) return next;
+    for (Table& table : next.tables)
+        if (!table.renamed.empty()) table.columns = std::exchange(table.renamed, {});
+    const auto rename = [&](const std::string& query) -> Result<std::string> {
+        std::string text = TRY(renamed_in_query(query, finder_in(*this), renaming));
+        if (ambiguous_names(text, next) <= ambiguous_names(query, *this)) return text;
+        return Error{Errc::conflict, "the new name already means something else there"};
+    };
+    std::vector<Edit> edits;
+    for (const ScriptStatement& statement : statements_of(sql)) {
+        const std::string query = as_it_runs(statement.text);
+        if (!syntax::read_query(query, syntax::Grammar::weir)) continue;
+        Result<std::string> text = rename(query);
+        if (!text) text = TRY(rename(TRY(qualified_for(query, *this, renaming))));
+        if (text.value() == query) continue;
+        edits.push_back(
+            {Edit::Order::opens, statement.position, statement.position + statement.text.size(), text.value()});
+    }
+    next.sql = apply_edits(sql, 0, sql.size(), edits).sql;
+    return next;
+}
+
+std::string BoundSql::meanings() const {
+    std::string text;
+    for (const Table& table : tables)
+        text += table.columns.empty() ? '-' : '+';
+    for (const std::string& query : queries_in(*this))
+        for (const auto& [place, meaning] : meanings_in(query, *this))
+            append_all(text, meaning.entry, ' ', meaning_words(meaning), '\n');
+    return text;
+}
+
+std::vector<std::string> BoundSql::warnings() const {
+    std::vector<std::string> all;
+    if (std::ranges::any_of(tables, [](const Table& table) { return table.columns.empty(); })) return all;
+    for (const std::string& query : queries_in(*this)) {
+        const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
+        if (!parsed) continue;
+        const binder::Meanings found = meanings_in(query, *this);
+        for (const syntax::SelectedName& selected : syntax::names_selected_as_values(parsed.value().tree)) {
+            const auto at = found.find({selected.name->span.first, syntax::dotted_name(selected.name->path)});
+            if (at == found.end() || !at->second.is_outer || all.size() == warnings_max) continue;
+            all.push_back(concat("a subquery selects ", at->first.second,
+                                 ", which its own tables do not have, so it means ", meaning_words(at->second),
+                                 ". If that is intended, qualify the name"));
+        }
+    }
+    return all;
+}
+
+std::optional<TableShape> BoundSql::result_shape(const FindShape& find) const {
+    const std::vector<std::string> queries = queries_in(*this);
+    if (queries.size() != 1) return std::nullopt;
+    bool knows_all = true;
+    const FindShape look_up = [&](std::string_view name) {
+        const TableShape* shape = find(name);
+        knows_all = knows_all && shape != nullptr;
+        return shape;
+    };
+    for (std::string query = queries[0];;) {  // twice at most: then nothing is left to restructure
+        const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
+        if (!parsed) return std::nullopt;
+        if (const auto plain = restructure(query, parsed.value().tree, find); plain && plain.value()) {
+            query = plain.value()->sql;
+            continue;
+        }
+        TableShape shape = binder::query_shape(parsed.value().tree, *parsed.value().root, look_up);
+        return knows_all ? std::optional(std::move(shape)) : std::nullopt;
+    }
+}
+
+}  // namespace weir::sql

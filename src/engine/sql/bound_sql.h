@@ -1,0 +1,59 @@
+// Stored SQL with its binding: the columns that its tables had when it was saved. The binder reads the text with those
+// columns and with the present ones, and each name must mean the same both times.
+//
+// Qualifying the names would not do: after a DROP COLUMN, `s.a` can be a member of an event or the column of an outer
+// `s`. A binding holds no result of the binder, so it stays valid when the binder's rules change.
+#pragma once
+
+#include "base/result.h"
+#include "sql/reads.h"
+#include "sql/rewrite.h"
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::sql {
+
+// A name that no longer means what it did.
+struct Drift {
+    Error error;
+    bool is_within_table = false;  // each such name is now another column of the same table
+};
+
+// Whether a new column reads something other than the event's member of its name.
+using HasOtherPath = std::function<bool(const std::string& table, const std::string& column)>;
+
+struct BoundSql {
+    struct Table {
+        std::string name;
+        std::vector<std::string> columns = {};  // empty: it has not existed yet
+        std::size_t hidden = 0;                 // as in TableShape
+        bool has_members = false;               // its `payload` is JSON
+        // What its columns are called now, after renames that the text has not followed. Empty: there was none.
+        std::vector<std::string> renamed = {};
+        bool operator==(const Table&) const = default;
+    };
+
+    std::string sql;                 // a query or a script. Statements other than queries are not bound
+    std::string columns = {};        // of a plain view: "(a, b)", or empty
+    std::vector<Table> tables = {};  // empty if it is not bound
+
+    // In these, a table that `find` does not know keeps the columns that it had.
+    BoundSql bound_to(const FindShape& find) const;
+    // Parses nothing while all tables have their old columns. A member may become a column of the same table.
+    std::optional<Drift> drift(const FindShape& find, const HasOtherPath& has_other_path) const;
+
+    // Returns the text with the new names, and with the old names of its results. Errors: as renamed_in_query().
+    Result<BoundSql> restated(const Renaming& renaming) const;
+    void note(const Renaming& renaming);  // that the text does not follow
+
+    std::string meanings() const;               // of all its names, only to be compared
+    std::vector<std::string> warnings() const;  // of subqueries that select a column of the query around them
+    // Returns the columns of its result. Nothing: a table is unknown, or it is no query.
+    std::optional<TableShape> result_shape(const FindShape& find) const;
+};
+
+}  // namespace weir::sql

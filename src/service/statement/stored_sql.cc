@@ -1,0 +1,120 @@
+#include "statement/stored_sql.h"
+
+#include "apply/saved_query.h"
+#include "base/crc32c.h"
+#include "base/text.h"
+#include "cluster/shard_calls.h"
+#include "sql/same_sql.h"
+#include "statement/detail/sql_check.h"
+#include "statement/freshness.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::statement {
+namespace {
+
+// The meanings count, so that a text that is dropped and created again with another meaning revives no token.
+os::Digest new_token_digest(const apply::StoredSql& object) {
+    std::vector<std::string> meanings;
+    meanings.reserve(object.texts.size());
+    for (const apply::StoredText& text : object.texts)
+        meanings.push_back(text.bound.meanings());
+    std::ranges::sort(meanings);
+    return os::Sha256().of(os::hex_of(object.text_digest()) + join_with(meanings, "\n"));
+}
+
+// Whether two saved queries declare the same parameters, apart from formatting.
+bool has_same_parameters(const std::string& first, const std::string& second) {
+    const auto is_same = [](const apply::DeclaredParameter& a, const apply::DeclaredParameter& b) {
+        return a.name == b.name && a.type_name() == b.type_name() && a.has_default == b.has_default &&
+               a.default_text == b.default_text &&
+               std::ranges::equal(a.checks, b.checks,
+                                  [](const auto& x, const auto& y) { return sql::is_same_expression(x, y); });
+    };
+    const auto these = apply::declared_parameters(first), those = apply::declared_parameters(second);
+    return these && those && std::ranges::equal(these.value(), those.value(), is_same);
+}
+
+}  // namespace
+
+Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKind& kind, const std::string& name,
+                                  apply::ObjectBody body) {
+    body.resize(kind.members.size());
+    if (const Format format = context.catalog.snapshot()->format;
+        format < Format::v7 || !check_ready(context) || !apply::check_object(kind, name, body, format))
+        return context.catalog.put_object(kind, name, std::move(body));  // which gives the error, if there is one
+    (void)catch_up_with_leader(context);
+    SqlCheck check(context);
+    apply::StoredSql next = apply::StoredSql::of(kind, name, std::move(body));
+    const apply::StoredSql old = apply::StoredSql::find(check.objects(), kind.name, name).value_or(apply::StoredSql());
+    apply::StoredSql as_before = next;  // gets the old spelling of each text that is unchanged
+    bool keeps_meaning = true;
+    std::vector<std::string> warnings;
+    for (std::size_t i = 0; i < next.texts.size(); ++i) {
+        apply::StoredText& text = next.texts[i];
+        const std::string where = title_of(next, text);
+        const auto [same, version] = old.version_like(text.bound);
+        const std::optional<sql::Drift> drift = same != nullptr ? check.relations.drift(*version) : std::nullopt;
+        if (same != nullptr) {
+            as_before.texts[i].bound.sql = same->bound.sql;
+            text.bound.tables = version->tables;
+            text.earlier = same->earlier;
+        }
+        if (drift && !drift->is_within_table) {
+            if (version != &same->bound)
+                return make_error(Errc::conflict, where,
+                                  " has followed a rename, and this is its old text: ", drift->error.detail);
+            warnings.push_back(concat(where, " still fails: ", drift->error.detail));
+            continue;
+        }
+        if (drift) warnings.push_back(concat(where, " now reads another column: ", drift->error.detail));
+        keeps_meaning = keeps_meaning && !drift;
+        text.bound = check.relations.bind(text.bound);
+        for (const std::string& warning : text.bound.warnings())
+            warnings.push_back(concat(where, ": ", warning));
+    }
+    constexpr std::size_t parameters = apply::QueryMember::parameters;
+    if (old.kind != nullptr && kind.name == log::saved_query_kind_name &&
+        has_same_parameters(old.body[parameters], next.body[parameters]))
+        as_before.body[parameters] = old.body[parameters];
+    if (next.has_tokens()) {
+        const bool is_same = old.kind != nullptr && as_before.text_digest() == old.text_digest();
+        next.digest = !keeps_meaning ? os::random_digest() : is_same ? old.token_digest() : new_token_digest(next);
+    }
+    catalog::Changed saved = TRY(context.catalog.put_object(kind, name, next.stored()));
+    saved.warnings = std::move(warnings);
+    return saved;
+}
+
+SqlReview review_sql(const Context& context) {
+    SqlCheck check(context);
+    SqlReview review;
+    for (apply::StoredSql& object : apply::StoredSql::all(check.objects())) {
+        if (check.complete(object)) review.rebindings.push_back(object.rebinding());
+        for (const apply::StoredText& text : object.texts)
+            if (const Status works = check.works(text.bound); !works)
+                review.faults.try_emplace(object.title(),
+                                          concat(title_of(object, text), " fails: ", works.error().detail));
+    }
+    return review;
+}
+
+std::uint32_t review_checksum(const Context& context) {
+    const auto present = context.catalog.snapshot();
+    std::uint32_t checksum = 0;
+    for (const apply::CatalogKind& kind : apply::catalog_kinds()) {
+        if (!apply::binding_place(kind)) continue;
+        for (const auto& [name, object] : apply::objects_of(*present->objects, kind))
+            checksum = crc32c(checksum, concat(name, ' ', object->updated_at_ms));
+    }
+    if (checksum == 0) return checksum;  // there is no stored SQL
+    for (const auto& stream : present->streams)
+        checksum = crc32c(checksum, stream.value->statement);
+    for (const auto& view : present->views)
+        checksum = crc32c(checksum, view.value->statement);
+    const std::size_t names = cluster::is_sharded(context.shards) ? context.shards->directory()->names.size() : 0;
+    return crc32c(checksum, concat(format_text(present->format), ' ', names));
+}
+
+}  // namespace weir::statement

@@ -1,0 +1,316 @@
+"""A name in stored SQL keeps its meaning, or the SQL fails and says why."""
+import dataclasses
+import hashlib
+import json
+import os
+import random
+from typing import Any
+from unittest import mock
+
+from harness import Server, wait_for
+from sharded import Sharded
+from test_apply import apply
+
+LEAK = "SELECT page FROM visits WHERE site_id IN (SELECT site_id FROM sites WHERE owner = :owner)"
+# Each gives ann only /ann. The first ones can follow every rename.
+FOLLOWING = [
+    LEAK,
+    "SELECT page FROM visits t WHERE t.site_id IN (SELECT t.site_id FROM sites t WHERE t.owner = :owner)",
+    "SELECT page FROM visits WHERE EXISTS (SELECT 1 FROM sites WHERE site_id = place AND owner = :owner)",
+    "SELECT page FROM visits v JOIN sites s ON s.site_id = v.site_id WHERE owner = :owner",
+    "SELECT page FROM (SELECT * FROM visits) WHERE site_id IN "
+    "(SELECT site_id FROM (SELECT * FROM sites) WHERE owner = :owner)",
+    "WITH own AS (SELECT * FROM sites WHERE owner = :owner) "
+    "SELECT page FROM visits WHERE site_id IN (SELECT site_id FROM own)",
+    "SELECT page FROM visits WHERE site_id IN (SELECT site_id FROM all_sites WHERE owner = :owner)",
+    "SELECT page FROM visits WHERE site_id IN (SELECT site_id FROM owners WHERE owner = :owner)",
+    "SELECT page FROM visits WHERE (SELECT owner FROM sites WHERE site_id = sent_to) = :owner",
+    "SELECT page FROM visits SEMI JOIN sites s ON s.site_id = place AND owner = :owner",
+    "SELECT page FROM visits WHERE place IN (SELECT site_id AS o FROM sites WHERE owner = :owner AND o > 0)",
+    "SELECT page FROM visits WHERE place IN "
+    "(SELECT a FROM (SELECT site_id, owner FROM sites) s(a, b) WHERE b = :owner)",
+    "SELECT page FROM visits, unnest(json_array(sent_to)) u(n), sites s WHERE s.site_id = n AND owner = :owner"]
+QUERIES = [*FOLLOWING,
+           "SELECT page FROM visits JOIN sites USING (site_id) WHERE owner = :owner",
+           "SELECT page FROM visits NATURAL JOIN sites WHERE owner = :owner"]
+SITES = "site_id INTEGER, owner TEXT, rival TEXT"
+PIPELINE = f"""
+CREATE STREAM visits (site_id INTEGER, place INTEGER, page TEXT, payload JSON FROM '$');
+CREATE TABLE sites (k INTEGER PRIMARY KEY, {SITES});
+CREATE STREAM claims (site INTEGER, who TEXT);
+CREATE MATERIALIZED VIEW owners AS SELECT who AS owner, max(site) AS site_id, count(*) AS n FROM claims GROUP BY who;
+CREATE TABLE gate (is_open INTEGER PRIMARY KEY);
+"""
+OWN = [["/ann"]]
+JSON = {"Content-Type": "application/json"}
+
+
+@dataclasses.dataclass
+class Change:
+    statements: str
+    edit: tuple[str, str] | None = None  # the same in the file of `weir apply`
+    harms: bool = True  # otherwise the queries of FOLLOWING go on
+
+
+def recreated(columns: str, rows: str, name: str = "sites") -> str:
+    return f"CREATE STREAM {name} ({columns}); INSERT INTO {name} VALUES {rows}"
+
+
+CHANGES = [
+    Change("ALTER TABLE sites RENAME COLUMN site_id TO id",
+           (SITES, "id INTEGER FROM '$.site_id', owner TEXT, rival TEXT"), False),
+    Change("ALTER TABLE sites RENAME COLUMN site_id TO place",
+           (SITES, "place INTEGER FROM '$.site_id', owner TEXT, rival TEXT"), False),
+    Change("ALTER TABLE sites RENAME COLUMN rival TO page", ("rival TEXT", "page TEXT FROM '$.rival'"), False),
+    Change("ALTER TABLE sites RENAME COLUMN owner TO was; ALTER TABLE sites RENAME COLUMN rival TO owner",
+           ("owner TEXT, rival TEXT", "was TEXT FROM '$.owner', owner TEXT FROM '$.rival'"), False),
+    Change("ALTER STREAM visits RENAME COLUMN page TO path", ("page TEXT", "path TEXT FROM '$.page'"), False),
+    Change("ALTER MATERIALIZED VIEW owners RENAME COLUMN site_id TO id", ("AS site_id", "AS id"), False),
+    Change("ALTER TABLE sites ADD COLUMN note TEXT", ("rival TEXT", "rival TEXT, note TEXT"), False),
+    Change("ALTER STREAM visits ADD COLUMN sent_to INTEGER", ("'$')", "'$', sent_to INTEGER)"), False),
+    Change("ALTER STREAM visits ADD COLUMN sent_to INTEGER FROM '$.one'",
+           ("'$')", "'$', sent_to INTEGER FROM '$.one')")),
+    Change("ALTER TABLE sites DROP COLUMN site_id", (SITES, "owner TEXT, rival TEXT")),
+    Change("ALTER TABLE sites DROP COLUMN owner", ("owner TEXT, ", "")),
+    Change("ALTER MATERIALIZED VIEW owners DROP COLUMN site_id", ("max(site) AS site_id, ", "")),
+    *(Change(f"ALTER TABLE sites ADD COLUMN {column}", ("rival TEXT", f"rival TEXT, {column}"))
+      for column in ("place INTEGER DEFAULT 1", "sent_to INTEGER DEFAULT 1", "o INTEGER DEFAULT 0", "page TEXT")),
+    Change("CREATE OR REPLACE VIEW all_sites AS SELECT owner FROM sites",
+           ("CREATE TABLE gate", "CREATE VIEW all_sites AS SELECT owner FROM sites; CREATE TABLE gate")),
+    Change("DROP TABLE sites"),
+    Change("DROP TABLE sites; " + recreated("owner TEXT", "('ann')") + "; ALTER TABLE sites RENAME TO places"),
+    Change("DROP TABLE sites; " + recreated("owner TEXT, site_id INTEGER", "('ann', 1), ('bob', 2)"), harms=False),
+    Change("DROP TABLE sites; " + recreated("owner TEXT, id INTEGER", "('ann', 1), ('bob', 2)")),
+    Change("DROP TABLE sites; " + recreated("owner TEXT", "('ann')") + "; " +
+           recreated("owner TEXT, site_id INTEGER", "('ann', 1)", "next") + "; ALTER STREAM sites SWAP WITH next",
+           harms=False)]
+
+
+class Keyed(Server):
+    """A token needs a key."""
+
+    def __init__(self, **env: str) -> None:
+        super().__init__(env={"WEIR_AUTH_KEYS": "ops:admin:" + hashlib.sha256(b"ops").hexdigest(), **env})
+
+    def request(self, method: str, path: str, body: Any = None, headers: Any = None, timeout: int = 60) -> Any:
+        return super().request(method, path, body, {"Authorization": "Bearer ops", **(headers or {})}, timeout)
+
+    def cli(self, *words: str, input: bytes | None = None) -> Any:
+        with mock.patch.dict(os.environ, WEIR_API_KEY="ops"):
+            return super().cli(*words, input=input)
+
+
+def answer_of(answer: Any) -> Any:
+    assert answer[0] == 200, answer
+    return json.loads(answer[2])
+
+
+def run(server: Any, script: str) -> str:
+    """Returns the warnings."""
+    answers = [answer_of(server.sql_answer(statement)) for statement in script.split(";") if statement.strip()]
+    return "\n".join(warning for answer in answers for warning in answer.get("warnings", []))
+
+
+def rows_or_why(answer: Any) -> Any:
+    body = json.loads(answer[2])
+    if answer[0] != 200:
+        return body["detail"]
+    assert [column["name"] for column in body["columns"]] == ["page"], body
+    return body["rows"]
+
+
+def read(server: Any, path: str, token: str = "") -> Any:
+    return rows_or_why(server.request("GET", path, None, {"Authorization": f"Bearer {token}"} if token else {}))
+
+
+def token_for(server: Any, **opens: Any) -> str:
+    body = json.dumps({"parameters": {"owner": "ann"}, **opens})
+    return str(answer_of(server.request("POST", "/v1/tokens", body, JSON))["token"])
+
+
+def fill(server: Any, pipeline: str = PIPELINE) -> None:
+    run(server, pipeline + "CREATE VIEW all_sites AS SELECT * FROM sites; INSERT INTO claims VALUES (1, 'ann'), "
+                           "(2, 'bob'); INSERT INTO sites VALUES (1, 1, 'ann', 'bob'), (2, 2, 'bob', 'ann')")
+    for site, page in enumerate(("/ann", "/bob"), 1):
+        event = {"site_id": site, "place": site, "sent_to": site, "page": page, "one": 1, "owner": "ann"}
+        assert server.post("visits", json.dumps(event))[0] == 200
+
+
+def readers_of(n: int, query: str) -> str:
+    fixed = query.replace(":owner", "'ann'")
+    board = {"title": "d", "variables": [{"name": "owner", "default": "ann"}, {"name": "c", "sql": query}],
+             "tiles": [{"title": "t", "sql": query}]}
+    # A plain view that cannot follow a rename would prevent it.
+    view = f"CREATE VIEW v{n} AS {fixed};" if QUERIES[n] in FOLLOWING else ""
+    return (f"CREATE QUERY q{n} AS {query}; CREATE DASHBOARD d{n} AS '{json.dumps(board)}'; {view} "
+            f"CREATE ALERT a{n} AS SELECT page FROM ({fixed}), gate EACH (page) EVERY 1s;")
+
+
+def check_readers(server: Any, n: int, token: str, link: str, said: str) -> bool:
+    """Returns whether they work. Otherwise each must say why, and the change must have named them in `said`."""
+    saved = read(server, f"/v1/queries/q{n}/rows?owner=ann")
+    works = bool(saved == OWN)
+
+    def says_why(result: Any) -> bool:
+        return isinstance(result, str) and ("when the SQL was saved" in result or "no such table: sites" in result)
+
+    board = answer_of(server.request("GET", f"/v1/dashboards/d{n}?bindings=true"))
+    tile = board["tiles"][0]["sql"]
+    in_page = rows_or_why(server.sql_answer(tile.replace(":owner", "'ann'"), binding=board["bindings"][tile]))
+    for result in saved, in_page, read(server, f"/v1/dashboards/d{n}/shared?link={link}&tile=0"):
+        assert result == OWN if works else says_why(result), (QUERIES[n], result)
+    for path in f"queries/q{n}/rows", f"dashboards/d{n}/embedded?tile=0", f"dashboards/d{n}/embedded?choices=c":
+        result = read(server, "/v1/" + path, token)
+        assert result == OWN if works else "the query failed;" in result, (QUERIES[n], path, result)
+    if QUERIES[n] in FOLLOWING:
+        result = rows_or_why(server.sql_answer(f"SELECT * FROM v{n}"))
+        assert result == OWN or (not works and says_why(result) and f"v{n}" in said), (QUERIES[n], result, said)
+
+    def alert_agrees() -> bool:
+        found = server.sql(f"SELECT object, message FROM sys.alerts WHERE name = 'a{n}' AND state = 'firing'")
+        assert "/bob" not in str(found), (QUERIES[n], found)
+        return any("/ann" in str(group) if works else says_why(message) for group, message in found)
+
+    wait_for(alert_agrees, f"the alert of {QUERIES[n]}")
+    assert works or all(f"{kind}{n}" in said for kind in "qda"), (QUERIES[n], said)
+    return works
+
+
+def check_change(change: Change, chosen: list[int], by_apply: bool) -> None:
+    with Keyed() as server:
+        fill(server)
+        readers = "".join(readers_of(n, QUERIES[n]) for n in chosen)
+        run(server, readers)
+        access = {n: (token_for(server, queries=[f"q{n}"], dashboard=f"d{n}"),
+                      answer_of(server.request("POST", f"/v1/dashboards/d{n}/link"))["link"]) for n in chosen}
+        is_accepted = False
+        if by_apply and change.edit:
+            assert change.edit[0] in PIPELINE
+            edited, words = PIPELINE.replace(*change.edit), ("--allow-drop", "sites", "--allow-drop", "owners")
+            is_accepted = apply(server, edited + readers, *words)[0] == 0
+            code, changes, steps = apply(server, edited, *words)
+            assert code == 0, changes
+            said = " ".join(step["name"] for step in steps if "no longer work" in str(step.get("notes")))
+            apply(server, edited + readers, *words)  # the old texts must not come back later either
+        else:
+            said = run(server, change.statements)
+            for statement in readers.split(";")[:-1] if change.harms else []:  # as a deployment script would
+                server.sql_answer(statement.replace("CREATE", "CREATE OR REPLACE"))
+        wait_for(lambda: server.sql("SELECT count(*) FROM sys.views WHERE state <> 'live'") == [[0]], "the views")
+        run(server, "INSERT INTO gate VALUES (1)")
+        for n in chosen:
+            works = check_readers(server, n, *access[n], said)
+            assert works or (not is_accepted and (change.harms or QUERIES[n] not in FOLLOWING)), (QUERIES[n], said)
+
+
+def check_changes(by_apply: bool) -> None:
+    """WEIR_TEST_QUERIES=all takes every query through every change."""
+    chance = random.Random(int(by_apply))
+    for change in CHANGES:
+        if by_apply and not change.edit:
+            continue
+        others = list(range(1, len(QUERIES)))
+        chance.shuffle(others)
+        groups = [others[i:i + 2] for i in range(0, len(others), 2)]  # a warning names at most 20 readers
+        for group in groups if os.environ.get("WEIR_TEST_QUERIES") == "all" else groups[:1]:
+            try:
+                check_change(change, [0, *group], by_apply)
+            except AssertionError as failure:
+                raise AssertionError(f"{change.statements}: {failure}") from failure
+
+
+def test_stored_sql_generated_statements() -> None:
+    check_changes(False)
+
+
+def test_stored_sql_generated_plans() -> None:
+    check_changes(True)
+
+
+def test_stored_sql_keeps_tokens_only_while_it_means_the_same() -> None:
+    with Keyed() as server:
+        fill(server)
+        run(server, readers_of(0, LEAK))
+        token = token_for(server, queries=["q0"], dashboard="d0")
+
+        def results() -> list[Any]:
+            return [read(server, path, token) for path in ("/v1/queries/q0/rows", "/v1/dashboards/d0/embedded?tile=0")]
+
+        formatted = readers_of(0, LEAK.replace(" WHERE", "  where /* own */"))
+        assert apply(server, PIPELINE + formatted, "--dry-run")[0] == 0
+        run(server, formatted.replace("CREATE", "CREATE OR REPLACE"))
+        assert results() == [OWN, OWN]
+        renamed = PIPELINE.replace(SITES, "id INTEGER FROM '$.site_id', owner TEXT, rival TEXT")
+        code, changes, _ = apply(server, renamed + formatted)
+        refused = {step["name"] for step in changes if step["action"] == "refused"}
+        assert code == 6 and refused == {"q0", "d0", "v0", "a0"}, changes
+        code, changes, _ = apply(server, renamed + readers_of(0, LEAK.replace("SELECT site_id", "SELECT id")))
+        assert code == 0 and {step["name"] for step in changes} == {"sites"}, changes
+        server.kill()
+        server.start()
+        assert results() == [OWN, OWN]
+        status, _, body = server.request("PUT", "/v1/queries/q0", json.dumps({"sql": LEAK}))
+        assert status == 409 and b"site_id meant the column sites.id" in body, body
+        assert "its own tables do not have" in run(server, f"DROP QUERY q0; CREATE QUERY q0 AS {LEAK}")
+        assert "has changed" in results()[0]
+
+
+def test_stored_sql_is_bound_when_its_stream_appears_and_is_reported() -> None:
+    with Server(env={"WEIR_ALERTS_EVERY": "100ms"}) as server:
+        run(server, "CREATE TABLE sites (id INTEGER PRIMARY KEY); INSERT INTO sites VALUES (1); CREATE QUERY early AS "
+                    "SELECT page FROM later WHERE EXISTS (SELECT 1 FROM sites WHERE id = site)")
+        saved = answer_of(server.request("GET", "/v1/queries/early"))
+        assert "binding" not in saved
+        assert server.request("PUT", "/v1/queries/x", json.dumps({"sql": "SELECT 1", "binding": {}}))[0] == 400
+        for binding in "{", '{"sql": 1}', "[" * 20_000 + "]" * 20_000:
+            assert server.sql_answer("SELECT 1", binding=binding)[0] == 400
+        server.post("later", '{"page": "/ann", "site": 1}\n{"page": "/bob", "site": 2}')
+        wait_for(lambda: "payload" in str(server.sql("SELECT binding FROM sys.stored_sql")), "the binding")
+        assert answer_of(server.request("GET", "/v1/queries/early")) == saved
+        assert server.sql("SELECT source, kind FROM sys.lineage WHERE target = 'early' ORDER BY 1") == \
+            [["later", "query"], ["sites", "query"]]
+        assert "this breaks saved query early" in run(server, "ALTER TABLE sites ADD COLUMN site INTEGER DEFAULT 1")
+        ran = server.cli("query", "run", "early")
+        assert ran.returncode != 0 and b"would now mean the column sites.site" in ran.stderr, ran
+        firing = "SELECT object FROM sys.alerts WHERE name = 'sys.broken_sql' AND state = 'firing'"
+        wait_for(lambda: server.sql(firing) == [["saved query early"]], "the alert")
+        assert run(server, "ALTER TABLE sites DROP COLUMN site") == ""
+        assert read(server, "/v1/queries/early/rows") == OWN
+        wait_for(lambda: not server.sql(firing), "the end of the alert")
+
+
+def test_stored_sql_fails_after_a_rename_in_another_shard() -> None:
+    with Sharded() as cluster:
+        cluster.start()
+        first = cluster.shards[0][0]
+        fill(first, PIPELINE.replace(");", ") SHARD 1;"))
+        run(first, readers_of(0, LEAK))
+
+        def results() -> list[Any]:
+            return [result for (node,) in cluster.shards for result in (
+                read(node, "/v1/queries/q0/rows?owner=ann"), rows_or_why(node.sql_answer("SELECT * FROM v0")))]
+
+        assert results() == [OWN] * 4
+        said = run(first, "ALTER TABLE sites RENAME COLUMN site_id TO id")
+        assert all(name in said for name in ("q0", "d0", "v0", "all_sites")) and "a0" not in said, said
+        assert all("would now mean the column visits.site_id" in result for result in results()), results()
+        run(first, "ALTER TABLE sites RENAME COLUMN id TO site_id")
+        assert results() == [OWN] * 4
+
+
+def test_stored_sql_and_its_tokens_pass_the_raise_of_the_format() -> None:
+    with Keyed(WEIR_STORAGE_HOLD_FORMAT="true") as server:
+        run(server, "CREATE STREAM visits (site_id INTEGER, page TEXT); "
+                    "CREATE STREAM sites (site_id INTEGER, owner TEXT)")
+        server.post("visits", '{"site_id": 1, "page": "/ann"}\n{"site_id": 2, "page": "/bob"}')
+        server.post("sites", '{"site_id": 1, "owner": "ann"}')
+        answer_of(server.request("PUT", "/v1/queries/q", json.dumps({"sql": LEAK})))
+        token = token_for(server, queries=["q"])
+        assert server.sql("SELECT name FROM sys.stored_sql") == []
+        server.stop()
+        server.env["WEIR_STORAGE_HOLD_FORMAT"] = "false"
+        server.start()
+        wait_for(lambda: server.sql("SELECT name FROM sys.stored_sql") == [["q"]], "the binding")
+        assert read(server, "/v1/queries/q/rows", token) == OWN
+        run(server, "ALTER STREAM sites RENAME COLUMN site_id TO id")
+        assert read(server, "/v1/queries/q/rows", token) == OWN
