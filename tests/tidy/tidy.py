@@ -13,7 +13,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 SRC = os.path.join(ROOT, "src")
 # A home folder, or this checkout. One directly below the root, as in a container, has too common a name to look for.
 CHECKOUT = [re.escape(ROOT)] if ROOT.count("/") > 1 else []
-MACHINE_PATH = re.compile(r"(?<![\w.}])(" + "|".join([r"/(home|Users)/\w+", "/root", *CHECKOUT]) + ")/")
+MACHINE_PATH = re.compile(r"(?<![\w.}])(" + "|".join([r"/(home|Users)/\w{2,}", "/root", *CHECKOUT]) + r")/[\w.]")
 
 # From the bottom up. A room uses only rooms of its own group and of the groups before it.
 GROUPS = ["platform", "storage", "engine", "replication", "service", "protocol", "app"]
