@@ -26,7 +26,7 @@ from test_mirrors import CHANGES, Case, LogicalPostgres  # noqa: E402
 from test_postgres_port import FLAG, connect, port_in, state  # noqa: E402
 from three_nodes import PATIENCE, Cluster, Load, Node  # noqa: E402
 
-RELEASE = "14ec06f6"
+RELEASE = "44fb55eb"
 HOLD = "WEIR_STORAGE_HOLD_FORMAT"
 WAITS = f"needs data format {FORMAT}".encode()
 
@@ -70,9 +70,6 @@ SHARED_STATEMENTS = [
     "CREATE STREAM {}paid (amount DECIMAL(10, 2))",
     "CREATE MATERIALIZED VIEW {}income AS SELECT sum(amount) AS total FROM {}paid",
     "CREATE MATERIALIZED VIEW {}hourly AS SELECT time_bucket('1h', ts) AS hour, sum(n) AS n FROM {}typed GROUP BY hour",
-]
-# Only the new program knows these. They must wait for the new format.
-NEW_STATEMENTS = [
     "CREATE STREAM {}dated (d DATE, t TIME, EVENT TIME (d, t) ZONE 'Europe/Berlin')",
     "ALTER STREAM {}prices ADD COLUMN day DATE FORMAT '%d/%m/%Y'",
     "CREATE STREAM {}later AS SELECT to_timestamp(price) AS due FROM {}prices EVENT TIME due",
@@ -92,19 +89,21 @@ NEW_STATEMENTS = [
     "CREATE ALERT {}quiet AS SELECT ok FROM {}sums GROUP BY ok HAVING count(*) > 9 EACH (ok)",
     "CREATE MATERIALIZED VIEW {}cheaper AS SELECT a.id FROM {}latest a ASOF JOIN {}latest b ON b.price < a.price",
     "ALTER STREAM {}stock ADD COLUMN at TIMESTAMP DEFAULT now()",
-    "ALTER STREAM {}loose SET RETAIN 1h",
     "CREATE STREAM {}frame (n INTEGER) RETAIN FOREVER WITH ('keyless.table' = 'true')",
     "ALTER TABLE {}owed ALTER COLUMN amount TYPE DECIMAL(12, 4)",
     "ALTER STREAM {}paid ALTER COLUMN amount TYPE DECIMAL(12, 4)",
     "ALTER MATERIALIZED VIEW {}hourly REBUILD KEEP HISTORY",
 ]
-# These also wait, but the older SEMANTICS refuses them with 400 and this text.
-NEW_EXPRESSIONS = {
-    "url_host('a')": WAITS,
-    "time_bucket('1d', ts, INTERVAL '6 hours')": WAITS,
-    "date_bin('15 minutes', ts, TIMESTAMP '2024-01-01')": WAITS,
-    "lag(n) OVER (ORDER BY ts ROWS BETWEEN 1 PRECEDING AND 1 FOLLOWING)": b"leave it out",
-}
+# Only the new program knows these. They must wait for the new format.
+NEW_STATEMENTS = [
+    "CREATE TABLE {}small (id INTEGER BITS 32 PRIMARY KEY)",
+    "ALTER STREAM {}prices ADD COLUMN pieces INTEGER BITS 16",
+    "CREATE STREAM {}visits (ts TIMESTAMP, EVENT TIME ts CLOCKS UNTRUSTED)",
+    "ALTER STREAM {}typed SET CLOCKS UNTRUSTED",
+    "CREATE QUERY {}of_day (:day DATE) AS SELECT :day AS day",
+    "CREATE QUERY {}checked (:n INTEGER CHECK (:n > 0)) AS SELECT :n AS n",
+    "CREATE QUERY {}hurried TIMEOUT 1s AS SELECT 1 AS n",
+]
 
 JSON_EVENTS = """\
 {"id":"a","n":1,"price":1.5,"ok":true,"note":"x","ts":"2024-05-01T10:00:00Z"}
@@ -187,17 +186,11 @@ def use_new_features(server: Server, prefix: str) -> Iterator[tuple[int, dict[st
 def new_features_wait(server: Server, prefix: str) -> None:
     for status, headers, body in use_new_features(server, prefix):
         assert status == 503 and "retry-after" in headers and WAITS in body, (status, body)
-    for expression, text in NEW_EXPRESSIONS.items():
-        status, _, body = server.sql_answer(f"CREATE STREAM computed AS SELECT {expression} AS x FROM {prefix}typed")
-        assert status == 400 and text in body, (status, body)
 
 
 def new_features_work(server: Server, prefix: str) -> None:
     for status, _, body in use_new_features(server, prefix):
         assert status == 200, (status, body)
-    for number, expression in enumerate(NEW_EXPRESSIONS):
-        lateness = " LATENESS 1m" if " OVER " in expression else ""
-        server.sql(f"CREATE STREAM computed{number} AS SELECT {expression} AS x FROM {prefix}typed{lateness}")
 
 
 def old_program_refuses(data: str, backup: str) -> None:
