@@ -129,6 +129,13 @@ def swap_under_a_plain_view(t):
     becomes(lambda: "KEEP COLUMN" in warnings_of(t, "SELECT * FROM @_sum"), True, "the warning")
 
 
+def swap_under_a_saved_query(t):
+    begin(t, ORDERS.format("int"))
+    t.here("CREATE QUERY @_sum AS SELECT sum(total) AS total FROM @_a")
+    t.there("; ".join(SWAP))
+    assert t.own("saved query @_sum still reads") in health_is(t, "a", "incomplete")
+
+
 def swap_in_an_own_table(t):
     t.here("CREATE TABLE @_a (id INTEGER PRIMARY KEY, total INTEGER)")
     begin_with_view(t)
@@ -149,7 +156,8 @@ def composite(t):
 
 
 def test_mirror_renames_of_columns_warn_the_readers_whose_name_is_taken():
-    side_by_side(swap_at_once, swap_in_steps, swap_under_a_plain_view, swap_in_an_own_table, composite)
+    side_by_side(swap_at_once, swap_in_steps, swap_under_a_plain_view, swap_under_a_saved_query, swap_in_an_own_table,
+                 composite)
 
 
 def begin_changes(t):

@@ -31,7 +31,7 @@ struct TakenName {
         if (other == nullptr && !taker.is_staged())
             append_all(text, alter, " ADD COLUMN ", new_name, ' ', taker.type, " FROM '$.column_", taker.number, "'; ");
         if (reader == nullptr || reader->flow == nullptr)
-            append_all(text, "CREATE OR REPLACE ", reader == nullptr ? "each reader" : reader->name);
+            append_all(text, "CREATE OR REPLACE ", reader == nullptr ? "each reader" : "the " + reader->name);
         else
             append_all(text, "CREATE OR REPLACE ",
                        reader->flow->kind == apply::FlowKind::view    ? "MATERIALIZED VIEW "

@@ -1,9 +1,9 @@
 #include "connect/detail/source_readers.h"
 
 #include "apply/restate.h"
+#include "apply/stored_sql.h"
 #include "apply/widening.h"
 #include "base/ascii.h"
-#include "base/json.h"
 #include "base/text.h"
 #include "sql/stream_statements.h"
 #include "sql/tokens.h"
@@ -45,23 +45,6 @@ bool leaves_copies_out(const apply::ViewDefinition& flow) {
         where = stream.value().query->where.sql;
     const auto condition = syntax::read_expression(where, syntax::Grammar::weir);
     return condition && excludes_copies(*condition.value().root);
-}
-
-// Returns the queries of a saved query, a plain view, a dashboard or an alert.
-std::vector<std::string> queries_in(const apply::CatalogKind& kind, const apply::ObjectBody& body) {
-    std::vector<std::string> queries;
-    const auto add = [&queries](const Json& object, const char* name) {
-        if (object.contains(name) && object.at(name).is_string()) queries.push_back(object.at(name).get<std::string>());
-    };
-    if (kind.name == "alert") add(json_or_null<Json>(body[2]), "query");
-    for (std::size_t at = 0; at < body.size(); at++) {
-        const std::string& member = kind.members[at].name;
-        if (member == "sql") queries.push_back(body[at]);
-        if (member != "tiles" && member != "variables") continue;
-        for (const Json& part : json_or_null<Json>(body[at]))
-            add(part, "sql");
-    }
-    return queries;
 }
 
 // What gets the copied rows of a stream, directly or through derived streams.
@@ -129,16 +112,13 @@ std::vector<RelationReader> queries_reading(const catalog::CatalogSnapshot& pres
     const auto is_it = [&](const std::string& table) {
         return same_text(catalog::relation_of_table(table), relation.name);
     };
-    for (const apply::CatalogKind& kind : apply::catalog_kinds()) {
-        for (const auto& [name, object] : apply::objects_of(*present.objects, kind)) {
-            for (const std::string& query : queries_in(kind, object->body)) {
-                if (lower_ascii(query).find(lower_ascii(relation.name)) == std::string::npos)
-                    continue;  // saves parsing
-                const auto reads = sql::query_reads(query, apply::query_shapes(present, shape));
-                if (reads && std::ranges::any_of(reads.value().tables, is_it))
-                    readers.push_back(
-                        {std::string(name), nullptr, object->created_at_ms, reads_in(relation, reads.value().columns)});
-            }
+    for (const apply::StoredSql& stored : apply::StoredSql::all(*present.objects, relation.name)) {
+        const std::int64_t created_at_ms =
+            present.objects->find({stored.kind->name, stored.name})->second->created_at_ms;
+        for (const apply::StoredText& text : stored.texts) {
+            const auto reads = sql::query_reads(text.bound.sql, apply::query_shapes(present, shape));
+            if (reads && std::ranges::any_of(reads.value().tables, is_it))
+                readers.push_back({stored.title(), nullptr, created_at_ms, reads_in(relation, reads.value().columns)});
         }
     }
     return readers;
