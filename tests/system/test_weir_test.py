@@ -86,6 +86,30 @@ def test_weir_test_fails_for_each_kind_of_mistake() -> None:
         assert part in text, text
 
 
+def test_weir_test_overlooks_no_expectation() -> None:
+    cases = [("/* open\nSELECT 1; --> no rows", "hides the rest of the file"),
+             ("DELETE FROM s WHERE true; -- > changed: 9", "exactly `-->`"),
+             ("DELETE FROM s WHERE true; --> sqlstate: 23505", "needs an `error:` line"),
+             ("(SELECT n FROM totals ORDER BY n);\n--> n\n--> 5\n--> 3", "the order differs")]
+    with project({f"{number}.sql": GOOD + case for number, (case, _) in enumerate(cases)}) as folder:
+        text = said(folder, 1)
+    assert all(part in text for _, part in cases), text
+
+
+def test_weir_test_overlooks_no_empty_first_file() -> None:
+    time = "SELECT '2026-03-01 10:00'::timestamp AS t; -- > 0\n--> t\n--> 2026-03-01T11:00+01:00"
+    with project({"a.sql": time}, "-- Nothing yet.") as folder:
+        text = said(folder, 1)
+    assert "pipeline.sql: the file has no expectation" in text and "ok      t/a.sql" in text, text
+
+
+def test_weir_test_overlooks_no_dead_letter_of_a_build() -> None:
+    files = {"setup.sql": "CREATE STREAM s (n INTEGER); INSERT INTO s VALUES (5000000000);",
+             "a.sql": "SELECT n FROM squares; --> no rows"}
+    with project(files, "CREATE STREAM squares AS SELECT n * n AS n FROM s;") as folder:
+        assert "squares_dead_letters" in said(folder, 1)
+
+
 def test_weir_test_updates_rows_and_counts_but_hides_no_error() -> None:
     kept = "-- Right as it is.\nSELECT 1.5 AS x;\n-->x\n-->  1.50\n"
     before = FILL + "--> changed: 1\n" + kept + "SELECT * FROM totals; -- all\n" \

@@ -91,8 +91,8 @@ bool is_expected_cell(const ExpectedCell& expected, const Cell& actual, std::str
                json_or_null<weir::Json>(expected.text) == json_or_null<weir::Json>(actual.text);
     }
     if (!type.starts_with("TIMESTAMP")) return false;
-    const std::optional<std::int64_t> want_ms = record::parse_time_literal(expected.text);
-    return want_ms && want_ms == record::parse_time_literal(actual.text) &&
+    const std::optional<std::int64_t> want_ms = record::parse_time(expected.text);
+    return want_ms && want_ms == record::parse_time(actual.text) &&
            fraction_digits(expected.text) == fraction_digits(actual.text);
 }
 

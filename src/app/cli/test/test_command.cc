@@ -120,7 +120,8 @@ class TestCommand {
         const std::vector<std::string>& paths = options_.paths;
         if (paths.size() > 1 && std::filesystem::path(paths[0]).filename() != test_setup_name) {
             Result<TestScript> first = read_test_script(paths[0]);
-            if (first && !first.value().expects_something()) pipeline_ = std::move(first).value();
+            if (first && !first.value().steps.empty() && !first.value().expects_something())
+                pipeline_ = std::move(first).value();
         }
         const std::set<std::string> files =
             TRY(find_test_files({paths.begin() + (pipeline_.path.empty() ? 0 : 1), paths.end()}, pipeline_.path));

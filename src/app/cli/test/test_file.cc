@@ -107,15 +107,30 @@ Status classify_step(std::span<const Token> tokens, TestStep& step) {
     return {};
 }
 
+// Such as `-- > changed: 1`.
+bool is_misspelled_arrow(std::string_view comment) {
+    const std::size_t tip = comment.find_first_not_of("- \t");
+    return tip != std::string_view::npos && comment[tip] == '>' && !reads_as_row(trimmed(comment.substr(tip + 1)));
+}
+
 // Returns the `-->` comments of a stretch that has only comments, white space and semicolons.
-std::vector<TestSpan> arrows_in(std::string_view text, std::size_t begin, std::size_t end) {
+// Errors: a comment that would hide an expectation.
+Result<std::vector<TestSpan>> arrows_in(std::string_view text, std::size_t begin, std::size_t end) {
     std::vector<TestSpan> found;
     for (std::size_t at = begin; at < end; ++at) {
         const std::string_view rest = text.substr(at);
-        if (rest.starts_with("/*")) at = std::min(text.find("*/", at + 2), end) + 1;
+        if (rest.starts_with("/*")) {
+            const std::size_t length = rest.find("*/", 2);
+            if (length == std::string_view::npos)
+                return sql::error_at(at, "this comment hides the rest of the file; end it with `*/`");
+            at += length + 1;
+        }
         if (!rest.starts_with("--")) continue;
         const std::size_t line_end = std::min(text.find('\n', at), end);
-        if (rest.starts_with("-->")) found.push_back({at, line_end - (text[line_end - 1] == '\r' ? 1 : 0)});
+        if (rest.starts_with("-->"))
+            found.push_back({at, line_end - (text[line_end - 1] == '\r' ? 1 : 0)});
+        else if (is_misspelled_arrow(rest.substr(0, line_end - at)))
+            return sql::error_at(at, "an expectation must begin with exactly `-->`");
         at = line_end;
     }
     return found;
@@ -145,7 +160,9 @@ Status add_expected_fact(std::string_view line, TestSpan span, Expectation& expe
     } else if (key == "error") {
         if (expected.error) return twice;
         expected.error = value;
-    } else if (key != "sqlstate") {  // only the PostgreSQL port has those
+    } else if (key == "sqlstate") {  // only the PostgreSQL port has those
+        if (!expected.error) return Error{Errc::invalid_argument, "`sqlstate:` needs an `error:` line above it"};
+    } else {
         std::optional<Stated<std::int64_t>>& stated = key == "changed" ? expected.changed : expected.dead_letters;
         const std::optional<std::int64_t> count = number_from<std::int64_t>(value);
         if (stated) return twice;
@@ -191,8 +208,8 @@ void blank_out(std::string& text, std::size_t begin, std::size_t end) {
 Result<std::vector<TestStep>> parse_test_file(std::string_view text) {
     const std::vector<sql::ScriptStatement> statements = sql::statements_of(text);
     const auto begin_of = [&](std::size_t i) { return i < statements.size() ? statements[i].position : text.size(); };
-    if (const std::vector<TestSpan> early = arrows_in(text, 0, begin_of(0)); !early.empty())
-        return sql::error_at(early[0].begin, "`-->` belongs below a statement");
+    const std::vector<TestSpan> early = TRY(arrows_in(text, 0, begin_of(0)));
+    if (!early.empty()) return sql::error_at(early[0].begin, "`-->` belongs below a statement");
     std::vector<TestStep> steps;
     std::int64_t line = 1;
     for (std::size_t i = 0, counted = 0; i < statements.size(); counted = begin_of(i++)) {
@@ -200,7 +217,7 @@ Result<std::vector<TestStep>> parse_test_file(std::string_view text) {
         const std::vector<Token> tokens = test_tokens(statements[i].text);
         for (std::size_t t = 1; t < tokens.size(); ++t) {
             const std::vector<TestSpan> inner =
-                arrows_in(text, begin + tokens[t - 1].end(), begin + tokens[t].position);
+                TRY(arrows_in(text, begin + tokens[t - 1].end(), begin + tokens[t].position));
             if (!inner.empty()) return sql::error_at(inner[0].begin, "the statement above `-->` must end with `;`");
         }
         line += std::ranges::count(text.substr(counted, begin - counted), '\n');
@@ -209,7 +226,8 @@ Result<std::vector<TestStep>> parse_test_file(std::string_view text) {
         step.line = line;
         step.end = end_of_step(text, end);
         if (const Status known = classify_step(tokens, step); !known) return sql::error_at(begin, known.error().detail);
-        step.expected = TRY(parse_expectation(text, arrows_in(text, end, begin_of(i + 1))));
+        const std::vector<TestSpan> arrows = TRY(arrows_in(text, end, begin_of(i + 1)));
+        step.expected = TRY(parse_expectation(text, arrows));
     }
     return steps;
 }
@@ -222,7 +240,12 @@ bool reads_as_row(std::string_view line) {
 
 bool orders_its_rows(std::string_view statement) {
     const std::vector<Token> tokens = test_tokens(statement);
-    return outer_word(tokens, "ORDER") < tokens.size();
+    std::span<const Token> query = tokens;
+    const auto has = [&query](std::string_view word) { return outer_word(query, word) < query.size(); };
+    // Parentheses around the whole query keep its order.
+    while (!has("ORDER") && !query.empty() && query[0].is("(") && !has("UNION") && !has("EXCEPT") && !has("INTERSECT"))
+        query = query.subspan(1);
+    return has("ORDER");
 }
 
 std::string statement_for_test(std::string_view statement) {

@@ -89,7 +89,13 @@ Status TestSession::apply_pipeline(const std::string& script) {
     TRY(os::replace_file(*os::make_real_disk(), path, text));
     const Printed printed = TRY(run_weir({"apply", path}));
     if (printed.exit != Exit::ok) return Error{Errc::invalid_argument, printed.err};
-    return node_.settle();
+    TRY(node_.settle());
+    StepOutcome built;
+    TRY(count_dead_letters(built));
+    if (built.dead_letters == 0) return {};
+    return make_error(Errc::invalid_argument,
+                      "the rows of setup.sql cause dead letters; insert them in a test that expects those",
+                      built.dead_letter_examples);
 }
 
 Result<StepOutcome> TestSession::run(const TestStep& step, const std::filesystem::path& folder) {
