@@ -175,7 +175,9 @@ test("the builder charts the rate of a Prometheus counter and a percentile of it
     ...Object.entries(labels).flatMap(([name, value]) => field(1, [...field(1, name), ...field(2, value)])),
     ...Array.from({ length: 10 }, (_, i) => field(2, [9, ...(i === 4 ? stale : new Uint8Array(Float64Array.of(i * perMinute).buffer)), 16, ...varint(end - (9 - i) * minute)])).flat(),
   ]);
-  for (const plain of [series({ __name__: "hits_total" }, 60), ...[["0.1", 60], ["0.3", 120], ["+Inf", 120]].map(([le, n]) => series({ __name__: "delay_seconds_bucket", le }, n))]) {
+  const bounds = [["0.1", 60], ["0.3", 120], ["+Inf", 120]].map(([le, n]) => series({ __name__: "delay_seconds_bucket", le }, n));
+  const quantiles = [["0.5", 1], ["0.99", 5]].map(([quantile, n]) => series({ __name__: "size", quantile }, n));
+  for (const plain of [series({ __name__: "hits_total" }, 60), ...bounds, ...quantiles]) {
     const snappy = [...varint(plain.length), ...plain.flatMap((byte) => [0, byte])]; // literals of one byte
     assert.equal((await node.ask("/api/v1/write", { body: Buffer.from(snappy) })).status, 204);
   }
@@ -183,7 +185,11 @@ test("the builder charts the rate of a Prometheus counter and a percentile of it
   const choose = (label, option) => page.getByLabel(label, { exact: true }).selectOption(option);
   await reading(page, /^p95 of delay_seconds_bucket.* 280 ms to 280 ms/);
   await choose("Measure 1", "rate");
-  await reading(page, /^Rate of delay_seconds_bucket by le.*0\.3 2 \/s to 2 \/s/);
+  await reading(page, /^Rate of delay_seconds_bucket.* 2 \/s to 2 \/s/);
+  await page.goto(`${node.url}/s/prometheus_metrics/chart?measure=p95&measure=rate`);
+  await reading(page, /^p95, rate of delay_seconds_bucket.*rate 2 to 2/);
+  await choose("Metric", "size");
+  await reading(page, /^Mean of size by quantile.*0\.99 0 to 45/);
   await choose("Metric", "hits_total");
   await reading(page, /^Rate of hits_total.* 1 \/s to 1 \/s/);
   await choose("Measure 1", "increase");

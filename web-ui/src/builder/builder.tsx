@@ -79,18 +79,16 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   const numbers = [...new Set([...measuresOf(fields), ...fields.filter((field) => field.kind === "number")])];
   const takenBy = (how: string) => (ways[how]!.takes === "any" ? fields : ways[how]!.takes ? numbers : []);
   const offered = Object.keys(ways).filter((how) => !ways[how]!.takes || takenBy(how).length > 0);
-  const isBucketRate = metric?.kind === "buckets" && asked("measure") === "rate";
-  // A percentile needs all buckets, whereas the sum of their rates has no meaning.
-  const isSplit = (field: Field) => metric?.kind !== "buckets" || (field.name === "attributes.le") === isBucketRate;
   const labels = useMemo(() => {
     const all = metric ? fieldsOf(info, metric.examples).filter((field) => /^(attributes|resource)\./.test(field.name)) : fields.filter((field) => field.kind !== "time" && !field.isMeasure && !field.isIdentity && field.type !== "JSON");
     return all.map((field) => (field.isLevel ? { ...field, name: "level", isDeclared: false, sql: levelNameSql(field.sql, field) } : field));
   }, [fields, metric]);
-  const splits = labels.filter(isSplit);
+  const splits = labels.filter((field) => metric?.kind !== "buckets" || field.name !== "attributes.le"); // a percentile needs all buckets
+  const quantile = splits.find((field) => metric?.isScraped && field.name === "attributes.quantile"); // the mean of a summary's quantiles has no meaning
   const searched = metric ? [...fields, ...labels] : fields; // the newest events may all be of other metrics
 
   const wanted = types.find(([id]) => id === asked("chart"))?.[0];
-  const by = wanted === "number" ? undefined : splits.find((field) => field.name === asked("by")) ?? (wanted === "bars" || isBucketRate ? splits[0] : undefined);
+  const by = wanted === "number" ? undefined : splits.find((field) => field.name === asked("by")) ?? quantile ?? (wanted === "bars" ? splits[0] : undefined);
   // Over time, the series are either the measures or the values of the split.
   const most = wanted === "number" || (by && wanted !== "bars") ? 1 : measuresMost;
   const texts = [...new Set(query.value.getAll("measure"))].filter((text) => offered.includes(text.split(":")[0]!));
@@ -138,7 +136,7 @@ function Built({ info, fields, found }: Props & { found: Found }) {
           ))}
           {measures.length < most && unused && <button type="button" class="button quiet" onClick={() => setMeasures([...measures, { how: unused, of: measures.at(-1)!.of }])}><Icon name="plus" /> Add measure</button>}
           <span class="spring" />
-          {chart !== "number" && <Pick label="Split by" of={[...(chart === "bars" || isBucketRate ? [] : [["", "nothing"] as const]), ...named(splits)]} now={by?.name ?? ""} set={(name) => setQuery({ by: name })} />}
+          {chart !== "number" && <Pick label="Split by" of={[...(chart === "bars" || quantile ? [] : [["", "nothing"] as const]), ...named(splits)]} now={by?.name ?? ""} set={(name) => setQuery({ by: name })} />}
           {isOverTime && <Pick label="Bucket" of={[["", `Auto (${fitting})`], ...buckets.map((one) => [one, one] as const)]} now={size ?? ""} set={(bucket) => setQuery({ bucket })} />}
         </div>
         <div class="panel-head">

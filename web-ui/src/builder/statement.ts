@@ -47,7 +47,7 @@ const ways: Record<Metric["kind"] | "events", Record<string, Way>> = {
   },
   counter: { rate, increase: { label: "Increase", sql: (delta) => `sum(${delta} ->> 'value')`, addsUp: true } },
   histogram: { ...estimates, mean, rate },
-  buckets: { ...estimates, rate },
+  buckets: { ...estimates, rate: { ...rate, sql: (delta) => `otel_rate(${delta}) FILTER (WHERE ${delta} ->> '$.attributes.le' = '+Inf')` } }, // that bucket counts every value
   summary: { mean, rate },
   gauge: { mean: simple("Mean", "avg"), min: simple("Minimum", "min"), max: simple("Maximum", "max") },
 };
