@@ -177,7 +177,7 @@ test("the builder charts the rate of a Prometheus counter and a percentile of it
   ]);
   const bounds = [["0.1", 60], ["0.3", 120], ["+Inf", 120]].map(([le, n]) => series({ __name__: "delay_seconds_bucket", le }, n));
   const quantiles = [["0.5", 1], ["0.99", 5]].map(([quantile, n]) => series({ __name__: "size", quantile }, n));
-  for (const plain of [series({ __name__: "hits_total" }, 60), ...bounds, ...quantiles]) {
+  for (const plain of [series({ __name__: "hits_total" }, 60), series({ __name__: "faults" }, 180), ...bounds, ...quantiles]) {
     const snappy = [...varint(plain.length), ...plain.flatMap((byte) => [0, byte])]; // literals of one byte
     assert.equal((await node.ask("/api/v1/write", { body: Buffer.from(snappy) })).status, 204);
   }
@@ -194,6 +194,12 @@ test("the builder charts the rate of a Prometheus counter and a percentile of it
   await reading(page, /^Rate of hits_total.* 1 \/s to 1 \/s/);
   await choose("Measure 1", "increase");
   await reading(page, /^Increase of hits_total.* to 120/);
+  await choose("Type", "gauge");
+  await reading(page, /^Mean of hits_total.* 0 to 540/);
+  await choose("Metric", "faults");
+  await reading(page, /^Mean of faults/);
+  await choose("Type", "counter");
+  await reading(page, /^Rate of faults.* 3 \/s to 3 \/s/);
   noFaults(page);
   await page.context().close();
 });

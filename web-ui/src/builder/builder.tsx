@@ -27,6 +27,7 @@ import { serverNow } from "../views.ts";
 import { type Measure, type Metric, metricOf, type Plan, pointsOf, splitName, statementOf, titleOf, unitOf, waysOf } from "./statement.ts";
 
 const types = [["columns", "Columns"], ["line", "Lines"], ["bars", "Bars"], ["number", "Number"]] as const;
+const guessedKinds = [["counter", "Counter"], ["gauge", "Gauge"]] as const;
 const measuresMost = 4;
 
 interface Props {
@@ -74,7 +75,10 @@ const named = (fields: Field[]) => fields.map(({ name }) => [name, name] as cons
 
 function Built({ info, fields, found }: Props & { found: Found }) {
   const asked = (name: string) => query.value.get(name) ?? "";
-  const metric = found.metrics.find((m) => m.name === asked("metric")) ?? found.metrics[0];
+  const stored = found.metrics.find((m) => m.name === asked("metric")) ?? found.metrics[0];
+  const isGuessed = stored?.isScraped && guessedKinds.some(([id]) => id === stored.kind);
+  const kind = guessedKinds.find(([id]) => id === asked("kind") && id !== stored?.kind)?.[0];
+  const metric = isGuessed && kind ? { ...stored, kind, isRetyped: true } : stored;
   const ways = waysOf(metric);
   const numbers = [...new Set([...measuresOf(fields), ...fields.filter((field) => field.kind === "number")])];
   const takenBy = (how: string) => (ways[how]!.takes === "any" ? fields : ways[how]!.takes ? numbers : []);
@@ -82,7 +86,7 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   const labels = useMemo(() => {
     const all = metric ? fieldsOf(info, metric.examples).filter((field) => /^(attributes|resource)\./.test(field.name)) : fields.filter((field) => field.kind !== "time" && !field.isMeasure && !field.isIdentity && field.type !== "JSON");
     return all.map((field) => (field.isLevel ? { ...field, name: "level", isDeclared: false, sql: levelNameSql(field.sql, field) } : field));
-  }, [fields, metric]);
+  }, [fields, stored]);
   const splits = labels.filter((field) => metric?.kind !== "buckets" || field.name !== "attributes.le"); // a percentile needs all buckets
   const quantile = splits.find((field) => metric?.isScraped && field.name === "attributes.quantile"); // the mean of a summary's quantiles has no meaning
   const searched = metric ? [...fields, ...labels] : fields; // the newest events may all be of other metrics
@@ -126,7 +130,8 @@ function Built({ info, fields, found }: Props & { found: Found }) {
     <>
       <section class="panel builder" aria-label="Chart builder">
         <div class="builder-choices">
-          {metric && <Pick label="Metric" of={found.metrics.map(({ name }) => [name, name])} now={metric.name} set={(name) => setQuery({ metric: name, measure: undefined })} />}
+          {metric && <Pick label="Metric" of={found.metrics.map(({ name }) => [name, name])} now={metric.name} set={(name) => setQuery({ metric: name, kind: undefined, measure: undefined })} />}
+          {metric && isGuessed && <Pick label="Type" of={[...guessedKinds]} now={metric.kind} set={(id) => setQuery({ kind: id, measure: undefined })} />}
           {measures.map((m, i) => (
             <div class="builder-measure" key={i}>
               <Pick label={i === 0 ? "Measure" : "and"} name={`Measure ${i + 1}`} of={offered.map((how) => [how, ways[how]!.label])} now={m.how} set={(how) => changed(i, { ...m, how })} />

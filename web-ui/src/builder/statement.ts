@@ -9,6 +9,7 @@ export interface Metric {
   kind: "counter" | "histogram" | "summary" | "gauge" | "buckets"; // buckets: a counter for each value of the label le
   unit: string;
   isScraped: boolean;
+  isRetyped?: boolean; // the user has corrected the kind that its name suggests
 }
 
 // `examples`: some of its events. Prometheus has the unit and the kind of a histogram only in the name.
@@ -81,9 +82,10 @@ export function statementOf({ stream, time, conditions, since, metric, measures,
   const keys = [...(bucket ? [`bucket(${isDelta ? "point_time" : time}, ${bucket}) AS time`] : []), ...(by ? [isDelta ? ident(splitName(by)) : fieldItem(by)] : [])];
   const values = measures.map((m) => `${waysOf(metric)[m.how]!.sql(argument(m))} AS ${measureName(m, measures)}`);
   const events = `FROM ${ident(stream)}${whereOf(conditions).replace(" WHERE", isDelta ? "\n  WHERE" : "\nWHERE")}`;
+  const point = metric?.isRetyped ? "json_set(_value, '$.temporality', 'cumulative')" : "_value";
   const from = !isDelta ? events : `FROM (
   SELECT ${time} AS point_time,${by ? ` ${fieldItem(by)},` : ""}
-    otel_delta(_value, lag(_value) OVER (PARTITION BY otel_series(_value) ORDER BY ${time}), ${since}) AS delta
+    otel_delta(${point}, lag(${point}) OVER (PARTITION BY otel_series(_value) ORDER BY ${time}), ${since}) AS delta
   ${events}
 )`;
   const tail = bucket ? `\nGROUP BY ${by ? "1, 2" : "1"} ORDER BY 1` : by ? "\nGROUP BY 1 ORDER BY 2 DESC LIMIT 40" : "";
