@@ -1,5 +1,5 @@
 // The Chart tab of a stream: measures, a split and a bucket over the events that match. All choices are in the address.
-import { useSignal } from "@preact/signals";
+import { useComputed, useSignal } from "@preact/signals";
 import { useMemo } from "preact/hooks";
 import { answerTo, ident, sql, useResource } from "../api.ts";
 import { shownZone } from "../calendar.ts";
@@ -15,7 +15,7 @@ import { draw, rolesOf } from "../sql/drawing.ts";
 import { Figure } from "../sql/figure.tsx";
 import type { StreamInfo } from "../stream/about.tsx";
 import { hasEventDays } from "../stream/cells.ts";
-import { type Field, fieldsOf, measuresOf } from "../stream/fields.ts";
+import { type Field, fieldsOf, literal, measuresOf } from "../stream/fields.ts";
 import { levelNameSql } from "../stream/levels.ts";
 import { ageNow, eventsName, eventTimeSql, filterOf, isNarrowed, narrow, rangeSql, timeLiteral, timeNow, whereOf } from "../stream/scope.ts";
 import { timeSql } from "../stream/statements.ts";
@@ -38,29 +38,40 @@ interface Props {
 interface Found {
   from: number;
   to: number;
-  metrics: (Metric & { examples: string[] })[];
+  metrics: string[];
+  metric?: Metric & { examples: string[] }; // the chosen one
+  range: string[]; // as conditions
 }
 
 const timeOf = ({ info, fields }: Props) => (info.settings.event_time ? eventTimeSql(info) : timeSql(info, fields));
 const hasMetrics = (fields: Field[]) => [/^\$\.(temporality|resource\..*|scope)$/, /^\$\.(value|count|flags|non_finite)$/, /^\$\.type$/, /^\$\.event_type$/].every((path) => fields.some((field) => path.test(field.path)));
 
 async function find(props: Props, signal: AbortSignal): Promise<Found> {
-  const { info, fields } = props, time = timeOf(props);
-  const events = `FROM ${ident(eventsName(info))}${whereOf(rangeSql(info, time))}`;
+  const { info, fields } = props, time = timeOf(props), range = rangeSql(info, time);
+  const events = `FROM ${ident(eventsName(info))}${whereOf(range)}`;
   const ageMs = isNarrowed() ? undefined : f.durationMs(ageNow(info));
   const [first, last] = ageMs ? [serverNow() - ageMs, serverNow()] : (await sql(`SELECT epoch_ms(min(${time})), epoch_ms(max(${time})) ${events}`, { signal })).rows[0]!;
-  const listed = hasMetrics(fields) ? (await sql(`SELECT _value ->> 'event_type', max(_value ->> 'type'), max(_value ->> 'unit'), max(_value ->> 'monotonic'), min(CAST(_value AS TEXT)), max(CAST(_value AS TEXT)) ${events} GROUP BY 1 ORDER BY 1 LIMIT 10000`, { signal })).rows : [];
-  const metrics = listed.map(([name, type, unit, grows, ...examples]) => ({
-    ...metricOf(String(name), String(type), String(unit ?? ""), Number(grows) > 0, examples.map(String)), examples: examples.map(String),
-  }));
-  return { from: timeNow("from_ms") ?? Number(first ?? serverNow()), to: timeNow("to_ms") ?? Number(last ?? serverNow()), metrics };
+  const listed = hasMetrics(fields) ? (await sql(`SELECT event_type ${events} GROUP BY 1 ORDER BY 1 LIMIT 10000`, { signal })).rows : [];
+  return { from: timeNow("from_ms") ?? Number(first ?? serverNow()), to: timeNow("to_ms") ?? Number(last ?? serverNow()), metrics: listed.map(([name]) => String(name)), range };
+}
+
+// Only the chosen metric's JSON is read, because an hour of scrapes has millions of samples.
+async function describe(info: StreamInfo, found: Found, asked: string | null, signal: AbortSignal): Promise<Found> {
+  const name = found.metrics.find((one) => one === asked) ?? found.metrics[0];
+  if (name === undefined) return found;
+  const points = `FROM ${ident(eventsName(info))}${whereOf([...found.range, `event_type = ${literal(name)}`])}`;
+  const [type, unit, grows, ...events] = (await sql(`SELECT max(_value ->> 'type'), max(_value ->> 'unit'), max(_value ->> 'monotonic'), min(CAST(_value AS TEXT)), max(CAST(_value AS TEXT)) ${points}`, { signal })).rows[0]!;
+  const examples = events.map((event) => String(event ?? "{}"));
+  return { ...found, metric: { ...metricOf(name, String(type), String(unit ?? ""), Number(grows) > 0, examples), examples } };
 }
 
 export function Builder(props: Props) {
   const range = useSignal("");
   range.value = rangeSql(props.info).join();
   const found = useResource((signal) => (void range.value, find(props, signal)));
-  return <Shown of={found} what="The chart">{(now) => <Built {...props} found={now} />}</Shown>;
+  const asked = useComputed(() => query.value.get("metric"));
+  const described = useResource((signal) => found.data.value && describe(props.info, found.data.value, asked.value, signal));
+  return <Shown of={found.error.value ? { ...found, data: described.data } : described} what="The chart">{(now) => <Built {...props} found={now} />}</Shown>;
 }
 
 function Pick({ label, name = label, of, now, set }: { label: string; name?: string; of: (readonly [string, string])[]; now: string; set: (value: string) => void }) {
@@ -75,7 +86,7 @@ const named = (fields: Field[]) => fields.map(({ name }) => [name, name] as cons
 
 function Built({ info, fields, found }: Props & { found: Found }) {
   const asked = (name: string) => query.value.get(name) ?? "";
-  const stored = found.metrics.find((m) => m.name === asked("metric")) ?? found.metrics[0];
+  const stored = found.metric;
   const isGuessed = stored?.isScraped && guessedKinds.some(([id]) => id === stored.kind);
   const kind = guessedKinds.find(([id]) => id === asked("kind") && id !== stored?.kind)?.[0];
   const metric = isGuessed && kind ? { ...stored, kind, isRetyped: true } : stored;
@@ -130,7 +141,7 @@ function Built({ info, fields, found }: Props & { found: Found }) {
     <>
       <section class="panel builder" aria-label="Chart builder">
         <div class="builder-choices">
-          {metric && <Pick label="Metric" of={found.metrics.map(({ name }) => [name, name])} now={metric.name} set={(name) => setQuery({ metric: name, kind: undefined, measure: undefined })} />}
+          {metric && <Pick label="Metric" of={found.metrics.map((name) => [name, name])} now={found.metrics.includes(asked("metric")) ? asked("metric") : metric.name} set={(name) => setQuery({ metric: name, kind: undefined, measure: undefined })} />}
           {metric && isGuessed && <Pick label="Type" of={[...guessedKinds]} now={metric.kind} set={(id) => setQuery({ kind: id, measure: undefined })} />}
           {measures.map((m, i) => (
             <div class="builder-measure" key={i}>
