@@ -59,6 +59,16 @@ def test_agents_a_stream_of_samples_keeps_ids_for_an_hour_in_any_shard():
             assert nodes[0].sql(f"SELECT count(*) FROM {name}") == [[1]]
 
 
+def test_agents_lines_of_one_millisecond_keep_their_order_in_any_shard():
+    lines = [f"at frame {i}" for i in range(20)]
+    trace = loki_stream({"app": "shop"}, [(START_NS, line, {}) for line in lines])
+    with three_shards(env={"WEIR_STREAMS_SPREAD": "true"}) as (_, nodes):
+        for name in "abc":
+            assert [send(node, PUSH, trace, {"Weir-Stream": name}) for node in nodes] == [204] * 3
+            shown = nodes[0].sql(f"SELECT _value ->> 'message' FROM {name} ORDER BY event_time, _partition, _offset")
+            assert shown == [[line] for line in lines]
+
+
 def test_agents_bad_requests_get_plain_errors_within_bounded_memory():
     version_2 = {"Content-Type": "application/x-protobuf;proto=io.prometheus.write.v2.Request"}
     long_series = field(1, label_fields(1, {"__name__": "m" * 100_000}) + field(2, b"") * 100_000)

@@ -8,6 +8,7 @@
 #include "http/detail/ingest_plan.h"
 #include "http/detail/media_type.h"
 #include "http/foreign/request.h"
+#include "intake/log_lines.h"
 #include "record/compress.h"
 
 #include <algorithm>
@@ -64,6 +65,7 @@ class PushRequest final : public ForeignRequest {
             return problem_of(allowed.error());
         const MediaType type = media_type_of(head.content_type);
         if (!is_loki_) return plan_remote_write(type, plan);
+        plan.content_type = intake::log_lines_content_type;
         if (is_json_type(type.name))
             plan.translate = dialect::read_loki_json;
         else

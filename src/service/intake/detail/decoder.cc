@@ -10,6 +10,7 @@
 #include "cluster/shard_calls.h"
 #include "intake/detail/masker.h"
 #include "intake/detail/request_member.h"
+#include "intake/log_lines.h"
 #include "record/csv.h"
 #include "record/identity.h"
 #include "record/json.h"
@@ -284,6 +285,7 @@ Step Decoder::find_stream(Work& work) {
         work.first = look_at_first_event(work.shape, work.json(), name);
         if (work.plan.has_documents) prefer_document_members(work.json(), work.first);
         work.first.is_sample = work.plan.content_type == samples_content_type;
+        work.first.is_log_line = work.plan.content_type == log_lines_content_type;
     }
     work.first.owner = work.plan.owner;
     work.creates_stream = !work.plan.dry_run && !is_view;
