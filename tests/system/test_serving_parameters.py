@@ -130,7 +130,8 @@ def test_parameters_and_timeouts_are_printed_planned_and_kept() -> None:
 def test_parameters_openapi_has_the_type_of_each_column() -> None:
     columns = {"page": "string", "count(*)": "integer", "avg(site)": "number", "max(at)": "string", ":day": "string",
                "sum(site) * :price": "number", "CAST(1 AS BOOLEAN)": "boolean", "max(at) - min(at)": "number",
-               "sum(site)": "integer", "sum(json_object('a', site) ->> 'a')": "number", "'[1]'::json -> 0": None}
+               "sum(site)": "integer", "sum(json_object('a', site) ->> 'a')": "number", "json_array(1)": "string",
+               "json_array(1) ->> 0": None}
     with serving() as server:
         items = ", ".join(f"{one} AS c{n}" for n, one in enumerate(columns))
         sql(server, f"CREATE QUERY typed (:site INTEGER[], :day DATE, :price DECIMAL) AS SELECT {items} "

@@ -5,7 +5,8 @@ url=$1
 compile() { npx --no -- tsc --strict --skipLibCheck --module nodenext "$@"; }
 
 "$WEIR" apply --server "$url" "$EXAMPLES/analytics/analytics.sql"
-"$WEIR" sql --server "$url" "INSERT INTO visits (id, ts, url, agent) VALUES ('1', now(), 'https://shop.example/news', 'Firefox')"
+"$WEIR" sql --server "$url" "INSERT INTO visits (id, ts, url, agent)
+  VALUES ('1', now(), 'https://shop.example/news', 'Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0')"
 curl -fsS "$url/openapi.json" >openapi.json
 npx --no -- openapi-typescript openapi.json -o weir.d.ts
 cp "$EXAMPLES/analytics/top_pages.mts" .
