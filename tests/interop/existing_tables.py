@@ -178,6 +178,16 @@ def test_iceberg_is_written_by_its_own_types_and_partitions():
         assert verify(server, "none").keys() == {"missing", "differences"}
 
 
+def test_iceberg_column_in_another_letter_case_follows_a_rename():
+    with Lake() as lake, serving(lake) as server:
+        create_iceberg(lake, "t", {"Shop": "string"}, (), [("identity", "Shop")])
+        run(server, "CREATE STREAM s (shop TEXT)", "INSERT INTO s VALUES ('a')",
+            "CREATE SINK a FROM s INTO out" + lake.into("t"))
+        has_written(server, "a", 1)
+        run(server, "ALTER STREAM s RENAME COLUMN shop TO store", "INSERT INTO s VALUES ('b')")
+        becomes(lambda: set(lake.load_table("t").scan().to_arrow()["store"].to_pylist()), {"a", "b"}, "one column")
+
+
 def test_iceberg_table_that_cannot_be_written_stays_as_it_is():
     listed = {"type": "list", "element-id": 9, "element": "int", "element-required": False}
     with Lake() as lake, serving(lake) as server:

@@ -299,8 +299,10 @@ void TableMetadata::rename_columns(const std::vector<std::pair<std::string, std:
     if (renames.empty()) return;
     Json next = schema();
     for (Json& column : next.at("fields")) {
-        const auto renamed = std::ranges::find(renames, column.at("name").get<std::string>(),
-                                               &std::pair<std::string, std::string>::first);
+        const std::string name = column.at("name");
+        const auto renamed = std::ranges::find_if(renames, [&](const auto& one) {
+            return one.first == name || (same_text(one.first, name) && !has_column(one.first));
+        });
         if (renamed != renames.end()) column["name"] = renamed->second;
     }
     add_schema(std::move(next));
