@@ -65,7 +65,7 @@ void LossWatch::forget() {
 std::string LossWatch::warning() const {
     if (!progress_.has_missing) return {};
     const std::string name = sql::quoted_if_needed(job_.definition.said.name);
-    return concat("the table has lost rows since the sink wrote to it, as after a restore. ",
+    return concat("the table has lost rows since the sink wrote to it, for example to a restore, a TTL or a trigger. ",
                   target_.has_places()
                       ? concat("To write only the events that it lacks: ALTER SINK ", name, " RESEND MISSING EVENTS")
                       : concat("It has no columns _partition and _offset that show which. To write all stored events "
