@@ -14,6 +14,8 @@
 #include "base/text.h"
 #include "sql/alter_columns.h"
 #include "sql/row_plan.h"
+#include "sql/statement.h"
+#include "sql/tokens.h"
 
 #include <algorithm>
 #include <functional>
@@ -135,6 +137,21 @@ class Restater {
     const sql::FindStream before_, after_;
 };
 
+// Whether the text reads a column that this statement drops, and whose name goes to another column of its binding.
+bool reads_displaced_column(const sql::BoundSql& text, Relations& relations, const sql::Renaming& renaming) {
+    const auto is_displaced = [&](const sql::ColumnRead& read) {
+        const auto* table = sql::find_named(text.tables, read.table, &sql::BoundSql::Table::name);
+        if (table == nullptr || renaming.new_name(read) != nullptr) return false;
+        return std::ranges::any_of(table->columns, [&](const std::string& other) {
+            const std::string* name = renaming.new_name({read.table, {}, other});
+            return name != nullptr && sql::same_word(*name, read.column);
+        });
+    };
+    const auto reads = sql::query_reads(sql::respelled_statement(text.sql).value_or(text.sql),
+                                        [&relations](std::string_view name) { return relations.find(name); });
+    return reads && std::ranges::any_of(reads.value().columns, is_displaced);
+}
+
 // Returns the object with the new names. A text that fails already, or cannot follow, keeps its words, and its binding
 // notes the rename. `followed` gets the reason why one cannot; if that is an error already, none follows.
 StoredSql renamed_object(StoredSql object, Relations& relations, const sql::Renaming& renaming, Status& followed) {
@@ -142,7 +159,7 @@ StoredSql renamed_object(StoredSql object, Relations& relations, const sql::Rena
     const bool may_follow = followed.has_value();
     if (object.has_tokens()) object.digest = object.token_digest();
     for (StoredText& text : object.texts) {
-        const bool works = !relations.drift(text.bound);
+        const bool works = !relations.drift(text.bound) && !reads_displaced_column(text.bound, relations, renaming);
         if (works) text.bound = relations.bind(text.bound);
         const Result<sql::BoundSql> next = text.bound.restated(renaming);
         text.bound.note(renaming);

@@ -60,8 +60,12 @@ binder::Meanings meanings_in(std::string_view query, const BoundSql& bound) {
 Meaning with_present_name(Meaning meaning, const BoundSql& bound) {
     const BoundSql::Table* table = find_named(bound.tables, meaning.table, &BoundSql::Table::name);
     if (table == nullptr || table->renamed.empty()) return meaning;
-    if (const std::string* column = find_named(table->columns, meaning.column))
-        meaning.column = table->renamed[static_cast<std::size_t>(column - table->columns.data())];
+    const std::string* column = find_named(table->columns, meaning.column);
+    if (column == nullptr) return meaning;
+    meaning.column = table->renamed[static_cast<std::size_t>(column - table->columns.data())];
+    // Another column can only have taken its name if it was dropped.
+    const auto has_its_name = [column](const std::string& name) { return same_word(name, *column); };
+    if (std::ranges::count_if(table->renamed, has_its_name) > 1) meaning.column += " (now dropped)";
     return meaning;
 }
 
