@@ -26,3 +26,12 @@ def test_replaced_columns_only_a_newer_column_inherits_the_readers_of_a_name() -
         copy = "ALTER TABLE sites ADD COLUMN next TEXT; UPDATE sites SET next = owner WHERE true; "
         assert after(LEAK, copy + change.replace("rival", "next")) == OWN, change
         assert after(LEAK, f"ALTER TABLE sites DROP COLUMN rival{then} RENAME COLUMN owner TO rival") == OWN
+
+
+def test_replaced_columns_an_alias_keeps_the_columns_that_it_lists() -> None:
+    listed = "SELECT page FROM visits WHERE site_id IN (SELECT b FROM sites s(a, b, c) WHERE c = :owner)"
+    assert "c meant the column sites.owner" in after(listed, "ALTER TABLE sites DROP COLUMN owner")
+    assert after(listed, "ALTER TABLE sites DROP COLUMN rival") == OWN
+    for query in listed, LEAK.replace("FROM sites", "FROM sites s(k, site_id)"):
+        for change in "site_id TO place", "owner TO who":
+            assert after(query, f"ALTER TABLE sites RENAME COLUMN {change}") == OWN, (query, change)

@@ -188,7 +188,7 @@ void restate_stored_sql(const Definitions& present, const sql::Renaming& renamin
         Status followed;
         StoredSql next = renamed_object(object, relations, renaming, followed);
         const auto is_same = [](const StoredText& a, const StoredText& b) {
-            return a.bound.sql == b.bound.sql &&
+            return a.bound.sql == b.bound.sql && a.bound.meanings() == b.bound.meanings() &&
                    std::ranges::equal(a.bound.tables, b.bound.tables, {}, &sql::BoundSql::Table::renamed,
                                       &sql::BoundSql::Table::renamed);
         };

@@ -104,6 +104,18 @@ std::size_t ambiguous_names(std::string_view query, const BoundSql& bound) {
     return static_cast<std::size_t>(std::ranges::count_if(meanings_in(query, bound), is_ambiguous));
 }
 
+// Whether an alias of the renamed table, as in `sites s(a, b)`, lists one of the old or new names.
+bool alias_lists_renamed(const syntax::Tree& tree, const Renaming& renaming) {
+    for (const syntax::Select& select : tree.selects) {
+        for (const syntax::Table* table : syntax::tables_of(select.from)) {
+            if (!same_word(table->name, renaming.table)) continue;
+            for (const Renaming::Column& column : renaming.columns)
+                if (find_named(table->columns, column.from) || find_named(table->columns, column.to)) return true;
+        }
+    }
+    return false;
+}
+
 // Qualifies the renamed columns, and the names that they could capture.
 Result<std::string> qualified_for(const std::string& query, const BoundSql& bound, const Renaming& renaming) {
     const auto parsed = TRY(syntax::read_query(query, syntax::Grammar::weir));
@@ -190,10 +202,13 @@ Result<BoundSql> BoundSql::restated(const Renaming& renaming) const {
     std::vector<Edit> edits;
     for (const ScriptStatement& statement : statements_of(sql)) {
         const std::string query = as_it_runs(statement.text);
-        if (!syntax::read_query(query, syntax::Grammar::weir)) continue;
+        const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
+        if (!parsed) continue;
         Result<std::string> text = rename(query);
         if (!text) text = TRY(rename(TRY(qualified_for(query, *this, renaming))));
         if (text.value() == query) continue;
+        if (alias_lists_renamed(parsed.value().tree, renaming))
+            return Error{Errc::conflict, "an alias of the table lists that name: remove the list"};
         edits.push_back(
             {Edit::Order::opens, statement.position, statement.position + statement.text.size(), text.value()});
     }

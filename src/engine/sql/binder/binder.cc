@@ -292,15 +292,20 @@ class Binder {
             if (table.alias) source.columns.push_back({*table.alias, of::unknown, true});
             source.is_known = meanings_.has_value();
         }
-        if (source.series_name.empty() && table.form != Table::Form::name)
+        const auto assign_columns_to = [&](const std::string& name) {
+            for (Column& column : source.columns) {
+                if (column.entry != 0) continue;
+                column.entry = table.span.first;
+                column.table = name;
+            }
+        };
+        const bool is_named = table.form == Table::Form::name;
+        if (meanings_ && is_named) assign_columns_to(source.table);
+        if (source.series_name.empty() && (meanings_ || !is_named))
             rename_by_position(table.span.first, table.columns, source);
         if (!meanings_) return;
         source.only_filters = table.keeps != syntax::Keeps::pairs;
-        for (Column& column : source.columns) {
-            if (column.entry != 0) continue;
-            column.entry = table.span.first;
-            column.table = source.table;
-        }
+        assign_columns_to("");
     }
 
     // What is read.
