@@ -96,3 +96,21 @@ def test_delete_guard_also_sees_names_behind_an_alias() -> None:
         server.sql("DELETE FROM u x WHERE x.id = 1")
         session.execute("DELETE FROM u AS x WHERE x.id = 2")
         assert left(server) == [[1, 2, 3], [3]]
+
+
+def test_delete_guard_refuses_a_join_in_which_a_column_hides_a_member() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        fill(server)
+        server.sql("CREATE TABLE bl (id INTEGER PRIMARY KEY, n INTEGER)")
+        server.sql("INSERT INTO bl VALUES (1, 0), (9, 0)")
+        server.sql("CREATE VIEW plain AS SELECT id FROM bl")
+        for statement in ("DELETE FROM u USING bl WHERE id = bl.id", "DELETE FROM bl USING u WHERE bl.id = id",
+                          "DELETE FROM u WHERE EXISTS (SELECT 1 FROM bl b WHERE b.id = id)",
+                          "DELETE FROM u USING plain p WHERE id = p.id",
+                          "DELETE FROM u USING (VALUES (1)) AS v (id) WHERE id = v.id",
+                          "UPDATE bl SET n = 1 FROM u WHERE id = bl.id"):
+            for said in refusal(server, statement, 400), failure(session, statement):
+                assert "with itself" in said and "write u.payload ->> '" in said, (statement, said)
+        server.sql("DELETE FROM u USING bl WHERE u.payload ->> 'id' = bl.id")
+        server.sql("DELETE FROM d WHERE id = id AND id = 3")
+        assert left(server) == [[1, 2], [2, 3]]

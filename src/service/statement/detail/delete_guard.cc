@@ -20,6 +20,14 @@
 namespace weir::statement {
 namespace {
 
+// Whether it has the form id = p.id or p.id = p.id.
+bool may_compare_with_itself(const syntax::Expr& expr) {
+    if (!expr.is(syntax::Op::equal)) return false;
+    const auto &a = expr.args[0]->bare().path, &b = expr.args[1]->bare().path;
+    return !a.empty() && !b.empty() && same_text(a.back().text, b.back().text) &&
+           (a.size() != b.size() || same_text(a[0].text, b[0].text));
+}
+
 class DeleteGuard {
   public:
     DeleteGuard(const SearchedCondition& searched, const catalog::CatalogSnapshot& visible, const RunQuery& run_query,
@@ -28,7 +36,7 @@ class DeleteGuard {
 
     Status check() {
         const std::vector<syntax::SelectedName> selected = syntax::names_selected_as_values(tree_);
-        describes_ = !selected.empty();
+        describes_ = !selected.empty() || std::ranges::any_of(tree_.exprs, may_compare_with_itself);
         reads_ =
             TRY(sql::query_reads(searched_.query, [this](std::string_view name) { return shape_of(name); })).columns;
         TRY(described_);
@@ -36,8 +44,10 @@ class DeleteGuard {
         for (const syntax::SelectedName& one : selected)
             TRY(check_is_inner(one));
         if (!searched_.has_matches) return {};
-        for (const syntax::Expr& expr : tree_.exprs)
+        for (const syntax::Expr& expr : tree_.exprs) {
             if (expr.kind == syntax::Kind::column) TRY(check_member(expr));
+            if (may_compare_with_itself(expr)) TRY(check_sides_differ(expr.args[0]->bare(), expr.args[1]->bare()));
+        }
         return {};
     }
 
@@ -95,6 +105,34 @@ class DeleteGuard {
         return with_reason(
             Reason::ambiguous_column,
             {Errc::invalid_argument, syntax::outer_name_text(selected.name->path[0].text, read->qualifier)});
+    }
+
+    // A column hides another relation's member of the same name, so `id = p.id` may compare p.id with itself.
+    Status check_sides_differ(const syntax::Expr& left, const syntax::Expr& right) const {
+        const sql::ColumnRead *a = read_of(left), *b = read_of(right);
+        if (a == nullptr || b == nullptr || a->qualifier != b->qualifier || a->column != b->column ||
+            a->member != b->member)
+            return {};
+        for (const auto& entry : shapes_) {
+            const std::string& name = entry.first;
+            const record::StreamPtr other = visible_.source(name);
+            if (other == nullptr || name == a->table || other->schema.column(a->column) >= 0) continue;
+            const int payload = other->schema.column("payload");
+            if (payload < 0 ||
+                other->schema.columns[static_cast<std::size_t>(payload)].type != record::ColumnType::json)
+                continue;
+            const sql::ColumnRead events{.table = name, .qualifier = name, .column = "payload"};
+            // The translation from PostgreSQL's dialect renames the columns of a subquery.
+            const bool is_name_known = !a->table.empty();
+            if (is_name_known && !TRY(has_member(events, a->column))) continue;
+            return with_reason(
+                Reason::ambiguous_column,
+                make_error(Errc::invalid_argument,
+                           "the condition compares a column with itself, so every row could match. ",
+                           "Nothing was changed. For a member of ", name, ", write ", sql::quoted_if_needed(name),
+                           ".payload ->> ", sql::quote_string(is_name_known ? a->column : "...")));
+        }
+        return {};
     }
 
     Status check_member(const syntax::Expr& name) {
