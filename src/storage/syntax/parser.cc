@@ -562,6 +562,10 @@ class Parser {
         if (take("WITH")) {
             out.is_recursive = take("RECURSIVE");
             out.with = several(&Parser::common_table);
+            if (sees_keyword("INSERT") || sees_keyword("UPDATE") || sees_keyword("DELETE"))
+                fail(at_,
+                     "WITH cannot stand before INSERT, UPDATE or DELETE: move it into the SELECT or subquery that "
+                     "reads it");
         }
         Compound compound = Compound::none;
         do {
