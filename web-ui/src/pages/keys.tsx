@@ -155,6 +155,7 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
           {!isPublic.value && field("groups", "Consumer groups", "named like its streams")}
           {field("events_per_second", "Events per second", isPublic.value ? "10000" : "no limit")}
           {field("bytes_per_second", "Bytes per second", isPublic.value ? "10485760" : "no limit")}
+          {!isPublic.value && <label class="check"><input type="checkbox" name="strict" value="true" /> Strict PostgreSQL sessions, for an ORM</label>}
           {failed.value && <p class="status err" role="alert">{failed.value}</p>}
           <div class="row"><button type="submit" class="button primary">Add the key</button></div>
         </form>
