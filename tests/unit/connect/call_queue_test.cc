@@ -170,6 +170,13 @@ TEST_CASE("an outage of a quiet sink makes no dead letter, also if an answer has
           }).empty());
 }
 
+TEST_CASE("an outage that answers 500 makes no dead letters, but an event that goes on getting 500 does") {
+    for (const std::int64_t concurrency : {1, 8, 64})
+        CHECK(std::set{5} == letters_after(100, concurrency, 3, 1, [](int event, std::int64_t now_us) {
+                  return event == 5 || now_us < 600 * second_us ? CallOutcome{Outcome::failed, "", 500} : CallOutcome();
+              }));
+}
+
 TEST_CASE("by default, nothing overtakes a webhook's request, which never runs out of attempts") {
     QueueOfCalls calls;
     calls.clauses = {};

@@ -174,6 +174,13 @@ bool CallQueue::is_out_of_attempts(const Call& call) const {
 
 void CallQueue::finish(Call& call, CallOutcome outcome, std::int64_t now_us, bool is_last_attempt) {
     using enum CallOutcome::Kind;
+    // A service that fails several events and answers none after them is down, whatever its status says.
+    const auto is_failing = [&call](const auto& one) {
+        return (one.second == &call || one.second->failures_ > 0) && one.second->later_answers_ == 0;
+    };
+    if (outcome.kind == failed && call.later_answers_ < many_answers &&
+        std::ranges::count_if(open_, is_failing) >= several_answers)
+        outcome.kind = unavailable;
     const CallOutcome::Kind kind = outcome.kind;
     in_flight_--;
     call.outcome = std::move(outcome);
