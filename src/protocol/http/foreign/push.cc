@@ -8,7 +8,7 @@
 #include "http/detail/ingest_plan.h"
 #include "http/detail/media_type.h"
 #include "http/foreign/request.h"
-#include "intake/log_lines.h"
+#include "intake/plan.h"
 #include "record/compress.h"
 
 #include <algorithm>

@@ -10,7 +10,7 @@
 #include "cluster/shard_calls.h"
 #include "intake/detail/masker.h"
 #include "intake/detail/request_member.h"
-#include "intake/log_lines.h"
+#include "intake/plan.h"
 #include "record/csv.h"
 #include "record/identity.h"
 #include "record/json.h"
