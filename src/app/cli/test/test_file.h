@@ -70,7 +70,7 @@ Result<std::vector<TestStep>> parse_test_file(std::string_view text);
 // Whether this text after `-->` is a row, and not something like `error: ...`.
 bool reads_as_row(std::string_view line);
 
-// Whether the statement has an ORDER BY outside of all parentheses.
+// Whether the statement has an ORDER BY that is not part of a subquery or a function call.
 bool orders_its_rows(std::string_view statement);
 
 // These replace with spaces what a test leaves out, so positions stay the same. A statement loses an alert's TO, and

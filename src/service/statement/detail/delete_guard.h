@@ -19,7 +19,8 @@ struct SearchedCondition {
 using RunQuery = std::function<Status(const std::string& text, const EachRow::OnRow& on_row)>;
 
 // Errors: those of `run_query`, and invalid_argument with one of two reasons.
-// - ambiguous_column: a subquery selects an unqualified name that its own FROM lacks.
+// - ambiguous_column: a subquery selects an unqualified name that its own FROM lacks, or a join compares a column
+//   with itself.
 // - no_such_column: the condition has matches, and names a member that no event has, without an arrow. Either a similar
 //   name exists, or the condition may match events because they lack the member.
 Status guard_deletion(const SearchedCondition& searched, const catalog::CatalogSnapshot& visible,
