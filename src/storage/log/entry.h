@@ -114,9 +114,9 @@ struct Author {
     std::string key;   // its name; "": unknown, or the server has no keys
     std::string text;  // as it was sent, cut to text_bytes_max; "": nothing is recorded
 };
-// The definition of a flow or a plain view, with the new names of the columns that it reads.
+// The definition of a flow or of stored SQL, with the new names of the columns that it reads.
 struct Restated {
-    ObjectId flow;  // null: it is a plain view
+    ObjectId flow;  // null: a plain view, or from format 7 on any stored SQL, as apply/stored_sql.h fills these in
     std::string name;
     std::uint64_t version = 0;  // that a derived stream or a table, or the revision that a plain view, must still have
     std::string text;           // the flow's statement, or the plain view's query
