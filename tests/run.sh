@@ -12,7 +12,7 @@ usage: tests/run.sh [--deep | --release | --threads | --ci | --part NAME ...]
   --deep        all parts but interop and threads
   --release     all parts. It installs the neighbours' servers, and uses PyPI, npm, Maven, Go's modules and conda-forge
   --threads     --deep and threads
-  --ci          the parts lint, unit, system, page, clang-tidy and asan-sim, and one other of --deep, which the commit picks
+  --ci          the parts lint, unit, system, page, clang-tidy and asan-sim, and one other of --deep, by the commit's day
   --part NAME   only this part; can be repeated
 
   lint          the house style, the linters and the type checkers
@@ -48,7 +48,8 @@ while [ $# -gt 0 ]; do
       [[ " ${deep[*]} interop threads " == *" ${2:-} "* ]] || { usage >&2; exit 2; }
       wanted+=("$2")
       shift ;;
-    --ci) wanted=("${always[@]}" "${others[16#$(git rev-parse HEAD | cut -c 1-7) % ${#others[@]}]}") ;;
+    # By the day, so that the commit that repairs a failure meets the same part again.
+    --ci) wanted=("${always[@]}" "${others[$(git log -1 --format=%ct) / 86400 % ${#others[@]}]}") ;;
     -h | --help) usage; exit 0 ;;
     *) usage >&2; exit 2 ;;
   esac
