@@ -181,7 +181,7 @@ def test_delete_from_a_table_a_view_dead_letters_and_late_rows() -> None:
         assert server.sql("SELECT DISTINCT customer FROM closed ORDER BY 1") == [[ANN], ["c0"], ["c2"]]
         assert server.sql("SELECT count(*) FROM orders") == [[32]]
         for statement, want, words in (("DELETE FROM orders", 400, "needs WHERE"),
-                                       ("DELETE FROM orders WHERE n = 1) OR (1", 400, "without"),
+                                       ("DELETE FROM orders WHERE n = 1) OR (1", 400, "has no '('"),
                                        ("DELETE FROM orders WHERE nobody = 1", 404, "nobody"),
                                        ("DELETE FROM orders_late WHERE n = 1", 404, "named orders_late")):
             status, _, body = server.sql_answer(statement)
