@@ -32,7 +32,7 @@ TEST_CASE("format: a checkpoint has the version 1 until format 3, and a newer on
     record.format = Format::v3;
     std::string bytes = record.encode();
     CHECK(bytes[version_at] == 3);
-    for (const int unknown : {0, 2, 7}) {
+    for (const int unknown : {0, 2, 8}) {
         bytes[version_at] = static_cast<char>(unknown);
         CHECK_FALSE(AppliedRecord::decode(bytes));
     }

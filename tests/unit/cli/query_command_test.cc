@@ -27,14 +27,14 @@ RanQuery ran_query(const std::function<Exit(const Console&, Client&)>& command, 
             reply.body = std::string("{\"queries\":[") + one + "]}\n";
         } else if (request.target == "/v1/queries/odd") {
             reply.body = R"({"name":"odd","sql":"SELECT '\u001b[2J'"})";
-        } else if (request.target == "/v1/queries/old") {
+        } else if (request.target.starts_with("/v1/queries/old")) {
             reply.body = R"({"name":"old","sql":"SELECT 1; drop stream m"})";
         } else if (request.target == "/v1/sql") {
             reply.body = R"({"columns":[{"name":"n","type":"INTEGER"}],"rows":[[7]],"truncated":false})";
         } else if (request.target == "/v1/sql?format=csv") {
             reply.headers = "Content-Type: text/csv; charset=utf-8; header=present\r\n";
             reply.body = "n\n7\n";
-        } else if (request.target == "/v1/queries/top") {
+        } else if (request.target.starts_with("/v1/queries/top")) {
             reply.body = one;
         } else {
             reply.status = 404;

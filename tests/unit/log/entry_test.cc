@@ -102,7 +102,7 @@ TEST_CASE("an entry raises the format only to one that this version reads") {
     const std::string bytes = entry_of({RaiseFormat{Format::v3}});
     CHECK(std::get<RaiseFormat>(decode_entry(bytes).value().sections.at(0)).to == Format::v3);
     CHECK_FALSE(decode_entry(entry_of({RaiseFormat{Format::v2}})));
-    CHECK_FALSE(decode_entry(entry_of({RaiseFormat{static_cast<Format>(7)}})));
+    CHECK_FALSE(decode_entry(entry_of({RaiseFormat{static_cast<Format>(8)}})));
 }
 
 TEST_CASE("a catalog object has the sections of format 2 where those can hold it") {
