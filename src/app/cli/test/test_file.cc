@@ -152,7 +152,7 @@ Status add_expected_row(std::string_view line, TestSpan span, bool follows_row, 
 Status add_expected_fact(std::string_view line, TestSpan span, Expectation& expected) {
     const std::string_view key = line.substr(0, line.find(':')), value = trimmed(line.substr(line.find(':') + 1));
     if (value.empty()) return make_error(Errc::invalid_argument, "expected a value after `", key, ":`");
-    const Error twice = make_error(Errc::invalid_argument, "a statement can have only one `", key, ":`");
+    Error twice = make_error(Errc::invalid_argument, "a statement can have only one `", key, ":`");
     if (key == "no warnings") {
         expected.forbids_warnings = true;
     } else if (key == "warning") {

@@ -257,8 +257,8 @@ class Binder {
         return meaning;
     }
 
-    void note_meaning(std::size_t token, const std::string& name, Meaning meaning) {
-        if (meanings_) meanings_->try_emplace({token, name}, std::move(meaning));
+    void note_meaning(std::size_t token, const std::string& name, const Meaning& meaning) {
+        if (meanings_) meanings_->try_emplace({token, name}, meaning);
     }
 
     // SQLite lets the arguments of a function in FROM also read the tables behind it.
