@@ -64,6 +64,8 @@ test("a source of many tables is created, and shows the state of each", { skip: 
   await page.getByLabel("Prefix of the mirrors' names").fill("shop_");
   await page.getByRole("button", { name: "Create", exact: true }).click();
   await page.getByText("1 skipped, 10 running").waitFor();
+  // Without a reader, the mirror would be retired instead of stopped.
+  await node.sql("CREATE MATERIALIZED VIEW counted AS SELECT count(*) AS n FROM shop_t3");
   there("DROP TABLE t3");
   const tables = page.getByRole("region", { name: "Tables of shop" });
   await tables.getByRole("row", { name: /public.t3 stopped/ }).waitFor();
