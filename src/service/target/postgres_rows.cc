@@ -4,6 +4,7 @@
 #include "base/wire.h"
 #include "record/json_string.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cstdio>
@@ -17,8 +18,12 @@ constexpr std::int64_t postgres_epoch_ms = 946'684'800'000;  // the year 2000
 
 void append_scalar_json(std::string& out, PostgresType::Kind kind, std::string_view text) {
     using Is = PostgresType::Kind;
-    const bool ends_in_digit = !text.empty() && text.back() >= '0' && text.back() <= '9';  // not NaN, infinity or BC
-    if ((kind == Is::integer || kind == Is::number) && ends_in_digit) {
+    // Not NaN, infinity or BC, and nothing that needs an escape.
+    const auto is_plain = [text] {
+        return !text.empty() && text.back() >= '0' && text.back() <= '9' &&
+               std::ranges::none_of(text, [](char c) { return c < ' ' || c == '"' || c == '\\'; });
+    };
+    if ((kind == Is::integer || kind == Is::number) && is_plain()) {
         out += text;
     } else if (kind == Is::boolean) {
         out += text == "t" ? "true" : "false";
@@ -28,7 +33,7 @@ void append_scalar_json(std::string& out, PostgresType::Kind kind, std::string_v
     } else if (kind == Is::bytes && text.starts_with("\\x")) {
         append_base64(out += '"', from_hex(text.substr(2)).value_or(""));
         out += '"';
-    } else if (kind == Is::time && ends_in_digit && text.find(' ') == 10) {
+    } else if (kind == Is::time && is_plain() && text.find(' ') == 10) {
         const std::string_view time = text.substr(11);
         out.append("\"").append(text.substr(0, 10)).append("T").append(time.substr(0, time.find('+'))).append("Z\"");
     } else {

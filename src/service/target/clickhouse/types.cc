@@ -310,7 +310,7 @@ ClickHouseType ClickHouseType::named(std::string_view name) {
     const bool is_unsigned = name.starts_with("UInt");
     if (is_unsigned || name.starts_with("Int")) {
         const auto bits = number_from<std::size_t>(name.substr(is_unsigned ? 4 : 3));
-        return bits ? as(Kind::integer, *bits / 8, !is_unsigned) : type;
+        return bits && *bits >= 8 && *bits <= 256 ? as(Kind::integer, *bits / 8, !is_unsigned) : type;
     }
     if (name == "Float32" || name == "Float64") return as(Kind::real, name == "Float32" ? 4 : 8);
     if (name == "Bool") return as(Kind::boolean, 1);
@@ -322,12 +322,13 @@ ClickHouseType ClickHouseType::named(std::string_view name) {
     if (name == "DateTime" || name.starts_with("DateTime(")) return as(Kind::time, 4, false);
     if (unwrap_type(name, "DateTime64")) {
         type.scale = leading_number<int>(name);
-        return as(Kind::time, 8);
+        return type.scale >= 0 && type.scale <= 9 ? as(Kind::time, 8) : type;
     }
     if (unwrap_type(name, "Decimal")) {
         type.precision = leading_number<int>(name);
         type.scale = leading_number<int>(name.substr(name.find(' ') + 1));
         const int digits = type.precision;
+        if (type.scale < 0 || type.scale > digits || digits > 76) return type;
         return as(Kind::decimal, digits <= 9 ? 4 : digits <= 18 ? 8 : digits <= 38 ? 16 : 32);
     }
     for (const char* collection : {"Array", "Map", "Tuple"})
