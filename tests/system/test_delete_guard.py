@@ -107,6 +107,7 @@ def test_delete_guard_refuses_a_join_in_which_a_column_hides_a_member() -> None:
         for statement in ("DELETE FROM u USING bl WHERE id = bl.id", "DELETE FROM bl USING u WHERE bl.id = id",
                           "DELETE FROM u WHERE EXISTS (SELECT 1 FROM bl b WHERE b.id = id)",
                           "DELETE FROM u USING plain p WHERE id = p.id",
+                          "DELETE FROM u USING bl WHERE abs(CAST(id AS INTEGER)) = bl.id",
                           "DELETE FROM u USING (VALUES (1)) AS v (id) WHERE id = v.id",
                           "UPDATE bl SET n = 1 FROM u WHERE id = bl.id"):
             for said in refusal(server, statement, 400), failure(session, statement):

@@ -20,10 +20,17 @@
 namespace weir::statement {
 namespace {
 
-// Whether it has the form id = p.id or p.id = p.id.
+// The first column in an expression such as lower(trim(id)). Without one, the result's path is empty.
+const syntax::Expr& compared_column(const syntax::Expr& side) {
+    for (const syntax::Expr* argument : side.args)
+        if (const syntax::Expr& found = compared_column(*argument); found.kind == syntax::Kind::column) return found;
+    return side;
+}
+
+// Whether it has the form id = p.id or p.id = p.id, also inside of functions and casts.
 bool may_compare_with_itself(const syntax::Expr& expr) {
     if (!expr.is(syntax::Op::equal)) return false;
-    const auto &a = expr.args[0]->bare().path, &b = expr.args[1]->bare().path;
+    const auto &a = compared_column(*expr.args[0]).path, &b = compared_column(*expr.args[1]).path;
     return !a.empty() && !b.empty() && same_text(a.back().text, b.back().text) &&
            (a.size() != b.size() || same_text(a[0].text, b[0].text));
 }
@@ -46,7 +53,8 @@ class DeleteGuard {
         if (!searched_.has_matches) return {};
         for (const syntax::Expr& expr : tree_.exprs) {
             if (expr.kind == syntax::Kind::column) TRY(check_member(expr));
-            if (may_compare_with_itself(expr)) TRY(check_sides_differ(expr.args[0]->bare(), expr.args[1]->bare()));
+            if (may_compare_with_itself(expr))
+                TRY(check_sides_differ(compared_column(*expr.args[0]), compared_column(*expr.args[1])));
         }
         return {};
     }
