@@ -47,7 +47,7 @@ def test_http_sinks_get_past_an_event_that_always_fails():
         server.sql(STREAM)
         send(server, range(100))
         sinks = {"batch_403": "many", "batch_500": "many"}
-        for fault in "403", "429", "504", "silent":
+        for fault in "403", "429", "500", "504", "silent":
             sinks |= {f"call_{fault}": f"one RETURNING INTO answers_{fault}", f"hook_{fault}": "one CONCURRENCY 8"}
         for name, rest in sinks.items():
             server.sql(f"CREATE SINK {name} FROM s INTO {rest} ATTEMPTS 2 TIMEOUT 3s")
@@ -57,6 +57,16 @@ def test_http_sinks_get_past_an_event_that_always_fails():
         has(server, LETTERS, [5] * len(sinks))
         has(server, "SELECT count(*) FROM answers_429", [99])
         assert all(sorted(accepted[name]) == [n for n in range(100) if n != 5] for name in sinks), accepted
+
+
+def test_http_sinks_a_webhook_waits_through_an_outage_that_answers_500():
+    def answer(_):
+        return (500 if len(service.requests) < 12 else 200), {}, {}
+    with Service(answer) as service, Server(env=connection(service.url)) as server:
+        server.sql(STREAM)
+        send(server, range(8))
+        server.sql(HOOK + " ATTEMPTS 1")
+        becomes(lambda: sink(server, "written, refused"), [8, 0], "the sink")
 
 
 def test_http_sinks_repeat_a_timeout_on_a_reused_connection_only_by_their_limits():

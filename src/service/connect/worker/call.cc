@@ -175,11 +175,10 @@ CallOutcome deliver(connection::WebhookSender& sender, const connection::Webhook
     const Status sent = sender.send_rows(request);
     if (sent) return {answered, "", sender.status()};
     const Errc code = sent.error().code;
-    // All events go to one address, so a status such as 404 says nothing about this one.
+    // All events go to one address, so a status such as 404 or 500 says nothing about this one.
     const CallOutcome::Kind kind = code == Errc::invalid_argument || code == Errc::too_large ? refused
                                    : code == Errc::forbidden                                 ? doubtful
                                    : code == Errc::overloaded                                ? throttled
-                                   : is_failure_of_event(sender.status())                    ? failed
                                    : sender.has_connected()                                  ? unavailable
                                                                                              : unreachable;
     return {kind, sent.error().detail, sender.status(), sender.retry_after_ms()};

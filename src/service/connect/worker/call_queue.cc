@@ -165,10 +165,10 @@ void CallQueue::note_answer(const Call& answered) {
 bool CallQueue::is_out_of_attempts(const Call& call) const {
     if (clauses_.attempts == 0) return false;
     if (call.events.size() == 1) return call.attempts_ >= clauses_.attempts;
-    // A batch is then only split, so it need not be singled out. But after a timeout or a 5xx it may have arrived, and
-    // its halves have other ids.
-    const bool was_rejected = call.outcome.kind == CallOutcome::Kind::unavailable && call.outcome.status / 100 == 4 &&
-                              &call == &calls_.front();
+    // A batch is then only split, so it need not be singled out. But after a timeout or a gateway's error it may have
+    // arrived, and its halves have other ids.
+    const bool was_rejected = call.outcome.kind == CallOutcome::Kind::unavailable && call.outcome.status >= 400 &&
+                              call.outcome.status < 502 && &call == &calls_.front();
     return call.attempts_ + (was_rejected ? call.undecided_ : 0) >= (call.is_part ? 1 : clauses_.attempts);
 }
 
