@@ -175,7 +175,8 @@ Result<record::Schema> fresh_columns(sql::CreateStream flow, const sql::FindStre
     flow.schema = {};
     // Only format 6 has SEMANTICS 7, and lets a table FROM TOPIC have columns after value_bytes.
     const bool needs_sixth = flow.query->semantics >= 7 || flow.query->is_from_topic;
-    return TRY(settle_flow(flow, nullptr, find, needs_sixth ? Format::v6 : Format::v5)).schema;
+    const Format format = flow.query->semantics >= 8 ? Format::v7 : needs_sixth ? Format::v6 : Format::v5;
+    return TRY(settle_flow(flow, nullptr, find, format)).schema;
 }
 
 // SELECT * keeps the bytes of events, and reads them by columns that were copied from its source.

@@ -113,7 +113,7 @@ Status settle_view(const CatalogSnapshot& present, const record::Stream& stream,
         Result<apply::FlowPlan> plan = apply::plan_flow(stream, statement, streams_of(present));
         if (!plan && !has_said && statement.semantics < sql::view_semantics) {
             sql::CreateView later = statement;
-            for (const Format format : {Format::v5, Format::v6}) {
+            for (const Format format : {Format::v5, Format::v6, Format::v7}) {
                 later.semantics = sql::newest_semantics(format, true);
                 if (format > present.format && apply::plan_flow(stream, later, streams_of(present)))
                     TRY(require_format(present.format, format, "a join, a subquery or another step of this view"));
