@@ -41,7 +41,7 @@ const text = {
 const { compilerOptions } = JSON.parse(fs.readFileSync(path.join(here, "tsconfig.json"), "utf8"));
 const result = await build({
   absWorkingDir: here,
-  entryPoints: { app: "src/main.tsx" },
+  entryPoints: { app: "src/app/main.tsx" },
   outdir: "out",
   bundle: true,
   splitting: true,
@@ -49,7 +49,7 @@ const result = await build({
   target: "es2022",
   // tsconfig.json names the automatic runtime, which only the type check uses.
   tsconfigRaw: { compilerOptions: { ...compilerOptions, jsx: "react", jsxFactory: "jsxElement", jsxFragmentFactory: "JsxFragment" } },
-  inject: ["src/jsx.ts"],
+  inject: ["src/base/jsx.ts"],
   minify: true,
   legalComments: "none",
   chunkNames: "[name]-[hash]",
@@ -97,7 +97,7 @@ for (const file of result.outputFiles) {
   for (const [from, name] of rename) text = text.split(from).join(name);
   fs.writeFileSync(path.join(to, rename.get(name) ?? name), text);
 }
-for (const name of ["index.html", "icon.svg"]) fs.copyFileSync(path.join(here, "src", name), path.join(to, name));
+for (const name of ["index.html", "icon.svg"]) fs.copyFileSync(path.join(here, "src/app", name), path.join(to, name));
 
 const api = await build({ absWorkingDir: here, entryPoints: ["api/openapi.ts"], bundle: true, format: "esm", write: false });
 const { description } = await import(`data:text/javascript,${encodeURIComponent(api.outputFiles[0].text)}`);

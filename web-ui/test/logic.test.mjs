@@ -20,8 +20,8 @@ async function load(name) {
   buildSync({ entryPoints: [path.join(src, name)], bundle: true, format: "esm", outfile: out, logLevel: "error" });
   return import(pathToFileURL(out).href);
 }
-const json = await load("json.ts");
-const format = await load("format.ts");
+const json = await load("base/json.ts");
+const format = await load("base/format.ts");
 
 test("numbers that a double does not hold keep their digits", () => {
   const big = json.parse('{"id":1712238412889623552,"n":-9223372036854775808,"ok":42,"x":1.5}');
@@ -116,7 +116,7 @@ test("an axis has one scale, and its currency in front", () => {
 });
 
 test("only a tile's own parameters are bound, and only a plain range follows the dashboard", async () => {
-  const { bound, followingRange } = await load("dashboard/parameters.ts");
+  const { bound, followingRange } = await load("sql/parameters.ts");
   assert.deepEqual(bound(`SELECT :a, ':a', x::a, ":a", :b -- :c`, new Map([["a", "'"], ["b", null]])), { query: `SELECT ?1, ':a', x::a, ":a", ?2 -- :c`, params: ["'", null] });
   assert.equal(bound("SELECT :to - :from", new Map([["from", "2026-01-01"], ["to", "2026-01-02"]])).query, "SELECT CAST(?1 AS TIMESTAMP) - CAST(?2 AS TIMESTAMP)");
   assert.throws(() => bound("SELECT :c", new Map()), /no variable c/);
@@ -135,7 +135,7 @@ test("the axes of the histogram have round values", async () => {
 });
 
 test("what is typed into the filter is a condition, or a text to search for", async () => {
-  const { filterSql } = await load("stream/search.ts");
+  const { filterSql } = await load("events/search.ts");
   const fields = [["status", "INTEGER"], ["path", "TEXT"], ["error", "TEXT"], ["ok", "BOOLEAN"], ["http.status", "INTEGER", `payload ->> '$."http.status"'`]].map(([name, type, sql]) => ({ name, type, sql: sql ?? name }));
   const f = (typed, want = typed) => assert.equal(filterSql(typed, fields), want);
   for (const sql of ["status >= 500", "status >= 500 AND path = '/a:b'", "NOT ok", "path LIKE '/a%'", "path is not null", "status IN (1, 2)", "status BETWEEN 1 AND 2", "length(path)", 'path = "error"']) f(sql);
@@ -175,7 +175,7 @@ test("what is typed into the filter is a condition, or a text to search for", as
 });
 
 test("any words become a condition with balanced parentheses and nothing of them outside literals", async () => {
-  const { filterSql, hitsOf } = await load("stream/search.ts");
+  const { filterSql, hitsOf } = await load("events/search.ts");
   const fields = [{ name: "f", type: "TEXT", sql: "f" }];
   const pieces = ["(", ")", " ", " ", '"', "'", "\\", "*", "f:", "NOT ", " OR ", " and ", "x", ";", "--", "["];
   let seed = 1;
@@ -192,7 +192,7 @@ test("any words become a condition with balanced parentheses and nothing of them
 });
 
 test("hits are the texts that the filter searches for, and a link cannot make them slow", async () => {
-  const { filterSql, hitsOf } = await load("stream/search.ts");
+  const { filterSql, hitsOf } = await load("events/search.ts");
   const hits = (typed, text) => text.split(hitsOf([filterSql(typed, [])]) ?? /(?!)/).filter((_, i) => i % 2 === 1);
   assert.deepEqual(hits(`fatal "it's  a.b" NOT (debug OR x) time*out`, "FATAL debug x it's a.b it's axb timed_out"), ["FATAL", "it's a.b", "time", "out"]);
   assert.deepEqual(hits("NOT debug (a) \\d", "debug a \\d 1"), ["a", "\\d"]);
@@ -200,7 +200,7 @@ test("hits are the texts that the filter searches for, and a link cannot make th
 });
 
 test("a file proposes its stream's name", async () => {
-  const { streamNameOf } = await load("stream/columns.ts");
+  const { streamNameOf } = await load("events/columns.ts");
   assert.deepEqual(["Sales (1).csv", "Umsätze.csv", "2026 Q1.csv", "Продажи.csv"].map(streamNameOf), ["sales_1", "umsatze", "upload_2026_q1", "upload"]);
 });
 

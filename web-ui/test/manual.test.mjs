@@ -18,7 +18,7 @@ const ids = new Set(pages.flatMap((p) => [`/manual/${p.id}`, ...p.body.flatMap(i
 test("links within the manual, and from each screen to its topic, lead somewhere", () => {
   const links = pages.flatMap((p) => p.body.flatMap(inside)).filter(([tag]) => tag === "link").map(([, { to }]) => to).filter((to) => to.startsWith("/manual/"));
   assert.ok(links.length > 50);
-  const table = fs.readFileSync(path.join(root, "web-ui/src/pages.ts"), "utf8");
+  const table = fs.readFileSync(path.join(root, "web-ui/src/ui/pages.ts"), "utf8");
   const topics = [...table.matchAll(/ manual: "([^"]+)"/g)].map(([, to]) => `/manual/${to}`);
   assert.equal(topics.length, table.match(/\{ id: "/g).length - 1, "each screen but the manual has its topic");
   assert.deepEqual([...links, ...topics].filter((to) => !ids.has(to)), []);

@@ -18,7 +18,7 @@ async function load(name) {
 const lex = await load("lex.ts");
 const answer = await load("answer.ts");
 const files = await load("export.ts");
-const { ident } = await load("ident.ts");
+const { ident } = await load("../base/ident.ts");
 
 test("tokens put together are the text, whatever it is", () => {
   for (const text of ["SELECT 'a''b', \"c\"\"d\", 1.5e3 -- x\nFROM t /* open", "'open", '"open', "é_1 <> ü;😀", ""])

@@ -1,28 +1,17 @@
 // The form for a new alert: what it watches, the rule for that kind of source, and whom it notifies.
 import { useComputed, useSignal } from "@preact/signals";
-import type { ComponentChildren } from "preact";
-import { get, ident, rows, sql, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { go, sqlPath } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { go, sqlPath } from "../base/router.tsx";
+import { get, ident, rows, sql, useResource } from "../server/api.ts";
+import { loadViews } from "../server/views.ts";
 import { AddConnection } from "../ui/add-connection.tsx";
 import { Field, need, Select, SqlDialog, staysOpen, useFields } from "../ui/form.tsx";
 import { Status } from "../ui/values.tsx";
-import { loadViews } from "../views.ts";
 import { useRowsRule } from "./on-rows.tsx";
 import { useStreamRule } from "./on-stream.tsx";
+import type { Origin } from "./rule.ts";
 
 // What the screen that opens the form is showing. `words` is the filter as it was typed, or "".
-export interface Origin {
-  stream: string;
-  words: string;
-  filter: string;
-}
-export interface Rule {
-  inputs: ComponentChildren;
-  write: () => string; // the query, with EACH and EVERY
-  name: string; // a proposal
-}
-
 const waits = [["", "any time"] as const, ...["1m", "5m", "15m", "1h"].map((span) => [span, f.period(f.durationMs(span)!)] as const)];
 
 async function loadSources(signal: AbortSignal): Promise<{ label: string; stream?: string; from?: string }[]> {

@@ -1,14 +1,14 @@
 // The part of the alert form for a view, a table or a saved query: a sentence, with the last 24 hours below it.
 import { useComputed, useSignal } from "@preact/signals";
 import { useMemo } from "preact/hooks";
-import { ident, quote, sql, useResource } from "../api.ts";
-import * as f from "../format.ts";
+import * as f from "../base/format.ts";
+import { ident, quote, sql, useResource } from "../server/api.ts";
+import { serverNow } from "../server/views.ts";
 import { Chart } from "../ui/chart.tsx";
 import type { Options } from "../ui/choice.tsx";
 import { type Fields, need } from "../ui/form.tsx";
 import { Shown } from "../ui/states.tsx";
-import { serverNow } from "../views.ts";
-import type { Rule } from "./editor.tsx";
+import type { Rule } from "./rule.ts";
 import { groupColumn, type Point, pointsSql, querySql, replay, type Sentence, stepOf, weekMs } from "./sentence.ts";
 
 const combines: Options<Sentence["combine"]> = [["sum", "the sum of"], ["max", "the highest"], ["min", "the lowest"], ["avg", "the average"]];

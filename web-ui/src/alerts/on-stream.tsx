@@ -1,13 +1,13 @@
 // The part of the alert form for a stream: how many of its newest events match a condition, or which share of them.
 import { useComputed } from "@preact/signals";
-import { get, ident, quote, sql, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import type { LiveEvent } from "../live.ts";
-import type { StreamInfo } from "../stream/about.tsx";
-import { type Field as Column, fieldsOf, sampleSize } from "../stream/fields.ts";
-import { filterSql } from "../stream/search.ts";
+import * as f from "../base/format.ts";
+import { type Field as Column, fieldsOf, sampleSize } from "../events/fields.ts";
+import { filterSql } from "../events/search.ts";
+import { get, ident, quote, sql, useResource } from "../server/api.ts";
+import type { LiveEvent } from "../server/live.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { Field, type Fields, need, Select } from "../ui/form.tsx";
-import type { Origin, Rule } from "./editor.tsx";
+import type { Origin, Rule } from "./rule.ts";
 
 const comparisons = [[">=", "is at least"], ["=", "is"], ["IS NOT", "is not"], ["<", "is less than"], ["contains", "contains"]] as const;
 const periods = (all: string[]) => all.map((span) => [span, f.period(f.durationMs(span)!)] as const);

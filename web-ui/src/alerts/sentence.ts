@@ -1,5 +1,5 @@
 // An alert as a sentence: the SQL that it stands for, and when it would have fired.
-import { ident } from "../sql/ident.ts";
+import { ident } from "../base/ident.ts";
 
 export interface Sentence {
   source: string; // what follows FROM

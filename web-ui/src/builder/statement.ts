@@ -1,8 +1,8 @@
 // The measures that the chart builder offers, and the SQL that it writes.
-import { ident } from "../sql/ident.ts";
-import { type Field, literal, tokenAt } from "../stream/fields.ts";
-import { whereOf } from "../stream/scope.ts";
-import { columnName, fieldItem, numberSql } from "../stream/statements.ts";
+import { ident } from "../base/ident.ts";
+import { type Field, literal, tokenAt } from "../events/fields.ts";
+import { whereOf } from "../events/scope.ts";
+import { columnName, fieldItem, numberSql } from "../events/statements.ts";
 
 export interface Metric {
   name: string;

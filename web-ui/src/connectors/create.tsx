@@ -1,6 +1,6 @@
 // Dialogs that write CREATE SINK and CREATE SOURCE.
 import type { ComponentChildren } from "preact";
-import { ident, quote, rows, useResource } from "../api.ts";
+import { ident, quote, rows, useResource } from "../server/api.ts";
 import { AddConnection } from "../ui/add-connection.tsx";
 import { Check, Field, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
 

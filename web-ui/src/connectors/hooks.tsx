@@ -1,6 +1,6 @@
 // The hooks of this node's settings, and what became of their requests.
-import * as f from "../format.ts";
-import { Link } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { Link } from "../base/router.tsx";
 import { Count, Status, Time, Wide } from "../ui/values.tsx";
 
 export interface Hook {

@@ -1,6 +1,6 @@
 // Those who come and read by themselves: sessions on the PostgreSQL port, and clients of the Iceberg catalog.
-import * as f from "../format.ts";
-import { Link } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { Link } from "../base/router.tsx";
 import { Count, Time, Wide } from "../ui/values.tsx";
 
 export interface Session { pid: number; key: string | null; client: string; application: string | null; tls: boolean; started_at: string; state: string; cursors: number }

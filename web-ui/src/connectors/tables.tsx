@@ -1,6 +1,6 @@
 // The tables of a PostgreSQL source: the state of each, and how far its copy has come.
 import { useSignal } from "@preact/signals";
-import * as f from "../format.ts";
+import * as f from "../base/format.ts";
 import { Count, Status, type Tone, Wide } from "../ui/values.tsx";
 
 export interface SourceTable {

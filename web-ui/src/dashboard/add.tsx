@@ -1,16 +1,16 @@
 // "Add to dashboard": a button beside a chart, and its dialog.
 import { useSignal } from "@preact/signals";
-import { get, useResource } from "../api.ts";
-import { durationMs } from "../format.ts";
-import { may } from "../me.ts";
-import { go } from "../router.tsx";
+import { durationMs } from "../base/format.ts";
+import { go } from "../base/router.tsx";
+import { get, useResource } from "../server/api.ts";
+import { may } from "../server/me.ts";
+import { followingRange } from "../sql/parameters.ts";
+import { Check, Field, FormDialog } from "../ui/form.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Shown } from "../ui/states.tsx";
-import { Check, Field, FormDialog } from "../ui/form.tsx";
 import { withFittingBuckets } from "./buckets.ts";
 import { filterableIn, lackedBy, withVariables } from "./filters.ts";
 import { change, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, type Tile, usualRange, zoneOf } from "./model.ts";
-import { followingRange } from "./parameters.ts";
 
 // The dashboard that was open last in this tab: new tiles go there by default.
 export const recent = { name: "" };

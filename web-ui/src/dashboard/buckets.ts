@@ -1,5 +1,5 @@
 // Bucket sizes that fit a time range. A size that is marked, as in bucket(ts, '1m' /* auto */), follows the range.
-import { durationMs } from "../format.ts";
+import { durationMs } from "../base/format.ts";
 
 export const buckets = ["1s", "5s", "10s", "30s", "1m", "5m", "10m", "30m", "1h", "3h", "12h", "1d", "7d", "1mo", "12mo"];
 

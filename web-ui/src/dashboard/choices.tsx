@@ -1,12 +1,12 @@
 // The time range and the variables that a viewer has chosen. They are in the address; the dashboard has the defaults.
-import { tokensIn, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { plain } from "../json.ts";
-import { setQuery } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { plain } from "../base/json.ts";
+import { setQuery } from "../base/router.tsx";
+import { tokensIn, useResource } from "../server/api.ts";
+import { serverNow } from "../server/views.ts";
+import { namesIn, usesRange, type Values } from "../sql/parameters.ts";
 import { Icon } from "../ui/icons.tsx";
-import { serverNow } from "../views.ts";
 import { type Dashboard, ranges, usualRange, type Variable, zoneOf } from "./model.ts";
-import { namesIn, usesRange, type Values } from "./parameters.ts";
 
 const choicesMost = 200;
 

@@ -1,10 +1,10 @@
 // The dialogs that change a dashboard: one tile, a filter, its settings, its link.
 import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
-import { text, useResource } from "../api.ts";
-import { parse } from "../json.ts";
-import { places } from "../prefs.ts";
-import { link } from "../router.tsx";
+import { parse } from "../base/json.ts";
+import { places } from "../base/prefs.ts";
+import { link } from "../base/router.tsx";
+import { text, useResource } from "../server/api.ts";
 import { charts, type Display, refreshes } from "../sql/display.ts";
 import { Copy } from "../ui/copy.tsx";
 import { Dialog } from "../ui/dialog.tsx";

@@ -1,13 +1,13 @@
 // From a point of a chart to the events behind it.
-import { plain } from "../json.ts";
-import { go, streamPath } from "../router.tsx";
-import { say } from "../say.ts";
+import { plain } from "../base/json.ts";
+import { go, streamPath } from "../base/router.tsx";
+import { say } from "../base/say.ts";
+import { literal } from "../events/fields.ts";
+import { eventTimeSql, timeLiteral } from "../events/scope.ts";
 import type { Picked } from "../sql/drawing.ts";
-import { literal } from "../stream/fields.ts";
-import { eventTimeSql, timeLiteral } from "../stream/scope.ts";
+import type { Values } from "../sql/parameters.ts";
 import { streamInfo } from "./filters.ts";
 import { bucketedTime, expressionOf, filtersOf, outlineOf, rangedTime } from "./outline.ts";
-import type { Values } from "./parameters.ts";
 
 // Whether a point stands for events: a chart over time needs to know which time its axis rounds.
 export function leadsToEvents(sql: string, timeColumn?: string): boolean {

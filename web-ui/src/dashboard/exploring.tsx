@@ -1,11 +1,12 @@
 // What a viewer with a key gets beyond a tile's rows: a number's history, zooming, the events, and the tile's menu.
 import { untracked } from "@preact/signals";
-import { tokens } from "../api.ts";
-import { full } from "../format.ts";
-import { Link } from "../router.tsx";
+import { full } from "../base/format.ts";
+import { Link } from "../base/router.tsx";
+import { tokens } from "../server/api.ts";
 import { displayPath } from "../sql/display.ts";
 import type { Picked } from "../sql/drawing.ts";
 import { download } from "../sql/export.ts";
+import { bound, usesRange, withLiterals } from "../sql/parameters.ts";
 import { Dropdown } from "../ui/dropdown.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { bucketFor, withFittingBuckets } from "./buckets.ts";
@@ -13,7 +14,6 @@ import { boundsOf, type Chosen, spanMsOf, valuesOf, zoomTo } from "./choices.tsx
 import { leadsToEvents, showEvents } from "./events.ts";
 import type { Tile } from "./model.ts";
 import { trendSql } from "./outline.ts";
-import { bound, usesRange, withLiterals } from "./parameters.ts";
 import type { Exploring } from "./tile.tsx";
 
 const numberIn = (token = "null") => (Number.isFinite(Number(token)) ? Number(token) : null);

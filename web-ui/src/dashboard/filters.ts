@@ -1,12 +1,12 @@
 // Writes a dashboard's variables into the SQL of tiles whose source has a field of that name.
-import { get, ident, type Problem, sql } from "../api.ts";
-import type { LiveEvent } from "../live.ts";
-import type { StreamInfo } from "../stream/about.tsx";
-import { fieldsOf, sampleSize } from "../stream/fields.ts";
-import { columnName } from "../stream/statements.ts";
+import { fieldsOf, sampleSize } from "../events/fields.ts";
+import { columnName } from "../events/statements.ts";
+import { get, ident, type Problem, sql } from "../server/api.ts";
+import type { LiveEvent } from "../server/live.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
+import { namesIn } from "../sql/parameters.ts";
 import type { Dashboard, Tile, Variable } from "./model.ts";
 import { outlineOf, rangedTime, withCondition } from "./outline.ts";
-import { namesIn } from "./parameters.ts";
 
 // By a variable's name, the SQL that reads the field as text.
 export type Filterable = Map<string, string>;

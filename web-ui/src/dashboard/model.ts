@@ -1,6 +1,6 @@
 // Dashboards as the API has them.
-import { get, text } from "../api.ts";
-import { shownZone } from "../calendar.ts";
+import { shownZone } from "../base/calendar.ts";
+import { get, text } from "../server/api.ts";
 import type { Display } from "../sql/display.ts";
 
 export interface Tile {

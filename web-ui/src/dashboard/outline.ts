@@ -1,7 +1,7 @@
 // The parts of a SELECT over one stream or view, so that the page can filter it, add a trend, and link to its events.
 // Joins, unions and WITH have no outline.
-import { ident } from "../sql/ident.ts";
-import { skipped, type Values, withLiterals } from "./parameters.ts";
+import { ident } from "../base/ident.ts";
+import { skipped, type Values, withLiterals } from "../sql/parameters.ts";
 
 export interface Outline {
   source: string;

@@ -2,20 +2,20 @@
 import { type Signal, useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
-import { node, type Resource, useResource } from "../api.ts";
-import { labelIn, wallLabel } from "../calendar.ts";
-import * as f from "../format.ts";
-import { plain } from "../json.ts";
-import { listen, socketBlocked, type Subscription } from "../live.ts";
-import { visible } from "../prefs.ts";
+import { labelIn, wallLabel } from "../base/calendar.ts";
+import * as f from "../base/format.ts";
+import { plain } from "../base/json.ts";
+import { visible } from "../base/prefs.ts";
+import type { Column } from "../base/schema.ts";
+import { node, type Resource, useResource } from "../server/api.ts";
+import { listen, socketBlocked, type Subscription } from "../server/live.ts";
+import { serverNow } from "../server/views.ts";
 import { AnswerReader, apart, cells, isNumber } from "../sql/answer.ts";
-import type { Column } from "../sql/catalog.ts";
 import { draw, type Picked, rolesOf } from "../sql/drawing.ts";
 import { Figure, type History } from "../sql/figure.tsx";
 import { calendarsOf } from "../sql/shape.ts";
 import { Icon } from "../ui/icons.tsx";
 import { Time } from "../ui/values.tsx";
-import { serverNow } from "../views.ts";
 import type { Tile } from "./model.ts";
 
 export interface Answer {

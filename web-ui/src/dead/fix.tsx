@@ -1,16 +1,16 @@
 // Fixing a dead letter, and then all that are like it. Each step is a dry run first.
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import { get, ident, type Problem, quote, rows, text, useResource } from "../api.ts";
-import { isResentSql, type Picked, pickedSql } from "../dead.ts";
-import * as f from "../format.ts";
-import { parse } from "../json.ts";
-import { Link, streamPath } from "../router.tsx";
-import type { StreamInfo } from "../stream/about.tsx";
-import { labelOf, membersOf, tokenAt } from "../stream/fields.ts";
+import * as f from "../base/format.ts";
+import { parse } from "../base/json.ts";
+import { Link, streamPath } from "../base/router.tsx";
+import { labelOf, membersOf, tokenAt } from "../events/fields.ts";
+import { get, ident, type Problem, quote, rows, text, useResource } from "../server/api.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { cliOf, Copy, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Status, type Tone } from "../ui/values.tsx";
+import { isResentSql, type Picked, pickedSql } from "./letters.ts";
 
 interface Resent {
   id: number;

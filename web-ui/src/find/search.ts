@@ -1,9 +1,9 @@
 // Searches streams, dead letters and late rows for a value. A large stream is read in slices of time, newest first, so
 // that no query runs long and results appear as they are found.
-import { get, ident, Problem, rows } from "../api.ts";
-import { isResentSql } from "../dead.ts";
-import { millis } from "../format.ts";
-import { containsSql } from "../stream/fields.ts";
+import { millis } from "../base/format.ts";
+import { isResentSql } from "../dead/letters.ts";
+import { containsSql } from "../events/fields.ts";
+import { get, ident, Problem, rows } from "../server/api.ts";
 
 export const listedMost = 200; // of each stream, and of its dead letters
 const sliceEvents = 200_000;

@@ -1,8 +1,8 @@
 // What needs attention: a sentence and a button for each alert that fires. The page has no thresholds of its own.
 import { useSignal } from "@preact/signals";
-import { rows } from "../api.ts";
-import * as f from "../format.ts";
-import { Link, streamPath, viewPath } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { Link, streamPath, viewPath } from "../base/router.tsx";
+import { rows } from "../server/api.ts";
 import { Icon, type IconName } from "../ui/icons.tsx";
 
 // A user's alert has one for all its groups. A built-in alert has one for each object.

@@ -1,7 +1,7 @@
 // What each key has used, and the audit trail.
-import { rows, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { Link, query, setQuery } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { Link, query, setQuery } from "../base/router.tsx";
+import { rows, useResource } from "../server/api.ts";
 import { Choice, plainly } from "../ui/choice.tsx";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Shown } from "../ui/states.tsx";

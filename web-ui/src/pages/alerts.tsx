@@ -1,11 +1,11 @@
 // Alerts: what fires now, silences, and the form for a new one.
 import { useSignal } from "@preact/signals";
 import { AlertDialog } from "../alerts/editor.tsx";
-import { ident, Problem, quote, rows, sql, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { may } from "../me.ts";
-import { Link, query, setQuery, sqlPath } from "../router.tsx";
-import { say } from "../say.ts";
+import * as f from "../base/format.ts";
+import { Link, query, setQuery, sqlPath } from "../base/router.tsx";
+import { say } from "../base/say.ts";
+import { ident, Problem, quote, rows, sql, useResource } from "../server/api.ts";
+import { may } from "../server/me.ts";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
 import { Shown } from "../ui/states.tsx";

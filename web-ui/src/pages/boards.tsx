@@ -1,7 +1,7 @@
 // The node's own measurements, as boards: what came in, what was applied, the disk and the memory, who asks.
-import { useResource } from "../api.ts";
-import { type History, historyPath, loadHistory, spans } from "../history.ts";
-import { Link, query, setQuery, sqlPath } from "../router.tsx";
+import { Link, query, setQuery, sqlPath } from "../base/router.tsx";
+import { useResource } from "../server/api.ts";
+import { type History, historyPath, loadHistory, spans } from "../server/history.ts";
 import { Chart } from "../ui/chart.tsx";
 import { Choice } from "../ui/choice.tsx";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";

@@ -1,14 +1,14 @@
 // The nodes: who leads, who lags or is away, what another failure would do, and why leaders changed.
-import { ask, type Resource, rows, useResource } from "../api.ts";
-import { type Cluster, type ClusterNode, loadCluster, trouble } from "../cluster.ts";
-import * as f from "../format.ts";
-import { type History, loadHistory, now, usePresent } from "../history.ts";
-import { Link } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { Link } from "../base/router.tsx";
+import { ask, type Resource, rows, useResource } from "../server/api.ts";
+import { type Cluster, type ClusterNode, loadCluster, trouble } from "../server/cluster.ts";
+import { type History, loadHistory, now, usePresent } from "../server/history.ts";
+import { about, serverNow } from "../server/views.ts";
 import { Chart } from "../ui/chart.tsx";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Shown } from "../ui/states.tsx";
 import { Count, Meter, Says, Status, Time, Wide } from "../ui/values.tsx";
-import { about, serverNow } from "../views.ts";
 
 interface Looked extends Cluster {
   notReady: string; // "" or why

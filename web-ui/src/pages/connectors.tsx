@@ -1,15 +1,15 @@
 // Sinks, sources and their connections: state, lag, what was refused, and pausing.
 import { useSignal } from "@preact/signals";
-import { ident, Problem, rows, sql, text, useResource } from "../api.ts";
+import * as f from "../base/format.ts";
+import { parse } from "../base/json.ts";
+import { Link } from "../base/router.tsx";
+import { say } from "../base/say.ts";
 import { SinkDialog, SourceDialog } from "../connectors/create.tsx";
 import { type Hook, Hooks, hooksStatement } from "../connectors/hooks.tsx";
 import { IcebergCatalog, PostgresSessions, type Session } from "../connectors/readers.tsx";
 import { type SourceTable, SourceTables, sourceTablesStatement } from "../connectors/tables.tsx";
-import * as f from "../format.ts";
-import { parse } from "../json.ts";
-import { may } from "../me.ts";
-import { Link } from "../router.tsx";
-import { say } from "../say.ts";
+import { ident, Problem, rows, sql, text, useResource } from "../server/api.ts";
+import { may } from "../server/me.ts";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
 import { Opener } from "../ui/form.tsx";

@@ -1,15 +1,15 @@
 // The consumer groups of the Kafka port: how far each is behind, who reads which partition, and a way to move offsets.
 // Below them, the transactions that are open.
 import { useSignal } from "@preact/signals";
-import { ask, get, quote, rows, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { may } from "../me.ts";
-import type { PageProps } from "../pages.ts";
-import { go, Link, streamPath } from "../router.tsx";
-import { say } from "../say.ts";
+import * as f from "../base/format.ts";
+import { go, Link, streamPath } from "../base/router.tsx";
+import { say } from "../base/say.ts";
+import { ask, get, quote, rows, useResource } from "../server/api.ts";
+import { may } from "../server/me.ts";
 import { Choice } from "../ui/choice.tsx";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
+import type { PageProps } from "../ui/pages.ts";
 import { Empty, Shown } from "../ui/states.tsx";
 import { Count, Status, Tile, Wide } from "../ui/values.tsx";
 

@@ -1,7 +1,10 @@
 // The list of dashboards, and one of them: in the frame, or alone on a wall screen (?wall, or a shared link).
 import { untracked, useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import { answerTo, get, node, text, useResource } from "../api.ts";
+import * as f from "../base/format.ts";
+import { useKeys } from "../base/keys.ts";
+import { go, Link, query, streamPath, viewPath } from "../base/router.tsx";
+import { say } from "../base/say.ts";
 import { recent } from "../dashboard/add.tsx";
 import { withFittingBuckets } from "../dashboard/buckets.ts";
 import { boundsOf, Choices, chosenOf, ChosenText, ignoredBy, keyOf, spanMsOf, valuesOf } from "../dashboard/choices.tsx";
@@ -10,22 +13,19 @@ import { draftOf } from "../dashboard/draft.ts";
 import { exploringOf } from "../dashboard/exploring.tsx";
 import { Handle } from "../dashboard/handle.tsx";
 import { columnsOf, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, sharedApi, type Tile, withTileMoved, zoneOf } from "../dashboard/model.ts";
-import { bound, usesRange } from "../dashboard/parameters.ts";
 import { TileBox, useNow } from "../dashboard/tile.tsx";
-import * as f from "../format.ts";
-import { useKeys } from "../keys.ts";
-import { may } from "../me.ts";
-import { isWall, type PageProps } from "../pages.ts";
-import { go, Link, query, streamPath, viewPath } from "../router.tsx";
-import { say } from "../say.ts";
+import { answerTo, get, node, text, useResource } from "../server/api.ts";
+import { may } from "../server/me.ts";
+import { loadViews } from "../server/views.ts";
+import { bound, usesRange } from "../sql/parameters.ts";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { Field, FormDialog } from "../ui/form.tsx";
 import { Icon } from "../ui/icons.tsx";
+import { isWall, type PageProps } from "../ui/pages.ts";
 import { Empty, Failed, Loading, Shown } from "../ui/states.tsx";
 import { Name, Status } from "../ui/values.tsx";
-import { loadViews } from "../views.ts";
 
 export default function Dashboards({ rest: [name] }: PageProps) {
   const link = query.value.get("link");

@@ -1,15 +1,16 @@
 // Refused events: which, why, their bytes, and a way to repair and send them again.
 import { signal, useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
-import { rows, useResource } from "../api.ts";
-import { exportLetters, exportSql, type Filter, type Group, groupsSql, type Letter, lettersSql, loadBytes, meanings, openLetter, pathIn, type Picked, type Range, ranges, type Refusing, refusingSql, streamsMost } from "../dead.ts";
+import * as f from "../base/format.ts";
+import { parse, pretty } from "../base/json.ts";
+import { Link, query, setQuery, streamPath } from "../base/router.tsx";
+import { say } from "../base/say.ts";
 import { Fix } from "../dead/fix.tsx";
-import * as f from "../format.ts";
-import { parse, pretty } from "../json.ts";
-import { may } from "../me.ts";
-import { Link, query, setQuery, streamPath } from "../router.tsx";
-import { say } from "../say.ts";
-import { labelOf } from "../stream/fields.ts";
+import { exportLetters, exportSql, type Filter, type Group, groupsSql, type Letter, lettersSql, loadBytes, meanings, openLetter, pathIn, type Picked, type Range, ranges, type Refusing, refusingSql, streamsMost } from "../dead/letters.ts";
+import { labelOf } from "../events/fields.ts";
+import { rows, useResource } from "../server/api.ts";
+import { may } from "../server/me.ts";
+import { moment } from "../server/views.ts";
 import { textOf } from "../ui/bytes.tsx";
 import { Choice, plainly } from "../ui/choice.tsx";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
@@ -17,7 +18,6 @@ import { Icon } from "../ui/icons.tsx";
 import { Payload, preview } from "../ui/payload.tsx";
 import { save } from "../ui/save.ts";
 import { Empty, Shown } from "../ui/states.tsx";
-import { moment } from "../views.ts";
 import { Count, Says, Status, Time } from "../ui/values.tsx";
 
 const rangeNow = (): Range => {

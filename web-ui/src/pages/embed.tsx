@@ -1,13 +1,13 @@
 // A dashboard in a frame of another site: /embed/NAME?token=. It reads everything through the one route that its token
 // opens, and never sees SQL.
 import { untracked } from "@preact/signals";
-import { apiKey, get, text, useResource } from "../api.ts";
+import { query } from "../base/router.tsx";
 import { Choices, chosenOf, ignoredBy, keyOf, valuesOf } from "../dashboard/choices.tsx";
 import { columnsOf, type Dashboard, dashboardApi, type Tile, type Variable, zoneOf } from "../dashboard/model.ts";
-import { namesIn, usesRange } from "../dashboard/parameters.ts";
 import { TileBox, useNow } from "../dashboard/tile.tsx";
-import type { PageProps } from "../pages.ts";
-import { query } from "../router.tsx";
+import { apiKey, get, text, useResource } from "../server/api.ts";
+import { namesIn, usesRange } from "../sql/parameters.ts";
+import type { PageProps } from "../ui/pages.ts";
 import { Empty, Loading } from "../ui/states.tsx";
 
 type Hidden<T> = Omit<T, "sql"> & { parameters?: string[] };

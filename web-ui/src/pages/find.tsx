@@ -1,13 +1,13 @@
 // One value, wherever it is: a timeline of the events that contain it, each with its outcome.
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
-import { ident, type Problem } from "../api.ts";
-import { letterPath, pathIn } from "../dead.ts";
+import * as f from "../base/format.ts";
+import { useKeys } from "../base/keys.ts";
+import { Link, query, setQuery, streamPath, viewPath } from "../base/router.tsx";
+import { letterPath, pathIn } from "../dead/letters.ts";
+import { containsSql, labelOf, membersOf, shortText } from "../events/fields.ts";
 import { find, type Hit, listedMost, type Search, type Source } from "../find/search.ts";
-import * as f from "../format.ts";
-import { useKeys } from "../keys.ts";
-import { Link, query, setQuery, streamPath, viewPath } from "../router.tsx";
-import { containsSql, labelOf, membersOf, shortText } from "../stream/fields.ts";
+import { ident, type Problem } from "../server/api.ts";
 import { Choice, plainly } from "../ui/choice.tsx";
 import { CopyAs, formsOf } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";

@@ -1,8 +1,8 @@
 // Who can use the server: the keys of the settings and the catalog, and the users of single sign-on.
 import { signal, useSignal } from "@preact/signals";
-import { get, origin, rows, setApiKey, text, useResource } from "../api.ts";
-import { parse } from "../json.ts";
-import { say } from "../say.ts";
+import { parse } from "../base/json.ts";
+import { say } from "../base/say.ts";
+import { get, origin, rows, setApiKey, text, useResource } from "../server/api.ts";
 import { logIn } from "../ui/account.tsx";
 import { cliOf, Copy, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";

@@ -2,12 +2,12 @@
 import { h, type ComponentChild } from "preact";
 import { useEffect } from "preact/hooks";
 import type { ManualNode, ManualPage } from "manual:text";
-import { origin, usePart } from "../api.ts";
-import { loadManual } from "../manual.ts";
-import type { PageProps } from "../pages.ts";
-import { hash, Link, sqlPath } from "../router.tsx";
+import { hash, Link, sqlPath } from "../base/router.tsx";
+import { origin, usePart } from "../server/api.ts";
 import { Copy } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
+import { loadManual } from "../ui/manual.ts";
+import type { PageProps } from "../ui/pages.ts";
 import { Nowhere, Shown } from "../ui/states.tsx";
 
 export default function Manual({ rest }: PageProps) {

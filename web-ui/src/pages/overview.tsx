@@ -1,17 +1,17 @@
 // The path of an event from ingest to views, what needs attention, the pipeline, the busiest streams, and the machine.
 import { useRef } from "preact/hooks";
-import { ask, get, node, rows, useResource } from "../api.ts";
-import { cluster, trouble } from "../cluster.ts";
-import * as f from "../format.ts";
-import { type History, historyPath, loadHistory, now, spans, usePresent } from "../history.ts";
-import { type Lagging, loadLags } from "../lag.ts";
-import { socketBlocked } from "../live.ts";
+import * as f from "../base/format.ts";
+import { Link, streamPath } from "../base/router.tsx";
 import { Attention, type Fault, faultInWords, loadFaults } from "../overview/attention.tsx";
 import { type Edge, inOrder, loadEdges, Tree, useGraph } from "../pipeline/tree.tsx";
-import { Link, streamPath } from "../router.tsx";
-import { busiestFirst, everyMs, isSilent, lastEvent, loadStreams, rateOf, type StreamRow } from "../streams.ts";
+import { ask, get, node, rows, useResource } from "../server/api.ts";
+import { cluster, trouble } from "../server/cluster.ts";
+import { type History, historyPath, loadHistory, now, spans, usePresent } from "../server/history.ts";
+import { type Lagging, loadLags } from "../server/lag.ts";
+import { socketBlocked } from "../server/live.ts";
+import { busiestFirst, everyMs, isSilent, lastEvent, loadStreams, rateOf, type StreamRow } from "../server/streams.ts";
+import { useFirstRun } from "../stream/first-run.tsx";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
-import { useFirstRun } from "../ui/first-run.tsx";
 import { SpanChoice, spanNow } from "../ui/span.tsx";
 import { Spark } from "../ui/spark.tsx";
 import { Shown } from "../ui/states.tsx";

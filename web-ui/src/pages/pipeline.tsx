@@ -1,12 +1,12 @@
 // The whole pipeline, with a filter. The overview shows its busiest part.
 import { useRef } from "preact/hooks";
-import { useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { usePresent } from "../history.ts";
-import { type Lagging, loadLags } from "../lag.ts";
+import * as f from "../base/format.ts";
+import { Link, query, setQuery } from "../base/router.tsx";
 import { type Edge, edgesFrom, inOrder, loadEdges, statement, Tree, trouble, useGraph } from "../pipeline/tree.tsx";
-import { Link, query, setQuery } from "../router.tsx";
-import { loadStreams, type StreamRow } from "../streams.ts";
+import { useResource } from "../server/api.ts";
+import { usePresent } from "../server/history.ts";
+import { type Lagging, loadLags } from "../server/lag.ts";
+import { loadStreams, type StreamRow } from "../server/streams.ts";
 import { CopyAs, formsOf } from "../ui/copy.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { useSteady } from "../ui/steady.ts";

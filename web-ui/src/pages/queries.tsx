@@ -1,12 +1,12 @@
 // Queries that were kept on the server, for everybody who may read.
 import { useSignal } from "@preact/signals";
-import { get, text, useResource } from "../api.ts";
+import { withUnit } from "../base/format.ts";
+import { Link, query, setQuery } from "../base/router.tsx";
+import { say } from "../base/say.ts";
 import { AddToDashboard } from "../dashboard/add.tsx";
-import { namesIn } from "../dashboard/parameters.ts";
-import { withUnit } from "../format.ts";
-import { may } from "../me.ts";
-import { Link, query, setQuery } from "../router.tsx";
-import { say } from "../say.ts";
+import { get, text, useResource } from "../server/api.ts";
+import { may } from "../server/me.ts";
+import { namesIn } from "../sql/parameters.ts";
 import { SaveDialog, savedPath, type SavedQuery } from "../sql/saved.tsx";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";

@@ -1,9 +1,9 @@
 // Running and recent queries of this node, and a way to cancel them.
 import { useSignal } from "@preact/signals";
-import { pageMark, Problem, rows, sql, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { Link, query, setQuery } from "../router.tsx";
-import { say } from "../say.ts";
+import * as f from "../base/format.ts";
+import { Link, query, setQuery } from "../base/router.tsx";
+import { say } from "../base/say.ts";
+import { pageMark, Problem, rows, sql, useResource } from "../server/api.ts";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { Count, Status, Time, type Tone, Wide } from "../ui/values.tsx";

@@ -1,10 +1,10 @@
 // The subjects of the schema registry, and what changed between the versions of one.
 import { useMemo } from "preact/hooks";
-import { get, quote, rows, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { pretty } from "../json.ts";
-import { Link, query, setQuery } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { pretty } from "../base/json.ts";
+import { Link, query, setQuery } from "../base/router.tsx";
 import { diff } from "../schemas/diff.ts";
+import { get, quote, rows, useResource } from "../server/api.ts";
 import { cliOf, Copy, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { Time, Wide } from "../ui/values.tsx";

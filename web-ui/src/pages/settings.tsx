@@ -1,8 +1,8 @@
 // What the server was told, by whom, and what this browser was told.
-import { rows, useResource } from "../api.ts";
-import { ago, millis, zoneName } from "../format.ts";
-import { letterKeys, place, places, theme, zone } from "../prefs.ts";
-import { query, setQuery } from "../router.tsx";
+import { ago, millis, zoneName } from "../base/format.ts";
+import { letterKeys, place, places, theme, zone } from "../base/prefs.ts";
+import { query, setQuery } from "../base/router.tsx";
+import { rows, useResource } from "../server/api.ts";
 import { Choice } from "../ui/choice.tsx";
 import { CopyAs, formsOf } from "../ui/copy.tsx";
 import { Empty, Shown } from "../ui/states.tsx";

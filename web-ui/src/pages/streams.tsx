@@ -1,15 +1,15 @@
 // Every stream, with one request: what comes in, what is kept, what went wrong.
 import { useRef } from "preact/hooks";
-import { quote, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { useKeys } from "../keys.ts";
-import { may } from "../me.ts";
-import { Link, query, setQuery, streamPath } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { useKeys } from "../base/keys.ts";
+import { Link, query, setQuery, streamPath } from "../base/router.tsx";
+import { quote, useResource } from "../server/api.ts";
+import { may } from "../server/me.ts";
+import { busiestFirst, everyMs, isSilent, lastEvent, lastEventMs, loadStreams, looks, rateOf, ratesOf, type StreamRow } from "../server/streams.ts";
+import { useFirstRun } from "../stream/first-run.tsx";
 import { Later } from "../stream/later.tsx";
-import { busiestFirst, everyMs, isSilent, lastEvent, lastEventMs, loadStreams, looks, rateOf, ratesOf, type StreamRow } from "../streams.ts";
 import { Choice } from "../ui/choice.tsx";
 import { cliOf, CopyAs, curlOf, formsOf } from "../ui/copy.tsx";
-import { useFirstRun } from "../ui/first-run.tsx";
 import { Opener } from "../ui/form.tsx";
 import { type Column, Rows } from "../ui/rows.tsx";
 import { Spark } from "../ui/spark.tsx";

@@ -1,16 +1,16 @@
 // Traces: the requests of each service, and the slowest and the failed ones among them. /traces/ID is one trace.
 import { useSignal } from "@preact/signals";
-import { get, ident, origin, quote, rows, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import type { PageProps } from "../pages.ts";
-import { go, Link, query, setQuery } from "../router.tsx";
-import type { StreamInfo } from "../stream/about.tsx";
+import * as f from "../base/format.ts";
+import { go, Link, query, setQuery } from "../base/router.tsx";
+import { isNarrowed, rangeSql, timeColumns, whereOf } from "../events/scope.ts";
+import { get, ident, origin, quote, rows, useResource } from "../server/api.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { Chip, RangeChip, RangeChoice } from "../stream/range.tsx";
-import { isNarrowed, rangeSql, timeColumns, whereOf } from "../stream/scope.ts";
 import { duration, hasFailed, isRequest, service, type Span, spanItems, spansStream, tracesPath } from "../traces/spans.ts";
 import { took, Trace } from "../traces/trace.tsx";
 import { CopyAs, formsOf } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
+import type { PageProps } from "../ui/pages.ts";
 import { Empty, Shown } from "../ui/states.tsx";
 import { Count, Status, Time } from "../ui/values.tsx";
 

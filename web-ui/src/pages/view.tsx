@@ -1,19 +1,19 @@
 // One view: its rows as they change, its open windows against the watermark, what came too late, how it is made.
-import { ident, quote, rows, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { HealthNotice } from "../health.tsx";
-import { may } from "../me.ts";
-import type { PageProps } from "../pages.ts";
+import * as f from "../base/format.ts";
+import { Link, query, sqlPath, streamPath, viewPath, windowPath } from "../base/router.tsx";
 import { SqlEditor } from "../pipeline/edit.tsx";
-import { Link, query, sqlPath, streamPath, viewPath, windowPath } from "../router.tsx";
-import { Copy, CopyAs, curlOf, formsOf } from "../ui/copy.tsx";
+import { ident, quote, rows, useResource } from "../server/api.ts";
+import { may } from "../server/me.ts";
+import { about, type Definition, hasFixedWindows, kindOf, limitShare, loadStanding, openCount, readDefinition, reason, serverNow, type Standing, standing } from "../server/views.ts";
 import { Folded } from "../ui/bytes.tsx";
+import { Copy, CopyAs, curlOf, formsOf } from "../ui/copy.tsx";
 import { Opener } from "../ui/form.tsx";
+import { HealthNotice } from "../ui/health.tsx";
+import type { PageProps } from "../ui/pages.ts";
 import { Empty, Nowhere, Shown } from "../ui/states.tsx";
 import { Says, Tile, Time } from "../ui/values.tsx";
 import { Rows } from "../view/rows.tsx";
 import { Windows } from "../view/windows.tsx";
-import { about, type Definition, hasFixedWindows, kindOf, limitShare, loadStanding, openCount, readDefinition, reason, serverNow, type Standing, standing } from "../views.ts";
 
 const tabs = { "": "Rows", windows: "Windows", late: "Late rows", definition: "Definition" } as const;
 

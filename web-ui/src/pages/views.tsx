@@ -1,14 +1,14 @@
 // Every view: does it keep up, and what came too late.
 import { useRef } from "preact/hooks";
-import { ident, rows, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { Link, sqlPath, streamPath, viewPath } from "../router.tsx";
-import { everyMs, loadStreams } from "../streams.ts";
+import * as f from "../base/format.ts";
+import { Link, sqlPath, streamPath, viewPath } from "../base/router.tsx";
+import { ident, rows, useResource } from "../server/api.ts";
+import { everyMs, loadStreams } from "../server/streams.ts";
+import { about, countOpen, hasFixedWindows, kindOf, limitShare, loadViews, openCount, serverNow, standing, type ViewInfo } from "../server/views.ts";
 import { cliOf, Copy, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { useSteady } from "../ui/steady.ts";
 import { Count, Name, Says, Status, Time } from "../ui/values.tsx";
-import { about, countOpen, hasFixedWindows, kindOf, limitShare, loadViews, openCount, serverNow, standing, type ViewInfo } from "../views.ts";
 
 const marksSql = "SELECT view, min(watermark) AS watermark, count(*) - count(watermark) AS without FROM sys.watermarks GROUP BY view";
 const windowsSql = `SELECT v.name AS view, (${countOpen("v.name")}) AS open FROM sys.views v`;

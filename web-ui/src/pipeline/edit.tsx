@@ -2,12 +2,12 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { get, ident, quote, rows, sql, text, useResource } from "../api.ts";
-import { parse } from "../json.ts";
-import { say } from "../say.ts";
+import { parse } from "../base/json.ts";
+import { say } from "../base/say.ts";
+import { types } from "../events/columns.ts";
+import { get, ident, quote, rows, sql, text, useResource } from "../server/api.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { type Token, tokens } from "../sql/lex.ts";
-import type { StreamInfo } from "../stream/about.tsx";
-import { types } from "../stream/columns.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { Check, Field, FormDialog, need, Select, staysOpen, useFields } from "../ui/form.tsx";
 import { Shown } from "../ui/states.tsx";

@@ -1,13 +1,13 @@
 // The pipeline as a tree: a box for each stream, view, connector, consumer group and alert, and an arrow to it with its
 // rate and lag.
 import { useMemo, useRef } from "preact/hooks";
-import { rows } from "../api.ts";
-import * as f from "../format.ts";
-import { type Health, healthWord } from "../health.tsx";
-import { now } from "../history.ts";
-import { type Lagging, slowness } from "../lag.ts";
-import { Link, streamPath, viewPath } from "../router.tsx";
-import { busiestFirst, isSilent, rateOf, type StreamRow } from "../streams.ts";
+import * as f from "../base/format.ts";
+import { Link, streamPath, viewPath } from "../base/router.tsx";
+import { rows } from "../server/api.ts";
+import { now } from "../server/history.ts";
+import { type Lagging, slowness } from "../server/lag.ts";
+import { busiestFirst, isSilent, rateOf, type StreamRow } from "../server/streams.ts";
+import { type Health, healthWord } from "../ui/health.tsx";
 import { Icon, type IconName } from "../ui/icons.tsx";
 import { Name } from "../ui/values.tsx";
 

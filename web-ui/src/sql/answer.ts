@@ -1,6 +1,6 @@
 // The answer of POST /v1/sql, read in pieces. Values stay the text that came.
-import { items, parse, valueEnd } from "../json.ts";
-import type { Column } from "./catalog.ts";
+import { items, parse, valueEnd } from "../base/json.ts";
+import type { Column } from "../base/schema.ts";
 
 interface End {
   truncated: boolean;

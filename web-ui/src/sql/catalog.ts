@@ -1,26 +1,8 @@
 // What there is to ask: streams, views, what was refused or late, the server's own tables. Columns when they are wanted.
 import { signal } from "@preact/signals";
-import { get, sql } from "../api.ts";
+import type { Catalog, Table } from "../base/schema.ts";
+import { get, sql } from "../server/api.ts";
 import { quoted } from "./lex.ts";
-
-export interface Table {
-  name: string;
-  about: string;
-  group: "Streams" | "Tables" | "Views" | "Server";
-  under?: string[]; // it is listed below these tables, not by itself
-}
-export interface Column {
-  name: string;
-  type: string;
-  declared?: string; // of a DECIMAL or a TIMESTAMP(6) in a result
-  bucket?: string; // the size of the buckets that its values start, such as 1d or 3mo
-  time_zone?: string; // in which those were cut
-}
-export interface Catalog {
-  tables: Table[];
-  columns: Map<string, Column[]>;
-  functions?: [start: string, about: string][]; // "lower(", "now()"
-}
 
 const mostTables = 2000;
 const names = (statement: string) => sql(statement, { timeoutMs: 2000 }).then((a) => a.rows.map((row) => String(row[0])), () => []);

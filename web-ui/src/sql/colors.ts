@@ -1,6 +1,6 @@
 // The colour of a series, as the name of a token. It follows from the label, so a series looks the same in every chart.
 // Only errors are red.
-import { levelOf, levels } from "../stream/levels.ts";
+import { levelOf, levels } from "../events/levels.ts";
 
 const neutral = ["c1", "c2", "c3", "c4", "c5", "c6", "c7", "c8"];
 const [reds, ambers, greens] = [["red1", "red2", "red3", "red4"], ["amber1", "amber2", "amber3", "amber4"], ["green1", "green2", "green3"]];

@@ -1,12 +1,12 @@
 // From a result and the way it should be shown to what is drawn: series over time, bars, or one number.
-import { bucketEnds, type Calendar, labelIn, wallOf } from "../calendar.ts";
-import { amount, durationMs, millis } from "../format.ts";
-import { plain } from "../json.ts";
+import { bucketEnds, type Calendar, labelIn, wallOf } from "../base/calendar.ts";
+import { amount, durationMs, millis } from "../base/format.ts";
+import { plain } from "../base/json.ts";
+import type { Column } from "../base/schema.ts";
 import type { Bar } from "../ui/bars.tsx";
 import type { Line } from "../ui/chart.tsx";
 import { largestEight, linesOf, type Point } from "../ui/lines.ts";
 import { cells } from "./answer.ts";
-import type { Column } from "./catalog.ts";
 import { byLabel, colorsOf } from "./colors.ts";
 import type { Display } from "./display.ts";
 import { calendarsOf, type Shape, shapeOf } from "./shape.ts";

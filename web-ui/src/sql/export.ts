@@ -1,5 +1,5 @@
 // Files of a result: every value is the text that the server sent, except that CSV is for spreadsheets.
-import { unquote } from "../json.ts";
+import { unquote } from "../base/json.ts";
 import { save } from "../ui/save.ts";
 import { apart, cells } from "./answer.ts";
 import type { Result } from "./run.ts";

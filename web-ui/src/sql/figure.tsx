@@ -1,12 +1,12 @@
 // A drawn result, on the SQL screen and on a dashboard.
-import { bucketEnds, type Calendar, instantOf, wallLabel, wallOf } from "../calendar.ts";
-import * as f from "../format.ts";
+import { bucketEnds, type Calendar, instantOf, wallLabel, wallOf } from "../base/calendar.ts";
+import * as f from "../base/format.ts";
+import { serverNow } from "../server/views.ts";
 import { Bars } from "../ui/bars.tsx";
 import { Chart } from "../ui/chart.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { windowEnds } from "../ui/lines.ts";
 import { Spark } from "../ui/spark.tsx";
-import { serverNow } from "../views.ts";
 import type { Display } from "./display.ts";
 import type { Drawn, Picked } from "./drawing.ts";
 

@@ -1,12 +1,12 @@
 // The rows: of a hundred thousand only those in sight are in the document. A row opens to its whole values.
 import { useSignal } from "@preact/signals";
 import { useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
-import { type Calendar, labelIn } from "../calendar.ts";
-import { clock, day, finerDigits, millis, zoneName } from "../format.ts";
-import { plain, pretty } from "../json.ts";
+import { type Calendar, labelIn } from "../base/calendar.ts";
+import { clock, day, finerDigits, millis, zoneName } from "../base/format.ts";
+import { plain, pretty } from "../base/json.ts";
+import type { Column } from "../base/schema.ts";
 import { Copy } from "../ui/copy.tsx";
 import { Dialog } from "../ui/dialog.tsx";
-import type { Column } from "./catalog.ts";
 import { cells, isNumber } from "./answer.ts";
 import { calendarsOf } from "./shape.ts";
 

@@ -1,7 +1,7 @@
 // What the editor knows of SQL: tokens to colour, statements, whether one only reads, and what may stand at the caret.
 // The server alone judges whether it is right.
-import type { Catalog } from "./catalog.ts";
-import { ident } from "./ident.ts";
+import { ident } from "../base/ident.ts";
+import type { Catalog } from "../base/schema.ts";
 
 export type Kind = "comment" | "string" | "name" | "number" | "word" | "space" | "other";
 export interface Token {

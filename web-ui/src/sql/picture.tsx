@@ -1,9 +1,9 @@
 // A result as a chart, with the choices that change it. They are in the address.
 import { useMemo } from "preact/hooks";
-import { full } from "../format.ts";
-import { query, setQuery } from "../router.tsx";
+import { full } from "../base/format.ts";
+import { query, setQuery } from "../base/router.tsx";
+import type { Column } from "../base/schema.ts";
 import { apart } from "./answer.ts";
-import type { Column } from "./catalog.ts";
 import { charts, displayOf } from "./display.ts";
 import { draw, rolesOf } from "./drawing.ts";
 import { Figure } from "./figure.tsx";

@@ -1,10 +1,10 @@
 // One statement on its way: rows are shown as they come, and kept as the text that came, so nothing is lost on the way
 // to the screen or into a file.
 import { signal } from "@preact/signals";
-import { ask, Problem, problemOf } from "../api.ts";
-import { withUnit } from "../format.ts";
+import { withUnit } from "../base/format.ts";
+import type { Column } from "../base/schema.ts";
+import { ask, Problem, problemOf } from "../server/api.ts";
 import { AnswerReader } from "./answer.ts";
-import type { Column } from "./catalog.ts";
 
 export interface Result {
   statement: string;

@@ -1,11 +1,11 @@
 // Keeping a query on the server, under a name.
 import { useSignal } from "@preact/signals";
-import { get, Problem, quote, text } from "../api.ts";
-import { eachName, namesIn } from "../dashboard/parameters.ts";
-import { query } from "../router.tsx";
-import { say } from "../say.ts";
+import { query } from "../base/router.tsx";
+import { say } from "../base/say.ts";
+import { get, Problem, quote, text } from "../server/api.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { type Display, displayPath } from "./display.ts";
+import { eachName, namesIn } from "./parameters.ts";
 
 export interface SavedQuery {
   name: string;

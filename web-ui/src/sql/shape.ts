@@ -1,8 +1,8 @@
 // What a result's columns are to a picture, by their types and values. The picture itself is loaded when one is shown.
-import { type Calendar, calendarOf } from "../calendar.ts";
-import { plain } from "../json.ts";
+import { type Calendar, calendarOf } from "../base/calendar.ts";
+import { plain } from "../base/json.ts";
+import type { Column } from "../base/schema.ts";
 import { cells, isNumber } from "./answer.ts";
-import type { Column } from "./catalog.ts";
 
 export interface Shape {
   time: number[]; // columns, by what their values are

@@ -1,32 +1,18 @@
 // What a stream is: its columns and how events fared against them; its settings; its partitions.
 import type { ComponentChildren } from "preact";
-import { type Resource, rows, ident, quote, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { may } from "../me.ts";
+import * as f from "../base/format.ts";
+import { Link } from "../base/router.tsx";
+import { shownStatement } from "../base/shown.ts";
 import { TableEditor } from "../pipeline/edit.tsx";
-import { Link } from "../router.tsx";
-import { shownStatement } from "../sql/shown.ts";
+import { type Resource, rows, ident, quote, useResource } from "../server/api.ts";
+import { may } from "../server/me.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { Copy } from "../ui/copy.tsx";
 import { Opener } from "../ui/form.tsx";
 import { Failed, Shown } from "../ui/states.tsx";
 import { Count, Time, Wide } from "../ui/values.tsx";
 import { ColumnDialog, RetentionDialog } from "./alter.tsx";
 import { Drift } from "./drift.tsx";
-
-export interface StreamInfo {
-  name: string;
-  id: string;
-  leader: string;
-  shard: number;
-  version: number;
-  created_at: string;
-  partitions: { partition: number; leader: string; start_offset: f.Num; end_offset: f.Num; removed?: f.Num }[];
-  columns: { name: string; type: string; declared?: string; path: string; further_paths?: string[]; not_null: boolean; format?: string; zone?: string; check?: string; default?: string }[];
-  settings: Record<string, string | number | boolean | string[]> & { statement: string; undeclared: boolean };
-  counters: { received: number; stored: number; duplicate: number; dead_lettered: number; refused: number };
-  changes: { time: string; key: string | null; statement: string }[];
-  bad_times: number; // events of an undeclared stream that got their arrival time
-}
 
 interface Fault {
   reason: string;

@@ -1,22 +1,22 @@
 // What one can do with the events that match. A narrow window has all of it in the menu.
 import { useSignal } from "@preact/signals";
-import { ident } from "../api.ts";
-import { shownZone } from "../calendar.ts";
+import { shownZone } from "../base/calendar.ts";
+import { durationMs } from "../base/format.ts";
+import { go, sqlPath } from "../base/router.tsx";
 import { ranges } from "../dashboard/model.ts";
-import { durationMs } from "../format.ts";
-import { may } from "../me.ts";
-import { go, sqlPath } from "../router.tsx";
+import type { Field } from "../events/fields.ts";
+import { levelNameSql } from "../events/levels.ts";
+import { ageNow, allOf, chips, eventsName, eventTimeSql, filterOf, isNarrowed, rangeSql, shownOf, whereOf, words } from "../events/scope.ts";
+import { chartSql, events, fieldItem } from "../events/statements.ts";
+import { pageEvents } from "../events/stored.ts";
+import { ident } from "../server/api.ts";
+import { may } from "../server/me.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
+import { serverNow } from "../server/views.ts";
 import { Dropdown } from "../ui/dropdown.tsx";
 import { Icon, type IconName } from "../ui/icons.tsx";
-import { serverNow } from "../views.ts";
-import type { StreamInfo } from "./about.tsx";
-import type { Field } from "./fields.ts";
 import type { Counts } from "./histogram.tsx";
 import { Later } from "./later.tsx";
-import { levelNameSql } from "./levels.ts";
-import { ageNow, allOf, chips, eventsName, eventTimeSql, filterOf, isNarrowed, rangeSql, shownOf, whereOf, words } from "./scope.ts";
-import { chartSql, events, fieldItem } from "./statements.ts";
-import { pageEvents } from "./stored.ts";
 
 export function listSql(info: StreamInfo, fields: Field[]): string {
   const time = eventTimeSql(info);

@@ -1,11 +1,11 @@
 // Dialogs that write ALTER STREAM: the retention, and one column.
-import { ident, quote, sql, useResource } from "../api.ts";
-import * as f from "../format.ts";
+import * as f from "../base/format.ts";
+import { types } from "../events/columns.ts";
+import { step } from "../events/fields.ts";
+import { ident, quote, sql, useResource } from "../server/api.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { Check, Field, type Fields, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
 import { Status } from "../ui/values.tsx";
-import type { StreamInfo } from "./about.tsx";
-import { types } from "./columns.ts";
-import { step } from "./fields.ts";
 
 type Column = StreamInfo["columns"][number];
 interface Props {

@@ -1,15 +1,15 @@
 // The events before and after one event, whatever the filter and the time range are. They read as a log does, oldest first.
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
-import { ident, Problem, sql, useResource } from "../api.ts";
-import { clock, day, zoneName } from "../format.ts";
+import { clock, day, zoneName } from "../base/format.ts";
+import { levelIn } from "../events/cells.ts";
+import { charsMost, conditionOf, type Field, literal, tokenAt, tokenOf, wholeText } from "../events/fields.ts";
+import { eventsName, eventTimeSql, timeColumns } from "../events/scope.ts";
+import { ident, Problem, sql, useResource } from "../server/api.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { Marked } from "../ui/marked.tsx";
 import { Shown } from "../ui/states.tsx";
-import type { StreamInfo } from "./about.tsx";
-import { levelIn } from "./cells.ts";
-import { charsMost, conditionOf, type Field, literal, tokenAt, tokenOf, wholeText } from "./fields.ts";
-import { eventsName, eventTimeSql, timeColumns } from "./scope.ts";
 
 const step = 20;
 const linesMost = 200; // on each side

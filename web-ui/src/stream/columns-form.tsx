@@ -1,10 +1,10 @@
 // The fields that choose a name and a type for each column, beside its first values, and the SQL that they stand for.
-import * as f from "../format.ts";
-import { place } from "../prefs.ts";
-import { ident } from "../sql/ident.ts";
+import * as f from "../base/format.ts";
+import { ident } from "../base/ident.ts";
+import { place } from "../base/prefs.ts";
+import { type Candidate, type Choice, otherTypes, type Proposal, types } from "../events/columns.ts";
+import { literal } from "../events/fields.ts";
 import { Field, type Fields, need, Select } from "../ui/form.tsx";
-import { type Candidate, type Choice, otherTypes, type Proposal, types } from "./columns.ts";
-import { literal } from "./fields.ts";
 
 const valuesShown = 3;
 

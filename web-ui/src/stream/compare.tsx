@@ -1,13 +1,13 @@
 // "What is different here?": the narrowed range, or the last ten minutes, against the rest of the age that was chosen.
-import { ident, sql, tokens, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { setQuery } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { setQuery } from "../base/router.tsx";
+import { conditionOf, type Field, shortText } from "../events/fields.ts";
+import { addChip, ageNow, ageSql, allOf, filterOf, eventsName, eventTimeSql, isNarrowed, rangeSql, whereOf } from "../events/scope.ts";
+import { ident, sql, tokens, useResource } from "../server/api.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { Icon } from "../ui/icons.tsx";
 import { Shown } from "../ui/states.tsx";
-import type { StreamInfo } from "./about.tsx";
 import { type Change, changesOf, eventsLeast } from "./changes.ts";
-import { conditionOf, type Field, shortText } from "./fields.ts";
-import { addChip, ageNow, ageSql, allOf, filterOf, eventsName, eventTimeSql, isNarrowed, rangeSql, whereOf } from "./scope.ts";
 
 const columnsMost = 10;
 const sampled = 4_500; // events of each side, so that both fit into one result

@@ -1,10 +1,10 @@
 // The form for a new stream: its columns, its time, its id and its retention.
 import { useSignal } from "@preact/signals";
-import { ident } from "../api.ts";
-import { go, streamPath } from "../router.tsx";
+import { go, streamPath } from "../base/router.tsx";
+import { types } from "../events/columns.ts";
+import { ident } from "../server/api.ts";
 import { Field, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
 import { retentions } from "./alter.tsx";
-import { types } from "./columns.ts";
 
 const plainTypes = types.filter(([type]) => !type.includes(" "));
 

@@ -2,20 +2,20 @@
 // file. A download that cannot finish says so, and what it has read is saved only on request, under another name.
 import { useSignal } from "@preact/signals";
 import { useEffect, useMemo } from "preact/hooks";
-import { answerTo, Problem } from "../api.ts";
-import * as f from "../format.ts";
-import { unquote } from "../json.ts";
+import * as f from "../base/format.ts";
+import { unquote } from "../base/json.ts";
+import type { Field } from "../events/fields.ts";
+import { levelOf } from "../events/levels.ts";
+import { filterOf, partsOf, shownOf } from "../events/scope.ts";
+import { pageSql, type Place } from "../events/stored.ts";
+import { answerTo, Problem } from "../server/api.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
+import { serverNow } from "../server/views.ts";
 import { AnswerReader, cells } from "../sql/answer.ts";
 import { csvLine } from "../sql/export.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { save } from "../ui/save.ts";
 import { Status } from "../ui/values.tsx";
-import { serverNow } from "../views.ts";
-import type { StreamInfo } from "./about.tsx";
-import type { Field } from "./fields.ts";
-import { levelOf } from "./levels.ts";
-import { filterOf, partsOf, shownOf } from "./scope.ts";
-import { pageSql, type Place } from "./stored.ts";
 
 type Format = "csv" | "ndjson";
 const rowsMost = 10_000; // of a page; only admins may ask for more

@@ -1,7 +1,7 @@
 // The members that a stream's events have, from the server's sample, and which of them are new or changed their type.
-import { ident, quote, rows, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { may } from "../me.ts";
+import * as f from "../base/format.ts";
+import { ident, quote, rows, useResource } from "../server/api.ts";
+import { may } from "../server/me.ts";
 import { Check, need, Opener, SqlDialog, Field as TextField, useFields } from "../ui/form.tsx";
 import { Shown } from "../ui/states.tsx";
 import { Status, Time, Wide } from "../ui/values.tsx";

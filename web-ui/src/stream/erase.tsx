@@ -1,16 +1,16 @@
 // Deletes the events that match the filter: first what would go, then the statement, then what it could not reach.
 import { useSignal } from "@preact/signals";
-import { ident, type Problem, rows, sql, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { Link, setQuery } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { Link, setQuery } from "../base/router.tsx";
+import { charsMost, type Field as Column } from "../events/fields.ts";
+import { filterOf, rangeSql, whereOf } from "../events/scope.ts";
+import { hitsOf } from "../events/search.ts";
+import { ident, type Problem, rows, sql, useResource } from "../server/api.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { Check, Field, FormDialog, useFields } from "../ui/form.tsx";
 import { excerpt, Marked } from "../ui/marked.tsx";
 import { Status } from "../ui/values.tsx";
-import type { StreamInfo } from "./about.tsx";
-import { charsMost, type Field as Column } from "./fields.ts";
-import { filterOf, rangeSql, whereOf } from "./scope.ts";
-import { hitsOf } from "./search.ts";
 
 // A row of DELETE's answer. The first one is the stream.
 interface Reach {

@@ -1,15 +1,15 @@
 // One event: when it came, where it stands, and its bytes as they were sent.
 import { useEffect, useRef } from "preact/hooks";
-import { ask, ident, Problem, problemOf, useResource } from "../api.ts";
-import { Link, path as address, streamPath } from "../router.tsx";
+import { Link, path as address, streamPath } from "../base/router.tsx";
+import { charsMost, membersMost, membersOf, tokenAt } from "../events/fields.ts";
+import type { ListEvent } from "../events/stored.ts";
+import { ask, ident, Problem, problemOf, useResource } from "../server/api.ts";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { type Data, Payload, type Pick, preview } from "../ui/payload.tsx";
 import { Shown } from "../ui/states.tsx";
 import { Time } from "../ui/values.tsx";
-import { charsMost, membersMost, membersOf, tokenAt } from "./fields.ts";
 import { LogLine } from "./log-line.tsx";
-import type { ListEvent } from "./stored.ts";
 
 interface Opened {
   data: Data;

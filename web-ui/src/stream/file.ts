@@ -1,8 +1,8 @@
 // A file that is about to be sent, and what the server proposes for it. The page never reads its rows.
-import { ask, type Problem, problemOf, text } from "../api.ts";
-import * as f from "../format.ts";
-import { parse } from "../json.ts";
-import type { Proposal } from "./columns.ts";
+import * as f from "../base/format.ts";
+import { parse } from "../base/json.ts";
+import type { Proposal } from "../events/columns.ts";
+import { ask, type Problem, problemOf, text } from "../server/api.ts";
 
 const bytesMost = 64 << 20; // of a request
 const sampleBytes = 4 << 20;

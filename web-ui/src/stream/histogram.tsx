@@ -2,18 +2,18 @@
 // bars narrows the range, and so do the arrows and Enter.
 import { type Signal, untracked, useSignal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { sql, useResource } from "../api.ts";
-import { dayMs, instantOf, shownZone, wallLabel, wallOf } from "../calendar.ts";
-import { ago, axisLabels, clock, day, durationMs, full, noun, period, zoneName } from "../format.ts";
-import { useKeys } from "../keys.ts";
-import { query, setQuery } from "../router.tsx";
+import { dayMs, instantOf, shownZone, wallLabel, wallOf } from "../base/calendar.ts";
+import { ago, axisLabels, clock, day, durationMs, full, noun, period, zoneName } from "../base/format.ts";
+import { useKeys } from "../base/keys.ts";
+import { query, setQuery } from "../base/router.tsx";
+import { type Field, literal } from "../events/fields.ts";
+import { levelOf, levels } from "../events/levels.ts";
+import { ageNow, areDays, eventTimeSql, filterOf, isNarrowed, narrow, partsOf, setAge, timeNow, unionOf, words } from "../events/scope.ts";
+import { sql, useResource } from "../server/api.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
+import { serverNow } from "../server/views.ts";
 import { Loading } from "../ui/states.tsx";
 import { Status } from "../ui/values.tsx";
-import { serverNow } from "../views.ts";
-import type { StreamInfo } from "./about.tsx";
-import { type Field, literal } from "./fields.ts";
-import { levelOf, levels } from "./levels.ts";
-import { ageNow, areDays, eventTimeSql, filterOf, isNarrowed, narrow, partsOf, setAge, timeNow, unionOf, words } from "./scope.ts";
 import { mondayMs, roundUp, timeTicks } from "./ticks.ts";
 
 export interface Counts {

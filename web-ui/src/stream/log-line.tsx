@@ -1,7 +1,7 @@
 // An event of a log, for reading: its whole message, its stack traces, and then its other fields.
+import { labelOf, wholeText } from "../events/fields.ts";
 import { Marked } from "../ui/marked.tsx";
 import type { Pick } from "../ui/payload.tsx";
-import { labelOf, wholeText } from "./fields.ts";
 
 const pickedMost = 300; // characters of a value that can become a filter
 

@@ -1,9 +1,9 @@
 // What a stream without a schema could not do for its events: recognise them when they are resent, or read their time.
-import { ident, rows, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { Link } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { Link } from "../base/router.tsx";
+import { ident, rows, useResource } from "../server/api.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { Icon } from "../ui/icons.tsx";
-import type { StreamInfo } from "./about.tsx";
 
 const newestPerPartition = 50;
 

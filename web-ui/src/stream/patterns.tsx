@@ -1,15 +1,15 @@
 // The matching events of a log, grouped by the template of their message. A click on a pattern adds it to the filter.
 import type { ComponentChildren } from "preact";
-import { sql, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { setQuery } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { setQuery } from "../base/router.tsx";
+import { type Layout, withoutPrefix } from "../events/cells.ts";
+import { type Field, literal } from "../events/fields.ts";
+import { levelOf, levels } from "../events/levels.ts";
+import { chips, filterOf, partsOf, unionOf } from "../events/scope.ts";
+import { sql, useResource } from "../server/api.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { Marked } from "../ui/marked.tsx";
 import { Shown } from "../ui/states.tsx";
-import type { StreamInfo } from "./about.tsx";
-import { type Layout, withoutPrefix } from "./cells.ts";
-import { type Field, literal } from "./fields.ts";
-import { levelOf, levels } from "./levels.ts";
-import { chips, filterOf, partsOf, unionOf } from "./scope.ts";
 
 const patternsMost = 100;
 

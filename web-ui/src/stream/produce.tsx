@@ -1,15 +1,15 @@
 // Sends events from the page: first as a dry run, which says what would become of each and stores nothing.
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { type Problem, sendEvents, usePart } from "../api.ts";
-import type { Verdict } from "../dead.ts";
-import * as f from "../format.ts";
-import { type Json, parse, pretty } from "../json.ts";
-import { Link, streamPath } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { type Json, parse, pretty } from "../base/json.ts";
+import { Link, streamPath } from "../base/router.tsx";
+import type { Verdict } from "../dead/letters.ts";
+import { type Problem, sendEvents, usePart } from "../server/api.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Failed } from "../ui/states.tsx";
 import { Status, type Tone } from "../ui/values.tsx";
-import type { StreamInfo } from "./about.tsx";
 import type { Marks } from "./programs.tsx";
 
 interface Answer {

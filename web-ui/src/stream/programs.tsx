@@ -1,9 +1,9 @@
 // The programs of manual/programs.md, with this server's address, this stream and an event that fits it.
 import { useSignal } from "@preact/signals";
 import programs from "manual:programs";
-import { origin } from "../api.ts";
-import type { Json } from "../json.ts";
-import { Link } from "../router.tsx";
+import type { Json } from "../base/json.ts";
+import { Link } from "../base/router.tsx";
+import { origin } from "../server/api.ts";
 import { Choice } from "../ui/choice.tsx";
 import { Copy } from "../ui/copy.tsx";
 

@@ -1,15 +1,15 @@
 // Dialogs that propose a statement from the newest events: "Count by" and "Declare columns".
-import { ident, useResource } from "../api.ts";
-import { shownZone } from "../calendar.ts";
-import { full } from "../format.ts";
-import { go, viewPath } from "../router.tsx";
+import { shownZone } from "../base/calendar.ts";
+import { full } from "../base/format.ts";
+import { go, viewPath } from "../base/router.tsx";
+import type { Field } from "../events/fields.ts";
+import { filterOf, whereOf } from "../events/scope.ts";
+import { type Measure, viewName, viewSql } from "../events/statements.ts";
+import { ident, useResource } from "../server/api.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { Field as TextField, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
-import type { StreamInfo } from "./about.tsx";
 import { ColumnFields, columnsSql } from "./columns-form.tsx";
-import type { Field } from "./fields.ts";
 import { proposalFor, sentenceOf } from "./file.ts";
-import { filterOf, whereOf } from "./scope.ts";
-import { type Measure, viewName, viewSql } from "./statements.ts";
 
 export function CountBy({ stream, fields, hasDays, by, measure, onClose }: { stream: string; fields: Field[]; hasDays: boolean; by: Field; measure: Measure; onClose: () => void }) {
   const field = useFields();

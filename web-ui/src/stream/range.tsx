@@ -1,11 +1,11 @@
 // The one time range of a screen: an age, or two times that were typed or dragged.
 import { useSignal } from "@preact/signals";
-import * as f from "../format.ts";
+import * as f from "../base/format.ts";
+import { type Age, ageNow, ages, isNarrowed, narrow, setAge, timeNow } from "../events/scope.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { Choice, plainly } from "../ui/choice.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { Icon } from "../ui/icons.tsx";
-import type { StreamInfo } from "./about.tsx";
-import { type Age, ageNow, ages, isNarrowed, narrow, setAge, timeNow } from "./scope.ts";
 
 export function RangeChoice({ info }: { info: StreamInfo }) {
   const isTyping = useSignal(false);

@@ -1,6 +1,6 @@
 // The events that a list keeps, bounded in number and in characters. They are numbered without gaps from `first` to
 // before `n`. New ones push the oldest out. Older ones are taken only while there is room.
-import type { ListEvent } from "./stored.ts";
+import type { ListEvent } from "../events/stored.ts";
 
 export class Ring {
   n: number;

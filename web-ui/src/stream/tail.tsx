@@ -4,18 +4,18 @@
 import { batch, type Signal, useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { get, type Problem } from "../api.ts";
-import { count, full, zoneName } from "../format.ts";
-import { useKeys } from "../keys.ts";
-import { linkState, listen, type LiveEvent, type Subscription } from "../live.ts";
-import { place, visible, zone } from "../prefs.ts";
-import { say } from "../say.ts";
+import { count, full, zoneName } from "../base/format.ts";
+import { useKeys } from "../base/keys.ts";
+import { place, visible, zone } from "../base/prefs.ts";
+import { say } from "../base/say.ts";
+import { fillCells, type Layout, makeCells, tracksOf } from "../events/cells.ts";
+import type { Field } from "../events/fields.ts";
+import type { Part } from "../events/scope.ts";
+import { type ListEvent, loadStored, pageEvents } from "../events/stored.ts";
+import { get, type Problem } from "../server/api.ts";
+import { linkState, listen, type LiveEvent, type Subscription } from "../server/live.ts";
 import { Icon } from "../ui/icons.tsx";
-import { fillCells, type Layout, makeCells, tracksOf } from "./cells.ts";
-import type { Field } from "./fields.ts";
 import { Ring } from "./ring.ts";
-import type { Part } from "./scope.ts";
-import { type ListEvent, loadStored, pageEvents } from "./stored.ts";
 
 const paintEveryMs = 250;
 const pointer = "the pointer rests on the list";

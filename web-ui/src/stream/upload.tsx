@@ -1,17 +1,17 @@
 // A file for a stream: its first rows, the columns of a new stream, what a dry run says, and a button that sends it.
 import { useSignal } from "@preact/signals";
 import { useMemo, useRef } from "preact/hooks";
-import { get, quote, ident, type Problem, sendEvents, sql, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { may } from "../me.ts";
-import { go, streamPath } from "../router.tsx";
-import { say } from "../say.ts";
+import * as f from "../base/format.ts";
+import { go, streamPath } from "../base/router.tsx";
+import { say } from "../base/say.ts";
+import { type Candidate, type Proposal, streamNameOf } from "../events/columns.ts";
+import { get, quote, ident, type Problem, sendEvents, sql, useResource } from "../server/api.ts";
+import { may } from "../server/me.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { Check, type Fields, FormDialog, Select, useFields } from "../ui/form.tsx";
 import { Status, Wide } from "../ui/values.tsx";
-import type { StreamInfo } from "./about.tsx";
 import { retentions } from "./alter.tsx";
 import { ColumnFields, columnsSql, nameNow, typeNow } from "./columns-form.tsx";
-import { type Candidate, type Proposal, streamNameOf } from "./columns.ts";
 import { mediaType, proposalFor, sentenceOf, sourceOf } from "./file.ts";
 
 interface Outcome {

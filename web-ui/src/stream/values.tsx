@@ -2,19 +2,19 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { ident, type Problem, sql, tokens, useResource } from "../api.ts";
-import { shownZone } from "../calendar.ts";
-import * as f from "../format.ts";
-import { may } from "../me.ts";
-import { go, query, sqlPath } from "../router.tsx";
-import { say } from "../say.ts";
+import { shownZone } from "../base/calendar.ts";
+import * as f from "../base/format.ts";
+import { go, query, sqlPath } from "../base/router.tsx";
+import { say } from "../base/say.ts";
+import { conditionOf, type Field, measuresOf, shortText } from "../events/fields.ts";
+import { levelOf } from "../events/levels.ts";
+import { addChip, areDays, filterOf, eventsName, rangeSql, shownOf, toggleColumn, whereOf } from "../events/scope.ts";
+import { chartSql, events, type Measure, measureLabel, measureSql, numberSql, timeSql } from "../events/statements.ts";
+import { ident, type Problem, sql, tokens, useResource } from "../server/api.ts";
+import { may } from "../server/me.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { Icon } from "../ui/icons.tsx";
 import { Shown } from "../ui/states.tsx";
-import type { StreamInfo } from "./about.tsx";
-import { conditionOf, type Field, measuresOf, shortText } from "./fields.ts";
-import { levelOf } from "./levels.ts";
-import { addChip, areDays, filterOf, eventsName, rangeSql, shownOf, toggleColumn, whereOf } from "./scope.ts";
-import { chartSql, events, type Measure, measureLabel, measureSql, numberSql, timeSql } from "./statements.ts";
 
 const valuesMost = 8;
 

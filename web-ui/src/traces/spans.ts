@@ -1,6 +1,6 @@
 // Spans and logs as the OTLP routes store them, and the SQL that reads them.
-import { ident, quote } from "../api.ts";
-import { query } from "../router.tsx";
+import { query } from "../base/router.tsx";
+import { ident, quote } from "../server/api.ts";
 
 // The streams, unless the address names others.
 export const spansStream = () => query.value.get("spans") || "otel_traces";

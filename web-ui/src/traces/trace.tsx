@@ -1,8 +1,8 @@
 // One trace: its spans as a waterfall, the chosen span as it was stored, and its logs.
-import { rows, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { useKeys } from "../keys.ts";
-import { Link, query, setQuery, streamPath } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { useKeys } from "../base/keys.ts";
+import { Link, query, setQuery, streamPath } from "../base/router.tsx";
+import { rows, useResource } from "../server/api.ts";
 import { EventPanel } from "../stream/event.tsx";
 import { CopyAs, formsOf } from "../ui/copy.tsx";
 import { Empty, Shown } from "../ui/states.tsx";

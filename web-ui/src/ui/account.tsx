@@ -1,12 +1,12 @@
 // Logging in and out. The cookie is the server's: no script can read it.
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import { setApiKey, text } from "../api.ts";
-import { parse } from "../json.ts";
-import { me } from "../me.ts";
-import { base, path } from "../router.tsx";
-import { say } from "../say.ts";
-import { forgetUser } from "../sql/past.ts";
+import { parse } from "../base/json.ts";
+import { base, path } from "../base/router.tsx";
+import { say } from "../base/say.ts";
+import { setApiKey, text } from "../server/api.ts";
+import { me } from "../server/me.ts";
+import { forgetUser } from "../server/past.ts";
 import { Icon } from "./icons.tsx";
 
 // If the server cannot store a login now, the key stays in this tab.

@@ -1,6 +1,6 @@
 // The command that adds a connection, for forms in which none fits. The page itself can never add one.
-import { rows, useResource } from "../api.ts";
-import { Link } from "../router.tsx";
+import { Link } from "../base/router.tsx";
+import { rows, useResource } from "../server/api.ts";
 import { cliOf, Copy, shell } from "./copy.tsx";
 
 export function AddConnection({ name, about }: { name: string; about: string }) {

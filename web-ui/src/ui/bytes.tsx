@@ -1,6 +1,6 @@
 // Pieces that show bytes: a line that opens, hex, text where it is text.
 import { useSignal } from "@preact/signals";
-import { parse, pretty } from "../json.ts";
+import { parse, pretty } from "../base/json.ts";
 
 // One line that opens; indented where it is JSON.
 export function Folded({ text }: { text: string }) {

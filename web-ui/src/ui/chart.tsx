@@ -3,11 +3,11 @@
 import { useSignal } from "@preact/signals";
 import { useEffect, useId, useRef } from "preact/hooks";
 import type uPlot from "uplot";
-import { type Calendar, wallLabel } from "../calendar.ts";
-import { axisLabels, clock, day, minutesAhead, withUnit, zoneName } from "../format.ts";
-import { useKeys } from "../keys.ts";
-import { isDark, place, zone } from "../prefs.ts";
-import { query, setQuery } from "../router.tsx";
+import { type Calendar, wallLabel } from "../base/calendar.ts";
+import { axisLabels, clock, day, minutesAhead, withUnit, zoneName } from "../base/format.ts";
+import { useKeys } from "../base/keys.ts";
+import { isDark, place, zone } from "../base/prefs.ts";
+import { query, setQuery } from "../base/router.tsx";
 import { drawWindows, stackRange } from "./window-bars.ts";
 
 export interface Line {

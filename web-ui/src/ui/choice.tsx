@@ -1,6 +1,6 @@
 // One of a few: buttons side by side. `keys` goes on to the next one.
-import { useKeys } from "../keys.ts";
-import { say } from "../say.ts";
+import { useKeys } from "../base/keys.ts";
+import { say } from "../base/say.ts";
 
 export type Options<T extends string> = readonly (readonly [value: T, label: string])[];
 export const plainly = <T extends string>(all: readonly T[]): Options<T> => all.map((x) => [x, x]);

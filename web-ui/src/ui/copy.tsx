@@ -1,9 +1,9 @@
 // Copy as: the same thing for curl, for the command line, for SQL, and as a link.
 import { useSignal } from "@preact/signals";
-import { me } from "../me.ts";
-import { apiKey, origin } from "../api.ts";
-import { useKeys } from "../keys.ts";
-import { say } from "../say.ts";
+import { useKeys } from "../base/keys.ts";
+import { say } from "../base/say.ts";
+import { apiKey, origin } from "../server/api.ts";
+import { me } from "../server/me.ts";
 import { Dropdown } from "./dropdown.tsx";
 import { Icon } from "./icons.tsx";
 

@@ -2,8 +2,8 @@
 import { type Signal, signal, useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
-import { sql } from "../api.ts";
-import { say } from "../say.ts";
+import { say } from "../base/say.ts";
+import { sql } from "../server/api.ts";
 import { Copy } from "./copy.tsx";
 import { Dialog } from "./dialog.tsx";
 

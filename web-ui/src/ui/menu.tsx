@@ -2,14 +2,14 @@
 // any word; and the search for a value in all events.
 import { computed, signal, useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
-import { get } from "../api.ts";
-import { bindings } from "../keys.ts";
-import { loadManual, search, type Section, sectionsOf } from "../manual.ts";
-import { may } from "../me.ts";
-import { pages } from "../pages.ts";
-import { letterKeys } from "../prefs.ts";
-import { go, Link, sqlPath, streamPath, viewPath } from "../router.tsx";
+import { bindings } from "../base/keys.ts";
+import { letterKeys } from "../base/prefs.ts";
+import { go, Link, sqlPath, streamPath, viewPath } from "../base/router.tsx";
+import { get } from "../server/api.ts";
+import { may } from "../server/me.ts";
 import { Dialog } from "./dialog.tsx";
+import { loadManual, search, type Section, sectionsOf } from "./manual.ts";
+import { pages } from "./pages.ts";
 
 export const paletteOpen = signal(false);
 export const helpOpen = signal(false);

@@ -3,12 +3,12 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useMemo, useRef } from "preact/hooks";
-import { bytes, count, full } from "../format.ts";
-import { type Item, items, kindAt, parse, skipSpace, unquote } from "../json.ts";
-import { useKeys } from "../keys.ts";
-import { wrap } from "../prefs.ts";
-import { query, setQuery } from "../router.tsx";
-import { say } from "../say.ts";
+import { bytes, count, full } from "../base/format.ts";
+import { type Item, items, kindAt, parse, skipSpace, unquote } from "../base/json.ts";
+import { useKeys } from "../base/keys.ts";
+import { wrap } from "../base/prefs.ts";
+import { query, setQuery } from "../base/router.tsx";
+import { say } from "../base/say.ts";
 import { hexDump, textOf } from "./bytes.tsx";
 import { Choice } from "./choice.tsx";
 import { copy } from "./copy.tsx";

@@ -1,6 +1,6 @@
 // How far back a view of the node's history goes; in the address.
-import { type Span, spans } from "../history.ts";
-import { query, setQuery } from "../router.tsx";
+import { query, setQuery } from "../base/router.tsx";
+import { type Span, spans } from "../server/history.ts";
 import { Choice, plainly } from "./choice.tsx";
 
 const all = Object.keys(spans) as Span[];

@@ -2,14 +2,13 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
-import { node, nodeName, notOurs, type Problem, type Resource } from "../api.ts";
-import { clock, zoneName } from "../format.ts";
-import { Link, path } from "../router.tsx";
-import { me } from "../me.ts";
+import { clock, zoneName } from "../base/format.ts";
+import { Link, path } from "../base/router.tsx";
+import { node, nodeName, notOurs, type Problem, type Resource } from "../server/api.ts";
+import { me } from "../server/me.ts";
 import { logIn, logOut, SingleSignOn } from "./account.tsx";
 import { Copy } from "./copy.tsx";
 import { Icon, type IconName } from "./icons.tsx";
-import "./common.ts";
 
 // `first`: it stands for the whole view, so its title is the view's heading.
 export function Empty({ title, icon = "dot", first = false, children }: { title: string; icon?: IconName; first?: boolean; children?: ComponentChildren }) {

@@ -1,7 +1,7 @@
 // Numbers and times with their unit, their zone, and the whole value in the title.
 import type { ComponentChildren } from "preact";
-import * as f from "../format.ts";
-import { Link } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { Link } from "../base/router.tsx";
 import { Icon } from "./icons.tsx";
 
 export const Count = ({ of, unit = "" }: { of: f.Num; unit?: string }) => (

@@ -1,8 +1,8 @@
 // Changes one row of a declared table with an UPDATE of the columns that the user has edited.
 import { useSignal } from "@preact/signals";
-import { ident, quote, sql } from "../api.ts";
-import { plain } from "../json.ts";
-import { say } from "../say.ts";
+import { plain } from "../base/json.ts";
+import { say } from "../base/say.ts";
+import { ident, quote, sql } from "../server/api.ts";
 import { FormDialog, need } from "../ui/form.tsx";
 
 export interface Cell {

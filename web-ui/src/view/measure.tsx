@@ -1,18 +1,18 @@
 // One column of a view as a chart: window by window, or in total for each value of a key.
 import { useSignal } from "@preact/signals";
-import { ident, recordsOf, sql, useResource } from "../api.ts";
+import { bucketEnds, calendarOf, wallOf } from "../base/calendar.ts";
+import * as f from "../base/format.ts";
+import { query, setQuery } from "../base/router.tsx";
+import type { Column } from "../base/schema.ts";
 import { AddToDashboard } from "../dashboard/add.tsx";
 import type { Tile } from "../dashboard/model.ts";
-import { bucketEnds, calendarOf, wallOf } from "../calendar.ts";
-import * as f from "../format.ts";
-import { query, setQuery } from "../router.tsx";
-import type { Column } from "../sql/catalog.ts";
+import { ident, recordsOf, sql, useResource } from "../server/api.ts";
+import { type Definition, isKey, type Standing } from "../server/views.ts";
 import { Bars } from "../ui/bars.tsx";
 import { Chart } from "../ui/chart.tsx";
 import { Choice } from "../ui/choice.tsx";
 import { linesOf, windowEnds } from "../ui/lines.ts";
 import { Failed } from "../ui/states.tsx";
-import { type Definition, isKey, type Standing } from "../views.ts";
 
 const windowsShown = 120;
 const totalsShown = 16;

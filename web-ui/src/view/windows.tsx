@@ -1,14 +1,14 @@
 // The windows of a view against its watermark, and one of them.
-import { ident, quote, rows, useResource } from "../api.ts";
-import * as f from "../format.ts";
-import { useKeys } from "../keys.ts";
-import { go, Link, setQuery, sqlPath, streamPath, windowPath } from "../router.tsx";
+import * as f from "../base/format.ts";
+import { useKeys } from "../base/keys.ts";
+import { go, Link, setQuery, sqlPath, streamPath, windowPath } from "../base/router.tsx";
+import { declaredTimeSql } from "../events/scope.ts";
+import { ident, quote, rows, useResource } from "../server/api.ts";
+import { about, type Mark, moment, openCount, span, type Standing, type Win, windowsOf } from "../server/views.ts";
 import { Copy } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Empty } from "../ui/states.tsx";
 import { Count, Status, Wide } from "../ui/values.tsx";
-import { declaredTimeSql } from "../stream/scope.ts";
-import { about, type Mark, moment, openCount, span, type Standing, type Win, windowsOf } from "../views.ts";
 
 // The events of a window, as SQL.
 const within = (when: string, w: Win) => `${when} >= ${quote(w.window_start)} AND ${when} < ${quote(w.window_end)}`;

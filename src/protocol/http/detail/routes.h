@@ -326,7 +326,7 @@ inline constexpr auto routes = std::to_array<Route>({
     open_route(RouteId::readyz, "readyz", "/readyz"),
     open_route(RouteId::openapi, "openapi", "/openapi.json"),
     open_route(RouteId::home, "home", "/"),
-    // The page: each of its views has an address (web-ui/src/pages.ts).
+    // The page: each of its views has an address (web-ui/src/ui/pages.ts).
     open_route(RouteId::asset, "asset", "/assets/*"),
     open_route(RouteId::embed, "embed", "/embed/{dashboard}"),  // Loop::embed_page() checks the token
     open_route(RouteId::shell, "shell", "/streams"),

@@ -1,8 +1,8 @@
 // The list of streams, asked for once however many views show it, with the rates that this page measured itself: the
 // API has counters, and what came between two looks is a rate.
 import { signal } from "@preact/signals";
+import { ago, millis } from "../base/format.ts";
 import { get } from "./api.ts";
-import { ago, millis } from "./format.ts";
 import { serverNow } from "./views.ts";
 
 export interface StreamRow {

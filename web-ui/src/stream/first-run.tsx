@@ -2,14 +2,14 @@
 // was seen.
 import { useSignal } from "@preact/signals";
 import { useEffect, useMemo, useRef } from "preact/hooks";
-import { may, me } from "../me.ts";
-import { apiKey, origin } from "../api.ts";
-import { Link, streamPath } from "../router.tsx";
-import { say } from "../say.ts";
-import { Later } from "../stream/later.tsx";
-import { cliOf, Copy, shell } from "./copy.tsx";
-import { Opener } from "./form.tsx";
-import { Icon } from "./icons.tsx";
+import { Link, streamPath } from "../base/router.tsx";
+import { say } from "../base/say.ts";
+import { apiKey, origin } from "../server/api.ts";
+import { may, me } from "../server/me.ts";
+import { cliOf, Copy, shell } from "../ui/copy.tsx";
+import { Opener } from "../ui/form.tsx";
+import { Icon } from "../ui/icons.tsx";
+import { Later } from "./later.tsx";
 
 // What a view shows instead of itself, if there was no stream when it looked.
 export function useFirstRun(all: { name: string }[] | undefined) {

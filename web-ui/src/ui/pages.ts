@@ -1,7 +1,7 @@
 // Every view of the page: its address, its place in the rail, its keys. src/pages/ID.tsx is the view itself. The server
 // serves the shell at these addresses too: src/protocol/http/detail/routes.h.
-import { path as address, query } from "./router.tsx";
-import type { IconName } from "./ui/icons.tsx";
+import { path as address, query } from "../base/router.tsx";
+import type { IconName } from "./icons.tsx";
 
 export interface PageProps {
   rest: string[]; // the segments of the path behind the view's own, decoded: ["orders", "schema"] of /s/orders/schema

@@ -1,10 +1,10 @@
 // Which events of a stream the address asks for: filters, a range of event time, and the columns to show.
-import { sql } from "../api.ts";
-import { dayMs } from "../calendar.ts";
-import { durationMs, millis } from "../format.ts";
-import { query, setQuery } from "../router.tsx";
-import { ident } from "../sql/ident.ts";
-import type { StreamInfo } from "./about.tsx";
+import { dayMs } from "../base/calendar.ts";
+import { durationMs, millis } from "../base/format.ts";
+import { ident } from "../base/ident.ts";
+import { query, setQuery } from "../base/router.tsx";
+import { sql } from "../server/api.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { type Field, literal } from "./fields.ts";
 import { filterSql } from "./search.ts";
 

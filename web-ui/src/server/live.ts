@@ -2,9 +2,9 @@
 // It is opened with the first subscription, closed with the last and while the tab is hidden, and comes back by itself:
 // a stream's subscription goes on from the last cursor heard, so nothing is missed or doubled.
 import { effect, signal } from "@preact/signals";
+import { type Json, parse } from "../base/json.ts";
+import { visible } from "../base/prefs.ts";
 import { apiKey, ask, keyBytes, origin } from "./api.ts";
-import { type Json, parse } from "./json.ts";
-import { visible } from "./prefs.ts";
 
 export interface LiveEvent {
   cursor: string;

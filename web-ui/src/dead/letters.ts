@@ -1,7 +1,7 @@
 // Dead letters: what the server keeps of events that it refused, one table a stream.
-import { ident, quote, rows, text } from "./api.ts";
-import type * as f from "./format.ts";
-import { containsSql } from "./stream/fields.ts";
+import type * as f from "../base/format.ts";
+import { containsSql } from "../events/fields.ts";
+import { ident, quote, rows, text } from "../server/api.ts";
 
 export interface Refusing {
   stream: string;

@@ -1,7 +1,7 @@
 // Columns whose values stand for days, months or years. Their labels must not move with the viewer's zone.
 import { millis, minutesAheadIn } from "./format.ts";
 import { place, zone } from "./prefs.ts";
-import type { Column } from "./sql/catalog.ts";
+import type { Column } from "./schema.ts";
 
 export const dayMs = 86_400_000;
 

@@ -2,9 +2,9 @@
 import { effect, signal, useSignal } from "@preact/signals";
 import type { Signal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { items, type Json, type Options, parse } from "./json.ts";
-import { visible } from "./prefs.ts";
-import { base } from "./router.tsx";
+import { items, type Json, type Options, parse } from "../base/json.ts";
+import { visible } from "../base/prefs.ts";
+import { base } from "../base/router.tsx";
 
 export const origin = location.origin + base;
 
@@ -185,7 +185,7 @@ export const recordsOf = <T>(answer: SqlAnswer) => answer.rows.map((row) => Obje
 export const rows = async <T>(statement: string, how: How = {}) => recordsOf<T>(await sql(statement, how));
 
 export const quote = (value: string) => `'${value.replaceAll("'", "''")}'`;
-export { ident } from "./sql/ident.ts";
+export { ident } from "../base/ident.ts";
 
 // Something fetched: what was heard last stays while it is fetched again and when that fails.
 export interface Resource<T> {

@@ -1,7 +1,7 @@
 // The stored events of the list, newest first by event time, a page at a time.
-import { sql } from "../api.ts";
-import type { Json } from "../json.ts";
-import type { LiveEvent } from "../live.ts";
+import type { Json } from "../base/json.ts";
+import { sql } from "../server/api.ts";
+import type { LiveEvent } from "../server/live.ts";
 import { charsMost, literal } from "./fields.ts";
 import { type Part, unionOf } from "./scope.ts";
 

@@ -6,7 +6,7 @@
 //   message:/time(d )?out/   a regular expression            ip:10.0.0.0/8   ip:2001:db8::/32
 //
 // SQL passes as it is. Of words, only escaped literals reach the SQL.
-import { ident } from "../sql/ident.ts";
+import { ident } from "../base/ident.ts";
 import { type Field, literal, step } from "./fields.ts";
 import { levelTermSql } from "./levels.ts";
 

@@ -1,6 +1,6 @@
 // The statements that were run in this browser, newest first; they leave it never.
 import { effect, signal } from "@preact/signals";
-import { me } from "../me.ts";
+import { me } from "./me.ts";
 
 export interface Past {
   sql: string;

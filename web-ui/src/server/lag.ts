@@ -1,6 +1,6 @@
 // How far each view's results lag behind the events of its stream. The overview and the pipeline show it.
+import * as f from "../base/format.ts";
 import { ident, rows } from "./api.ts";
-import * as f from "./format.ts";
 import { loadViews, readDefinition, type ViewInfo } from "./views.ts";
 
 export interface Lagging extends ViewInfo {

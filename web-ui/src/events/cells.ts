@@ -1,8 +1,8 @@
 // The cells of one row of the live list. Rows are reused, so this sets text and never makes markup.
-import { dayMs, wallLabel } from "../calendar.ts";
-import { clock, day, millis } from "../format.ts";
+import { dayMs, wallLabel } from "../base/calendar.ts";
+import { clock, day, millis } from "../base/format.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { excerpt, setMarked } from "../ui/marked.tsx";
-import type { StreamInfo } from "./about.tsx";
 import { type Field, labelOf, membersOf, pathsOf, shortText, tokenAt, tokenOf, wholeText } from "./fields.ts";
 import { levelOf, levelWordIn } from "./levels.ts";
 import type { ListEvent } from "./stored.ts";

@@ -1,7 +1,7 @@
 // Whether the rows of a stream, table or view can be trusted, as sys.health says it.
-import { rows, useResource } from "./api.ts";
-import { Link } from "./router.tsx";
-import { Says, Time } from "./ui/values.tsx";
+import { Link } from "../base/router.tsx";
+import { rows, useResource } from "../server/api.ts";
+import { Says, Time } from "./values.tsx";
 
 export type Health = "behind" | "incomplete" | "stopped";
 export const healthWord = (health: Health) => (health === "stopped" ? "out of date" : health);

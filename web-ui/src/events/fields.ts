@@ -1,7 +1,7 @@
 // What the page treats as a stream's columns: those of its schema, and the members that its newest events have.
-import { items, kindAt, plain, skipSpace, unquote } from "../json.ts";
-import { ident } from "../sql/ident.ts";
-import type { StreamInfo } from "./about.tsx";
+import { ident } from "../base/ident.ts";
+import { items, kindAt, plain, skipSpace, unquote } from "../base/json.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { levelWordIn, levelWordSql, type Scale, scaleOf } from "./levels.ts";
 
 export interface Field {

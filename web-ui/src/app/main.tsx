@@ -1,13 +1,13 @@
-import "./styles/tokens.css";
-import "./styles/base.css";
-import "./styles/frame.css";
-import "./styles/parts.css";
-import "./styles/form.css";
-import "./styles/plot.css";
+import "../styles/tokens.css";
+import "../styles/base.css";
+import "../styles/frame.css";
+import "../styles/parts.css";
+import "../styles/form.css";
+import "../styles/plot.css";
 import { loaders } from "pages:loaders";
 import { render } from "preact";
+import { path } from "../base/router.tsx";
 import { App } from "./app.tsx";
-import { path } from "./router.tsx";
 
 const root = document.getElementById("app")!;
 root.textContent = "";

@@ -1,7 +1,7 @@
 // What the server says of views: their state, their watermarks, their windows, and why the oldest is still open.
+import * as f from "../base/format.ts";
+import { shownStatement } from "../base/shown.ts";
 import { get, ident, node, Problem, quote, rows } from "./api.ts";
-import * as f from "./format.ts";
-import { shownStatement } from "./sql/shown.ts";
 
 export interface ViewInfo {
   name: string;

@@ -1,6 +1,6 @@
 // The SQL that the page writes for people: a chart, and a view that counts.
-import { ident } from "../sql/ident.ts";
-import type { StreamInfo } from "./about.tsx";
+import { ident } from "../base/ident.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import { type Field, literal } from "./fields.ts";
 import { declaredTimeSql } from "./scope.ts";
 
