@@ -196,11 +196,12 @@ add_library(test_sim_disk STATIC EXCLUDE_FROM_ALL tests/support/sim_disk.cc)
 target_include_directories(test_sim_disk PUBLIC tests PRIVATE ${CMAKE_BINARY_DIR}/rooms/base ${CMAKE_BINARY_DIR}/rooms/os)
 target_link_libraries(test_sim_disk PRIVATE weir_flags weir_os weir_base)
 
-# room_test(NAME SOURCES a_test.cc ... USES room ... LIBS library ... [READS_REPOSITORY a_test.cc ...]): one Catch2 program
-# and one ctest entry. READS_REPOSITORY: those that know where the sources lie, by WEIR_SOURCE_DIR. They alone: whatever holds
+# room_test(NAME SOURCES a_test.cc ... USES room ... LIBS library ... [READS_REPOSITORY a_test.cc ...] [SHARDS n]): one Catch2
+# program and one ctest entry, or n entries that can run side by side.
+# READS_REPOSITORY: those that know where the sources lie, by WEIR_SOURCE_DIR. They alone: whatever holds
 # an absolute path must be compiled again for each checkout.
 function(room_test name)
-  cmake_parse_arguments(T "" "" "SOURCES;USES;LIBS;READS_REPOSITORY" ${ARGN})
+  cmake_parse_arguments(T "" "SHARDS" "SOURCES;USES;LIBS;READS_REPOSITORY" ${ARGN})
   add_executable(${name} ${T_SOURCES})
   set(helpers ${T_SOURCES})
   list(FILTER helpers EXCLUDE REGEX "_test\\.cc$")
@@ -227,10 +228,17 @@ function(room_test name)
   add_dependencies(${name} test_strings)
   list(TRANSFORM T_LIBS PREPEND ext_)
   target_link_libraries(${name} PRIVATE weir_flags Catch2::Catch2WithMain Threads::Threads ${T_LIBS})
-  add_test(NAME ${name} COMMAND ${name} --allow-running-no-tests ${WEIR_TEST_CASES})
   set(longest apply_test cli_test log_test query_test stream_test http_test sim_test)  # the last here begins first
   list(FIND longest ${name} cost)
-  set_tests_properties(${name} PROPERTIES TIMEOUT 900 COST ${cost})
+  if(NOT T_SHARDS)
+    set(T_SHARDS 1)
+  endif()
+  math(EXPR last "${T_SHARDS} - 1")
+  foreach(shard RANGE ${last})
+    string(REPLACE ".0" "" entry ${name}.${shard})
+    add_test(NAME ${entry} COMMAND ${name} --allow-running-no-tests --shard-count ${T_SHARDS} --shard-index ${shard} ${WEIR_TEST_CASES})
+    set_tests_properties(${entry} PROPERTIES TIMEOUT 900 COST ${cost})
+  endforeach()
 endfunction()
 
 # fuzz_target(NAME SOURCE a.cc USES room ... LIBS library ...): with WEIR_FUZZ a libFuzzer program.

@@ -98,9 +98,9 @@ unit_tests() { # preset programs...
   shift
   build "$preset" "$@" || return 1
   say "unit tests, $preset"
-  # One Catch2 program is one ctest entry and counts as one. Where each block was allocated takes ASan an eighth of the time:
+  # Each ctest entry counts as one test. Where each block was allocated takes ASan an eighth of the time:
   # that is for whoever failed, who runs again.
-  ASAN_OPTIONS=malloc_context_size=2 ctest --test-dir "build/$preset" --output-on-failure -j 2 -R "^($(IFS='|'; echo "$*"))\$" >"$log" 2>&1
+  ASAN_OPTIONS=malloc_context_size=2 ctest --test-dir "build/$preset" --output-on-failure -j 2 -R "^($(IFS='|'; echo "$*"))([.][0-9])?\$" >"$log" 2>&1
   local code=$?
   skipped_cases <"build/$preset/Testing/Temporary/LastTest.log" | tee "$logs/skips"
   skipped=$((skipped + $(wc -l <"$logs/skips")))
@@ -112,7 +112,7 @@ unit_tests() { # preset programs...
   fi
   local bad all
   read -r bad all < <(sed -nE 's/^[0-9]+% tests passed, ([0-9]+) tests? failed out of ([0-9]+)$/\1 \2/p' "$log")
-  [ "${all:-0}" = $# ] || fail "ctest of preset $preset ran ${all:-none} of $# programs"
+  [ "${all:-0}" -ge $# ] || fail "ctest of preset $preset ran ${all:-none} of $# programs"
   echo "$preset: $((${all:-0} - ${bad:-0})) programs passed, ${bad:-0} failed"
   passed=$((passed + ${all:-0} - ${bad:-0}))
   failed=$((failed + ${bad:-0}))
