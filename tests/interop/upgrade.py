@@ -103,6 +103,7 @@ NEW_STATEMENTS = [
     "CREATE QUERY {}of_day (:day DATE) AS SELECT :day AS day",
     "CREATE QUERY {}checked (:n INTEGER CHECK (:n > 0)) AS SELECT :n AS n",
     "CREATE QUERY {}hurried TIMEOUT 1s AS SELECT 1 AS n",
+    """CREATE QUERY {}searched DISPLAY '{"stream":"typed","search":"q=x"}' AS SELECT 1 AS n""",
 ]
 
 JSON_EVENTS = """\

@@ -54,7 +54,10 @@ Status check_object(const CatalogKind& kind, std::string_view name, const Object
             TRY(require_format(in_force, kind.members[i].since,
                                concat("a ", kind.noun, " with ", kind.members[i].name)));
     }
-    if (&kind == find_catalog_kind(log::saved_query_kind_name)) TRY(require_format_of_parameters(body, in_force));
+    if (&kind == find_catalog_kind(log::saved_query_kind_name)) {
+        TRY(require_format_of_parameters(body, in_force));
+        TRY(require_format_of_display(body, in_force));
+    }
     return {};
 }
 

@@ -27,5 +27,7 @@ Status check_display(const std::string& text);
 // These take the body of a saved query. Errors: invalid_argument; the second also as require_format().
 Status check_query_parameters(const ObjectBody& body);
 Status require_format_of_parameters(const ObjectBody& body, Format in_force);
+// A saved query whose display has a search needs format 7. Errors: as require_format().
+Status require_format_of_display(const ObjectBody& body, Format in_force);
 
 }  // namespace weir::apply

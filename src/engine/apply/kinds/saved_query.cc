@@ -20,9 +20,19 @@ Error bad_declaration(std::string why) {
     return {Errc::invalid_argument, std::move(why)};
 }
 
+// A saved search is a query that the page shows as a stream's list of events. A tile cannot be shown that way.
+Status check_query_display(const std::string& text) {
+    const Json display = json_or_discarded<Json>(text);
+    if (!display.contains("search")) return check_display(text);
+    if (display.size() == 2 && display.contains("stream") && display["stream"].is_string() &&
+        display["search"].is_string())
+        return {};
+    return bad_declaration("the display of a saved search has only the two strings stream and search");
+}
+
 // Others run it with their own key, which may be allowed more than that of its author.
 Status check_saved_query(const ObjectBody& body) {
-    if (!body[QueryMember::display].empty()) TRY(check_display(body[QueryMember::display]));
+    if (!body[QueryMember::display].empty()) TRY(check_query_display(body[QueryMember::display]));
     TRY(check_query_parameters(body));
     const std::string& age = body[QueryMember::max_age];
     if (!age.empty() && record::parse_duration_ms(age).value_or(INT64_MAX) > result_age_ms_max)
@@ -40,6 +50,11 @@ Status check_saved_query(const ObjectBody& body) {
 }
 
 }  // namespace
+
+Status require_format_of_display(const ObjectBody& body, Format in_force) {
+    if (!json_or_discarded<Json>(body[QueryMember::display]).contains("search")) return {};
+    return require_format(in_force, Format::v7, "a saved search");
+}
 
 CatalogKinds saved_query_kinds() {
     return {
