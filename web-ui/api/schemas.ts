@@ -195,6 +195,7 @@ export const schemas: Record<string, Part> = {
         partition: integer(),
         offset: integer(),
         append_time: time(),
+        timestamp_ms: integer("The event time, or else the arrival, in milliseconds since 1970."),
         value: { description: "The event as it was sent." },
         "encoding?": choice(["text", "base64"], "The event is not JSON, so value is a string."),
       }),
@@ -236,7 +237,7 @@ export const schemas: Record<string, Part> = {
   }),
   Changed: object({ name: text(), applied_index: appliedIndex, "warnings?": list(text()) }),
   Display: closed(
-    optional({ chart: choice(["line", "columns", "bars", "number", "table"]), x: label, y: label, by: label, unit: label, refresh: text("From 1s to 1d."), warn_above: number() }),
+    optional({ chart: choice(["line", "columns", "bars", "number", "table"]), x: label, y: label, by: label, unit: label, refresh: text("From 1s to 1d."), warn_above: number(), stream: text("Only in a saved search."), search: text("Only in a saved search: the query string of the stream's address in the page.") }),
   ),
   ServedRows: object({
     columns: list(object({ name: text(), type: text(), "declared?": text(), ...bucket })),

@@ -51,7 +51,7 @@ class PageReader {
                 const Cursor cursor{page_.next.shard, batch.index, batch.ordinal + static_cast<std::uint32_t>(taken),
                                     page_.next.log};
                 page_.events.push_back({cursor, batch.partition, offset, batch.append_time_ms,
-                                        std::string(record->value), !record->has_value});
+                                        std::string(record->value), !record->has_value, record->timestamp_ms});
             }
             return static_cast<std::uint64_t>(batch.to_offset - batch.from_offset);
         }));
@@ -105,7 +105,7 @@ class PageReader {
             if (record == nullptr) continue;
             bytes += record->value.size();
             page.events.push_back({cursor, batch->partition, offset, batch->append_time_ms, std::string(record->value),
-                                   !record->has_value});
+                                   !record->has_value, record->timestamp_ms});
         }
         page.skipped.events += gone;
         return page;
@@ -185,6 +185,7 @@ class PageReader {
             if (record == nullptr) return {};  // it was removed meanwhile
             events[i].value = record->value;
             events[i].is_null = !record->has_value;
+            events[i].timestamp_ms = record->timestamp_ms;
             bytes += events[i].value.size();
             if (bytes > query_.bytes_max) return {};
         }

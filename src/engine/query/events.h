@@ -37,8 +37,9 @@ struct Event {
     PartitionNo partition = 0;
     std::int64_t offset = 0;
     std::int64_t append_time_ms = 0;
-    std::string value;     // the event's bytes as sent
-    bool is_null = false;  // a Kafka record without a value
+    std::string value;              // the event's bytes as sent
+    bool is_null = false;           // a Kafka record without a value
+    std::int64_t timestamp_ms = 0;  // of its record: the event time, or else the arrival
 };
 
 // What stood behind the cursor that was asked for, and that retention took before it could be read.

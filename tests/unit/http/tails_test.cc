@@ -50,7 +50,7 @@ TEST_CASE("a tail sends what is there from a place on, says that it is live, and
     Client tail = w.tail("/v1/streams/access/tail?from=beginning");
     CHECK(next_event(tail) ==
           "id=0:10:1 {\"cursor\":\"0:10:0\",\"partition\":0,\"offset\":0,\"append_time\":\"1970-01-01T00:00:00.100Z\","
-          "\"value\":" +
+          "\"timestamp_ms\":0,\"value\":" +
               query::test::access_event(0, 0).value + "}");
     CHECK(ids_of(tail, 4) == counted(1, 4));
     CHECK(next_event(tail) == "live id=0:12:0 {\"cursor\":\"0:12:0\"}");

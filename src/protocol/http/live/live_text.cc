@@ -53,6 +53,7 @@ void append_event(std::string& out, const query::Event& event) {
     append_member(out, "partition", event.partition);
     append_member(out, "offset", event.offset);
     append_member(out, "append_time", record::format_rfc3339(event.append_time_ms));
+    append_member(out, "timestamp_ms", event.timestamp_ms);
     append_name(out, "value");
     if (event.is_null) {
         out += "null";
@@ -70,7 +71,7 @@ void append_event(std::string& out, const query::Event& event) {
 }
 
 std::size_t room_for(const std::vector<query::Event>& events) {
-    constexpr std::size_t other_bytes = 160;  // its place and time
+    constexpr std::size_t other_bytes = 192;  // its place and times
     std::size_t bytes = 0;
     for (const query::Event& event : events)
         bytes += event.value.size() + other_bytes;
