@@ -217,6 +217,10 @@ KeyLookUp key_look_up(const Placed& value, std::string_view value_type, std::str
         look_up.warning = concat("the key ", key_name, " is TEXT, and is joined with a ", is_number ? "number" : "time",
                                  ". Several keys can equal one value, as '7' and '07' do, and the join finds only the "
                                  "one that is written as the value is shown; give both sides one type");
+    if (key_type == some_json && !key_name.empty())
+        look_up.warning = concat("the key ", key_name,
+                                 " comes from JSON, where 3 and '3' are two keys, and the join finds "
+                                 "only one of them; if senders mix them, CAST the key where it is grouped");
     if (to == Type::blob && (from == Type::text || from == Type::any))
         look_up.warning = concat("the key ", key_name,
                                  " is a BLOB, which never equals text, so the join finds no rows; join on "

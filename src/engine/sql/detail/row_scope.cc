@@ -67,6 +67,21 @@ Result<std::pair<const RowColumn*, std::size_t>> RowScope::find(const syntax::Ex
     return std::pair<const RowColumn*, std::size_t>();
 }
 
+bool RowScope::has_table_of(const syntax::Expr& name) const {
+    return name.path.size() > 1 &&
+           find_named(ungrouped ? ungrouped->columns : rows.columns, name.path[0].text, &RowColumn::table) != nullptr;
+}
+
+std::vector<const RowColumn*> RowScope::payloads_for(const syntax::Expr& name) const {
+    std::vector<const RowColumn*> found;
+    const bool is_qualified = finds_all_members && has_table_of(name);
+    for (const RowColumn& column : ungrouped ? ungrouped->columns : rows.columns) {
+        if (column.name != "payload" || (is_qualified && !same_word(column.table, name.path[0].text))) continue;
+        if (column.source >= 0 || (finds_all_members && column.type == "JSON")) found.push_back(&column);
+    }
+    return found;
+}
+
 std::string RowScope::key_of(const syntax::Expr& expr) const {
     const auto found = find(expr.bare());
     const bool is_column = found && found.value().first != nullptr && found.value().second == expr.bare().path.size();
@@ -151,8 +166,12 @@ Status RowScope::visit_subquery(const syntax::Expr& expr, std::vector<Edit>& edi
 }
 
 Result<bool> RowScope::visit_outer_name(const syntax::Expr& name, std::vector<Edit>& edits) {
+    const bool may_be_member =
+        finds_all_members && !has_table_of(name) && !cursor_.token(name.span.first).is_one_of({"true", "false"});
     for (const RowScope* scope = outer; scope != nullptr; scope = scope->outer) {
-        if (TRY(scope->find(name)).first == nullptr) continue;
+        const bool is_member = may_be_member && !scope->payloads_for(name).empty() &&
+                               (scope->has_table_of(name) || payloads_for(name).empty());
+        if (TRY(scope->find(name)).first == nullptr && !is_member) continue;
         if (scope != outer || !may_read_outer)
             return cursor_.unsupported(
                 cursor_.token(name.span.first),
@@ -197,9 +216,8 @@ Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::ve
         edits.push_back(instead_of(name.span, member_of(*column, name, parts)));
         return {};
     }
-    const std::vector<RowColumn>& columns = ungrouped ? ungrouped->columns : rows.columns;
-    const auto is_payload = [](const RowColumn& one) { return one.source >= 0 && one.name == "payload"; };
-    if (const syntax::Item* item = visible_item(name, sees_aliases, std::ranges::any_of(columns, is_payload))) {
+    const std::vector<const RowColumn*> payloads = payloads_for(name);
+    if (const syntax::Item* item = visible_item(name, sees_aliases, !payloads.empty())) {
         const std::string sql = TRY(write(*item->value, false)).sql;
         edits.push_back(instead_of(name.span, rows.column_of(sql) >= 0 ? sql : "(" + sql + ")"));
         if (edits.size() * sql.size() <= limits::sql_bytes_max) return {};
@@ -207,18 +225,21 @@ Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::ve
     }
     if (column == nullptr && TRY(visit_outer_name(name, edits))) return {};
     if (column == nullptr && (token.is_word("true") || token.is_word("false"))) return {};
-    if (column == nullptr && (std::ranges::count_if(columns, is_payload) != 1 || is_hidden_column(token.text))) {
+    if (column == nullptr && (payloads.size() != 1 || is_hidden_column(token.text))) {
         Error error =
             with_reason(Reason::no_such_column, cursor_.error(token, "no such column: " + cursor_.text(name.span)),
                         cursor_.text(name.span));
         explain_hidden_column(error);
+        if (payloads.size() > 1 && name.path.size() == 1 && !is_hidden_column(token.text))
+            append_all(error.detail, "; for a member of an event, write ", payloads[0]->table, ".", token.text, " or ",
+                       payloads[1]->table, ".", token.text);
         return error;
     }
     if (ungrouped)
         return cursor_.error(token, concat("'", cursor_.text(name.span),
                                            "' is neither an aggregate nor in GROUP BY: add it to GROUP BY. A view "
                                            "needs that even if it groups by the table's primary key"));
-    const RowColumn& payload = *std::ranges::find_if(columns, is_payload);
+    const RowColumn& payload = *payloads[0];
     TRY(check_is_kept(payload, name));
     use(payload);
     const bool is_qualified = name.path.size() > 1 && same_word(name.path[0].text, payload.table);

@@ -38,6 +38,7 @@ struct RowRelation {
     std::vector<std::string> key = {};  // the names of its parts
     bool is_events = false;
     std::string count = {};  // set if a row stands for several events: the id of the column that says how many
+    bool is_sorted = false;  // in a query, an ORDER BY would give these rows an order
 
     record::Schema schema() const;
     TableShape shape() const;
@@ -76,7 +77,8 @@ class RowScope {
 
     RowRelation rows;
     GroupedEvents grouped;
-    bool has_item_aliases = false;  // from SEMANTICS 7 on, an item can read the alias of an earlier one
+    bool has_item_aliases = false;   // from SEMANTICS 7 on, an item can read the alias of an earlier one
+    bool finds_all_members = false;  // from SEMANTICS 8 on: also of several streams, subqueries and the outer query
     // After GROUP BY: the columns before it. Expressions can then only read `computed`.
     std::optional<RowRelation> ungrouped;
     std::vector<std::pair<std::string, std::string>> computed;  // by key_of(): the id of the column that holds it
@@ -92,6 +94,9 @@ class RowScope {
   private:
     // The column that a name begins with, and how many parts of the name it takes. Null: there is none.
     Result<std::pair<const RowColumn*, std::size_t>> find(const syntax::Expr& name) const;
+    // Returns the `payload` columns of which a name that is no column may be a member.
+    std::vector<const RowColumn*> payloads_for(const syntax::Expr& name) const;
+    bool has_table_of(const syntax::Expr& name) const;  // whether the name begins with that of a table in this FROM
     Status visit(const syntax::Expr& expr, bool sees_aliases, std::vector<Edit>& edits);
     Status visit_name(const syntax::Expr& name, bool sees_aliases, std::vector<Edit>& edits);
     const syntax::Item* visible_item(const syntax::Expr& name, bool sees_aliases, bool may_be_member) const;

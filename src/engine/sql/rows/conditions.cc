@@ -136,7 +136,7 @@ std::optional<std::vector<KeyEquality>> find_whole_key(const RowRelation& keyed,
     for (std::size_t part = 0; part < keyed.key.size(); ++part) {
         for (std::size_t i = 0; i < conditions.size() && found.size() == part; ++i) {
             const std::optional<std::size_t> side = conditions[i].side_of(keyed);
-            if (!side || !conditions[i].sides[1 - *side].is_over(known)) continue;
+            if (!side || conditions[i].is_converted[*side] || !conditions[i].sides[1 - *side].is_over(known)) continue;
             const int column = keyed.column_of(conditions[i].sides[*side].text.sql);
             if (column >= 0 && keyed.columns[static_cast<std::size_t>(column)].part == static_cast<int>(part))
                 found.push_back({i, *side});

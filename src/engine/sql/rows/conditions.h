@@ -7,6 +7,7 @@
 #include "sql/places.h"
 #include "syntax/tree.h"
 
+#include <array>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -30,6 +31,8 @@ struct RowCondition {
     std::vector<RowText> sides = {};     // of an equality that can be a join key; else none
     const syntax::Expr* expr = nullptr;  // null: the statement does not say it in these words
     bool is_applied = false;             // an earlier step has tested it, so it can only give a part of a key
+    // For each side: the comparison converts it, so several of its values can equal one of the other side.
+    std::array<bool, 2> is_converted = {};
 
     // Returns the side that reads only these rows, if the other side reads none of them.
     std::optional<std::size_t> side_of(const RowRelation& rows) const;

@@ -323,23 +323,6 @@ class RowViewPlanner::EventGroups {
 
     // ---- Steps
 
-    void warn_of_many_groups(const RowColumn& column) {
-        if (column.source < 0) return;
-        const RowStep& source = planner_.plan_.steps[static_cast<std::size_t>(column.source)];
-        if (source.source == nullptr) return;
-        using types::Type;
-        const Type type = types::type_of(column_of_type({}, column.type));
-        const bool is_id = same_word(column.name, "id") || std::ranges::count(source.source->schema.dedup_key,
-                                                                              source.columns[column.source_column]) > 0;
-        if (!is_id && type != Type::timestamp && type != Type::microseconds && type != Type::real &&
-            type != Type::decimal && type != Type::json)
-            return;
-        planner_.plan_.warnings.push_back(concat(
-            "the view keeps a group of the events of ", source.source->name, " for each value of ", column.name,
-            ", so it may grow with every event until it stops at its limit. Use a value that repeats, such as a day or "
-            "a rounded number, or join the events in CREATE STREAM ... AS SELECT and group that stream"));
-    }
-
     // The rows keep the columns of the events, so that names are found as before. Those that are no key are NULL.
     void add_steps(const std::string& filter, RowStep clock) {
         RowRelation& rows = own_.rows;
@@ -347,12 +330,12 @@ class RowViewPlanner::EventGroups {
         for (const RowColumn& column : rows.columns) {
             const auto key = std::ranges::find(key_columns_, column.id, &RowColumn::id);
             const int part = key == key_columns_.end() ? -1 : static_cast<int>(key - key_columns_.begin());
-            if (part >= 0) warn_of_many_groups(column);
             shown.terms.push_back({part, part < 0 ? "NULL" : ""});
             shown.columns.emplace_back(column).part = part;
             shown.columns.back().is_lost = part < 0;
         }
         const std::size_t group = planner_.plan_.steps.size() + 1;
+        planner_.event_groups_.push_back(group);
         planner_.add_step({.kind = RowStep::Kind::map, .where_sql = filter, .terms = std::move(map_.terms)}, rows);
         rows.columns = std::move(map_.columns);
         planner_.add_step(std::move(group_), rows);

@@ -262,6 +262,7 @@ class RowViewPlanner::From {
         take_where(inputs, end, conditions);
         for (RowRelation& input : inputs)
             TRY(filter_early(input, conditions));
+        if (inputs.size() > 1) planner_.mark_conversions(inputs, conditions);
         const std::vector<std::size_t> order = TRY(order_of(inputs, conditions));
         RowRelation& rows = scope_.rows;
         rows = inputs[order[0]];

@@ -1,6 +1,7 @@
 // GROUP BY and the aggregates of a row view.
 #include "sql/detail/view_aggregates.h"
 #include "sql/rows/planner.h"
+#include "types/words.h"
 
 #include <algorithm>
 #include <iterator>
@@ -17,9 +18,13 @@ Exprs RowViewPlanner::group_terms(const syntax::Select& select) const {
     return terms;
 }
 
+bool RowViewPlanner::makes_array(const Expr& call) {
+    return call.kind == syntax::Kind::call &&
+           types::has_word("array_agg json_group_array json_agg jsonb_agg grouparray", call.text);
+}
+
 bool RowViewPlanner::joins_values(const Expr& call) {
-    return call.is_call("string_agg") || call.is_call("group_concat") || call.is_call("array_agg") ||
-           call.is_call("json_group_array");
+    return call.is_call("string_agg") || call.is_call("group_concat") || makes_array(call);
 }
 
 Status RowViewPlanner::find_aggregates(const Expr& expr, Exprs& found) const {
@@ -39,7 +44,9 @@ Status RowViewPlanner::find_aggregates(const Expr& expr, Exprs& found) const {
 
 Result<RowViewPlanner::AggregateInputs> RowViewPlanner::plan_joined_values(RowScope& scope, const Expr& call,
                                                                            Mapping& map, RowAggregate& made) {
-    made.is_array = call.text.find("array") != std::string::npos;
+    made.is_array = makes_array(call);
+    if (made.is_array && expressions_.semantics() < 8 && !types::has_word("array_agg json_group_array", call.text))
+        return refuse(call.token, call.text + "() needs SEMANTICS 8: write array_agg()");
     made.is_distinct = call.is_distinct;
     if (call.is_distinct) TRY(require_fifth(call.token, "DISTINCT in " + call.text + "()"));
     if (call.args.empty() || call.args.size() > (made.is_array ? 1u : 2u) ||
@@ -51,6 +58,12 @@ Result<RowViewPlanner::AggregateInputs> RowViewPlanner::plan_joined_values(RowSc
     const Placed argument = TRY(scope.write(*call.args[0]));
     const TypedTerm value = TRY(bind(scope.rows, argument));  // its errors have the right places
     if (call.is_distinct && made.order.empty()) made.order = {{place(map, in_order(value))}};
+    if (made.order.empty() && scope.rows.is_sorted)
+        plan_.warnings.push_back(concat(
+            "in a view, ", call.text,
+            "() does not keep the order of the subquery that it reads. "
+            "Repeat the order in the call: ",
+            call.text, "(", cursor_.text({call.args[0]->span.first, call.args.back()->span.last}), " ORDER BY ...)"));
     const TypedTerm text = TRY(
         bind(scope.rows, {made.is_array ? "json_quote(" + argument.sql + ")" : "CAST(" + argument.sql + " AS TEXT)"}));
     return AggregateInputs{text, text, std::string(made.is_array ? some_document : some_text)};

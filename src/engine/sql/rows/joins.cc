@@ -17,6 +17,17 @@ int strictness_of(const std::string& type) {
     return named == types::Type::any ? 0 : named == types::Type::text && type != some_uuid ? 1 : 2;
 }
 
+// A computed number has no declared type, but compares as a column of numbers does.
+std::string compared_type(const std::string& type) {
+    return type == some_number ? "REAL" : type;
+}
+
+// Whether several values of `type` can equal one of `other`, as 3 and '3' from JSON both equal the INTEGER 3.
+bool is_converted_for(const std::string& type, const std::string& other) {
+    const int own = strictness_of(compared_type(type));
+    return type != other && (own == 0 || own < strictness_of(compared_type(other)));
+}
+
 // Before SEMANTICS 7, a number in an ANY column equals nothing in a TEXT column.
 bool compares_any_with_text(const std::array<TypedTerm, 2>& terms) {
     return terms[0].term.column >= 0 && terms[1].term.column >= 0 &&
@@ -42,14 +53,49 @@ Result<std::string> RowViewPlanner::test_of(const RowRelation& rows, const RowCo
     return all;
 }
 
+void RowViewPlanner::mark_conversions(std::span<const RowRelation> inputs, RowConditions& conditions) {
+    if (expressions_.semantics() < 8) return;
+    RowRelation all;
+    for (const RowRelation& input : inputs)
+        std::ranges::copy(input.columns, std::back_inserter(all.columns));
+    for (RowCondition& one : conditions) {
+        if (one.sides.empty()) continue;
+        const Result<TypedTerm> left = bind(all, one.sides[0].text), right = bind(all, one.sides[1].text);
+        if (!left || !right) continue;  // the step that tests it gives the error
+        one.is_converted = {is_converted_for(left.value().type, right.value().type),
+                            is_converted_for(right.value().type, left.value().type)};
+    }
+}
+
+Result<TypedTerm> RowViewPlanner::as_compared(const RowRelation& rows, const Placed& value, const std::string& other) {
+    using types::Type;
+    TypedTerm term = TRY(bind(rows, value));
+    if (!is_converted_for(term.type, other)) return term;
+    const Type type = types::type_of(column_of_type({}, compared_type(other)));
+    if (type == Type::integer || type == Type::real) {
+        term = called("weir_json_number", term);
+        term.type = some_number;
+        return term;
+    }
+    if (strictness_of(other) == 1) return bind(rows, {concat("CAST(", value.sql, "\n AS TEXT)")});
+    return bind(rows, key_look_up(value, term.type, "=", {}, other).value);
+}
+
 Result<bool> RowViewPlanner::add_join_key(JoinSides& sides, const Placed& left, const Placed& right,
                                           bool is_whole_key) {
     const std::array<const Placed*, 2> texts{&left, &right};
     std::array<TypedTerm, 2> terms{TRY(bind(sides.rows[0], left)), TRY(bind(sides.rows[1], right))};
-    const std::size_t key = is_whole_key || strictness_of(terms[1].type) >= strictness_of(terms[0].type) ? 1 : 0;
+    const bool is_eighth = expressions_.semantics() >= 8;
+    const auto type_of_side = [&](std::size_t side) {
+        return is_eighth && strictness_of(terms[1 - side].type) < 2 ? compared_type(terms[side].type)
+                                                                    : terms[side].type;
+    };
+    const std::size_t key =
+        (is_whole_key && !is_eighth) || strictness_of(type_of_side(1)) >= strictness_of(type_of_side(0)) ? 1 : 0;
+    const bool are_untyped = terms[0].type == terms[1].type && strictness_of(compared_type(terms[0].type)) == 0;
     const int column = terms[key].term.column;
     const std::string name = column < 0 ? "" : sides.rows[key].columns[static_cast<std::size_t>(column)].name;
-    const std::string type = terms[key].type;
+    const std::string type = type_of_side(key);
     KeyLookUp look_up = key_look_up(*texts[1 - key], terms[1 - key].type, "=", name, type);
     if (stored_type(type) == "JSON") look_up_json(look_up, name, true);
     if (!look_up.warning.empty()) plan_.warnings.push_back(look_up.warning);
@@ -58,14 +104,25 @@ Result<bool> RowViewPlanner::add_join_key(JoinSides& sides, const Placed& left, 
             "the join on ", name, " compares values from JSON with TEXT, and with SEMANTICS ", expressions_.semantics(),
             " the number 7 does not match '7'. To match them, run CREATE OR REPLACE MATERIALIZED VIEW with "
             "SEMANTICS 7 at its end, which needs data format 6"));
+    if (!is_eighth && is_whole_key && (are_untyped || is_converted_for(terms[1].type, terms[0].type)))
+        plan_.warnings.push_back(concat(
+            "with SEMANTICS ", expressions_.semantics(), ", the join on ", name.empty() ? "an expression" : name,
+            " loses rows if an id has several spellings, such as 3 and '3'. To find them all, run CREATE OR REPLACE "
+            "MATERIALIZED VIEW with SEMANTICS 8 at its end, which needs data format 7"));
     terms[1 - key] = TRY(bind(sides.rows[1 - key], look_up.value));
     terms[key] = by_value(terms[key]);
+    // Such keys are stored as text. Without a prefix, '3' would take the place of 3, which it does not equal.
+    for (TypedTerm& term : terms)
+        if (is_eighth && are_untyped)
+            term = raw_term(
+                concat("CASE typeof(", term.sql, ") WHEN 'text' THEN 't' || ", term.sql, " ELSE ", term.sql, " END"));
+    const bool needs_column = key == 0 || (is_eighth && !are_untyped && type != terms[1].type);
     sides.step.keys.push_back(place(sides.maps[0], terms[0]));
-    if (key == 0) {  // the step compares in the type of its right column
+    if (needs_column) {  // the step compares in the type of its right column
         sides.maps[1].terms.push_back(terms[1].term);
         sides.maps[1].columns.push_back(new_column({}, type));
     }
-    sides.step.right_keys.push_back(key == 0 ? sides.maps[1].terms.size() - 1 : place(sides.maps[1], terms[1]));
+    sides.step.right_keys.push_back(needs_column ? sides.maps[1].terms.size() - 1 : place(sides.maps[1], terms[1]));
     return !look_up.is_checked;
 }
 
@@ -87,9 +144,12 @@ Result<RowConditions> RowViewPlanner::add_join_keys(JoinSides& sides, RowConditi
     return conditions;
 }
 
-Status RowViewPlanner::add_join(RowRelation& rows, RowRelation right, JoinType type, const RowConditions& conditions,
+Status RowViewPlanner::add_join(RowRelation& rows, RowRelation right, JoinType type, RowConditions conditions,
                                 const JoinPlace& where) {
     if (rows.is_events || right.is_events) return refuse_joined_events(where.token);
+    if (type != JoinType::scalar) mark_conversions(std::array{rows, right}, conditions);
+    rows.is_sorted = right.is_sorted =
+        rows.is_sorted || (right.is_sorted && type != JoinType::scalar && type != JoinType::exists);
     if (type == JoinType::right || (type == JoinType::inner && !find_whole_key(right, rows, conditions) &&
                                     find_whole_key(rows, right, conditions)))
         std::swap(rows, right);
@@ -100,7 +160,7 @@ Status RowViewPlanner::add_join(RowRelation& rows, RowRelation right, JoinType t
     const bool can_look_up = type != JoinType::full && type != JoinType::exists && !is_asof;
     const auto whole_key = can_look_up ? find_whole_key(right, rows, conditions) : std::nullopt;
     JoinSides sides{{rows, right}, {all_of(rows), all_of(right)}, {.kind = RowStep::Kind::join}};
-    RowConditions rest = TRY(add_join_keys(sides, conditions, whole_key));
+    RowConditions rest = TRY(add_join_keys(sides, std::move(conditions), whole_key));
     RowJoin join{.name = where.name};
     if (is_asof) {
         join.as_of = TRY(take_as_of(sides, rest, where.token));
@@ -151,7 +211,7 @@ Result<std::string> RowViewPlanner::add_exists(RowRelation& rows, RowRelation ri
     }
     add_map(right, {}, std::move(read));
     if (right.is_events || std::ranges::count(has_part, false) > 0) add_distinct(right);
-    TRY(add_join(rows, std::move(right), JoinType::exists, conditions, where));
+    TRY(add_join(rows, std::move(right), JoinType::exists, std::move(conditions), where));
     return quoted_name(rows.columns.back().id) + " IS NOT NULL";
 }
 

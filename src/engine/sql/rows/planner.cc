@@ -25,6 +25,7 @@ Result<RowPlan> RowViewPlanner::plan(const syntax::Query& query) {
             "CREATE STREAM ... AS SELECT filters and reshapes events, with one stream for each subquery"));
     follow_expiry(TRY(plan_rollup()));
     warn_of_costly_joins();
+    warn_of_growth();
     if (rows.columns.size() > limits::columns_max) return cursor_.error(0, "a view has at most 200 columns");
     const auto count_named = [&rows](const std::string& name) {
         return std::ranges::count_if(rows.columns, [&](const RowColumn& one) { return same_word(one.name, name); });

@@ -54,7 +54,8 @@ struct Subquery {
     std::vector<std::pair<std::string, std::string>> empty_values = {};  // of aggregates that are not NULL without rows
 };
 
-enum class JoinType : std::uint8_t { inner, left, right, full, exists, asof, left_asof };
+// `scalar` is a left join that takes only the first partner.
+enum class JoinType : std::uint8_t { inner, left, right, full, scalar, exists, asof, left_asof };
 
 // Where a join stands in the statement, and what messages call it.
 struct JoinPlace {
@@ -187,7 +188,7 @@ class RowViewPlanner {
         RowStep step;
     };
     // Joins `right` to the rows. They keep all their columns, but only a `left` or `exists` join keeps their order.
-    Status add_join(RowRelation& rows, RowRelation right, JoinType type, const RowConditions& conditions,
+    Status add_join(RowRelation& rows, RowRelation right, JoinType type, RowConditions conditions,
                     const JoinPlace& where);
     // The same, but returns a condition that holds for the rows that have a partner.
     Result<std::string> add_exists(RowRelation& rows, RowRelation right, RowConditions conditions,
@@ -197,6 +198,9 @@ class RowViewPlanner {
                                         const std::optional<std::vector<KeyEquality>>& whole_key);
     // Returns whether equal join keys prove that the two values are equal.
     Result<bool> add_join_key(JoinSides& sides, const Placed& left, const Placed& right, bool is_whole_key);
+    void mark_conversions(std::span<const RowRelation> inputs, RowConditions& conditions);  // sets `is_converted`
+    // Returns the value as an equality with one of type `other` sees it, so that a group has all its spellings.
+    Result<TypedTerm> as_compared(const RowRelation& rows, const Placed& value, const std::string& other);
     Result<std::string> test_of(const RowRelation& rows, const RowConditions& conditions);
     Error refuse_joined_events(std::size_t token) const;
 
@@ -241,6 +245,7 @@ class RowViewPlanner {
     // ---- groups.cc
 
     Exprs group_terms(const syntax::Select& select) const;  // GROUP BY (a, b) has two
+    static bool makes_array(const Expr& call);
     static bool joins_values(const Expr& call);
     Status find_aggregates(const Expr& expr, Exprs& found) const;
     // What an aggregate reads, before FILTER.
@@ -330,6 +335,10 @@ class RowViewPlanner {
     void warn_of_cost(const std::string& why);
     void warn_of_costly_joins();  // of the finished plan
 
+    // ---- growth.cc
+
+    void warn_of_growth();  // of the finished plan
+
     const CreateView& view_;
     Cursor cursor_;
     const FindStream& find_;
@@ -337,7 +346,8 @@ class RowViewPlanner {
     FlowExpressions expressions_;
     RowPlan plan_;
     std::size_t columns_made_ = 0, queries_ = 0, blocks_ = 0;
-    RowScope* enclosing_ = nullptr;  // of the subquery in an expression that is being planned
+    std::vector<std::size_t> event_groups_;  // the steps that group events although the statement does not say so
+    RowScope* enclosing_ = nullptr;          // of the subquery in an expression that is being planned
 };
 
 }  // namespace weir::sql

@@ -101,6 +101,7 @@ Status RowViewPlanner::plan_result(RowScope& scope, const syntax::Query& query, 
                           "with DISTINCT, sort by columns of the SELECT that have a type");
         add_distinct(rows);
     }
+    rows.is_sorted = rows.is_sorted || !query.order_by.empty();
     if (!is_sorted) return {};
     if (!select.distinct_on.empty()) TRY(add_top(std::move(first_of_key), 1, select.span.first, rows));
     if (query.limit != nullptr) {

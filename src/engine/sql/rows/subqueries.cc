@@ -37,6 +37,7 @@ RowScope RowViewPlanner::new_scope(const syntax::Select& select, const WithNames
     RowScope scope(cursor_, view_.query.sql, select, plan_.steps);
     scope.outer = enclosing_;
     scope.has_item_aliases = expressions_.semantics() >= 7;
+    scope.finds_all_members = expressions_.semantics() >= 8;
     if (expressions_.semantics() < 6) return scope;
     scope.on_subquery = [this, &with](RowScope& outer, const Expr& expr) {
         return plan_subquery(outer, expr, with, {&outer.rows});
@@ -98,8 +99,13 @@ Status RowViewPlanner::take_correlation(RowScope& scope, const syntax::Query& qu
                           "AND: for other conditions, LEFT JOIN its tables, GROUP BY the outer row, and write "
                           "count(t.column) for count(*)");
         if (side) {
-            const TypedTerm inner = by_value(TRY(bind(rows, condition.sides[*side].text)));
-            const std::size_t column = place(map, inner);
+            const Placed& value = condition.sides[*side].text;
+            TypedTerm inner = TRY(bind(rows, value));
+            if (expressions_.semantics() >= 8 && (is_grouped || is_cut)) {
+                const TypedTerm other = TRY(bind(scope.outer->rows, condition.sides[1 - *side].text));
+                inner = TRY(as_compared(rows, value, other.type));
+            }
+            const std::size_t column = place(map, by_value(inner));
             const bool is_applied = condition.is_applied;
             condition = equality_of(condition.sides[1 - *side].text, {quoted_name(map.columns[column].id)});
             condition.is_applied = is_applied;
@@ -127,8 +133,8 @@ Status RowViewPlanner::export_aggregates(RowScope& scope, const syntax::Query& q
             joins_values(*call) ? std::nullopt : TRY(aggregate_of(cursor_, *call));
         const bool counts = known && (known->kind == AggregateKind::count_star || known->kind == AggregateKind::count ||
                                       known->kind == AggregateKind::count_distinct);
-        const bool is_array = call->is_call("array_agg") || call->is_call("json_group_array");
-        if (counts || is_array) subquery.empty_values.emplace_back(TRY(scope.write(*call)).sql, counts ? "0" : "'[]'");
+        if (counts || makes_array(*call))
+            subquery.empty_values.emplace_back(TRY(scope.write(*call)).sql, counts ? "0" : "'[]'");
     }
     return {};
 }
@@ -160,7 +166,7 @@ Result<Subquery> RowViewPlanner::plan_inner(RowScope& scope, const Expr& expr, c
 
 Result<Placed> RowViewPlanner::join_aggregates(RowRelation& rows, const Subquery& subquery,
                                                const std::vector<Placed>& operands, const JoinPlace& where) {
-    TRY(add_join(rows, subquery.rows, JoinType::left, subquery.conditions, where));
+    TRY(add_join(rows, subquery.rows, JoinType::scalar, subquery.conditions, where));
     Mapping counted = all_of(rows);
     for (const auto& [aggregate, value] : subquery.empty_values)
         counted.terms[static_cast<std::size_t>(rows.column_of(aggregate))] = {
@@ -223,7 +229,7 @@ Result<Placed> RowViewPlanner::join_subquery(RowRelation& rows, Subquery subquer
         return refuse(where.token,
                       "this subquery may have several rows: give it an aggregate such as max(), or LIMIT 1, or give "
                       "the whole key of its rows with = in its WHERE");
-    TRY(add_join(rows, std::move(subquery.rows), JoinType::left, subquery.conditions, where));
+    TRY(add_join(rows, std::move(subquery.rows), JoinType::scalar, subquery.conditions, where));
     return subquery.values[0];
 }
 
