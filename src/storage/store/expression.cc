@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/reason.h"
 #include "record/overflows.h"
+#include "record/time_math.h"
 #include "store/database.h"
 #include "store/detail/function_table.h"
 #include "store/detail/guards.h"
@@ -464,6 +465,16 @@ class SqliteExpression final : public Expression {
     std::vector<std::size_t> texts_;  // indices of text and blob values of this evaluation
 };
 
+// Whether a literal causes this failure, and not a value of the event that check_constants() makes up.
+bool writes_missing_zone(const std::string& sql, const Error& failure) {
+    for (Token t = syntax::next_token(sql, 0); t.kind != TokenKind::end; t = syntax::next_token(sql, t.end())) {
+        if (t.kind != TokenKind::string) continue;
+        const auto clock = record::LocalClock::of(syntax::token_value(t), record::sql_zone_table);
+        if (!clock && clock.error().detail == failure.detail) return true;
+    }
+    return false;
+}
+
 // Where there is no column of these names, SQLite takes them for the row's number, which is always 0 here. Definitions
 // of earlier versions may have them, so they still compile.
 Status check_row_numbers(const record::Schema& schema, const std::string& sql) {
@@ -518,8 +529,11 @@ Status check_constants(const record::Schema& schema, const std::string& sql, Use
             return refuse(concat("a pattern of LIKE and GLOB has at most ", detail::Pattern::bytes_max,
                                  " bytes: instr(x, 'text') > 0 finds a longer text"),
                           position_of_word(sql, "like") < 0 ? "glob" : "like");
-        if (failure.reason == Reason::bad_regex || failure.reason == Reason::no_such_time_zone)
+        const bool is_of_zone = failure.reason == Reason::no_such_time_zone;
+        if (failure.reason == Reason::bad_regex || (is_of_zone && writes_missing_zone(sql, failure)))
             return refuse(failure.detail, "");
+        if (is_of_zone && semantics < Semantics::eighth)  // apply in version 0.5 refuses it
+            return refuse("a time zone from a column needs SEMANTICS 8, which needs data format 7", "");
         if (text.size() == 1 && failure.reason == Reason::bad_escape) return refuse(failure.detail, "escape");
         if (failure.reason == Reason::bad_json_path && failure.subject.find(text) == std::string::npos)
             return refuse(failure.detail + ": a path begins with $, as in '$.a'", "");

@@ -33,6 +33,7 @@
 //   weir_since_midnight(t)       whole milliseconds
 //
 // Only queries have weir_with_offset(x, zone), which gives text that is a time without an offset that of the zone.
+#include "base/name_map.h"
 #include "base/utf8.h"
 #include "record/calendar.h"
 #include "record/session_zone.h"
@@ -43,6 +44,7 @@
 #include "store/functions.h"
 
 #include <cmath>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -90,8 +92,11 @@ void give_ms(sqlite3_context* context, std::optional<std::int64_t> ms) {
 }
 
 std::shared_ptr<const LocalClock> zone_argument(sqlite3_context* context, sqlite3_value** arguments, int index) {
-    return compiled_argument<LocalClock>(context, arguments, index, [](std::string_view zone) {
-        return LocalClock::of(std::string(zone), record::sql_zone_table);
+    return compiled_argument<LocalClock>(context, arguments, index, [](std::string_view zone) -> Result<LocalClock> {
+        // A zone from a column is looked up for each row. This holds only the names of the table, about 600.
+        thread_local std::map<std::string, LocalClock, NameLess> known;
+        if (const auto found = known.find(zone); found != known.end()) return found->second;
+        return known.emplace(zone, TRY(LocalClock::of(std::string(zone), record::sql_zone_table))).first->second;
     });
 }
 
