@@ -274,16 +274,25 @@ bool same_column(const record::Column& a, const record::Column& b) {
 }
 
 // `before`: the column's rule so far, or null. A column keeps its table of time zones until it is told otherwise.
-Status settle_time_rule(record::Column& column, const record::TimeRule* before, Format in_force) {
+Status settle_time_rule(record::Column& column, const record::TimeRule* before, Format in_force,
+                        bool is_event_time = false) {
     using record::TimeRule;
     if (column.time_rule == nullptr) return {};
     if (column.written_type() != record::ColumnType::timestamp)
         TRY(require_format(in_force, Format::v6, "FORMAT of a " + column.declared_type()));
     const std::shared_ptr<const TimeRule> rule = column.time_rule;
+    if (rule->lacks_year()) {
+        // Only the record's timestamp keeps the year, and that has milliseconds.
+        if (!is_event_time || column.has_microseconds())
+            return make_error(
+                Errc::invalid_argument, "column ", column.name,
+                ": FORMAT needs a year, except in a TIMESTAMP without (6) that is created as the EVENT TIME");
+        TRY(require_format(in_force, Format::v7, "a FORMAT without a year"));
+    }
     if (!rule->zone().empty() && !rule->names_table()) {
         if (before != nullptr && before->zone() == rule->zone())
             column.time_rule =
-                TRY(TimeRule::make(rule->format(), rule->zone(), before->table(), before->first_table()));
+                TRY(TimeRule::make(rule->format(), rule->zone(), before->table(), before->first_table(), true));
         else if (in_force < Format::v3)
             column.time_rule = TRY(TimeRule::make(rule->format(), rule->zone(), std::string(TimeRule::format_2_table)));
     }
@@ -361,6 +370,8 @@ Status check_source(const record::Column& column, Format in_force) {
         TRY(require_format(in_force, Format::v4, "the type " + column.declared_type()));
     if (column.number_format != record::NumberFormat::plain)
         TRY(require_format(in_force, Format::v4, "FORMAT of a REAL"));
+    if (column.number_format == record::NumberFormat::spreadsheet)
+        TRY(require_format(in_force, Format::v7, "FORMAT 'spreadsheet'"));
     if (column.source == record::ColumnSource::value) return {};
     return require_format(in_force, Format::v3, "FROM " + column.path_text);
 }
@@ -401,7 +412,8 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
         record::Column& column = statement.schema.columns[c];
         const record::Column* before =
             present != nullptr && c < present->columns.size() ? &present->columns[c] : nullptr;
-        TRY(settle_time_rule(column, before != nullptr ? before->time_rule.get() : nullptr, in_force));
+        TRY(settle_time_rule(column, before != nullptr ? before->time_rule.get() : nullptr, in_force,
+                             static_cast<int>(c) == statement.schema.time_column()));
         TRY(check_source(column, in_force));
         TRY(settle_exactness(column, before, in_force));
         TRY(settle_uuid(column, before, in_force));
@@ -522,7 +534,7 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
             return error_at(-1,
                             concat("column ", column.name, " has the newer table ", rule->table(), " of time zones"));
         column.time_rule =
-            TRY(record::TimeRule::make(rule->format(), rule->zone(), statement.zone_table, rule->first_table()));
+            TRY(record::TimeRule::make(rule->format(), rule->zone(), statement.zone_table, rule->first_table(), true));
     }
     if (statement.partitions) {
         const auto count = static_cast<std::int32_t>(statement.partitions->value);

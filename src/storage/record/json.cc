@@ -5,6 +5,7 @@
 #include "record/json.h"
 
 #include "base/check.h"
+#include "base/json_cursor.h"
 #include "base/limits.h"
 #include "base/utf8.h"
 #include "record/detail/json_message.h"
@@ -56,6 +57,21 @@ std::uint32_t size32(std::size_t size) {
 std::int64_t time_in_column(const Column& column, std::int64_t ms) {
     constexpr std::int64_t ms_max = INT64_MAX / 1000;
     return column.has_microseconds() ? std::clamp(ms, -ms_max, ms_max) * 1000 : ms;
+}
+
+bool lacks_year(const Column& column) {
+    return column.time_rule != nullptr && column.time_rule->lacks_year();
+}
+
+// Returns the time in the year that the event names, or else the latest one before its arrival.
+std::optional<std::int64_t> time_with_year(const TimeRule& rule, std::string_view text, std::string_view event,
+                                           std::int64_t now_ms, ReaderVersion reader) {
+    JsonCursor in(event);
+    for (bool has_more = event.find(year_member) != event.npos && in.take('{'); has_more; has_more = in.take(',')) {
+        if (in.name() == year_member) return rule.read(text, reader, TwelveMonths::parse(in.scalar().value_or("")));
+        (void)in.skip();
+    }
+    return rule.read_before(text, now_ms, reader);
 }
 
 // The text of a column's value that keys and partitions are made of; fixed-width types are written into `buffer`.
@@ -780,7 +796,13 @@ bool JsonDecoder::State::take_time(const char* begin, const char* end, std::uint
     const bool is_matched = column.source == ColumnSource::match;
     if (column.source != ColumnSource::timestamp && !borrows_time) {
         int at = schema.event_time;  // the column that was read last
-        const Read read = schema.time_column() >= 0 ? read_timestamp(at, ms) : read_day_and_clock(at, ms);
+        Read read = schema.time_column() >= 0 ? read_timestamp(at, ms) : read_day_and_clock(at, ms);
+        if (read == Read::wrong_type && lacks_year(column)) {
+            const std::string_view text = detail::text_of(token(static_cast<std::size_t>(at)), scratch);
+            const auto dated = time_with_year(*column.time_rule, text, {begin, end}, call.now_ms, call.out->reader);
+            ms = dated.value_or(0);
+            if (dated) read = Read::value;
+        }
         if (read != Read::value && (call.forgives() || is_matched)) {
             if (read != Read::null || is_matched) time_ms = event_time_unreadable;
             return true;
@@ -834,7 +856,7 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
         }
         // For CHECKs; the append time is not known yet.
         if (planned_column.source == ColumnSource::timestamp ||
-            (is_event_time && (is_tombstone || planned_column.match))) {
+            (is_event_time && (is_tombstone || planned_column.match || lacks_year(schema.columns[c])))) {
             const std::int64_t ms = is_stamped(time_ms) ? call.now_ms : time_ms;
             put_value(batch.columns[c], false, row, Cell{time_in_column(schema.columns[c], ms), {}});
             continue;
@@ -1031,7 +1053,8 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
         else
             column.number.push_back(0);
         const bool is_of_value = planned_column.source == ColumnSource::value;
-        if (static_cast<int>(c) == schema.time_column() && (event.is_tombstone() || planned_column.match)) {
+        if (static_cast<int>(c) == schema.time_column() &&
+            (event.is_tombstone() || planned_column.match || lacks_year(schema.columns[c]))) {
             // The record has the time that the door found, or else the time of arrival, but only in milliseconds.
             Cell time{time_in_column(schema.columns[c], event.time_ms), {}}, exact;
             if (schema.columns[c].has_microseconds() && planned_column.match &&

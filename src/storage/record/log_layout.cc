@@ -27,6 +27,16 @@ constexpr std::string_view log_clock_alone = R"(^\D{0,16}(?:(?:\d{1,4}|\d\d?[-/.
 constexpr std::string_view log_year_behind = R"(^.{0,16}?\d\d:\d\d:\d\d\S* (?:\S+ )?(20\d\d)\b)";
 constexpr std::string_view rails_request_time = R"(\bStarted [A-Z]+ "\S*" for \S+ at (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)";
 
+struct YearlessTime {
+    std::string_view pattern, format;  // up to the seconds; the pattern's group is still open
+};
+constexpr auto yearless_times = std::to_array<YearlessTime>({
+    {R"(^.{0,8}?\b([A-Z][a-z]{2} +\d\d? \d\d:\d\d:\d\d)", "%b %d %T"},  // syslog and HAProxy
+    {R"(^.{0,10}?\b(\d\d? [A-Z][a-z]{2} \d\d:\d\d:\d\d)", "%d %b %T"},  // Redis before version 5
+    {R"(^[IWEF](\d{4} \d\d:\d\d:\d\d)", "%m%d %T"},                     // glog
+    {R"(^(\d\d-\d\d \d\d:\d\d:\d\d)", "%m-%d %T"},                      // Android
+});
+
 constexpr std::string_view level_in_capitals =
     R"(\b(TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|SEVERE|CRITICAL|FATAL|ALERT|EMERGENCY)\b)";
 constexpr std::string_view marked_small_level =
@@ -90,9 +100,24 @@ void add_log_time(const std::vector<std::string_view>& lines, std::string opened
     layout.time = concat(opened, layout.has_zone ? *zone : "", ")");
 }
 
+void add_yearless_time(const std::vector<std::string_view>& lines, LogLayout& layout) {
+    // These formats would misread a time that goes on with PM, or with its year.
+    const std::string goes_on = R"(^.{0,20}?\d\d:\d\d:\d\d\S* ((?:[AP]M|(?:[A-Z]+ )?20\d\d)\b))";
+    if (matching_lines(lines, goes_on) * 2 > lines.size()) return;
+    for (const YearlessTime& time : yearless_times) {
+        const std::string whole = concat(time.pattern, ")"), finer = concat(time.pattern, R"(\.\d+))");
+        const std::size_t count = matching_lines(lines, whole);
+        if (count == 0 || count * 3 < lines.size()) continue;
+        const bool has_fraction = matching_lines(lines, finer) == count;
+        layout.time = has_fraction ? finer : whole;
+        layout.yearless_format = concat(time.format, has_fraction ? ".%f" : "");
+        return;
+    }
+}
+
 }  // namespace
 
-LogLayout log_layout_of(const std::vector<std::string>& lines) {
+LogLayout log_layout_of(const std::vector<std::string>& lines, bool may_lack_year) {
     std::vector<std::string_view> heads;
     // They are taken from the whole sample, because a log may begin with a banner.
     for (std::size_t at = 0; at < lines.size(); at += lines.size() / log_lines_tried_max + 1)
@@ -117,6 +142,8 @@ LogLayout log_layout_of(const std::vector<std::string>& lines) {
     } else if (const std::size_t requests = matching_lines(heads, concat(rails_request_time, ")")); requests > 0) {
         add_log_time(heads, std::string(rails_request_time), requests, layout);
         layout.is_rails = true;
+    } else if (may_lack_year) {
+        add_yearless_time(heads, layout);
     }
     layout.has_only_clock = layout.time.empty() && is_usual(matching_lines(heads, std::string(log_clock_alone))) &&
                             !is_usual(matching_lines(heads, std::string(log_year_behind)));

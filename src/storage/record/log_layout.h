@@ -14,9 +14,10 @@ struct LogLayout {
     bool has_only_clock = false;  // without `time`: the lines begin with a time that has no day, or no year
     bool is_rails = false;        // only the first line of each request has `time`
     std::string level;
+    std::string yearless_format;  // of `time`, if that lacks the year
 };
 
 // Indented lines are left out, because they belong to stack traces.
-LogLayout log_layout_of(const std::vector<std::string>& lines);
+LogLayout log_layout_of(const std::vector<std::string>& lines, bool may_lack_year = true);
 
 }  // namespace weir::record

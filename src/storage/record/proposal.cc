@@ -115,6 +115,8 @@ void note_units(const SampledValues& sampled, Proposal& proposal) {
 Result<Proposal> propose_from(const Sample& sample) {
     Proposal proposal;
     SampledValues sampled = TRY(sample_values(sample, proposal));
+    if (sampled.fields.empty() && sample.is_table == true)
+        return Error{Errc::invalid_argument, "the table has no rows, so there are no columns to propose"};
     if (sampled.fields.empty() && proposal.envelope.empty())
         return Error{Errc::invalid_argument,
                      "no events with members were found, so there are no columns to propose. If it is not JSON, name "
@@ -142,7 +144,7 @@ Result<Proposal> propose_from(const Sample& sample) {
             if (field.pattern.empty()) return !field.path.empty() && present.path == field.path;
             return present.source == ColumnSource::match && same_text(present.name, field.label);
         });
-        try_types(field, sampled, formats[f], proposal.date_order, sample.now_ms, column, proposal.notes);
+        try_types(field, sampled, formats[f], proposal.date_order, sample, column, proposal.notes);
         column.is_unique = column.values == proposal.rows && std::ssize(field.values) == proposal.rows;
         proposal.columns.push_back(std::move(column));
     }

@@ -17,6 +17,8 @@ namespace weir::record {
 
 inline constexpr std::size_t proposal_sample_bytes = std::size_t{4} << 20;  // what clients send of a larger file
 
+inline constexpr std::size_t proposal_tables_max = 256;
+
 enum class DateOrder : std::uint8_t { unknown, day_first, month_first };
 
 struct Sample {
@@ -34,6 +36,13 @@ struct Sample {
     bool has_format_6 = true;  // so a column may have MATCH, and a DATE a FORMAT or the event time
     bool wants_dates = false;  // a column of days becomes a DATE, and not a TIMESTAMP
     std::string time_zone{};   // of times without an offset; empty: UTC
+    bool has_format_7 = true;  // so a FORMAT may lack the year, or be 'spreadsheet'
+    // Of several tables, whose beginnings follow each other in `bytes`. Their columns are united by name.
+    struct File {
+        std::string_view bytes;
+        bool is_whole = true;
+    };
+    std::vector<File> files{};
 };
 
 struct TypeChoice {

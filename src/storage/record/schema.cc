@@ -56,11 +56,12 @@ std::string_view type_name(ColumnType type) {
 
 std::string_view number_format_name(NumberFormat format) {
     if (format == NumberFormat::plain) return "";
+    if (format == NumberFormat::spreadsheet) return "spreadsheet";
     return format == NumberFormat::money ? "money" : "percent";
 }
 
 NumberFormat number_format_named(std::string_view name) {
-    for (const NumberFormat format : {NumberFormat::money, NumberFormat::percent})
+    for (const NumberFormat format : {NumberFormat::money, NumberFormat::percent, NumberFormat::spreadsheet})
         if (compare_names(name, number_format_name(format)) == 0) return format;
     return NumberFormat::plain;
 }

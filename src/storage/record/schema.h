@@ -19,7 +19,7 @@ enum class ColumnType : std::uint8_t { text, integer, real, boolean, timestamp, 
 std::string_view type_name(ColumnType type);
 
 // FORMAT of a REAL column: which text it reads as a number (detail/number_format.h).
-enum class NumberFormat : std::uint8_t { plain, money, percent };
+enum class NumberFormat : std::uint8_t { plain, money, percent, spreadsheet };
 std::string_view number_format_name(NumberFormat format);  // "money"; empty for plain
 NumberFormat number_format_named(std::string_view name);   // in any letter case; plain: there is none of this name
 

@@ -30,8 +30,12 @@ Error bad(const auto&... parts) {
     return make_error(Errc::invalid_argument, parts...);
 }
 
+bool tells_year(std::string_view steps) {
+    return steps.find("%Y") != steps.npos || steps.find("%y") != steps.npos || steps.find("%s") != steps.npos;
+}
+
 // Without shorthands. Errors: invalid_argument where it does not say a date.
-Result<std::string> expanded(std::string_view format) {
+Result<std::string> expanded(std::string_view format, bool may_lack_year = false) {
     std::string out;
     for (std::size_t i = 0; i < format.size(); ++i) {
         if (format[i] != '%') {
@@ -50,7 +54,7 @@ Result<std::string> expanded(std::string_view format) {
             out += shorthand->meaning;
     }
     const auto has = [&out](std::string_view letter) { return out.find(letter) != std::string::npos; };
-    const bool has_year = has("%Y") || has("%y");
+    const bool has_year = may_lack_year || tells_year(out);
     const bool has_day = has("%j") || (has("%d") && (has("%m") || has("%b")));
     if (!has("%s") && !(has_year && has_day))
         return bad("FORMAT needs a year, a month and a day, or %s; 'excel' reads date serials");
@@ -68,7 +72,7 @@ class Reader {
     // What %Z read, if that has to give the offset.
     std::string_view abbreviation() const { return abbreviation_; }
 
-    std::optional<detail::LocalTime> read(bool has_zone) {
+    std::optional<detail::LocalTime> read(bool has_zone, std::optional<TwelveMonths> months) {
         for (std::size_t i = 0; i < steps_.size(); ++i) {
             if (steps_[i] == ' ') {
                 if (is_strict_ && is_within_digits()) return std::nullopt;
@@ -85,6 +89,11 @@ class Reader {
         if (half_ != 0) {
             if (hour_ < 1 || hour_ > 12) return std::nullopt;
             hour_ = hour_ % 12 + (half_ == 'P' ? 12 : 0);
+        }
+        if (months) {
+            const std::int64_t new_year = detail::days_since_epoch(months->year, 1, 1);
+            if (day_of_year_ > 0) month_ = detail::civil_date(new_year + day_of_year_ - 1).month;
+            year_ = months->year + (month_ < months->first_month ? 1 : 0);
         }
         if (day_of_year_ > 0) {
             if (day_of_year_ > (detail::is_leap(year_) ? 366 : 365)) return std::nullopt;
@@ -217,12 +226,21 @@ std::optional<detail::LocalTime> read_serial(std::string_view text, std::int64_t
 
 }  // namespace
 
+std::optional<TwelveMonths> TwelveMonths::parse(std::string_view text) {
+    if (text.size() != 4 && (text.size() != 7 || text[4] != '-')) return std::nullopt;
+    const int number = number_from<int>(text.substr(0, 4)).value_or(0);
+    const int month = text.size() == 4 ? 1 : number_from<int>(text.substr(5)).value_or(0);
+    if (number < 1970 || month < 1 || month > 12) return std::nullopt;
+    return TwelveMonths{number, month};
+}
+
 Result<std::shared_ptr<const TimeRule>> TimeRule::make(std::string format, const std::string& zone, std::string table,
-                                                       const std::string& first_table) {
+                                                       const std::string& first_table, bool may_lack_year) {
     auto rule = std::make_shared<TimeRule>();
     if (compare_names(format, "excel") == 0) rule->serial_epoch_days_ = serial_1900_days;
     if (compare_names(format, "excel1904") == 0) rule->serial_epoch_days_ = serial_1904_days;
-    if (!format.empty() && !rule->is_date_serial()) rule->steps_ = TRY(expanded(format));
+    if (!format.empty() && !rule->is_date_serial()) rule->steps_ = TRY(expanded(format, may_lack_year));
+    rule->lacks_year_ = !rule->steps_.empty() && !tells_year(rule->steps_);
     rule->format_ = std::move(format);
     if (zone.empty()) return std::shared_ptr<const TimeRule>(std::move(rule));
     rule->names_table_ = !table.empty();
@@ -290,7 +308,19 @@ ReaderVersion TimeRule::reader() const {
     return table_ == format_2_table ? ReaderVersion::third_with_zones_2025b : reader_version;
 }
 
-std::optional<std::int64_t> TimeRule::read(std::string_view text, ReaderVersion reader) const {
+std::optional<std::int64_t> TimeRule::read_before(std::string_view text, std::int64_t arrival_ms,
+                                                  ReaderVersion reader) const {
+    constexpr int leap_gap_max = 8;  // years between two 29ths of February
+    // One day is the slack, and the other covers the zones in which the year begins earlier.
+    const auto latest = static_cast<int>(detail::civil_date(arrival_ms / detail::day_ms + 2).year);
+    for (int year = latest; year >= latest - leap_gap_max; --year)
+        if (const auto ms = read(text, reader, TwelveMonths{year}); ms && *ms - detail::day_ms <= arrival_ms) return ms;
+    return std::nullopt;
+}
+
+std::optional<std::int64_t> TimeRule::read(std::string_view text, ReaderVersion reader,
+                                           std::optional<TwelveMonths> months) const {
+    if (lacks_year_ != months.has_value()) return std::nullopt;
     const bool is_strict = reader > ReaderVersion::second;
     std::optional<detail::LocalTime> time;
     if (is_date_serial()) {
@@ -298,7 +328,7 @@ std::optional<std::int64_t> TimeRule::read(std::string_view text, ReaderVersion 
     } else if (!steps_.empty()) {
         const std::string on_first_day = is_time_of_day_ ? concat("1970-01-01 ", text) : std::string();
         Reader steps(steps_, is_time_of_day_ ? std::string_view(on_first_day) : text, is_strict);
-        time = steps.read(!zones_.empty());
+        time = steps.read(!zones_.empty(), months);
         if (time && !time->offset_ms && !steps.abbreviation().empty()) {
             if (abbreviations_ != nullptr)
                 time->offset_ms = abbreviations_->offset_ms_of(steps.abbreviation(), time->ms);

@@ -15,11 +15,13 @@ namespace {
 
 struct SentSample {
     std::string type = "application/x-ndjson", query, body;
+    std::size_t skipped_files = 0;
 };
 
 // Adds the events of a file's beginning to `lines`.
 Status read_beginning(const EventInput::Beginning& beginning, InputOptions options, EventLines& lines) {
     options.names_file = false;
+    options.year.clear();
     FormatReader reader(options, lines);
     TRY(reader.feed(beginning.text));
     return beginning.is_whole ? reader.finish() : reader.settle();
@@ -53,21 +55,46 @@ Result<std::string> sample_of_file(const std::string& path, const InputOptions& 
     return events;
 }
 
-// Fills up to half of the sample from evenly spaced files, including the last. A pipe can be read only once, so it is
-// skipped. A broken file is reported when it is sent.
-std::string sample_of_later_files(const std::vector<std::string>& files, const InputOptions& options,
-                                  std::string& types) {
-    constexpr std::size_t files_max = 31;
-    const std::size_t count = std::min(files.size(), files_max);
-    std::string events;
+// Returns evenly spaced files, including the last. A pipe can be read only once, so it is skipped.
+std::vector<std::string> files_to_sample(const std::vector<std::string>& files, std::size_t count_max) {
+    const std::size_t count = std::min(files.size(), count_max);
+    std::vector<std::string> chosen;
     for (std::size_t i = 1; i <= count; ++i) {
         const std::string& path = files[(i * files.size() / count) - 1];
-        if (std::error_code ignored; path == "-" || !std::filesystem::is_regular_file(path, ignored)) continue;
+        if (std::error_code ignored; path != "-" && std::filesystem::is_regular_file(path, ignored))
+            chosen.push_back(path);
+    }
+    return chosen;
+}
+
+// Later files fill up to half of the sample. A broken one is reported when it is sent.
+std::string sample_of_later_files(const std::vector<std::string>& files, const InputOptions& options,
+                                  std::string& types) {
+    std::string events;
+    for (const std::string& path : files) {
         const Result<std::string> more =
-            sample_of_file(path, options, record::proposal_sample_bytes / 2 / count, types);
+            sample_of_file(path, options, record::proposal_sample_bytes / 2 / files.size(), types);
         if (more) events += more.value();
     }
     return events;
+}
+
+// The same for tables. Each has its own header and layout, so the server is told where they end.
+void sample_several_tables(const EventInput::Beginning& first, const std::vector<std::string>& later,
+                           const InputOptions& options, SentSample& sample) {
+    constexpr std::size_t half = record::proposal_sample_bytes / 2;
+    const auto add = [&sample](const EventInput::Beginning& table, std::size_t bytes_max) {
+        const std::string_view text = std::string_view(table.text).substr(0, bytes_max);
+        sample.body += text;
+        append_all(sample.query, sample.query.empty() ? "&files=" : ",", text.size(),
+                   table.is_whole && text.size() == table.text.size() ? "" : "-cut");
+    };
+    add(first, half);
+    for (const std::string& path : later) {
+        Result<EventInput> input = EventInput::open({path}, options);
+        if (!input) continue;
+        if (const auto table = input.value().peek(half / later.size())) add(table.value(), half / later.size());
+    }
 }
 
 // A table goes as it is, with what the flags say about it. Anything else goes as the events that will be sent.
@@ -76,6 +103,9 @@ Result<SentSample> sample_to_send(const Declaration& wanted, EventInput& input, 
     SentSample sample;
     std::string types = beginning.types;
     bool is_cut = !beginning.is_whole || wanted.has_more;
+    const std::size_t files_max = is_table(options.format) ? record::proposal_tables_max : 32;
+    const std::vector<std::string> files = files_to_sample(wanted.later_files, files_max - 1);
+    sample.skipped_files = wanted.later_files.size() - files.size();
     if (is_table(options.format)) {
         const record::CsvOptions& table = options.table;
         sample.type = "text/csv";
@@ -85,11 +115,14 @@ Result<SentSample> sample_to_send(const Declaration& wanted, EventInput& input, 
         if (table.decimal_mark) sample.type += concat("; decimal=\"", *table.decimal_mark, "\"");
         if (table.title_rows) sample.type += concat("; title-rows=", *table.title_rows);
         if (table.has_header) sample.type += *table.has_header ? "; header=present" : "; header=absent";
-        sample.body = beginning.text;
+        if (files.empty())
+            sample.body = beginning.text;
+        else
+            sample_several_tables(beginning, files, options, sample);
     } else {
         EventLines lines;
         TRY(read_beginning(beginning, options, lines));
-        const std::string later = sample_of_later_files(wanted.later_files, options, types);
+        const std::string later = sample_of_later_files(files, options, types);
         sample.body = lines.take(SIZE_MAX, record::proposal_sample_bytes - later.size(), true).body;
         // The server recognizes an envelope only if it is alone.
         const bool may_be_envelope = options.format == EventFormat::ndjson && options.each.empty() &&
@@ -162,6 +195,9 @@ std::optional<Exit> declare_stream_for(const Console& console, Client& client, c
     };
     if (!sample) return fail(sample.error().detail);
     const SentSample& sent = sample.value();
+    if (sent.skipped_files > 0)
+        console.say("note: the sample leaves out ", sent.skipped_files,
+                    " of the files. A field that only those have gets no column, but _value has it");
     const Client::Outcome proposed = client.post(path + "/proposal" + sent.query, sent.type, sent.body);
     if (proposed.answer.status == 400) return fail(proposed.problem.detail);
     if (!proposed.ok()) return report(console, proposed.problem);

@@ -168,7 +168,7 @@ FormatReader::FormatReader(const InputOptions& options, EventLines& out, const s
       has_told_layout_(!options.tells_layout),
       has_told_encoding_(options.encoding.has_value() || !options.tells_layout) {
     if (options.joins_lines) joiner_.emplace();
-    if (options.names_file) out.name_file(file);
+    out.add_members(options.names_file ? file : "", options.year);
     if (auto path = record::parse_path(options.each); path && !path.value().empty())
         out.take_elements(std::move(path).value());
 }

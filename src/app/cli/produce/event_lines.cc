@@ -4,14 +4,17 @@
 #include "record/json_string.h"
 #include "record/json_syntax.h"
 #include "record/members.h"
+#include "record/time_rule.h"
 
 #include <utility>
 
 namespace weir::cli {
 
-void EventLines::name_file(const std::string& name) {
-    named_file_ = concat("\"", file_member, "\":");
-    record::append_json_string(name, named_file_);
+void EventLines::add_members(const std::string& file, const std::string& year) {
+    added_members_ = year.empty() ? "" : concat('"', record::year_member, "\":\"", year, '"');
+    if (file.empty()) return;
+    append_all(added_members_, year.empty() ? "\"" : ",\"", file_member, "\":");
+    record::append_json_string(file, added_members_);
 }
 
 void EventLines::add(std::string_view event, std::int64_t line, bool is_salvaged) {
@@ -28,11 +31,11 @@ void EventLines::add(std::string_view event, std::int64_t line, bool is_salvaged
 void EventLines::add_event(std::string_view event, std::int64_t line, bool is_salvaged) {
     const std::size_t begin = text_.size();
     text_ += event;
-    if (const std::size_t last = named_file_.empty() ? 0 : event.find_last_not_of(" \t\r");
+    if (const std::size_t last = added_members_.empty() ? 0 : event.find_last_not_of(" \t\r");
         last > 0 && last != event.npos && event[last] == '}') {
         const std::size_t before = event.find_last_not_of(" \t\r", last - 1);
         const bool is_empty = before == event.npos || event[before] == '{';
-        text_.insert(begin + last, (is_empty ? "" : ",") + named_file_);
+        text_.insert(begin + last, (is_empty ? "" : ",") + added_members_);
     }
     text_ += '\n';
     bytes_added_ += text_.size() - begin;

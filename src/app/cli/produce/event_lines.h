@@ -43,8 +43,8 @@ class EventLines {
 
     // From now on, add() takes envelopes, and adds the elements of their array at `path`.
     void take_elements(std::vector<record::PathStep> path) { each_ = std::move(path); }
-    // From now on, each object gets `file_member`.
-    void name_file(const std::string& name);
+    // From now on, each object gets `file_member` and `record::year_member`, unless their value is empty.
+    void add_members(const std::string& file, const std::string& year);
     // Returns the path of the array that makes up most of the only event so far, or "".
     const std::string& envelope() const { return envelope_; }
 
@@ -70,7 +70,7 @@ class EventLines {
 
     std::int64_t first_line_ = 0;
     std::vector<record::PathStep> each_;
-    std::string named_file_;  // the member with its value
+    std::string added_members_;  // with their values
     std::string envelope_;
     std::string text_;
     std::vector<Event> events_;

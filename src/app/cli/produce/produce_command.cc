@@ -4,6 +4,7 @@
 #include "cli/produce/produce.h"
 #include "cli/produce/stream_columns.h"
 #include "record/path.h"
+#include "record/time_rule.h"
 #include "sql/relation_statements.h"
 
 #include <algorithm>
@@ -17,7 +18,7 @@ namespace {
 struct ProduceWords {
     ProduceOptions options;
     std::string input_format, encoding, separator, decimal_mark, state_dir, retry_for = "30s";
-    std::string each, sheet, date_order, time_zone;
+    std::string each, sheet, date_order, time_zone, year;
     std::vector<std::string> files;
     std::int64_t title_rows = -1, in_flight = 8;
     bool has_header = false, has_no_header = false, follow = false;
@@ -43,6 +44,10 @@ Status check_combination(const ProduceWords& words, EventFormat format) {
         return refuse("--encoding, --separator and --decimal are only for text");
     if (!words.date_order.empty() && (!words.declare || (words.date_order != "dmy" && words.date_order != "mdy")))
         return refuse("--date-order takes dmy or mdy, and needs --declare");
+    if (!words.year.empty() && !record::TwelveMonths::parse(words.year))
+        return refuse("--year takes a year such as 2019, or 2019-07 for the twelve months from July 2019");
+    if (!words.year.empty() && words.follow)
+        return refuse("--year is for old files, so it cannot be combined with --follow");
     if ((words.dates || !words.time_zone.empty()) && !words.declare)
         return refuse("--dates and --time-zone need --declare");
     return {};
@@ -57,6 +62,7 @@ Result<InputOptions> produce_input(const ProduceWords& words) {
     TRY(check_combination(words, input.format));
     input.each = TRY(each_path(words.each));
     input.sheet = words.sheet;
+    input.year = words.year;
     input.joins_lines = words.multiline;
     input.names_file = words.name_file;
     if (!words.encoding.empty()) {
@@ -174,6 +180,7 @@ void declare_produce(Command& weir) {
     produce.option("--date-order", &words.date_order, "ORDER", "for --declare: dmy or mdy, if 3/5/2026 could be both");
     produce.flag("--dates", &words.dates, "for --declare: make days a DATE and times of day a TIME");
     produce.option("--time-zone", &words.time_zone, "ZONE", "for --declare: the zone of times without an offset");
+    produce.option("--year", &words.year, "YEAR", "of event times that lack it: 2019, or 2019-07 for July to June");
     produce.option("--each", &words.each, "PATH", "JSON: the array whose elements are the events, such as '$.Records'");
     produce.flag("--multiline", &words.multiline, "lines of text: make one event of a message and its stack trace");
     produce.flag("--name-file", &words.name_file, "add the file's path to each event, as source_file");

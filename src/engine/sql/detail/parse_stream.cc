@@ -293,12 +293,13 @@ class StreamParser {
                 return cursor_.error(first, concat("a ", column.declared_type(),
                                                    " has no ZONE; write EVENT TIME (day, time) ZONE '...'"));
         } else if (column.written_type() != record::ColumnType::timestamp) {
-            return cursor_.error(
-                first, concat("FORMAT and ZONE only apply to a TIMESTAMP, and column ", column.name, " is ",
-                              record::type_name(column.written_type()), "; a REAL takes FORMAT 'money' or 'percent'"));
+            return cursor_.error(first, concat("FORMAT and ZONE only apply to a TIMESTAMP, and column ", column.name,
+                                               " is ", record::type_name(column.written_type()),
+                                               "; a REAL takes FORMAT 'money', 'percent' or 'spreadsheet'"));
         }
         auto rule = is_clock ? record::TimeRule::make_for_time_of_day(format)
-                             : record::TimeRule::make(std::move(format), zone, std::move(table), first_table);
+                             : record::TimeRule::make(std::move(format), zone, std::move(table), first_table,
+                                                      column.written_type() == record::ColumnType::timestamp);
         if (!rule) return cursor_.error(first, concat("column ", column.name, ": ", rule.error().detail));
         column.time_rule = std::move(rule).value();
         return {};

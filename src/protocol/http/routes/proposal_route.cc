@@ -1,6 +1,7 @@
 // POST /v1/streams/{stream}/proposal: the columns and the CREATE STREAM that fit the beginning of a file.
 // GET /v1/streams/{stream}/identity: which cluster and which stream a sender reaches under this name.
 #include "base/json_text.h"
+#include "base/number_text.h"
 #include "base/text.h"
 #include "http/detail/call.h"
 #include "http/detail/ingest_answer.h"
@@ -36,6 +37,23 @@ Status take_sample_type(std::string_view content_type, record::Sample& sample) {
     return {};
 }
 
+// `list` has the bytes of each table, as in "120,4096-cut".
+Status take_sample_files(std::string_view list, record::Sample& sample) {
+    std::string_view rest = sample.bytes;
+    while (!list.empty() && sample.files.size() < record::proposal_tables_max) {
+        const std::string_view item = list.substr(0, list.find(','));
+        const bool is_cut = item.ends_with("-cut");
+        const auto size = number_from<std::size_t>(item.substr(0, item.size() - (is_cut ? 4 : 0)));
+        if (!size || *size > rest.size()) break;
+        sample.files.push_back({rest.substr(0, *size), !is_cut});
+        rest.remove_prefix(*size);
+        list.remove_prefix(std::min(list.size(), item.size() + 1));
+    }
+    if (list.empty() && rest.empty() && sample.is_table == true) return {};
+    return bad_input(concat("files must list the sizes of up to ", record::proposal_tables_max,
+                            " CSV files that make up the body, such as files=120,4096-cut"));
+}
+
 Result<record::Sample> sample_of(const Call& call, const Parameters& parameters) {
     record::Sample sample{.bytes = call.body};
     TRY(take_sample_type(call.content_type, sample));
@@ -44,6 +62,7 @@ Result<record::Sample> sample_of(const Call& call, const Parameters& parameters)
         sample.stated_types = sample.bytes.substr(0, sample.bytes.find('\n'));
         sample.bytes.remove_prefix(sample.stated_types.size());
     }
+    if (const auto files = filled_parameter(parameters, "files")) TRY(take_sample_files(*files, sample));
     const std::string_view order = parameter(parameters, "date_order").value_or("");
     if (!order.empty() && order != "dmy" && order != "mdy") return bad_input("date_order takes dmy or mdy");
     if (!order.empty()) sample.date_order = order == "dmy" ? DateOrder::day_first : DateOrder::month_first;
@@ -141,7 +160,8 @@ Result<bool> took_its_name(const RouteContext& context, const record::Stream& st
 }  // namespace
 
 Result<Answer> handle_proposal(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
-    TRY(check_known(parameters, {"cut", "types", "date_order", "each", "follow", "text_column", "dates", "time_zone"}));
+    TRY(check_known(parameters,
+                    {"cut", "types", "date_order", "each", "follow", "text_column", "dates", "time_zone", "files"}));
     if (context.parts.clock.monotonic_us() >= call.query_deadline_us)
         return Error{Errc::overloaded, "all threads for queries were busy; try again"};
     record::Sample sample = TRY(sample_of(call, parameters));
@@ -151,6 +171,7 @@ Result<Answer> handle_proposal(const RouteContext& context, const Call& call, co
     if (stream != nullptr) sample.present = stream->schema.columns;
     sample.stream = call.parameter;
     sample.has_format_6 = snapshot->format >= Format::v6;
+    sample.has_format_7 = snapshot->format >= Format::v7;
     sample.now_ms = context.parts.clock.wall_ms();
     const Proposal proposal = TRY(record::propose_columns(sample));
 

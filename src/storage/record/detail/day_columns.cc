@@ -60,6 +60,16 @@ bool add_time_choice(const Sample& sample, const std::vector<std::string>& texts
     return false;
 }
 
+// Says whether a ZONE would change one of its times. A text log has a note of its own.
+bool has_local_times(const std::vector<std::string>& texts, const ProposedColumn& column) {
+    if (!is_proposed_as(column, "TIMESTAMP") || !column.zone.empty() || !column.pattern.empty()) return false;
+    const auto utc = TimeRule::make(column.time_format, "", ""),
+               other = TimeRule::make(column.time_format, "Asia/Tokyo", "");
+    return utc && other && std::ranges::any_of(texts, [&](const std::string& text) {
+               return utc.value()->read(text) != other.value()->read(text);
+           });
+}
+
 // Returns the name without the first of these words that it has: "_order_" for order_date.
 std::optional<std::string> name_without(const ProposedColumn& column, std::initializer_list<std::string_view> words) {
     std::string name = concat("_", column.name, "_");
@@ -80,7 +90,7 @@ bool is_clock_of(const ProposedColumn& day, const ProposedColumn& clock) {
 }  // namespace
 
 void propose_days(const Sample& sample, const SampledValues& sampled, Proposal& proposal) {
-    std::vector<std::string> days;
+    std::vector<std::string> days, local;
     for (std::size_t c = 0; c < proposal.columns.size(); ++c) {
         ProposedColumn& column = proposal.columns[c];
         if (column.values == 0 || (!is_proposed_as(column, "TIMESTAMP") && !is_proposed_as(column, "TEXT"))) continue;
@@ -89,9 +99,14 @@ void propose_days(const Sample& sample, const SampledValues& sampled, Proposal& 
         if (is_day) days.push_back(column.name);
         if (!is_day && !sample.time_zone.empty() && column.zone.empty() && is_proposed_as(column, "TIMESTAMP"))
             column.zone = sample.time_zone;
+        if (!is_day && has_local_times(texts, column)) local.push_back(column.name);
         const bool is_time = add_time_choice(sample, texts, column) && name_without(column, {"time", "zeit", "_at"});
         if (sample.wants_dates && sample.has_format_6 && (is_day || is_time)) column.chosen = column.choices.size() - 1;
     }
+    if (!local.empty())
+        proposal.notes.push_back(concat("the times of ", local.size() == 1 ? "column " : "columns ",
+                                        cut_utf8(join_with(local, ", "), 200),
+                                        " name no zone, so they are read as UTC unless you choose one (--time-zone)"));
     if (days.empty() || (sample.wants_dates && sample.has_format_6)) return;
     proposal.notes.push_back(
         concat(days.size() == 1 ? "column " : "columns ", cut_utf8(join_with(days, ", "), 200),

@@ -142,8 +142,12 @@ Read read_double(std::string_view text, std::int64_t& out) {
     return Read::value;
 }
 
+bool is_missing_number(NumberFormat format, std::string_view text) {
+    return text.empty() || (format == NumberFormat::spreadsheet && is_spreadsheet_error(text));
+}
+
 Read read_formatted(NumberFormat format, std::string_view text, std::int64_t& out) {
-    if (text.empty()) return Read::null;
+    if (is_missing_number(format, text)) return Read::null;
     const std::optional<std::string> number = formatted_number(format, text);
     return number ? read_double(*number, out) : Read::wrong_type;
 }
@@ -152,7 +156,7 @@ Read read_formatted(NumberFormat format, std::string_view text, std::int64_t& ou
 Read read_exact(const PlannedColumn& column, const Token& token, std::string& bytes, std::string& scratch, Cell& cell) {
     if (token.kind != Kind::text && token.kind != Kind::integer && token.kind != Kind::real) return Read::wrong_type;
     std::string_view text = text_of(token, scratch);
-    if (text.empty()) return Read::null;
+    if (is_missing_number(column.number_format, text)) return Read::null;
     std::string plain;
     if (token.kind == Kind::text && column.number_format != NumberFormat::plain)
         text = plain = formatted_number(column.number_format, text).value_or("");

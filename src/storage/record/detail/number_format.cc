@@ -4,6 +4,7 @@
 #include "base/concat.h"
 #include "record/detail/decimal.h"
 #include "record/json_syntax.h"
+#include "record/text_pattern.h"
 
 #include <algorithm>
 #include <array>
@@ -269,6 +270,12 @@ std::optional<std::string> formatted_number(NumberFormat format, std::string_vie
     if (!number || (!is_bare && !is_plain_number(*number))) return std::nullopt;
     // Dividing by 100 would round a second time.
     return (parts->minus_signs > 0 ? "-" : "") + *number + (is_percent ? "e-2" : "");
+}
+
+// Excel translates their names, so the form decides. LibreOffice also writes Err:502.
+bool is_spreadsheet_error(std::string_view text) {
+    static const TextPattern error(R"(^(#[¡¿]?\p{Lu}[\p{Lu}/._0]{1,14}[!?]|#\p{Lu}/\p{Lu}|#NV|Err:5\d\d)$)");
+    return (text.starts_with('#') || text.starts_with('E')) && error.find(text).has_value();
 }
 
 std::optional<std::string> from_accounting(std::string_view text) {

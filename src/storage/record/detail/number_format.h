@@ -49,4 +49,7 @@ std::string_view digits_of_formatted(std::string_view text);
 // currency in letters needs decimals or a space.
 bool shows_amount(std::string_view text);
 
+// Says whether it is an error value such as #DIV/0!, which FORMAT 'spreadsheet' reads as missing.
+bool is_spreadsheet_error(std::string_view text);
+
 }  // namespace weir::record

@@ -11,6 +11,8 @@
 #include "record/log_layout.h"
 #include "record/members.h"
 #include "record/text_pattern.h"
+#include "record/time.h"
+#include "record/time_rule.h"
 
 #include <algorithm>
 #include <deque>
@@ -81,7 +83,15 @@ bool begins_with_fraction(std::string_view text, const std::optional<CsvLayout>&
     return false;
 }
 
-void take_header(const CsvSplitter& row, bool has_names, SampledValues& sampled, std::vector<std::size_t>& places) {
+// Returns the index in `sampled` for each named place of a row. Names match those of earlier files as they match
+// columns.
+std::map<std::size_t, std::size_t> take_header(const CsvSplitter& row, bool has_names, SampledValues& sampled) {
+    std::map<std::string, std::size_t> exact, folded;
+    for (std::size_t f = 0; f < sampled.fields.size(); ++f) {
+        exact.emplace(sampled.fields[f].label, f);
+        folded.emplace(folded_name(sampled.fields[f].label), f);
+    }
+    std::map<std::size_t, std::size_t> places;
     std::vector<std::string> labels;
     for (std::size_t i = 0; i < row.size(); ++i)
         labels.push_back(has_names ? std::string(row.field(i).text) : concat("column", i + 1));
@@ -89,9 +99,14 @@ void take_header(const CsvSplitter& row, bool has_names, SampledValues& sampled,
     for (std::size_t i = 0; i < labels.size(); ++i) {
         const std::string& label = labels[i];
         if (label.empty()) continue;
-        sampled.fields.push_back({label, has_names ? std::vector<PathStep>{{label, -1}} : std::vector<PathStep>()});
-        places.push_back(i);
+        if (const auto like = folded.find(folded_name(label)); like != folded.end()) {
+            places[i] = exact.contains(label) ? exact[label] : like->second;
+        } else if (exact.size() <= sampled_members_max) {
+            places[i] = sampled.fields.size();
+            sampled.fields.push_back({label, has_names ? std::vector<PathStep>{{label, -1}} : std::vector<PathStep>()});
+        }
     }
+    return places;
 }
 
 std::string leading_row_text(const CsvSplitter& row) {
@@ -101,7 +116,7 @@ std::string leading_row_text(const CsvSplitter& row) {
     return std::string(cut_utf8(text, leading_row_bytes_max));
 }
 
-Result<SampledValues> sample_table(const Sample& sample, std::string_view text, Proposal& proposal) {
+Status sample_table(const Sample& sample, std::string_view text, SampledValues& sampled, Proposal& proposal) {
     EventRows events;
     const Status read = find_events(text, sample.is_whole, sample.table, events, proposal);
     if (!read && events.is_full()) return read.error();
@@ -114,39 +129,39 @@ Result<SampledValues> sample_table(const Sample& sample, std::string_view text, 
         proposal.notes.emplace_back("the first row looks like data, so the table is read without a header");
     }
     const bool may_have_titles = events.faults > std::ssize(events.lines) && !sample.table.title_rows;
-    proposal.malformed_rows = events.faults;
+    proposal.malformed_rows += events.faults;
     if (events.faults > 0)
         proposal.notes.push_back(concat(people_count_of(events.faults, "malformed row"), "; ", events.first_fault,
                                         may_have_titles
                                             ? ". If the header lacks a name, add it in the file. If the header is "
                                               "further down, skip the rows above it (--title-rows)"
                                             : ""));
-    SampledValues sampled;
-    if (!proposal.layout) return sampled;
+    if (!proposal.layout) return {};
     const CsvLayout& layout = *proposal.layout;
     if (layout.other_separator != 0) proposal.notes.push_back(separator_doubt(layout));
     const char mark = sample.table.decimal_mark.value_or('\0');
-    sampled.table = {layout.separator, mark, layout.decimal_mark, {}};
+    if (proposal.rows == 0) sampled.table = {layout.separator, mark, layout.decimal_mark, {}};
     const std::size_t told_bytes = separator_line(text).size();
     text.remove_prefix(told_bytes);
     CsvSplitter splitter({layout.separator, layout.has_cr_ends}, told_bytes == 0 ? 1 : 2);
-    std::vector<std::size_t> places;  // of the fields in a row
-    std::set<std::size_t> unnamed;    // the places of other fields that have values
+    std::map<std::size_t, std::size_t> places;
+    std::set<std::size_t> unnamed;  // the places of other fields that have values
     for (;;) {
         Result<bool> has_row = splitter.next(text);
         if (has_row && !has_row.value() && sample.is_whole) has_row = splitter.finish();
         if (!has_row || !has_row.value()) break;
         if (proposal.leading_rows.size() < leading_rows_max)
             proposal.leading_rows.push_back(leading_row_text(splitter));
-        if (splitter.line() == layout.header_line) take_header(splitter, layout.has_header, sampled, places);
+        if (splitter.line() == layout.header_line) places = take_header(splitter, layout.has_header, sampled);
         if (!std::ranges::binary_search(events.lines, splitter.line())) continue;
-        for (std::size_t i = 0, f = 0; i < splitter.size(); ++i) {
+        for (std::size_t i = 0; i < splitter.size(); ++i) {
             const std::string_view value = splitter.field(i).text;
-            if (f == places.size() || places[f] != i) {
+            const auto place = places.find(i);
+            if (place == places.end()) {
                 if (!value.empty()) unnamed.insert(i);
                 continue;
             }
-            SampledField& field = sampled.fields[f++];
+            SampledField& field = sampled.fields[place->second];
             if (!value.empty()) field.add(value, proposal.rows);
             field.profile.add(value, splitter.line(), mark);
         }
@@ -160,6 +175,23 @@ Result<SampledValues> sample_table(const Sample& sample, std::string_view text, 
         proposal.notes.push_back(
             concat("these columns have no name, and are not stored: ", join_with(lost, ", "),
                    ". To keep them, name them in the file, or choose another header (--title-rows)"));
+    return {};
+}
+
+// The proposal gets the layout of the first file that has one. A broken later file is reported when it is sent.
+Result<SampledValues> sample_tables(Sample sample, Proposal& proposal) {
+    SampledValues sampled;
+    std::optional<CsvLayout> first;
+    for (const Sample::File& file : sample.files) {
+        sample.bytes = file.bytes;
+        sample.is_whole = file.is_whole;
+        const Result<std::string> text = sample_text(sample);
+        const Status read = text ? sample_table(sample, text.value(), sampled, proposal) : Status(text.error());
+        if (!read && (!first || read.error().code == Errc::too_large)) return read.error();
+        if (!first) first = proposal.layout;
+        if (first && !first->has_header) sample.table.has_header = false;
+    }
+    proposal.layout = first;
     return sampled;
 }
 
@@ -235,13 +267,26 @@ std::vector<std::string_view> json_events(const Sample& sample, std::string_view
     return elements;
 }
 
+// Gives the times of a field the years that they would get on arrival.
+void add_years(const Sample& sample, const std::string& format, SampledField& field, Proposal& proposal) {
+    const auto rule = TimeRule::make(format, sample.time_zone, "", "", true);
+    if (!rule) return;
+    field.yearless_format = format;
+    for (SampledField::Value& value : field.values)
+        if (const auto ms = rule.value()->read_before(JsonCursor(value.text).text().value_or(""), sample.now_ms))
+            value.text = concat('"', format_rfc3339(*ms), '"');
+    proposal.notes.emplace_back(
+        "the times of these lines lack the year, so they are read as times of the last twelve months unless you name "
+        "it (--year)");
+}
+
 // Adds a field for the time and one for the level, if the lines of a text log have them.
 void add_log_fields(const Sample& sample, const MemberValues& message, SampledValues& sampled, Proposal& proposal) {
     std::vector<std::string> lines;
     lines.reserve(message.rows.size());
     for (const auto& row : message.rows)
         lines.emplace_back(JsonCursor(row.second).text().value_or(""));
-    const LogLayout layout = log_layout_of(lines);
+    const LogLayout layout = log_layout_of(lines, sample.has_format_7);
     const auto add = [&](const char* label, const std::string& expression) {
         if (expression.empty()) return;
         SampledField& field = sampled.fields.emplace_back(SampledField{label, message.path});
@@ -256,6 +301,7 @@ void add_log_fields(const Sample& sample, const MemberValues& message, SampledVa
         }
     };
     add("time", layout.time);
+    if (!layout.yearless_format.empty()) add_years(sample, layout.yearless_format, sampled.fields.back(), proposal);
     add("level", layout.level);
     if (!layout.time.empty() && !layout.has_zone && sample.time_zone.empty())
         proposal.notes.emplace_back(
@@ -323,10 +369,13 @@ void SampledField::add(std::string_view text, std::int64_t row) {
 }
 
 Result<SampledValues> sample_values(const Sample& sample, Proposal& proposal) {
+    if (!sample.files.empty()) return sample_tables(sample, proposal);
     const std::string text = TRY(sample_text(sample));
     const char first = JsonCursor(text).peek();
-    if (sample.is_table.value_or(first != '{' && first != '[')) return sample_table(sample, text, proposal);
-    return sample_json(sample, text, proposal);
+    if (!sample.is_table.value_or(first != '{' && first != '[')) return sample_json(sample, text, proposal);
+    SampledValues sampled;
+    TRY(sample_table(sample, text, sampled, proposal));
+    return sampled;
 }
 
 }  // namespace weir::record

@@ -24,8 +24,9 @@ struct SampledField {
     std::vector<Value> values{};
     std::unordered_map<std::string, std::size_t> places{};  // in `values`
     std::vector<std::string> first_rows{};
-    FieldProfile profile{};  // of a table's field
-    std::string pattern{};   // whose matches the values are; "": they are the whole member
+    FieldProfile profile{};         // of a table's field
+    std::string pattern{};          // whose matches the values are; "": they are the whole member
+    std::string yearless_format{};  // by which its values were read. They are in RFC 3339
 
     void add(std::string_view text, std::int64_t row);
 };

@@ -270,9 +270,37 @@ std::size_t suggested_type(const SampledField& field, const Trials& trials, bool
 // Returns the type that reads most values, or else text. Times get more tolerance, because exports often have a word
 // such as "pending" in their place.
 std::size_t nearest_type(const SampledField& field, const Trials& trials, bool is_table) {
-    const std::size_t nearly = suggested_type(field, trials, is_table, trials.rows / 10);
+    constexpr std::int64_t few = 3;  // in a small file, as long as they are the minority
+    const std::int64_t rejected_max = std::max(trials.rows / 10, std::min(few, (trials.rows - 1) / 2));
+    const std::size_t nearly = suggested_type(field, trials, is_table, rejected_max);
     if (nearly != as_text) return nearly;
     return suggested_type(field, trials, is_table, trials.rows / 2) == as_time ? as_time : as_text;
+}
+
+// Chooses a further type if the field has only numbers and a spreadsheet's error values.
+void try_without_errors(const SampledField& field, const SampledValues& sampled, Trials& trials, ProposedColumn& column,
+                        std::vector<std::string>& notes) {
+    const bool is_table = sampled.table.has_value();
+    const auto is_error = [is_table](const SampledField::Value& value) {
+        return is_spreadsheet_error(plain_text(value.text, is_table));
+    };
+    const auto error = std::ranges::find_if(field.values, is_error);
+    if (error == field.values.end()) return;
+    SampledField numbers = field;
+    std::erase_if(numbers.values, is_error);
+    Trials rest(numbers, sampled, nullptr);
+    rest.run();
+    const std::size_t type = suggested_type(numbers, rest, is_table, 0);
+    if (type != as_integer && type != as_real && type != as_decimal) return;
+    const auto exceeds_real = [](const SampledField::Value& value) { return value.text.size() > 15; };
+    const bool is_exact =
+        type == as_decimal || (type == as_integer && std::ranges::any_of(numbers.values, exceeds_real));
+    const std::string sql = concat(is_exact ? "DECIMAL" : "REAL", " FORMAT 'spreadsheet'");
+    column.chosen = trials.choices.size();
+    trials.choices.push_back({sql, sql});
+    notes.push_back(concat("column ", column.name, " has ", people_count_of(trials.rows - rest.rows, "error value"),
+                           ", such as ", plain_text(error->text, is_table),
+                           ", which FORMAT 'spreadsheet' reads as missing"));
 }
 
 // Says whether numbers such as 1.10 are versions. The column's name may say so. Unless it speaks of an amount, it is
@@ -432,7 +460,8 @@ TimeFormats time_formats_of(const SampledField& field, bool is_table) {
 }
 
 void try_types(const SampledField& field, const SampledValues& sampled, const TimeFormats& formats, DateOrder order,
-               std::int64_t now_ms, ProposedColumn& column, std::vector<std::string>& notes) {
+               const Sample& sample, ProposedColumn& column, std::vector<std::string>& notes) {
+    const std::int64_t now_ms = sample.now_ms;
     const bool is_table = sampled.table.has_value();
     const std::string& format = order == DateOrder::month_first ? formats.month_first : formats.day_first;
     const auto rule = rule_of(format, formats.zone);
@@ -442,6 +471,8 @@ void try_types(const SampledField& field, const SampledValues& sampled, const Ti
     const bool is_stated = stated != trials.choices.end() && stated->rejected == 0;
     column.chosen = is_stated ? static_cast<std::size_t>(stated - trials.choices.begin())
                               : suggested_type(field, trials, is_table, 0);
+    if (column.chosen == as_text && !is_stated && sample.has_format_7)
+        try_without_errors(field, sampled, trials, column, notes);
     if (const std::size_t nearly = nearest_type(field, trials, is_table);
         column.chosen == as_text && nearly != as_text && !is_stated)
         notes.push_back(concat("column ", column.name, " is TEXT, because ", trials.choices[nearly].type,
@@ -461,7 +492,8 @@ void try_types(const SampledField& field, const SampledValues& sampled, const Ti
     const bool has_doubtful_century = format.find("%y") != format.npos && trials.latest_ms > now_ms + whole_day_ms;
     if (!is_stated) check_meaning(field, is_table, has_doubtful_century, column, notes);
     if (trials.shapes.has_microseconds) trials.choices[as_time].sql += "(6)";
-    if (!format.empty()) trials.choices[as_time].sql += " FORMAT '" + format + "'";
+    if (const std::string& written = field.yearless_format.empty() ? format : field.yearless_format; !written.empty())
+        trials.choices[as_time].sql += " FORMAT '" + written + "'";
     column.choices = std::move(trials.choices);
     column.values = trials.rows;
     column.time_format = format;

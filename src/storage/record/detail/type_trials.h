@@ -23,7 +23,7 @@ TimeFormats time_formats_of(const SampledField& field, bool is_table);
 
 // Fills the choices of `column`, and what follows from its values. Notes are appended.
 void try_types(const SampledField& field, const SampledValues& sampled, const TimeFormats& formats, DateOrder order,
-               std::int64_t now_ms, ProposedColumn& column, std::vector<std::string>& notes);
+               const Sample& sample, ProposedColumn& column, std::vector<std::string>& notes);
 
 // Returns the different values that a field has, without the quotes and escapes of JSON.
 std::vector<std::string> present_texts(const SampledField& field, bool is_table);
