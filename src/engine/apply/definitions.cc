@@ -558,7 +558,7 @@ Status Applier::drop_view(ObjectId id) {
     for (const char* rows : {"_objects WHERE id", "_views WHERE view", "_watermarks WHERE view", "_windows WHERE view",
                              "_view_windows WHERE view", "_erased_rows WHERE view", "_removed_rows WHERE view",
                              "_flows WHERE id", "_overflows WHERE view", "_sources WHERE flow", "_row_views WHERE view",
-                             "_costs WHERE view", "_limits WHERE view"})
+                             "_costs WHERE view", "_limits WHERE view", "_waits WHERE view"})
         append_all(removal, "; DELETE FROM ", rows, " = ", id.packed());
     exec_later(std::move(removal));
     tell_gone(id, view.name);

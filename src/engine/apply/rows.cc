@@ -119,6 +119,7 @@ Status Applier::write_rows() {
     for (auto& [id, view] : views_) {
         if (view->touched || !view->written_limit)
             TRY(view->write_limit_use(database_->connection(), options_.groups_max));
+        if (view->touched || view->written_wait_ms < 0) TRY(view->write_wait(database_->connection()));
         if (view->touched) TRY(write_view_rows(*view));
         if (view->table) TRY(view->table->flush());
     }

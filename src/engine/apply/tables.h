@@ -42,6 +42,8 @@ CREATE TABLE IF NOT EXISTS _row_views(view INTEGER PRIMARY KEY, clock INTEGER, b
 CREATE TABLE IF NOT EXISTS _costs(view INTEGER PRIMARY KEY, changes INTEGER NOT NULL, rows INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _limits(view INTEGER PRIMARY KEY, share REAL NOT NULL, name TEXT NOT NULL, stops INTEGER NOT NULL,
   is_bounded INTEGER NOT NULL);
+CREATE TABLE IF NOT EXISTS _waits(view INTEGER PRIMARY KEY, stream INTEGER NOT NULL, partition INTEGER NOT NULL,
+  waited INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _flows(id INTEGER PRIMARY KEY, kind TEXT NOT NULL, stream INTEGER, unmatched INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _sources(flow INTEGER NOT NULL, source INTEGER NOT NULL, PRIMARY KEY (flow, source)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _watermarks(view INTEGER NOT NULL, partition INTEGER NOT NULL, watermark INTEGER,
@@ -70,6 +72,7 @@ constexpr int changes_kept = 100;
 // _costs: the expensive changes of a row view, and the rows that they visited. It is this node's own, like _overflows.
 // _limits: the limit that a flow is nearest to (stream::LimitUse). `is_bounded`: time removes its state, so its growth
 // says nothing about next week. It is this node's own, because small changes are not written.
+// _waits: the flows that withhold a result for one partition (flows/waits.cc). It is this node's own, like _limits.
 // _removed_rows: the greatest _k that KEEP has removed from a view.
 // _erased_rows: the flows that DELETE has changed. `rows` counts only in a view with a row for each group.
 // _watermarks.partition, of the right stream of a join: its number plus right_partitions_from.

@@ -152,6 +152,7 @@ struct AlterView {
     std::vector<Added> added = {};
     bool allows_partial = false;  // in a view without windows, a new column may count only later events
     Sent sent = {};
+    bool accepts_deleted = false;  // ACCEPT DELETED EVENTS, which stands alone
 
     bool changes_columns() const { return !dropped.empty() || !added.empty(); }
 };

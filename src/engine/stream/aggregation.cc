@@ -266,6 +266,11 @@ class Aggregation final : public Operator {
         if (not_final == windows.end()) return drops_ms;
         return std::min(drops_ms, plan_.windows.end_ms(not_final->first));
     }
+    Result<std::int64_t> next_result_ms() override {
+        if (plan_.emit != Emit::final_rows || groups_.windows().empty()) return INT64_MAX;
+        const auto not_final = groups_.windows().lower_bound(plan_.windows.first_start_ms(watermarks_.least()));
+        return not_final == groups_.windows().end() ? INT64_MAX : plan_.windows.end_ms(not_final->first);
+    }
 
     Status load(StateReader& state) {
         const std::optional<std::string> meta = TRY(state.get(prefix_ + detail::view_meta_letter));

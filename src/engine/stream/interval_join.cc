@@ -55,7 +55,8 @@ struct JoinSide final : detail::WaitingInput {
     std::int64_t from_ms, to_ms, lateness_ms;
     std::unique_ptr<store::Expression> keys;  // those that are no columns; null: all are
     Timeline *events = nullptr, *order = nullptr;
-    std::int64_t first_ms = INT64_MAX;  // of the events that wait
+    std::int64_t first_ms = INT64_MAX;    // of the events that wait
+    Moment matched_before{INT64_MIN, 0};  // all earlier events have had a partner
     JoinSide* other = nullptr;
     bool is_optional = false;  // the right side of a LEFT JOIN
     Anchor first_silence;
@@ -113,6 +114,19 @@ class TimelineJoin final : public EventOperator {
         }
         TRY(batch_.write_all(on_joined));
         return had;
+    }
+
+    Result<std::int64_t> next_result_ms() override {
+        std::int64_t result_ms = INT64_MAX;
+        if (!plan_.is_left_join) return result_ms;
+        JoinSide& left = sides_[left_side];
+        TRY(left.order->for_each({}, left.matched_before, [&](const Timeline::Item& item) -> Result<bool> {
+            left.matched_before = item.moment;
+            if (item.value.starts_with('\1')) return true;
+            result_ms = saturating_add(left.waits_until_ms(item.moment.time_ms), 1);
+            return false;
+        }));
+        return result_ms;
     }
 
     Status forget_events(std::size_t s, const IsRemoved& is_removed) override {
@@ -208,6 +222,7 @@ class TimelineJoin final : public EventOperator {
         TRY(side.events->put(key, moment, event_));
         TRY(list(side, moment, key, false));
         side.first_ms = std::min(side.first_ms, moment.time_ms);
+        side.matched_before = std::min(side.matched_before, moment);
 
         std::size_t begin = 0;
         for (const Partner& partner : partners_) {

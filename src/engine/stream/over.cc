@@ -329,6 +329,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
 
   private:
     std::int64_t next_close_ms() const override { return detail::saturating_add(first_ms_, plan_.lateness_ms + 1); }
+    Result<std::int64_t> next_result_ms() override { return next_close_ms(); }
     std::int64_t flush_lag_ms(std::int64_t delay_ms) const override {
         return plan_.flushes_all ? -detail::saturating_add(plan_.lateness_ms, 1) : delay_ms;
     }

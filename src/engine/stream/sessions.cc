@@ -151,6 +151,9 @@ class Sessions final : public Operator {
     std::int64_t next_close_ms() const override {
         return saturating_add(saturating_add(store_.first_open_end_ms(), plan_.lateness_ms), 1);
     }
+    Result<std::int64_t> next_result_ms() override {
+        return plan_.emit == Emit::final_rows ? next_close_ms() : INT64_MAX;
+    }
     LimitUse limit_use() const override {
         return nearest_limit({{open_groups(), plan_.groups_max, "open sessions"},
                               {distinct_values(), plan_.distinct_max, "distinct values"},

@@ -60,6 +60,9 @@ class Stateful {
     virtual ~Stateful() = default;
 
     virtual InputWatermarks& watermarks(std::size_t input) = 0;
+    // The least watermark of its last input at which the oldest result that it withholds comes out. INT64_MAX: it
+    // withholds none. Errors: corrupt, io.
+    virtual Result<std::int64_t> next_result_ms() { return INT64_MAX; }
 
     // What changed since the last checkpoint, as changes for the state store (dropped groups too). The changes count as
     // stored only when checkpoint_done() follows; until then their groups stay in memory, and the next collect says

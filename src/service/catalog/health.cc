@@ -3,6 +3,7 @@
 #include "apply/tables.h"
 #include "apply/widening.h"
 #include "base/ascii.h"
+#include "catalog/flow_faults.h"
 #include "catalog/schema_faults.h"
 #include "record/time.h"
 #include "sql/reads.h"
@@ -104,6 +105,7 @@ HealthReport::Ptr HealthReport::of(std::shared_ptr<const apply::Definitions> pre
                                    const HealthReport* last) {
     std::vector<Fault>& faults = findings.faults;
     own_faults(*present, faults);
+    add_flow_faults(*present, faults);
     add_schema_faults(*present, faults);
     auto report = std::make_shared<HealthReport>();
     if (!faults.empty()) {

@@ -1,6 +1,7 @@
 // Health: whether the rows of a stream, table or view can be trusted, and if not, since when and why.
 //
 //   stopped flows, lost columns (own_faults() in health.cc) --+
+//   waits, deleted events (flow_faults.h) --------------------+
 //   sources (connect/source_faults.h) ------------------------+--> along the lineage --> HealthReport
 //
 // A report follows from one catalog snapshot, so all nodes of a shard give the same one. Reports are immutable.

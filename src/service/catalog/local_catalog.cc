@@ -15,6 +15,7 @@
 #include "base/reason.h"
 #include "base/utf8.h"
 #include "base/wire.h"
+#include "catalog/flow_faults.h"
 #include "catalog/stars.h"
 #include "catalog/undo.h"
 #include "log/entry.h"
@@ -854,8 +855,11 @@ Result<Changed> LocalCatalog::rebuild(const sql::RebuildView& statement) {
 
 Result<Changed> LocalCatalog::replace(const ViewDefinition& view, const sql::CreateView& next, const sql::Sent& sent) {
     const std::uint64_t epoch = TRY(claim({{}, view.name, apply::NameType::view}, true, false));
+    const auto before = snapshot();
     const Changed changed =
         TRY(create_object({log::ObjectKind::view, view.name, sql::canonical(next), epoch}, view.stream, sent));
+    if (!next.rebuilds && sql::keeps_state_in_alter(next))
+        TRY(inherit_deleted_events(*this, *before, view.id, changed.id));
     TRY(wait_built(changed.id, view.name));
     return changed;
 }
@@ -880,6 +884,10 @@ Result<Changed> LocalCatalog::alter(const sql::AlterView& statement) {
     if (view == nullptr) return Changed{false, {}, shard_->visible()};
     if (!view->replacement.is_null())
         return make_error(Errc::building, view->name, " is being built: send the statement again when that is done");
+    if (statement.accepts_deleted) {
+        TRY(require_format(present->format, Format::v7, "ACCEPT DELETED EVENTS"));
+        return accept_deleted_events(*this, view->id);
+    }
     const record::StreamPtr root = present->root_stream(view->name);
     if (root == nullptr) return make_error(Errc::conflict, view->name, " is being dropped");
     const sql::CreateView stored = TRY(sql::stored_view(view->statement));

@@ -203,6 +203,7 @@ struct Applier::View {
     std::shared_ptr<Build> build;       // until the entry "view live", stopped on the way or not
     std::vector<stream::LateRow> late;  // of the batch that it is being fed
     std::optional<std::pair<double, const char*>> written_limit;  // its share and unit in _limits
+    std::int64_t written_wait_ms = -1;                            // in _waits; 0: it has no row there; -1: unknown
     bool is_at_limit = false;                                     // fit_view() has said so
     std::int64_t rows_removed_before_ms = INT64_MIN;              // from the table, since the start
     // While CREATE OR REPLACE builds a view, the old one keeps the name. Each points to the other.
@@ -225,6 +226,7 @@ struct Applier::View {
 
     bool is_bounded_by_time() const;  // KEEP or the clock removes its rows, or those of a view that it reads
     Status write_limit_use(store::Database& database, std::uint64_t keys_max);
+    Status write_wait(store::Database& database);
 
     // Its operator; null: it has none, so no watermarks and no late events.
     stream::Stateful* stateful() const { return op ? static_cast<stream::Stateful*>(op.get()) : waiting.get(); }

@@ -42,12 +42,21 @@ CatalogKinds revised_kinds() {
     CatalogKind dead_letter = revised_kind("sink_dead_letter", "sink's dead letter", "dead letters of sinks", 20'000);
     dead_letter.since = Format::v4;
     dead_letter.members.back().bytes_max = 64 * limits::mib;
+    const CatalogKind flow_fault{
+        .name = "flow_fault",  // catalog/flow_faults.h
+        .noun = "fault of a flow",
+        .nouns = "faults of flows",
+        .since = Format::v7,
+        .members = {{.name = "stream", .bytes_max = 20}, {.name = "partition", .bytes_max = 20}},
+        .count_max = 100'000,
+        .bytes_max = 64 * limits::mib};
     return {connector,
             revised_kind("connector_state", "connector's state", "states of connectors", 20'000),
             alert,
             revised_kind("alert_state", "state of an alert", "states of alerts", 2'000),
             revised_kind("alert_silence", "silence", "alerts with silences", 1'000),
-            dead_letter};
+            dead_letter,
+            flow_fault};
 }
 
 }  // namespace weir::apply

@@ -71,6 +71,11 @@ Result<Statement> parse_alter_view(Cursor& cursor) {
         rebuild.keeps_history = !rebuild.from_retained && cursor.accept({"KEEP", "HISTORY"});
         return Statement(std::move(rebuild));
     }
+    alter.accepts_deleted = cursor.accept({"ACCEPT"});
+    if (alter.accepts_deleted) {
+        TRY(cursor.expect({"DELETED", "EVENTS"}));
+        return Statement(std::move(alter));
+    }
     if (cursor.accept({"RENAME", "TO"})) {
         alter.new_name = TRY(parse_new_name(cursor, "RENAME TO")).first;
         return Statement(std::move(alter));

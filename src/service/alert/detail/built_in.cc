@@ -284,15 +284,8 @@ Findings check_view_limits(const Health& health, const State& state) {
 
 Findings check_view_lag(const Health& health, const State&) {
     Found found;
-    for (const auto& [id, view] : health.counts.back().views) {
-        if (view.withheld_ms <= health.reloadable.settings.lag_ms) continue;
-        found.push_back({view.name,
-                         concat("View ", view.name, " withholds its rows, because one partition is ",
-                                duration_words(view.withheld_ms),
-                                " behind the others; sys.watermarks names it. Check its senders, or set IDLE AFTER on "
-                                "the stream."),
-                         view.name});
-    }
+    for (const auto& [id, wait] : health.waits)
+        found.push_back({wait.flow, concat(wait.flow, ' ', wait.text, '.'), wait.flow});
     return found;
 }
 

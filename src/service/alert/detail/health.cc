@@ -22,7 +22,7 @@ constexpr std::int64_t new_type_checks = 360;
 // Counts that nobody reads wait some seconds for the checkpoint. Below this limit, that would look like a silence.
 constexpr std::int64_t short_silence_ms = 30'000;
 
-Result<Counts> read_counts(store::Reader& reader, std::int64_t now_ms) {
+Result<Counts> read_counts(store::Reader& reader) {
     Counts counts;
     TRY(reader.query_internal(
         "SELECT o.id, o.name, c.stored + c.duplicate + c.dead_lettered + c.refused, c.dead_lettered, "
@@ -37,20 +37,44 @@ Result<Counts> read_counts(store::Reader& reader, std::int64_t now_ms) {
     };
     TRY(reader.query_internal("SELECT stream, end_offset FROM _ends WHERE partition >= 0 ORDER BY stream, partition",
                               add_end));
-    // A partition that never had an event has been waited for since the view was created.
     TRY(reader.query_internal(
-        "SELECT o.id, o.name, o.state, v.seen, v.late, (SELECT max(watermark) - min(coalesce(watermark, o.created_at)) "
-        "FROM _watermarks WHERE view = o.id AND NOT idle BETWEEN 1 AND ?1 AND o.state = 'live' AND instr(o.statement, "
-        "'EMIT FINAL')) FROM _objects o LEFT JOIN _views v ON v.view = o.id WHERE o.kind = 'view' OR (o.kind = "
+        "SELECT o.id, o.name, o.state, v.seen, v.late "
+        "FROM _objects o LEFT JOIN _views v ON v.view = o.id WHERE o.kind = 'view' OR (o.kind = "
         "'stream' AND o.id IN (SELECT id FROM _flows))",
         [&](const Row& row) {
             const Result<apply::FlowState> state = apply::FlowState::parse(row[2].text);
             counts.views[row[0].integer] = {std::string(row[1].text),
                                             state ? state.value() : apply::FlowState::stopped(state.error().detail),
-                                            row[3].integer, row[4].integer, row[5].integer};
-        },
-        {store::Value::of(now_ms)}));
+                                            row[3].integer, row[4].integer};
+        }));
     return counts;
+}
+
+// An idle partition stays behind by its IDLE AFTER, which is what that clause asks for.
+Status read_waits(store::Reader& reader, const catalog::CatalogSnapshot& present, Health& health) {
+    std::map<ObjectId, Health::Wait> waits;
+    const auto id_of = [](const store::Value& id) {
+        return ObjectId::from_packed(static_cast<std::uint64_t>(id.integer));
+    };
+    TRY(reader.query_internal(
+        "SELECT o.id, o.name, w.stream, w.partition, w.waited, (SELECT idle BETWEEN 1 AND ?1 FROM _watermarks m WHERE "
+        "m.view = w.view AND m.partition % 1000000 = w.partition ORDER BY m.partition DESC) FROM _waits w JOIN "
+        "_objects o ON "
+        "o.id = w.view WHERE o.state = 'live' AND o.kind <> 'replacement'",
+        [&](const Row& row) {
+            const catalog::AwaitedPartition awaited{id_of(row[2]), static_cast<PartitionNo>(row[3].integer)};
+            const record::StreamPtr idle =
+                row[5].integer != 0 ? catalog::find_stream(present, {}, awaited.stream) : nullptr;
+            if (row[4].integer - (idle != nullptr ? idle->schema.idle_after_ms : 0) <=
+                health.reloadable.settings.lag_ms)
+                return;
+            // The first check after a start must not end a wait that is logged.
+            waits[id_of(row[0])] = {awaited, std::string(row[1].text), catalog::wait_text(present, awaited),
+                                    health.counts.empty() || health.waits.contains(id_of(row[0]))};
+        },
+        {store::Value::of(health.now_ms)}));
+    health.waits = std::move(waits);
+    return {};
 }
 
 // A member that had several types from the start has not changed.
@@ -234,7 +258,8 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
     const auto reader =
         TRY(store::Reader::open(parts.own_shard.data_dir() + "/view.db", [] { return std::int64_t{0}; }));
     TRY(reader->begin_snapshot());
-    health.add(TRY(read_counts(*reader, health.now_ms)));
+    TRY(read_waits(*reader, *parts.statements.catalog.snapshot(), health));
+    health.add(TRY(read_counts(*reader)));
     health.limits.add(health.now_ms,
                       TRY(read_flow_limits(*reader, *parts.statements.catalog.snapshot(), copying_mirrors(parts))));
     health.consumers.clear();

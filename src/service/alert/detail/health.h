@@ -7,6 +7,7 @@
 #include "apply/flow_state.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "catalog/flow_faults.h"
 #include "cluster/state.h"
 
 #include <cstddef>
@@ -36,7 +37,6 @@ struct Counts {
         std::string name;
         apply::FlowState state;
         std::int64_t seen = 0, late = 0;
-        std::int64_t withheld_ms = 0;  // with EMIT FINAL: how far the slowest partition is behind the fastest
     };
     std::map<std::int64_t, Stream> streams;  // by id
     std::map<std::int64_t, View> views;
@@ -78,6 +78,13 @@ struct Health {
     std::map<std::int64_t, Activity> activity;
     std::deque<Counts> counts;  // oldest first
     LimitTrends limits;
+    // The flows whose results have waited for longer than alerts.lag.
+    struct Wait {
+        catalog::AwaitedPartition awaited;
+        std::string flow, text;
+        bool is_repeated = false;  // the check before has also found it
+    };
+    std::map<ObjectId, Wait> waits;
 
     // Only on the leader.
     std::int64_t log_ahead_ms = 0;  // the append clock minus the wall clock

@@ -224,11 +224,22 @@ void Watcher::check_built_in() {
         knows_shard = false;
         obs::log(obs::Level::warning, "built_in_alerts_not_checked", {{"error", read.error().detail}});
     }
+    if (knows_shard && leads_) log_flow_faults();
     for (auto& [name, alert] : tracked_) {
         if (alert.built_in == nullptr || !(knows_shard || alert.is_of_node())) continue;
         if (const Findings findings = alert.built_in->check(health_, alert.state))
             take(alert, *findings, pending_checks * reloadable_.settings.every_ms);
     }
+}
+
+// One check is not enough, because partitions overtake each other while old events are loaded. The next check repeats
+// a proposal that is lost.
+void Watcher::log_flow_faults() {
+    std::map<ObjectId, catalog::AwaitedPartition> waits;
+    for (const auto& [flow, wait] : health_.waits)
+        if (wait.is_repeated) waits.emplace(flow, wait.awaited);
+    for (const log::Section& change : catalog::flow_fault_changes(*catalog_, waits))
+        parts_.own_shard.propose({log::encode_section(change), [](LogIndex, const Status&) {}});
 }
 
 // The leader binds what was saved before its tables or before format 7, and finds what fails.

@@ -82,6 +82,7 @@ class Watcher {
     void watch_views();
     void take(Tracked& alert, const std::vector<Finding>& findings, std::int64_t for_ms, bool may_resolve = true);
     void check_built_in();
+    void log_flow_faults();
     void review_stored_sql(bool is_built_in_due);
     void finish_check();
     void begin_check();

@@ -3,6 +3,7 @@
 #include "apply/registry.h"
 #include "base/limits.h"
 #include "catalog/clocks.h"
+#include "catalog/flow_faults.h"
 #include "record/now_default.h"
 #include "sql/flow.h"
 #include "sql/rewrite.h"
@@ -98,8 +99,8 @@ void warn_of_arrival(const sql::CreateView& view, Outcome& outcome) {
 
 using Snapshot = std::shared_ptr<const catalog::CatalogSnapshot>;
 
-// Adds the planner's warnings about the join keys of a new flow. It plans the flow again to get them.
-void warn_of_join_keys(const Run& run, const std::string& name, Outcome& outcome) {
+// Adds the planner's warnings about a new flow. It plans the flow again to get them.
+void warn_of_plan(const Run& run, const std::string& name, Outcome& outcome) {
     if (!outcome.summary) return;
     const Snapshot present = run.context.catalog.snapshot();
     const sql::FindStream find = [&present](std::string_view source) { return present->source(source); };
@@ -115,8 +116,11 @@ void warn_of_join_keys(const Run& run, const std::string& name, Outcome& outcome
     if (const auto* create = std::get_if<sql::CreateView>(&parsed.value()))
         if (const record::StreamPtr root = present->root_stream(create->stream))
             plan = apply::plan_flow(*root, *create, find);
-    for (const std::string& warning : plan ? plan.value().warnings : std::vector<std::string>())
-        outcome.summary.value().warnings.push_back(warning);
+    if (!plan) return;
+    std::vector<std::string>& warnings = outcome.summary.value().warnings;
+    std::ranges::copy(plan.value().warnings, std::back_inserter(warnings));
+    if (std::string wait = catalog::endless_wait_warning(plan.value()); !wait.empty())
+        warnings.push_back(std::move(wait));
 }
 
 // A DECIMAL or a TIMESTAMP(6) column that is created before format 5 stays a REAL or a TIMESTAMP.
@@ -333,7 +337,7 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     if (as_written.query) warn_if_stopped(run, create.name, outcome);
     if (as_written.query && as_written.query->is_from_topic) warn_of_keyless_records(run, create.name, outcome);
     if (!as_written.query || as_written.query->is_from_topic) return outcome;
-    if (!create.query->joins.empty()) warn_of_join_keys(run, create.name, outcome);
+    warn_of_plan(run, create.name, outcome);
     if (const record::StreamPtr source = present->stream(create.query->stream);
         outcome.summary && create.is_table && source != nullptr && source->schema.needs_keys()) {
         outcome.summary.value().warnings.push_back(concat(
@@ -372,7 +376,7 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     const auto made = catalog.snapshot()->view(create.name);
     const Result<sql::CreateView> stored = made == nullptr ? create : sql::stored_view(latest_statement(*made));
     const bool is_row_view = stored && stored.value().is_row_view;
-    if (is_row_view || !create.joins.empty()) warn_of_join_keys(run, create.name, outcome);
+    warn_of_plan(run, create.name, outcome);
     if (writes) warn_of_untyped_columns(run, create.name, create.query.sql, outcome);
     if (is_row_view) {
         if (writes) warn_of_members_in_query(run, create.query.sql, outcome);

@@ -8,6 +8,7 @@
 #include "base/json_text.h"
 #include "base/reason.h"
 #include "base/utf8.h"
+#include "catalog/flow_faults.h"
 #include "log/staging.h"
 #include "query/answers.h"
 #include "sql/row_plan.h"
@@ -348,6 +349,18 @@ class Deletion {
         return translated;
     }
 
+    // Of a flow that the DELETE does not reach. The views that read its rows inherit its health.
+    void note_counts_twice(const apply::ViewDefinition& flow) {
+        if (!statement_.forgets_ids || parts_[0].doomed.count == 0 || all_->format < Format::v7 ||
+            flow.kind != apply::FlowKind::view || follows_events(flow.name))
+            return;
+        for (const ObjectId source : flow.sources) {
+            const record::StreamPtr stream = catalog::find_stream(*all_, {}, source);
+            if (stream != nullptr && !stream->is_table() && std::ranges::count(reached_, source) > 0)
+                faults_.push_back(catalog::deleted_events_fault(flow.id, source));
+        }
+    }
+
     // Searches the flows below the target, each after its sources.
     Status search_below() {
         if (reached_.empty()) return {};
@@ -361,6 +374,7 @@ class Deletion {
             const record::StreamPtr relation = visible_->source(flow->name);
             if (relation == nullptr) {
                 hidden++;
+                note_counts_twice(*flow);
                 continue;
             }
             search_.turn_to(flow->id);
@@ -380,6 +394,7 @@ class Deletion {
                 if (!statement_.is_explained) doomed.count = std::ssize(doomed.keys);
                 doomed.note = concat("the groups of these events, so its rows no longer count them",
                                      *others > 0 ? ". Not reached: its other groups, which lack these columns" : "");
+                if (*others > 0) note_counts_twice(*flow);
                 parts_.push_back({std::move(doomed)});
                 continue;
             }
@@ -387,6 +402,7 @@ class Deletion {
             doomed.note = follows ? "it follows what it reads" : "not reached: " + why;
             if (!follows) search_.note_counted_values(*flow, doomed);
             if (!follows && statement_.forgets_ids && parts_[0].doomed.count > 0) doomed.note += repeat_note(*flow);
+            note_counts_twice(*flow);
             parts_.push_back({std::move(doomed)});
         }
         if (hidden > 0) add_note("", "flow", concat("not reached: ", hidden, " that this key does not see"));
@@ -510,6 +526,8 @@ class Deletion {
         const std::string text = logged_text();
         mark_ = catalog::mark_for_archive(*all_, {log::Mark::Kind::deletion, text});
         std::int64_t deleted = 0;
+        for (const log::ObjectPut& fault : faults_)
+            TRY(log_entry(fault));
         // The target is last, and its events before its rows: a second try finds each by what is left of the other.
         for (auto part = parts_.rbegin(); part != parts_.rend(); ++part) {
             TRY(log_offsets(part->doomed));
@@ -606,11 +624,12 @@ class Deletion {
     shard::Handle& home_;
     DeleteSearch search_;
     std::shared_ptr<const catalog::CatalogSnapshot> all_, visible_;
-    std::vector<Part> parts_;           // the target's is the first
-    std::vector<ObjectId> reached_;     // the target, and the flows below it
-    std::optional<log::Trim> trim_;     // frees whole files of dead letters, where a rewrite may have no room
-    std::vector<std::string> streams_;  // that lose events or dead letters
-    std::string mark_;                  // for the next entry
+    std::vector<log::ObjectPut> faults_;  // logged first, because a second try may find no events
+    std::vector<Part> parts_;             // the target's is the first
+    std::vector<ObjectId> reached_;       // the target, and the flows below it
+    std::optional<log::Trim> trim_;       // frees whole files of dead letters, where a rewrite may have no room
+    std::vector<std::string> streams_;    // that lose events or dead letters
+    std::string mark_;                    // for the next entry
     std::vector<std::string> warnings_;
     bool has_changed_ = false;
 };
