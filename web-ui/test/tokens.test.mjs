@@ -17,7 +17,7 @@ const contrast = (a, b) => {
   return (Math.max(x, y) + 0.05) / (Math.min(x, y) + 0.05);
 };
 
-const surfaces = ["bg", "surface", "surface-2"];
+const surfaces = ["bg", "surface", "surface-2", "tint"];
 const decorative = ["line"]; // carries no meaning
 
 for (const theme of ["light", "dark"]) {

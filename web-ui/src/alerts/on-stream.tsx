@@ -1,10 +1,10 @@
 // The part of the alert form for a stream: how many of its newest events match a condition, or which share of them.
 import { useComputed } from "@preact/signals";
 import * as f from "../base/format.ts";
-import { type Field as Column, fieldsOf, sampleSize } from "../events/fields.ts";
+import type { Field as Column } from "../events/fields.ts";
+import { loadFields } from "../events/load-fields.ts";
 import { filterSql } from "../events/search.ts";
 import { get, ident, quote, sql, useResource } from "../server/api.ts";
-import type { LiveEvent } from "../server/live.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { Field, type Fields, need, Select } from "../ui/form.tsx";
 import type { Origin, Rule } from "./rule.ts";
@@ -15,8 +15,7 @@ const isNumber = (text: string) => /^-?\d+(\.\d+)?$/.test(text);
 
 async function loadColumns(stream: string, signal: AbortSignal): Promise<Column[]> {
   const path = `/v1/streams/${encodeURIComponent(stream)}`;
-  const [info, { events }] = await Promise.all([get<StreamInfo>(path, { signal }), get<{ events: LiveEvent[] }>(`${path}/events?last=${sampleSize}&limit=${sampleSize}`, { raw: "value", signal })]);
-  return fieldsOf(info, events.map((e) => e.value)).filter((c) => c.kind !== "time");
+  return (await loadFields(await get<StreamInfo>(path, { signal }), signal)).filter((c) => c.kind !== "time");
 }
 
 // "": every event matches. Undefined: the fields do not say it yet.

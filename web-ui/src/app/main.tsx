@@ -3,6 +3,7 @@ import "../styles/base.css";
 import "../styles/frame.css";
 import "../styles/parts.css";
 import "../styles/form.css";
+import "../styles/search.css";
 import "../styles/plot.css";
 import { loaders } from "pages:loaders";
 import { render } from "preact";

@@ -10,8 +10,8 @@ import { showEvents } from "../dashboard/events.ts";
 import { ranges } from "../dashboard/model.ts";
 import { answerIn } from "../dashboard/tile.tsx";
 import { hasEventDays } from "../events/cells.ts";
-import { type Field, fieldsOf, literal, measuresOf } from "../events/fields.ts";
-import { levelNameSql } from "../events/levels.ts";
+import { type Field, literal, measuresOf } from "../events/fields.ts";
+import { memberFields } from "../events/load-fields.ts";
 import { ageNow, eventsName, eventTimeSql, filterOf, isNarrowed, narrow, rangeSql, timeLiteral, timeNow, whereOf } from "../events/scope.ts";
 import { timeSql } from "../events/statements.ts";
 import { answerTo, ident, sql, useResource } from "../server/api.ts";
@@ -95,8 +95,8 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   const takenBy = (how: string) => (ways[how]!.takes === "any" ? fields : ways[how]!.takes ? numbers : []);
   const offered = Object.keys(ways).filter((how) => !ways[how]!.takes || takenBy(how).length > 0);
   const labels = useMemo(() => {
-    const all = metric ? fieldsOf(info, metric.examples).filter((field) => /^(attributes|resource)\./.test(field.name)) : fields.filter((field) => field.kind !== "time" && !field.isMeasure && !field.isIdentity && field.type !== "JSON");
-    return all.map((field) => (field.isLevel ? { ...field, name: "level", isDeclared: false, sql: levelNameSql(field.sql, field) } : field));
+    const all = metric ? memberFields(info, metric.examples).filter((field) => /^(attributes|resource)\./.test(field.name)) : fields.filter((field) => field.kind !== "time" && !field.isMeasure && !field.isIdentity && field.type !== "JSON");
+    return all.map((field) => (field.isLevel ? { ...field, name: "level" } : field));
   }, [fields, stored]);
   const splits = labels.filter((field) => metric?.kind !== "buckets" || field.name !== "attributes.le"); // a percentile needs all buckets
   const quantile = splits.find((field) => metric?.isScraped && field.name === "attributes.quantile"); // the mean of a summary's quantiles has no meaning

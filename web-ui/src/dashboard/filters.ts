@@ -1,8 +1,7 @@
 // Writes a dashboard's variables into the SQL of tiles whose source has a field of that name.
-import { fieldsOf, sampleSize } from "../events/fields.ts";
+import { loadFields } from "../events/load-fields.ts";
 import { columnName } from "../events/statements.ts";
 import { get, ident, type Problem, sql } from "../server/api.ts";
-import type { LiveEvent } from "../server/live.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { namesIn } from "../sql/parameters.ts";
 import type { Dashboard, Tile, Variable } from "./model.ts";
@@ -16,8 +15,7 @@ export const streamInfo = (name: string) => get<StreamInfo>(`/v1/streams/${encod
 async function fieldsIn(source: string) {
   const info = await streamInfo(source).catch((e: Problem) => (e.status === 404 ? undefined : Promise.reject(e)));
   if (!info || info.settings.table) return (await sql(`SELECT * FROM ${ident(source)} LIMIT 0`)).columns.map((c) => ({ ...c, sql: ident(c.name), isDeclared: true }));
-  const { events } = await get<{ events: LiveEvent[] }>(`/v1/streams/${encodeURIComponent(source)}/events?last=${sampleSize}&limit=${sampleSize}`, { raw: "value" });
-  return fieldsOf(info, events.map((e) => e.value)).filter((f) => !f.isMeasure && !f.isIdentity);
+  return (await loadFields(info)).filter((f) => !f.isMeasure && !f.isIdentity);
 }
 
 // Empty if the statement has no outline, or its source is gone.

@@ -1,6 +1,5 @@
 // Dead letters: what the server keeps of events that it refused, one table a stream.
 import type * as f from "../base/format.ts";
-import { containsSql } from "../events/fields.ts";
 import { ident, quote, rows, text } from "../server/api.ts";
 
 export interface Refusing {
@@ -149,4 +148,12 @@ export interface Verdict {
   reason?: string;
   message?: string;
   of?: { partition?: number; offset?: f.Num; index?: number };
+}
+
+// The condition that the JSON in `column` contains a text, however the sender escaped it.
+function containsSql(column: string, text: string): string {
+  const sent = JSON.stringify(text).slice(1, -1);
+  const escaped = (toCase: (hex: string) => string) => sent.replace(/[\u0080-\uffff]/g, (c) => `\\u${toCase(c.charCodeAt(0).toString(16).padStart(4, "0"))}`);
+  const forms = new Set([text, sent, sent.replaceAll("/", "\\/"), escaped((h) => h), escaped((h) => h.toUpperCase())]);
+  return [...forms].map((form) => `instr(${column}, ${quote(form)}) > 0`).join(" OR ");
 }

@@ -1,18 +1,18 @@
 // The cells of one row of the live list. Rows are reused, so this sets text and never makes markup.
 import { dayMs, wallLabel } from "../base/calendar.ts";
-import { clock, day, millis } from "../base/format.ts";
+import { clock, day } from "../base/format.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { excerpt, setMarked } from "../ui/marked.tsx";
-import { type Field, labelOf, membersOf, pathsOf, shortText, tokenAt, tokenOf, wholeText } from "./fields.ts";
-import { levelOf, levelWordIn } from "./levels.ts";
+import { type Field, labelOf, membersOf, pathsOf, shortText, tokenOf, wholeText } from "./fields.ts";
+import { levelOf } from "./levels.ts";
 import type { ListEvent } from "./stored.ts";
 
 export interface Layout {
   shown: Field[]; // empty: the event as JSON
   hidden: Set<string>; // paths that the last column leaves out
   constants: Map<string, string | undefined>; // by path: values that it leaves out of a log, such as the only host
-  timePath: string | undefined; // where an event has its time; none: its arrival counts
-  hasDays: boolean; // that time is only a day
+  computed: Field[]; // those whose values the rows need from the server
+  hasDays: boolean; // the event time is only a day
   level: Field | undefined; // of a log
   message: Field | undefined;
   isTimeInMessage: boolean;
@@ -35,33 +35,13 @@ export const layoutOf = (info: StreamInfo, all: Field[], shown: Field[], hits: R
   isTimeInMessage: info.columns.some((c) => c.name === info.settings["event_time"] && !c.path.startsWith("$") && c.path.includes(" MATCH ")),
   hidden: new Set([...shown, ...all.filter((f) => f.isIdentity)].flatMap(pathsOf)),
   constants: new Map(shown.some((f) => f.isMessage) ? all.map((f) => [f.path, f.constant]) : []),
-  timePath: info.columns.find((c) => c.name === info.settings["event_time"])?.path,
+  computed: shown.length === 0 ? [] : all.filter((f) => f.isComputed && (f.isLevel || shown.includes(f))),
 });
-
-// An event that came live has only its bytes. A time that the server may read in its own way is shown as it was sent.
-function timeOf(e: ListEvent, path: string | undefined, hasDays: boolean): string {
-  const show = (ms: number) => (hasDays && ms % dayMs === 0 ? wallLabel(ms, "day") : `${day(ms)} ${clock(ms)}`);
-  if (e.time !== undefined) return show(e.time);
-  const token = path?.startsWith("$") ? tokenAt(e.value, path) : undefined;
-  const arrival = millis(e.append_time) ?? 0;
-  if (token === undefined || token === "null") return path === undefined ? show(arrival) : `arrived ${clock(arrival)}`;
-  const n = Number(token); // its size says its unit
-  const ofAccessLog = /^"(\d\d)\/(\w{3})\/(\d{4}):([\d:]{8} [+-]\d{4})"$/.exec(token)?.slice(1).join(" ");
-  const ms = millis(ofAccessLog) ?? millis(n >= 1e8 ? n / (n < 1e11 ? 1e-3 : n < 1e14 ? 1 : n < 1e17 ? 1e3 : 1e6) : /^"(\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d))"$/.exec(token)?.[1]);
-  return ms === undefined ? shortText(token) : show(ms);
-}
-
-// Returns an event's level, and the word to show for it.
-export function levelIn(event: string, field: Field | undefined, message: string) {
-  const value = !field || field.isInMessage ? levelWordIn(message) : shortText(tokenOf(event, field)).replace(/^null$/, "");
-  const level = levelOf(value, field?.scale);
-  return { level, word: level && /^\d/.test(value) ? level.toUpperCase() : value };
-}
 
 // Leaves out the time and the level at the start of a text line, or of its pattern, because they have columns of their own.
 export function withoutPrefix(text: string, { isTimeInMessage, level, shown }: Layout): string {
   const rest = isTimeInMessage ? text.replace(/^\[?(\d{4}[-/]\d\d[-/]\d\d[T ][\d:.,]+(Z|[+-][\d:]+)?|(<\*>[/ ,]){0,4}<\*>)\]?\s+/, "") : text;
-  const word = level?.isInMessage && shown.includes(level) && levelWordIn(rest);
+  const word = level && !level.path.startsWith("$") && shown.includes(level) && rest.slice(0, 100).match(/\b[A-Z]{4,8}\b|(?<=\[)[a-z]{4,6}(?=\])/g)?.find(levelOf);
   return word ? rest.replace(new RegExp(`^(.{0,100}?\\s)??(\\[${word} *\\]|${word}):?\\s+(- )?`), "$1") : rest;
 }
 
@@ -89,28 +69,33 @@ export function makeCells({ shown }: Layout): HTMLElement[] {
 }
 
 export function fillCells(cells: HTMLElement[], layout: Layout, e: ListEvent) {
-  const { shown, hidden, constants, timePath, hasDays, message, hits } = layout;
-  cells[0]!.textContent = timeOf(e, timePath, hasDays);
+  const { shown, hidden, constants, hasDays, hits } = layout;
+  const [row, ms] = [cells[0]!.parentElement!, e.timestamp_ms];
+  cells[0]!.textContent = hasDays && ms % dayMs === 0 ? wallLabel(ms, "day") : `${day(ms)} ${clock(ms)}`;
+  row.classList.toggle("tombstone", e.isTombstone === true);
   if (shown.length === 0) {
     cells[1]!.textContent = `${e.partition}:${e.offset}`;
-    setMarked(cells[2]!, excerpt(e.value, hits, lineChars), hits);
+    setMarked(cells[2]!, e.isTombstone ? "tombstone" : excerpt(e.value, hits, lineChars), hits);
     return;
   }
   const members = membersOf(e.value);
-  const tokenIn = (field: Field) => (field.furtherPaths ? undefined : members.get(field.path)) ?? tokenOf(e.value, field);
-  const { level, word } = levelIn(e.value, layout.level, message ? shortText(tokenIn(message)) : "");
+  const sent = (field: Field) => (field.furtherPaths ? undefined : members.get(field.path)) ?? tokenOf(e.value, field);
+  // A level that the server has no name for is shown as it was sent.
+  const tokenIn = (field: Field) => e.computed?.get(field.sql)?.replace(/^null$/, "") || sent(field);
   const rest = [...members].filter(([path, token]) => !hidden.has(path) && constants.get(path) !== token && !shown.some((f) => path.startsWith(`${f.path}.`))).slice(0, 20);
   let restCell = cells.at(-1)!;
   shown.forEach((field, i) => {
     const token = tokenIn(field);
     const line = () => excerpt(field.isMessage ? withoutPrefix(wholeText(token), layout) : wholeText(token), hits, lineChars).replace(/\s*\n\s*/g, " ↵ ").replace(/\s/g, " ");
-    const text = field.isLevel && word ? word : token === "null" ? (field.fallback ?? "") : field.isMessage || field.isLong ? line() : shortText(token);
+    const text = token === "null" ? (field.fallback ?? "") : field.isLevel ? shortText(token).toUpperCase() : field.isMessage || field.isLong ? line() : shortText(token);
     const cell = cells[i + 1]!;
     setMarked(cell, text, hits);
     // In a log, the other fields follow the message and get the room that it leaves.
     if (field.isMessage) restCell = cell.appendChild(Object.assign(document.createElement("span"), { className: "r" }));
     if (field.isMeasure) cell.style.setProperty("--share", String(Math.min(Math.abs(Number(text)) / (field.high || Infinity), 1) || 0));
   });
-  setMarked(restCell, rest.map(([path, token]) => `${labelOf(path)}=${shortText(token, 80)}`).join("  "), hits);
-  cells[0]!.parentElement!.dataset["level"] = level ?? "";
+  const isPlain = members.size === 0 && !shown.some((f) => f.isMessage);
+  const others = isPlain ? excerpt(e.value, hits, lineChars) : rest.map(([path, token]) => `${labelOf(path)}=${shortText(token, 80)}`).join("  ");
+  setMarked(restCell, e.isTombstone ? "tombstone" : others, hits);
+  row.dataset["level"] = (layout.level && levelOf(shortText(tokenIn(layout.level)))) ?? "";
 }

@@ -1,4 +1,4 @@
-// Which events of a stream the address asks for: filters, a range of event time, and the columns to show.
+// Which events of a stream the address asks for: filters, a range of event time, the columns to show, and the order.
 import { dayMs } from "../base/calendar.ts";
 import { durationMs, millis } from "../base/format.ts";
 import { ident } from "../base/ident.ts";
@@ -6,6 +6,7 @@ import { query, setQuery } from "../base/router.tsx";
 import { sql } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { type Field, literal } from "./fields.ts";
+import { levels } from "./levels.ts";
 import { filterSql } from "./search.ts";
 
 // The name under which SQL reads the events. A table's own name reads its rows, which have no offsets or arrival times.
@@ -89,4 +90,20 @@ export function toggleColumn(fields: Field[], field: Field) {
   const shown = shownOf(fields);
   const next = fields.filter((f) => shown.includes(f) !== (f === field));
   setQuery({ column: next.map((f) => f.name), view: next.length === 0 ? "json" : undefined });
+}
+
+// An order other than the newest first. The address has `sort=NAME`, `sort=-NAME`, or `sort=_time` for the oldest first.
+export interface Sort {
+  name: string;
+  sql?: string; // none: the event time
+  isDescending: boolean;
+}
+export const oldestFirst = "_time";
+export const setSort = (sort: string | undefined) => setQuery({ sort, from: undefined }, { replace: false });
+export function sortOf(fields: Field[]): Sort | undefined {
+  const asked = query.value.get("sort");
+  if (asked === oldestFirst) return { name: "time", isDescending: false };
+  const field = fields.find((f) => asked === f.name || asked === `-${f.name}`);
+  const sql = field?.isLevel ? `CASE ${field.sql} ${levels.map((level, i) => `WHEN '${level}' THEN ${levels.length - i}`).join(" ")} END` : field?.sql;
+  return field && { name: field.name, sql, isDescending: asked !== field.name };
 }

@@ -1,14 +1,22 @@
-// The stored events of the list, newest first by event time, a page at a time.
-import type { Json } from "../base/json.ts";
-import { sql } from "../server/api.ts";
+// The stored events of the list, a page at a time, and the values of events that only the server can compute.
+import { plain } from "../base/json.ts";
+import { ident, tokens } from "../server/api.ts";
 import type { LiveEvent } from "../server/live.ts";
-import { charsMost, literal } from "./fields.ts";
-import { type Part, unionOf } from "./scope.ts";
+import { charsMost, type Field, literal } from "./fields.ts";
+import { type Part, type Sort, unionOf } from "./scope.ts";
 
 export const pageEvents = 200;
+const nearOffsets = 4096; // events this close are read in one scan
 
-// One that SQL has read has its event time, no cursor, and of a large value only the beginning.
-export type ListEvent = Omit<LiveEvent, "cursor"> & { cursor?: string; time?: number; exactTime?: string };
+// An event that SQL has read has no cursor, and only the beginning of a large value.
+export interface ListEvent extends Omit<LiveEvent, "cursor"> {
+  cursor?: string;
+  exactTime?: string;
+  isTombstone?: boolean;
+  computed?: Map<string, string>; // JSON values, by the SQL of their field
+}
+
+export const idOf = (e: ListEvent) => `${e.partition}/${e.offset}`;
 
 export interface Place {
   time: string; // as SQL returned it, with all its digits
@@ -23,8 +31,51 @@ export function pageSql(parts: Part[], items: string, last: Place | undefined, l
   return `${unionOf(parts, newest)} ORDER BY 1 DESC, 2 DESC, 3 DESC LIMIT ${limit}`;
 }
 
-// `last`: of the page before.
-export async function loadStored(parts: Part[], last: ListEvent | undefined, signal: AbortSignal): Promise<ListEvent[]> {
-  const { rows } = await sql(pageSql(parts, `_append_time, substr(_value, 1, ${charsMost})`, last && { ...last, time: last.exactTime! }, pageEvents), { signal });
-  return rows.map(([time, partition, offset, arrived, value]: Json[]) => ({ time: Date.parse(String(time)), exactTime: String(time), partition: Number(partition), offset: Number(offset), append_time: String(arrived), value: String(value) }));
+// Selects the same as pageSql(), in another order. Events without the value come last.
+function sortedSql(parts: Part[], items: string, { sql, isDescending }: Sort, skipped: number): string {
+  const order = `ORDER BY ${sql ? `_sorted ${isDescending ? "DESC" : "ASC"} NULLS LAST, 1 DESC, 2 DESC, 3 DESC` : "1, 2, 3"}`;
+  const first = ({ time, from }: Part) => `SELECT * FROM (SELECT ${time} AS _time, _partition, _offset, ${items}${sql ? `, ${sql} AS _sorted` : ""} ${from} ${order} LIMIT ${skipped + pageEvents})`;
+  return `${unionOf(parts, first)} ${order} LIMIT ${pageEvents} OFFSET ${skipped}`;
+}
+
+const itemsOf = (fields: Field[]) => fields.map((f, i) => `, ${f.type === "TEXT" && !f.isLevel ? `substr(${f.sql}, 1, ${charsMost})` : f.sql} AS _value${i}`).join("");
+const valuesOf = (fields: Field[], values: string[]) => new Map(fields.map((f, i) => [f.sql, values[i] ?? "null"]));
+
+// `before`: the number of events in the earlier pages, and the last of them.
+export async function loadStored(parts: Part[], sort: Sort | undefined, fields: Field[], before: { count: number; last?: ListEvent }, signal: AbortSignal): Promise<ListEvent[]> {
+  const items = `_append_time, substr(_value, 1, ${charsMost})${itemsOf(fields)}`;
+  const place = before.last && { ...before.last, time: before.last.exactTime! };
+  const { rows } = await tokens(sort ? sortedSql(parts, items, sort, before.count) : pageSql(parts, items, place, pageEvents), { signal });
+  return rows.map(([time, partition, offset, arrived, value, ...values]) => ({
+    timestamp_ms: Date.parse(plain(time!)),
+    exactTime: plain(time!),
+    partition: Number(partition),
+    offset: Number(offset),
+    append_time: plain(arrived!),
+    value: plain(value!),
+    isTombstone: value === "null",
+    computed: valuesOf(fields, values),
+  }));
+}
+
+// The socket writes both a tombstone and JSON's null as null.
+export const lacksValues = (e: ListEvent, fields: Field[]) => (e.value === "null" && e.isTombstone === undefined) || fields.some((f) => !e.computed?.has(f.sql));
+
+// Sets `computed` and `isTombstone` of some events. One that is no longer stored gets nulls.
+export async function computeValues(relation: string, events: ListEvent[], fields: Field[], signal?: AbortSignal) {
+  const groups = new Map<string, number[]>();
+  for (const { partition, offset } of events) {
+    const key = `${partition} ${Math.floor(offset / nearOffsets)}`;
+    groups.set(key, [...(groups.get(key) ?? []), offset]);
+  }
+  const selects = [...groups].map(([key, offsets]) =>
+    `SELECT _partition, _offset, typeof(_value)${itemsOf(fields)} FROM ${ident(relation)} WHERE _partition = ${parseInt(key)} AND _offset BETWEEN ${Math.min(...offsets)} AND ${Math.max(...offsets)} AND +_offset IN (${offsets.join()})`);
+  if (selects.length === 0) return;
+  const { rows } = await tokens(selects.join(" UNION ALL "), { signal });
+  const found = new Map(rows.map(([partition, offset, ...rest]) => [`${partition}/${offset}`, rest]));
+  for (const e of events) {
+    const [type, ...values] = found.get(idOf(e)) ?? [];
+    e.isTombstone = type === '"null"';
+    e.computed = valuesOf(fields, values);
+  }
 }

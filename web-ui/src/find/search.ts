@@ -1,9 +1,10 @@
 // Searches streams, dead letters and late rows for a value. A large stream is read in slices of time, newest first, so
 // that no query runs long and results appear as they are found.
 import { millis } from "../base/format.ts";
+import { parse } from "../base/json.ts";
 import { isResentSql } from "../dead/letters.ts";
-import { containsSql } from "../events/fields.ts";
-import { get, ident, Problem, rows } from "../server/api.ts";
+import { phraseOf, plainPattern } from "../events/search.ts";
+import { get, ident, Problem, quote, rows } from "../server/api.ts";
 
 export const listedMost = 200; // of each stream, and of its dead letters
 const sliceEvents = 200_000;
@@ -13,6 +14,7 @@ export interface Hit {
   at: number; // arrival
   stream: string;
   text: string;
+  envelope: [name: string, value: string | null][]; // the key and the headers
   stored?: { partition: number; offset: number; lateFor: string[] };
   letter?: { id: number; reason: string; column: string | null; message: string; isResent: boolean };
 }
@@ -39,6 +41,18 @@ interface Slice {
   to: number;
   events: number;
 }
+
+// The condition that an event has a value, also in its key or headers. `isWhole`: not inside a longer word.
+// A value such as key:K is also read as a field's term.
+export function findSql(value: string, isWhole: boolean): string {
+  const edge = (character: string, end: string) => (/[a-z\d]/i.test(character) ? `(${end}|[^a-z0-9])` : "");
+  const search = phraseOf(value) + (isWhole ? ` /(${edge(value[0]!, "^")}${plainPattern(value)}${edge(value.at(-1)!, "$")})/` : "");
+  return `search(${quote(/^[a-z_][\w.-]*:[\w.@-]+$/i.test(value) ? `${search} OR ${value}` : search)})`;
+}
+
+const envelopeSql = "_key, CAST(_headers AS TEXT) AS headers";
+type Enveloped<T> = T & { _key: string | null; headers: string | null };
+const envelopeOf = (row: Enveloped<object>): Hit["envelope"] => [["key", row._key], ...(parse(row.headers ?? "[]") as Hit["envelope"])];
 
 async function slicesOf(stream: string, age: string, signal: AbortSignal): Promise<Slice[]> {
   const path = `/v1/streams/${encodeURIComponent(stream)}/histogram?${age === "all" ? "" : `from=${age}&`}buckets=500`;
@@ -73,11 +87,11 @@ export async function find(search: Search, value: string, age: string, isWhole: 
     s.total = slices.reduce((sum, slice) => sum + slice.events, 0);
     for (let slice = slices.shift(); slice; slice = slices.shift()) {
       const { from, to, events } = slice;
-      const where = [from > -Infinity && `_append_time >= ${from}`, to < Infinity && `_append_time < ${to}`, containsSql("_value", value, isWhole)].filter(Boolean).join(" AND ");
+      const where = [from > -Infinity && `_append_time >= ${from}`, to < Infinity && `_append_time < ${to}`, findSql(value, isWhole)].filter(Boolean).join(" AND ");
       try {
-        const found = await rows<{ at: string; p: number; o: number; text: string; n: number }>(
-          `SELECT _append_time AS at, _partition AS p, _offset AS o, substr(_value, 1, ${textMost}) AS text, count(*) OVER () AS n FROM ${ident(s.name)} WHERE ${where} ORDER BY 1 DESC, 3 DESC LIMIT ${listedMost}`, { signal });
-        for (const r of found.slice(0, Math.max(listedMost - s.found, 0))) search.hits.push({ at: millis(r.at) ?? 0, stream: s.name, text: r.text, stored: { partition: r.p, offset: r.o, lateFor: [] } });
+        const found = await rows<Enveloped<{ at: string; p: number; o: number; text: string; n: number }>>(
+          `SELECT _append_time AS at, _partition AS p, _offset AS o, coalesce(substr(_value, 1, ${textMost}), 'tombstone') AS text, ${envelopeSql}, count(*) OVER () AS n FROM ${ident(s.name)} WHERE ${where} ORDER BY 1 DESC, 3 DESC LIMIT ${listedMost}`, { signal });
+        for (const r of found.slice(0, Math.max(listedMost - s.found, 0))) search.hits.push({ at: millis(r.at) ?? 0, stream: s.name, text: r.text, envelope: envelopeOf(r), stored: { partition: r.p, offset: r.o, lateFor: [] } });
         s.found += found[0]?.n ?? 0;
         s.read += events;
         told();
@@ -92,9 +106,9 @@ export async function find(search: Search, value: string, age: string, isWhole: 
   async function inLetters(s: Source) {
     const from = `FROM ${ident(`${s.name}_dead_letters`)} WHERE ${age === "all" ? "true" : `received_at >= ago('${age}')`}`;
     s.total = (await rows<{ n: number }>(`SELECT count(*) AS n ${from}`, { signal }))[0]!.n;
-    const found = await rows<{ id: number; at: string; reason: string; column_name: string | null; message: string; text: string; resent: number; n: number; n_resent: number }>(
-      `SELECT id, received_at AS at, reason, column_name, message, iif(typeof(raw) = 'text', substr(raw, 1, ${textMost}), '') AS text, ${isResentSql(s.name)} AS resent, count(*) OVER () AS n, sum(${isResentSql(s.name)}) OVER () AS n_resent ${from} AND ${containsSql("CAST(raw AS TEXT)", value, isWhole)} ORDER BY resent, id DESC LIMIT ${listedMost}`, { signal });
-    for (const r of found) search.hits.push({ at: millis(r.at) ?? 0, stream: s.name, text: r.text, letter: { id: r.id, reason: r.reason, column: r.column_name, message: r.message, isResent: Boolean(r.resent) } });
+    const found = await rows<Enveloped<{ id: number; at: string; reason: string; column_name: string | null; message: string; text: string; resent: number; n: number; n_resent: number }>>(
+      `SELECT id, received_at AS at, reason, column_name, message, iif(typeof(raw) = 'text', substr(raw, 1, ${textMost}), '') AS text, ${envelopeSql}, ${isResentSql(s.name)} AS resent, count(*) OVER () AS n, sum(${isResentSql(s.name)}) OVER () AS n_resent ${from} AND ${findSql(value, isWhole)} ORDER BY resent, id DESC LIMIT ${listedMost}`, { signal });
+    for (const r of found) search.hits.push({ at: millis(r.at) ?? 0, stream: s.name, text: r.text, envelope: envelopeOf(r), letter: { id: r.id, reason: r.reason, column: r.column_name, message: r.message, isResent: Boolean(r.resent) } });
     s.found = found[0]?.n ?? 0;
     s.resent = found[0]?.n_resent;
     s.read = s.total;

@@ -65,7 +65,7 @@ export default function Connectors() {
         <span class="spring" />
         <CopyAs forms={() => ({ curl: curlOf("/v1/sql", { sql: "SHOW SINKS" }), cli: cliOf("sql 'SHOW SINKS'"), sql: "SHOW SINKS" })} />
         {may("operate") && all.data.value && ([["New source", SourceDialog], ["New sink", SinkDialog]] as const).map(([label, Dialog]) => (
-          <Opener key={label} label={label} class="">{(close) => <Dialog connections={all.data.value!.connections} done={all.reload} close={close} />}</Opener>
+          <Opener key={label} label={label} class={Dialog === SinkDialog ? "primary" : ""}>{(close) => <Dialog connections={all.data.value!.connections} done={all.reload} close={close} />}</Opener>
         ))}
       </div>
       <Shown of={all} what="The list of connectors">

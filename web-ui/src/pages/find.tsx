@@ -5,8 +5,9 @@ import * as f from "../base/format.ts";
 import { useKeys } from "../base/keys.ts";
 import { Link, query, setQuery, streamPath, viewPath } from "../base/router.tsx";
 import { letterPath, pathIn } from "../dead/letters.ts";
-import { containsSql, labelOf, membersOf, shortText } from "../events/fields.ts";
-import { find, type Hit, listedMost, type Search, type Source } from "../find/search.ts";
+import { labelOf, membersOf, shortText } from "../events/fields.ts";
+import { hitsOf } from "../events/search.ts";
+import { find, findSql, type Hit, listedMost, type Search, type Source } from "../find/search.ts";
 import { ident, type Problem } from "../server/api.ts";
 import { Choice, plainly } from "../ui/choice.tsx";
 import { CopyAs, formsOf } from "../ui/copy.tsx";
@@ -36,7 +37,7 @@ export default function Find() {
         else setQuery({ q: input.current!.value.trim() }, { replace: false });
       }}>
         <input key={value} ref={input} type="search" class="mono" aria-label="Value to find" placeholder="an id, a customer, any text" spellcheck={false} maxLength={500} defaultValue={value} />
-        <button type="submit" class="button">Find</button>
+        <button type="submit" class="button primary">Find</button>
         <label class="check"><input type="checkbox" checked={isWhole} onChange={() => setQuery({ part: isWhole ? "1" : undefined })} /> Whole word</label>
         <Choice name="Time range" keys="t" of={plainly(all)} now={range} set={(r) => setQuery({ range: r === "24h" ? undefined : r })} />
       </form>
@@ -66,7 +67,7 @@ function Results({ value, range, isWhole, retry }: { value: string; range: Range
   const now = search.sources.find((s) => !s.failure && s.read !== s.total);
   const forms = () => {
     const since = range === "all" ? "" : `_append_time >= ago('${range}') AND `;
-    const each = streams.filter((s) => s.found > 0).slice(0, 20).map((s) => `SELECT _append_time, _value FROM ${ident(s.name)} WHERE ${since}${containsSql("_value", value, isWhole)}`);
+    const each = streams.filter((s) => s.found > 0).slice(0, 20).map((s) => `SELECT _append_time, _value FROM ${ident(s.name)} WHERE ${since}${findSql(value, isWhole)}`);
     return formsOf(`${each.join(" UNION ALL ")} ORDER BY 1 DESC`);
   };
   return (
@@ -99,7 +100,7 @@ function Summary({ search, hits, value, range }: { search: Search; hits: Hit[]; 
   const late = hits.filter((h) => h.stored?.lateFor.length).length;
   const partly = isWholeSearch(search) ? "" : " The search is incomplete.";
   if (n === 0)
-    return <Says tone="off" head={`No event contains ${value}.${partly}`}>{partly === "" && `${range === "all" ? "Case matters." : `This covers ${ranges[range]}, and case matters.`} Duplicates are not stored, and neither are events that a stream with ON ERROR REJECT refused.`}</Says>;
+    return <Says tone="off" head={`No event contains ${value}.${partly}`}>{partly === "" && `${range === "all" ? "" : `This covers ${ranges[range]}. `}Duplicates are not stored, and neither are events that a stream with ON ERROR REJECT refused.`}</Says>;
   const were = (k: number, one: string, many: string) => `${k === 1 ? "One" : f.full(k)} ${k === 1 ? one : many}.`;
   const outcome = dead > 0 ? were(dead, "is a dead letter", "are dead letters") : resent > 0 ? were(resent, "was a dead letter, and was resent", "were dead letters, and were resent") : n === 1 ? "It was stored." : "All were stored.";
   return (
@@ -148,7 +149,7 @@ function Timeline({ hits, value }: { hits: Hit[]; value: string }) {
   );
 }
 
-function Line({ hit: { at, stream, text, stored, letter }, value }: { hit: Hit; value: string }) {
+function Line({ hit: { at, stream, text, envelope, stored, letter }, value }: { hit: Hit; value: string }) {
   const path = letter && pathIn(letter.message);
   return (
     <tr class={letter && !letter.isResent ? "rejected" : ""}>
@@ -159,9 +160,12 @@ function Line({ hit: { at, stream, text, stored, letter }, value }: { hit: Hit; 
           : stored!.lateFor.length > 0 ? <><span class="status warn"><Icon name="clock" /> stored, but late</span><span class="under">not counted in {stored!.lateFor.map((view, i) => <span key={view}>{i > 0 && ", "}<Link to={viewPath(view, "late")}>{view}</Link></span>)}</span></>
           : <Status tone="ok">stored</Status>}
       </td>
-      <td class="whole found-event"><Members text={text} value={value} wrong={path} /></td>
+      <td class="whole found-event">
+        {envelope.map(([name, text], i) => text && hitsOf([value])!.test(`${name}:${text}`) && <code key={i}><span class="dim">{name}</span> <mark>{text.slice(0, 120)}</mark> </code>)}
+        <Members text={text} value={value} wrong={path} />
+      </td>
       <td class="right action">
-        {letter ? <Link to={letterPath(stream, letter)} class={letter.isResent ? "" : "button small primary"}>{letter.isResent ? "Open" : "Fix and resend"}</Link> : <Link to={streamPath(stream, `p/${stored!.partition}/o/${stored!.offset}`)}>Open</Link>}
+        {letter ? <Link to={letterPath(stream, letter)} class={letter.isResent ? "" : "button small"}>{letter.isResent ? "Open" : "Fix and resend"}</Link> : <Link to={streamPath(stream, `p/${stored!.partition}/o/${stored!.offset}`)}>Open</Link>}
       </td>
     </tr>
   );
@@ -175,12 +179,13 @@ function Members({ text, value, wrong }: { text: string; value: string; wrong: s
   } catch {
     // Not JSON: shown as text.
   }
-  const rank = ([path, token]: [string, string]) => (shortText(token, 4000).includes(value) ? 0 : path === wrong ? 1 : token.length <= 20 ? 2 : 3);
+  const hits = hitsOf([value])!;
+  const rank = ([path, token]: [string, string]) => (hits.test(shortText(token, 4000)) ? 0 : path === wrong ? 1 : token.length <= 20 ? 2 : 3);
   const around = (all: string, most: number) => {
-    const at = all.indexOf(value);
+    const at = all.search(hits);
     const from = at + value.length > most ? Math.max(at - 20, 0) : 0;
     const cut = (part: string, room: number) => (part.length > room ? `${part.slice(0, room)}…` : part);
-    return at < 0 ? cut(all, most) : <>{from > 0 && "…"}{all.slice(from, at)}<mark>{value}</mark>{cut(all.slice(at + value.length), most)}</>;
+    return at < 0 ? cut(all, most) : <>{from > 0 && "…"}{all.slice(from, at)}<mark>{all.slice(at, at + value.length)}</mark>{cut(all.slice(at + value.length), most)}</>;
   };
   if (members.length === 0) return <code>{text === "" ? "bytes that are not text" : around(text, 120)}</code>;
   return (

@@ -65,7 +65,7 @@ function List({ all, reload }: { all: SavedQuery[]; reload: () => void }) {
               <span class="dim">{q.description}</span>
               <span class="spring" />
               <Link to={savedPath(q)} class="button small" aria-label={`Run ${q.name}`}><Icon name="play" /> Run</Link>
-              <AddToDashboard label={`Add to dashboard: ${q.name}`} tile={() => ({ title: (q.description || q.name).slice(0, 200), sql: q.sql, display: q.display })} />
+              <AddToDashboard label={`Add to dashboard: ${q.name}`} tile={() => ({ title: (q.description || q.name).slice(0, 200), sql: q.sql, display: q.display?.stream ? { chart: "table" } : q.display })} />
               {may("save") && <button type="button" class="button quiet small" onClick={() => (edit.value = q)} aria-label={`Edit ${q.name}`}>Edit</button>}
               {may("save") && <button type="button" class="button quiet small" onClick={() => (drop.value = q)} aria-label={`Delete ${q.name}`}>Delete</button>}
             </div>

@@ -8,13 +8,13 @@ import { unquote } from "../base/json.ts";
 import { useKeys } from "../base/keys.ts";
 import { go, Link, query, setQuery, streamPath, viewPath } from "../base/router.tsx";
 import { hasEventDays, layoutOf } from "../events/cells.ts";
-import { type Field, fieldsOf, sampleSize } from "../events/fields.ts";
-import { addChip, allOf, chips, eventsName, filterOf, isNarrowed, partsOf, rangeSql, setChips, shownOf, timeNow, words } from "../events/scope.ts";
-import { filterSql, hitsOf } from "../events/search.ts";
+import { type Field, sampleSize } from "../events/fields.ts";
+import { loadSampled } from "../events/load-fields.ts";
+import { addChip, allOf, chips, eventsName, filterOf, isNarrowed, partsOf, rangeSql, setChips, setSort, shownOf, sortOf, timeNow, words } from "../events/scope.ts";
+import { SearchBox, useHits } from "../events/search-box.tsx";
 import type { Measure } from "../events/statements.ts";
 import type { ListEvent } from "../events/stored.ts";
 import { get, ident, quote, usePart, useResource } from "../server/api.ts";
-import type { LiveEvent } from "../server/live.ts";
 import { may } from "../server/me.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { faultsSql, Schema, Settings } from "../stream/about.tsx";
@@ -27,8 +27,8 @@ import { Chip, RangeChip, RangeChoice } from "../stream/range.tsx";
 import { Tail } from "../stream/tail.tsx";
 import { Choice } from "../ui/choice.tsx";
 import { cliOf, CopyAs, type CopyForms, curlOf, formsOf, shell } from "../ui/copy.tsx";
+import { Dropdown } from "../ui/dropdown.tsx";
 import { HealthNotice } from "../ui/health.tsx";
-import { Icon } from "../ui/icons.tsx";
 import type { PageProps } from "../ui/pages.ts";
 import type { Pick } from "../ui/payload.tsx";
 import { Empty, Failed, Loading, Nowhere, Shown } from "../ui/states.tsx";
@@ -79,15 +79,11 @@ export default function StreamPage({ rest }: PageProps) {
   );
 }
 
-const noEvents: string[] = [];
-
-// The newest events, which tell what the schema does not. They are read again only while there are few.
-function useSample(path: string, info: StreamInfo | undefined, isWanted: boolean): string[] | undefined {
+// The fields are read again when the schema changes, and while the stream has few events.
+function useSampled(info: StreamInfo | undefined, isWanted: boolean) {
   const wanted = useSignal("");
-  if (info && isWanted) wanted.value = `${info.id} ${info.created_at} ${Math.min(info.counters.stored, sampleSize)}`;
-  const load = (signal: AbortSignal) => get<{ events: LiveEvent[] }>(`${path}/events?last=${sampleSize}&limit=${sampleSize}`, { raw: "value", signal });
-  const { data, error } = useResource((signal) => (wanted.value ? load(signal).then((page) => page.events.map((e) => e.value)) : undefined));
-  return data.value ?? (error.value && noEvents);
+  if (info && isWanted) wanted.value = `${info.id} ${info.created_at} ${info.version} ${Math.min(info.counters.stored, sampleSize)}`;
+  return useResource((signal) => (wanted.value ? loadSampled(info!, signal) : undefined));
 }
 
 function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: ComponentChildren }) {
@@ -98,11 +94,12 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
   const info = useResource((s) => get<StreamInfo>(path, { signal: s }), 5_000);
   // Dropped and made anew, or another server's: of the stream that had this name before, no event stays.
   const made = info.data.value && `${info.data.value.id} ${info.data.value.created_at}`;
-  const sample = useSample(path, info.data.value, tab === "" || tab === "chart" || tab === "schema");
-  const fields = useMemo(() => (info.data.value ? fieldsOf(info.data.value, sample ?? []) : []), [made, info.data.value?.version, sample]);
+  const sampled = useSampled(info.data.value, tab === "" || tab === "chart" || tab === "schema");
+  const { fields = [], sample } = sampled.data.value ?? {};
+  const waiting = sampled.error.value ? <Failed problem={sampled.error.value} what="The list of fields" retry={sampled.reload} /> : <Loading />;
   const counts = useSignal<Counts | undefined>(undefined); // of the histogram
   const isDeclaring = useSignal(false);
-  const declare = info.data.value?.settings.undeclared && may("admin") && fields.some((c) => !c.isDeclared) && <button type="button" class="button small" onClick={() => (isDeclaring.value = true)}>Declare columns</button>;
+  const declare = info.data.value?.settings.undeclared && may("admin") && fields.some((c) => !c.isDeclared) && <button type="button" class="button quiet small" onClick={() => (isDeclaring.value = true)}>Declare columns</button>;
   const forms = (): CopyForms => {
     if (tab === "schema") return formsOf(faultsSql(name));
     if (tab !== "" || !info.data.value) return { curl: curlOf(path), cli: cliOf(`stream info ${shell(name)}`), sql: `SELECT * FROM sys.streams WHERE name = ${quote(name)}` };
@@ -116,10 +113,13 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
     );
   return (
     <>
-      <div class="page-head">
+      <div class="page-head stream-head">
         <h1>{name}</h1>
-        {info.data.value && <Summary info={info.data.value} />}
+        <nav class="tabs" aria-label={`Parts of ${name}`}>
+          {tabs.filter(([id]) => id !== "send" || may("write")).map(([id, title]) => <Link key={id} to={streamPath(name, id) + (id === "" || id === "chart" ? scopeQuery() : "")} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}
+        </nav>
         <span class="spring" />
+        {info.data.value && <Summary info={info.data.value} />}
         {tab !== "send" && <CopyAs forms={forms} />}
         {tab === "" && info.data.value && sample && <Actions info={info.data.value} fields={fields} counts={counts.value} />}
       </div>
@@ -128,11 +128,8 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
       )}
       <HealthNotice key={name} name={name} />
       {info.data.value?.settings.undeclared && <Notices key={made} info={info.data.value} />}
-      <nav class="tabs" aria-label={`Parts of ${name}`}>
-        {tabs.filter(([id]) => id !== "send" || may("write")).map(([id, title]) => <Link key={id} to={streamPath(name, id) + (id === "" || id === "chart" ? scopeQuery() : "")} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}
-      </nav>
-      {tab === "" && (info.data.value && sample ? <Events key={made} info={info.data.value} fields={fields} counts={counts} declare={declare} chosen={chosen.value} /> : <Loading />)}
-      {tab === "chart" && (info.data.value && sample ? <ChartTab key={made} info={info.data.value} fields={fields} /> : <Loading />)}
+      {tab === "" && (info.data.value && sample ? <Events key={made} info={info.data.value} fields={fields} counts={counts} declare={declare} chosen={chosen.value} /> : waiting)}
+      {tab === "chart" && (info.data.value && sample ? <ChartTab key={made} info={info.data.value} fields={fields} /> : waiting)}
       {tab === "schema" && <Shown of={info} what="The stream">{(i) => <Schema info={i} declare={declare} reload={info.reload} />}</Shown>}
       {tab === "settings" && <Settings of={info} />}
       {!tabs.some(([id]) => id === tab) && <Nowhere />}
@@ -184,7 +181,9 @@ function Events({ info, fields, counts, declare, chosen }: { info: StreamInfo; f
   const isJson = query.value.get("view") === "json" || shown.length === 0;
   const names = JSON.stringify(shown.map((c) => c.name));
   const filter = filterOf(fields);
-  const hits = hitsOf(filter);
+  const hits = useHits(info, fields);
+  const from = fromNow();
+  const sort = from ? undefined : sortOf(fields);
   const layout = useMemo(() => layoutOf(info, fields, isJson ? [] : shown, hits), [fields, isJson, names, hits?.source]);
   const heading = useSignal<{ path: string; left: number } | undefined>(undefined); // "": the choice of columns
   const counting = useSignal<{ by: Field; measure: Measure } | undefined>(undefined);
@@ -218,10 +217,10 @@ function Events({ info, fields, counts, declare, chosen }: { info: StreamInfo; f
       <div class="events">
         {hasPatterns ? <Later>{({ Patterns }) => <Patterns key={where} info={info} fields={fields} layout={layout} tools={tools} />}</Later> : (
           <Tail
-            asked={{ stream: name, parts: partsOf(info, filter), where, isLive: timeNow("to_ms") === undefined, from: fromNow() }}
+            asked={{ stream: name, relation: eventsName(info), hasEventTime: !from && Boolean(info.settings["event_time"]), sort, parts: partsOf(info, filter), where, isLive: !sort && timeNow("to_ms") === undefined, from }}
             isFiltered={filter.length > 0}
             chosen={chosen}
-            unfolded={chosen && <EventPanel key={chosen} isInList stream={name} sqlName={eventsName(info)} id={chosen} known={known} hits={hits} messagePath={layout.message?.path} onClose={close} onPick={pick} onAround={() => setQuery({ around: "1" })} />}
+            unfolded={chosen && <EventPanel key={chosen} isInList stream={name} sqlName={eventsName(info)} id={chosen} known={known} hits={hits} messagePath={layout.message?.path} onClose={close} onPick={pick} onFilter={addChip} onAround={() => setQuery({ around: "1" })} />}
             layout={layout}
             heading={heading.value && (field ?? "columns")}
             onHeading={showHeading}
@@ -269,31 +268,24 @@ const chipText = (condition: string) => /^log_pattern\([^()]*\) = '((?:[^']|'')*
 
 function Filter({ info, fields }: { info: StreamInfo; fields: Field[] }) {
   const text = useSignal(words());
-  const showsSql = useSignal(false);
-  useLayoutEffect(() => void (text.value = words()), [words()]);
-  const input = useRef<HTMLInputElement>(null);
-  useKeys([{ keys: "/", about: "filter events", run: () => input.current?.select() }]);
-  const [from, typed] = [fromNow(), text.value.trim()];
-  const search = (q: string) => q === words() || setQuery({ q }, { replace: false });
-  const example = fields.some((f) => f.isLevel) ? "level:error, level:>=warn" : "field:value";
+  const isSaving = useSignal(false);
+  useLayoutEffect(() => void (text.value.trim() === words() || (text.value = words())), [words()]);
+  const section = useRef<HTMLElement>(null);
+  useKeys([{ keys: "/", about: "filter events", run: () => section.current?.querySelector("input")?.select() }]);
+  const [from, sort] = [fromNow(), sortOf(fields)];
   return (
-    <section class="filter" aria-label="Filter">
-      <div class="row">
-        <form class="where" onSubmit={(e) => {
-          e.preventDefault();
-          search(typed);
-        }}>
-          <Icon name="search" />
-          <input ref={input} type="text" class="mono" aria-label="Search" enterKeyHint="search" autocapitalize="off" spellcheck={false} autocomplete="off" placeholder={`words, "a phrase", ${example}, or SQL`} value={text.value} onInput={(e) => (text.value = e.currentTarget.value)} />
-          {text.value && <button type="button" class="button quiet small" aria-label="Clear the search" onClick={() => search((text.value = ""))}><Icon name="cross" size={12} /></button>}
-          <button type="button" class="button quiet small" aria-label="Show as SQL" aria-pressed={showsSql.value} onClick={() => (showsSql.value = !showsSql.value)}>SQL</button>
-        </form>
+    <section class="filter" aria-label="Filter" ref={section}>
+      <SearchBox info={info} fields={fields} value={text.value} onChange={(typed) => (text.value = typed)} onSearch={(q) => q === words() || setQuery({ q }, { replace: false })}>
+        <Dropdown label="Saved" icon="saved" class="saved-searches">
+          {() => <Later>{({ SavedSearches }) => <SavedSearches stream={info.name} onSave={() => (isSaving.value = true)} />}</Later>}
+        </Dropdown>
         <RangeChoice info={info} />
-      </div>
-      {showsSql.value && <p class="becomes dim">As SQL: <code>{typed ? filterSql(typed, fields) : "TRUE"}</code></p>}
-      {(chips().length > 0 || isNarrowed() || from) && (
+      </SearchBox>
+      {isSaving.value && <Later>{({ SaveSearch }) => <SaveSearch stream={info.name} sql={listSql(info, fields)} columns={shownOf(fields).map((c) => c.name)} close={() => (isSaving.value = false)} />}</Later>}
+      {(chips().length > 0 || isNarrowed() || from || sort) && (
         <ul class="chips">
           <RangeChip />
+          {sort && <li><Chip text={`by ${sort.name}, ${sort.isDescending ? "descending" : "ascending"}`} what="order" remove={() => setSort(undefined)} /></li>}
           {from && <li><Chip text={`in order of arrival, from ${from}`} what="start" remove={() => setQuery({ from: undefined })} /></li>}
           {chips().map((c) => <li key={c}><Chip text={chipText(c)} what="filter" remove={() => setChips(chips().filter((x) => x !== c))} /></li>)}
         </ul>

@@ -11,6 +11,7 @@ export interface LiveEvent {
   partition: number;
   offset: number;
   append_time: string;
+  timestamp_ms: number;
   value: string; // the event's bytes as text, as sent
 }
 export interface ViewRow {

@@ -13,7 +13,7 @@ const hashOf = (label: string) => [...label].reduce((hash, c) => (hash * 31 + c.
 // The colours that a label can have, the best first. `column`: the one that the label is a value of.
 function choicesOf(label: string, column: string): string[] {
   const status = /status|code/i.test(column) ? /^([1-5])(\d\d|xx)$/.exec(label)?.[1] : undefined;
-  const level = /level|severity/i.test(column) ? levelOf(label, undefined) : undefined;
+  const level = /level|severity/i.test(column) ? levelOf(label) : undefined;
   const family = status === "5" || isError(label) ? reds : status === "4" ? ambers : status === "2" || /^(ok|success)$/i.test(label) ? greens : neutral;
   const first = level ? ofLevels[level] : status || /^p\d\d$/.test(label) ? usual[label] : family === neutral ? undefined : family[0];
   return [...(first ? [first] : []), ...family.map((_, i) => family[(hashOf(label) + i) % family.length]!)];
@@ -41,6 +41,6 @@ export function colorsOf(labels: string[], column = ""): string[] {
 
 // The order of a legend and a stack, which must not change with the values. The worst level and status are on top.
 export function byLabel(column: string) {
-  const rank = (label: string) => (/level|severity/i.test(column) ? levels.indexOf(levelOf(label, undefined)!) : 0);
+  const rank = (label: string) => (/level|severity/i.test(column) ? levels.indexOf(levelOf(label)!) : 0);
   return (a: { label: string }, b: { label: string }) => rank(b.label) - rank(a.label) || a.label.localeCompare(b.label, "en", { numeric: true });
 }

@@ -12,6 +12,8 @@ export interface Display {
   unit?: string;
   refresh?: string;
   warn_above?: number;
+  stream?: string; // a saved search has only this and `search`
+  search?: string; // the query string of the stream's address
 }
 
 export function displayOf(address: URLSearchParams): Display {

@@ -1,6 +1,6 @@
 // Keeping a query on the server, under a name.
 import { useSignal } from "@preact/signals";
-import { query } from "../base/router.tsx";
+import { query, streamPath } from "../base/router.tsx";
 import { say } from "../base/say.ts";
 import { get, Problem, quote, text } from "../server/api.ts";
 import { Dialog } from "../ui/dialog.tsx";
@@ -21,6 +21,7 @@ export interface SavedQuery {
 
 // The SQL screen has no parameters, so it gets their defaults as literals. The user fills in the others.
 export function savedPath({ sql, display, parameters = [] }: Pick<SavedQuery, "sql" | "display" | "parameters">) {
+  if (display?.stream) return `${streamPath(display.stream)}?${new URLSearchParams(display.search)}`;
   const literalOf = (value: unknown) => (typeof value === "string" ? quote(value) : ` ${String(value).toUpperCase()}`);
   return displayPath(eachName(sql, (name) => {
     const { type = "", default: value } = parameters.find((one) => one.name === name) ?? {};
@@ -36,7 +37,8 @@ export function SaveDialog({ from, close, saved }: { from: Partial<SavedQuery> &
   const sql = useSignal(from.sql);
   const failed = useSignal("");
   const taken = useSignal(""); // a name that has a query already: saving again replaces it
-  const display = JSON.stringify(from.display) === '{"chart":"table"}' ? undefined : from.display; // a plain table is the default
+  const isRewrittenSearch = from.display?.stream && sql.value !== from.sql; // then only the SQL counts
+  const display = isRewrittenSearch || JSON.stringify(from.display) === '{"chart":"table"}' ? undefined : from.display; // a plain table is the default
   const save = async () => {
     const path = `/v1/queries/${encodeURIComponent(name.value)}`;
     try {

@@ -2,8 +2,7 @@
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import { clock, day, zoneName } from "../base/format.ts";
-import { levelIn } from "../events/cells.ts";
-import { charsMost, conditionOf, type Field, literal, tokenAt, tokenOf, wholeText } from "../events/fields.ts";
+import { charsMost, conditionOf, type Field, literal, tokenOf } from "../events/fields.ts";
 import { eventsName, eventTimeSql, timeColumns } from "../events/scope.ts";
 import { ident, Problem, sql, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
@@ -15,24 +14,27 @@ const step = 20;
 const linesMost = 200; // on each side
 
 // Columns that tell apart the logs which one stream mixes.
-const isSource = (field: Field) => /(^|[._])(file|host|hostname|service|app|pod|container)([._]name)?$/i.test(field.name);
+const isSource = (field: Field) => !field.isComputed && /(^|[._])(file|host|hostname|service|app|pod|container)([._]name)?$/i.test(field.name);
 
 interface Line {
   id: string; // partition/offset
   time: string;
   arrived: string;
   value: string;
+  level: string;
+  message: string;
 }
 
 async function read(statement: string, signal: AbortSignal): Promise<Line[]> {
   const { rows } = await sql(statement, { signal });
-  return rows.map(([time, arrived, partition, offset, value]) => ({ id: `${partition}/${offset}`, time: String(time), arrived: String(arrived), value: String(value) }));
+  return rows.map(([time, arrived, partition, offset, value, level, message]) => ({ id: `${partition}/${offset}`, time: String(time), arrived: String(arrived), value: String(value), level: String(level ?? ""), message: String(message ?? value) }));
 }
 
 // Logs often have one time for many lines, so their arrival decides among those.
-async function readAround(info: StreamInfo, id: string, same: Field[], counts: { before: number; after: number }, signal: AbortSignal) {
+async function readAround(info: StreamInfo, fields: Field[], id: string, same: Field[], counts: { before: number; after: number }, signal: AbortSignal) {
   const [partition, offset] = id.split("/").map(Number);
-  const select = (time: string) => `SELECT ${time} AS _time, _append_time, _partition, _offset, substr(_value, 1, ${charsMost}) FROM ${ident(eventsName(info))}`;
+  const [level, message] = [fields.find((f) => f.isLevel)?.sql ?? "NULL", fields.find((f) => f.isMessage)?.sql ?? "NULL"];
+  const select = (time: string) => `SELECT ${time} AS _time, _append_time, _partition, _offset, substr(_value, 1, ${charsMost}), ${level} AS _level, substr(${message}, 1, ${charsMost}) AS _message FROM ${ident(eventsName(info))}`;
   const [hit] = await read(`${select(eventTimeSql(info))} WHERE _partition = ${partition} AND _offset = ${offset}`, signal);
   if (!hit) throw new Problem(404, "not_found", "this event is no longer stored");
   const alike = same.map((field) => conditionOf(field, tokenOf(hit.value, field)));
@@ -53,10 +55,10 @@ export function Around({ info, fields, id, hits, onClose }: { info: StreamInfo; 
   const sources = fields.filter(isSource);
   const counts = useSignal({ before: step, after: step });
   const same = useSignal(sources.filter((field) => /file/i.test(field.name)));
-  const found = useResource((signal) => readAround(info, id, same.value, counts.value, signal));
+  const found = useResource((signal) => readAround(info, fields, id, same.value, counts.value, signal));
   const chosen = useRef<HTMLLIElement>(null);
   useEffect(() => chosen.current?.scrollIntoView({ block: "center" }), [found.data.value !== undefined]);
-  const [message, level] = [fields.find((field) => field.isMessage), fields.find((field) => field.isLevel)];
+  const hasLevelField = fields.some((field) => field.isLevel && field.path.startsWith("$"));
   const more = (side: "before" | "after", label: string) =>
     found.data.value?.[side] && counts.value[side] < linesMost && (
       <button type="button" class="button small" onClick={() => (counts.value = { ...counts.value, [side]: counts.value[side] + step })}>{label}</button>
@@ -78,13 +80,11 @@ export function Around({ info, fields, id, hits, onClose }: { info: StreamInfo; 
             {more("before", "Show earlier lines")}
             <ol class="mono">
               {lines.map((line) => {
-                const said = message && tokenAt(line.value, message.path);
-                const [text, ms] = [said ? wholeText(said) : line.value, Date.parse(line.time)];
-                const { level: severity, word } = levelIn(line.value, level, text);
+                const ms = Date.parse(line.time);
                 return (
-                  <li key={line.id} ref={line === hit ? chosen : undefined} aria-current={line === hit} data-level={severity}>
+                  <li key={line.id} ref={line === hit ? chosen : undefined} aria-current={line === hit} data-level={line.level}>
                     <span class="dim">{day(ms)} {clock(ms)}</span>
-                    <span class="said">{said && level && !level.isInMessage && word && <b>{word} </b>}<Marked text={text} hits={hits} /></span>
+                    <span class="said">{hasLevelField && line.level && <b>{line.level.toUpperCase()} </b>}<Marked text={line.message} hits={hits} /></span>
                   </li>
                 );
               })}

@@ -5,7 +5,6 @@ import { useEffect, useMemo } from "preact/hooks";
 import * as f from "../base/format.ts";
 import { unquote } from "../base/json.ts";
 import type { Field } from "../events/fields.ts";
-import { levelOf } from "../events/levels.ts";
 import { filterOf, partsOf, shownOf } from "../events/scope.ts";
 import { pageSql, type Place } from "../events/stored.ts";
 import { answerTo, Problem } from "../server/api.ts";
@@ -56,11 +55,7 @@ export function Download({ info, fields, matching, close }: { info: StreamInfo; 
     const columns = format === "csv" ? [...new Set([...shownOf(fields), ...fields.filter((c) => c.isDeclared)])] : [];
     const lineOf = ([time, , , event, isJson, ...values]: string[]) => {
       if (format === "ndjson") return `${/^(1|true)$/.test(isJson!) ? unquote(event!).replace(/[\r\n]/g, " ") : event}\n`;
-      const named = values.map((value, i) => {
-        const level = columns[i]!.scale && levelOf(value.replaceAll('"', ""), columns[i]!.scale);
-        return level ? `"${level}"` : value;
-      });
-      return csvLine([time!, ...named, event!]);
+      return csvLine([time!, ...values, event!]);
     };
     const blocks = format === "csv" ? [new Blob([`\uFEFF${csvLine(["_time", ...columns.map((c) => c.name), "_value"].map((name) => JSON.stringify(name)))}`])] : [];
     const saveAs = (name: string) => save(new Blob(blocks, { type: format === "csv" ? "text/csv" : "application/x-ndjson" }), name);

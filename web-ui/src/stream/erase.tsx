@@ -4,7 +4,7 @@ import * as f from "../base/format.ts";
 import { Link, setQuery } from "../base/router.tsx";
 import { charsMost, type Field as Column } from "../events/fields.ts";
 import { filterOf, rangeSql, whereOf } from "../events/scope.ts";
-import { hitsOf } from "../events/search.ts";
+import { useHits } from "../events/search-box.tsx";
 import { ident, type Problem, rows, sql, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { Dialog } from "../ui/dialog.tsx";
@@ -36,7 +36,7 @@ export function Erase({ info, fields, close }: { info: StreamInfo; fields: Colum
   const from = () => `FROM ${ident(info.name)}${whereOf([...filterOf(fields), ...(field("always") ? [] : rangeSql(info))])}`;
   const statement = () => `DELETE ${from()}${field("cascade") ? " CASCADE" : ""}`;
   const samples = useResource((signal) => sql(`SELECT substr(_value, 1, ${charsMost}) ${from()} LIMIT ${samplesMost}`, { signal, timeoutMs }));
-  const hits = hitsOf(filterOf(fields));
+  const hits = useHits(info, fields);
   const explained = useResource((signal) => {
     const asked = statement();
     return answer.value ? undefined : explain(asked, signal);

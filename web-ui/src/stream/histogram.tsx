@@ -7,7 +7,7 @@ import { ago, axisLabels, clock, day, durationMs, full, noun, period, zoneName }
 import { useKeys } from "../base/keys.ts";
 import { query, setQuery } from "../base/router.tsx";
 import { type Field, literal } from "../events/fields.ts";
-import { levelOf, levels } from "../events/levels.ts";
+import { levels } from "../events/levels.ts";
 import { ageNow, areDays, eventTimeSql, filterOf, isNarrowed, narrow, partsOf, setAge, timeNow, unionOf, words } from "../events/scope.ts";
 import { sql, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
@@ -57,9 +57,8 @@ async function count(info: StreamInfo, fields: Field[], signal: AbortSignal): Pr
   const bucketMs = Math.max(bucketMsFor(last - first), hasDays ? dayMs : 0);
   // Short buckets are the same in most zones, and are counted faster without one.
   const zone = hasDays || (bucketMs <= 3_600_000 && (wallOf(last, shownZone()) - last) % bucketMs === 0) ? "UTC" : shownZone();
-  const counting = (by: Field | undefined) => unionOf(matching, ({ time, from }) => `SELECT bucket(${time}, '${bucketMs}ms'${zone === "UTC" ? "" : `, ${literal(zone)}`}), count(*)${by ? `, ${by.sql}` : ""} ${from} GROUP BY 1${by ? ", 3" : ""}`);
-  let answer = await sql(counting(level), { signal });
-  if (answer.truncated) answer = await sql(counting(undefined), { signal }); // too many values to be levels
+  const counting = unionOf(matching, ({ time, from }) => `SELECT bucket(${time}, '${bucketMs}ms'${zone === "UTC" ? "" : `, ${literal(zone)}`}), count(*)${level ? `, ${level.sql}` : ""} ${from} GROUP BY 1${level ? ", 3" : ""}`);
+  const answer = await sql(counting, { signal });
   const origin = bucketMs % (7 * dayMs) === 0 ? mondayMs : 0;
   const start = Math.floor((wallOf(first, zone) - origin) / bucketMs) * bucketMs + origin;
   const buckets = new Array<number>(Math.max(Math.floor((wallOf(last, zone) - start) / bucketMs), 0) + 1).fill(0);
@@ -67,7 +66,7 @@ async function count(info: StreamInfo, fields: Field[], signal: AbortSignal): Pr
   // What has arrived between the two queries can lie outside. It counts in the nearest bar until the next look.
   for (const [at, n, value] of answer.rows) {
     const i = Math.min(Math.max(Math.floor((wallOf(Date.parse(String(at)), zone) - start) / bucketMs), 0), buckets.length - 1);
-    const name = levelOf(String(value ?? ""), level?.scale) ?? "";
+    const name = value ?? "";
     buckets[i]! += Number(n);
     stacks.find(([other]) => other === name)![1][i]! += Number(n);
   }
@@ -86,12 +85,11 @@ export function Histogram({ info, fields, counts }: { info: StreamInfo; fields: 
   return (
     <section class="panel histogram" aria-label="Events over time">
       <div class="panel-head">
-        <h2>Events over time</h2>
+        <h2 class="offscreen">Events over time</h2>
         {c && <span class="dim num" data-fact="matching"><b>{full(events)}</b> {noun(events, "events")}{isFiltered && (events === 1 ? " matches" : " match")}</span>}
         {c?.newest !== undefined && !isNarrowed() && serverNow() - c.newest >= silentMs && <Status tone="off">Newest event {serverNow() - c.newest < dayMs ? ago(c.newest, serverNow()) : `on ${c.hasDays ? wallLabel(c.newest, "day") : day(c.newest)}`}</Status>}
-        <span class="spring" />
         {events === 0 && (isNarrowed() || ageNow(info) !== "all") && <button type="button" class="button small" onClick={() => setAge("all")}>Search all time</button>}
-        <button type="button" class="button small" aria-pressed={isComparing} title={`Compare ${isNarrowed() ? "this time range with the time around it" : "the last 10 minutes with the time before"}`} onClick={() => setQuery({ compare: isComparing ? undefined : "1" }, { replace: false })}>What changed?</button>
+        <button type="button" class="button quiet small" aria-pressed={isComparing} title={`Compare ${isNarrowed() ? "this time range with the time around it" : "the last 10 minutes with the time before"}`} onClick={() => setQuery({ compare: isComparing ? undefined : "1" }, { replace: false })}>What changed?</button>
       </div>
       {problem && <p class="pad warn-text wrap-text" role="alert">Counting failed: {problem.detail}{problem.code.includes("time") ? ". Choose a shorter time range." : problem.at.line && '. To find text, put it in "quotes".'}</p>}
       {c ? <Bars c={c} isFiltered={isFiltered} /> : !problem && <Loading rows={2} />}
@@ -146,51 +144,53 @@ function Bars({ c, isFiltered }: { c: Counts; isFiltered: boolean }) {
   const placeOf = (wall: number) => (wallOf(instantOf(wall, zone), c.zone) - c.start) / (n * c.bucketMs);
   const hasLevels = c.stacks.some(([level]) => level !== "");
   return (
-    <div class="axes">
-      <div class="y-axis num dim" aria-hidden="true">{high > 0 && axisLabels([top, top / 2, 0], "").map((label) => <span key={label}>{label}</span>)}</div>
-      <div
-        class="bars"
-        ref={box}
-        role="slider"
-        tabIndex={0}
-        aria-label="Events by event time: arrows move, Enter narrows the range to the time from there on"
-        aria-valuemin={0}
-        aria-valuemax={n - 1}
-        aria-valuenow={now ?? n - 1}
-        aria-valuetext={say(now ?? n - 1)}
-        onPointerDown={(e) => {
-          const i = indexOf(e);
-          drag.value = [i, i];
-          box.current!.setPointerCapture(e.pointerId);
-        }}
-        onPointerMove={(e) => {
-          const i = indexOf(e);
-          if (drag.value) drag.value = [drag.value[0], i];
-          else at.value = i;
-        }}
-        onPointerUp={() => {
-          const d = drag.value;
-          drag.value = undefined;
-          if (d) read(...d);
-        }}
-        onPointerCancel={() => (drag.value = undefined)}
-        onPointerLeave={() => !drag.value && (at.value = undefined)}
-        onKeyDown={(e) => {
-          const by = { ArrowLeft: -1, ArrowRight: 1, PageUp: -10, PageDown: 10 }[e.key];
-          if (by !== undefined) at.value = Math.min(Math.max((at.value ?? n - 1) + by, 0), n - 1);
-          else if (e.key === "Enter") read(at.value ?? n - 1, n - 1);
-          else return;
-          e.preventDefault();
-          e.stopPropagation();
-        }}
-      >
-        {c.buckets.map((events, i) => (
-          <i key={i} class={`${isIn(i) ? "in" : ""} ${now === i ? "at" : ""} ${events > top ? "cut" : ""}`} style={{ height: `${events === 0 ? 0 : Math.min(100, Math.max(2, (events / top) * 100))}%` }}>
-            {c.stacks.map(([level, all]) => all[i]! > 0 && <b key={level} data-level={level || (hasLevels ? "none" : "all")} style={{ flexGrow: all[i] }} />)}
-          </i>
-        ))}
+    <>
+      <div class="axes">
+        <div class="y-axis num dim" aria-hidden="true">{high > 0 && axisLabels([top, 0], "").map((label) => <span key={label}>{label}</span>)}</div>
+        <div
+          class="bars"
+          ref={box}
+          role="slider"
+          tabIndex={0}
+          aria-label="Events by event time: arrows move, Enter narrows the range to the time from there on"
+          aria-valuemin={0}
+          aria-valuemax={n - 1}
+          aria-valuenow={now ?? n - 1}
+          aria-valuetext={say(now ?? n - 1)}
+          onPointerDown={(e) => {
+            const i = indexOf(e);
+            drag.value = [i, i];
+            box.current!.setPointerCapture(e.pointerId);
+          }}
+          onPointerMove={(e) => {
+            const i = indexOf(e);
+            if (drag.value) drag.value = [drag.value[0], i];
+            else at.value = i;
+          }}
+          onPointerUp={() => {
+            const d = drag.value;
+            drag.value = undefined;
+            if (d) read(...d);
+          }}
+          onPointerCancel={() => (drag.value = undefined)}
+          onPointerLeave={() => !drag.value && (at.value = undefined)}
+          onKeyDown={(e) => {
+            const by = { ArrowLeft: -1, ArrowRight: 1, PageUp: -10, PageDown: 10 }[e.key];
+            if (by !== undefined) at.value = Math.min(Math.max((at.value ?? n - 1) + by, 0), n - 1);
+            else if (e.key === "Enter") read(at.value ?? n - 1, n - 1);
+            else return;
+            e.preventDefault();
+            e.stopPropagation();
+          }}
+        >
+          {c.buckets.map((events, i) => (
+            <i key={i} class={`${isIn(i) ? "in" : ""} ${now === i ? "at" : ""} ${events > top ? "cut" : ""}`} style={{ height: `${events === 0 ? 0 : Math.min(100, Math.max(2, (events / top) * 100))}%` }}>
+              {c.stacks.map(([level, all]) => all[i]! > 0 && <b key={level} data-level={level || (hasLevels ? "none" : "all")} style={{ flexGrow: all[i] }} />)}
+            </i>
+          ))}
+        </div>
+        <div class="x-axis num dim" aria-hidden="true">{ticks.map(([wall, label], i) => <span key={wall} class={ticks.length > 4 && (i - firstDay) % 2 !== 0 ? "minor" : ""} style={{ "--at": `${100 * placeOf(wall)}%` }}>{label}</span>)}</div>
       </div>
-      <div class="x-axis num dim" aria-hidden="true">{ticks.map(([wall, label], i) => <span key={wall} class={ticks.length > 4 && (i - firstDay) % 2 !== 0 ? "minor" : ""} style={{ "--at": `${100 * placeOf(wall)}%` }}>{label}</span>)}</div>
       <div class="bars-foot num dim">
         {hasLevels && c.stacks.map(([level, all]) => (
           <button type="button" key={level} class="button quiet small" data-level={level || "none"} disabled={!level} title={level && `Search for level:${level}`} onClick={() => searchLevel(level)}>
@@ -205,6 +205,6 @@ function Bars({ c, isFiltered }: { c: Counts; isFiltered: boolean }) {
           ].filter(Boolean).join("; ")}
         </span>
       </div>
-    </div>
+    </>
   );
 }

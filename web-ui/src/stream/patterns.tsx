@@ -4,7 +4,7 @@ import * as f from "../base/format.ts";
 import { setQuery } from "../base/router.tsx";
 import { type Layout, withoutPrefix } from "../events/cells.ts";
 import { type Field, literal } from "../events/fields.ts";
-import { levelOf, levels } from "../events/levels.ts";
+import { levels } from "../events/levels.ts";
 import { chips, filterOf, partsOf, unionOf } from "../events/scope.ts";
 import { sql, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
@@ -20,7 +20,7 @@ export function Patterns({ info, fields, layout, tools }: { info: StreamInfo; fi
   const parts = partsOf(info, filterOf(fields));
   const found = useResource((signal) => {
     const groups = unionOf(parts, ({ time, from }) => `SELECT ${pattern} AS pattern, ${level?.sql ?? "NULL"} AS level, count(*) AS n, min(${time}) AS oldest, max(${time}) AS newest ${from} GROUP BY 1, 2`);
-    return sql(`SELECT pattern, group_concat(substr(level, 1, 20)), sum(n), epoch_ms(min(oldest)), epoch_ms(max(newest)), sum(sum(n)) OVER (), count(*) OVER () FROM (${groups}) GROUP BY 1 ORDER BY 3 DESC, 1 LIMIT ${patternsMost}`, { signal });
+    return sql(`SELECT pattern, group_concat(level), sum(n), epoch_ms(min(oldest)), epoch_ms(max(newest)), sum(sum(n)) OVER (), count(*) OVER () FROM (${groups}) GROUP BY 1 ORDER BY 3 DESC, 1 LIMIT ${patternsMost}`, { signal });
   });
   const rows = (found.data.value?.rows ?? []) as [string | null, string | null, number, number, number, number, number][];
   const [total = 0, count = 0] = rows[0]?.slice(5).map(Number) ?? [];
@@ -41,7 +41,7 @@ export function Patterns({ info, fields, layout, tools }: { info: StreamInfo; fi
             <thead><tr><th class="right">Events</th><th>Share</th>{level && <th>Level</th>}<th>Pattern</th><th>First</th><th>Last ({f.zoneName()})</th></tr></thead>
             <tbody>
               {rows.map(([text, values, n, first, last]) => {
-                const seen = (values ?? "").split(",").map((value) => levelOf(value, level?.scale));
+                const seen = (values ?? "").split(",");
                 const worst = levels.find((one) => seen.includes(one));
                 return (
                   <tr key={text} data-level={worst}>

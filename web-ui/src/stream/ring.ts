@@ -2,6 +2,8 @@
 // before `n`. New ones push the oldest out. Older ones are taken only while there is room.
 import type { ListEvent } from "../events/stored.ts";
 
+export const byTime = (a: ListEvent, b: ListEvent) => a.timestamp_ms - b.timestamp_ms;
+
 export class Ring {
   n: number;
   first: number;
@@ -30,6 +32,17 @@ export class Ring {
   }
   get(i: number): ListEvent | undefined {
     return i >= this.first && i < this.n ? this.kept[i % this.most] : undefined;
+  }
+  slice(from: number, to: number): ListEvent[] {
+    const start = Math.max(from, this.first);
+    return Array.from({ length: Math.max(to - start, 0) }, (_, i) => this.get(start + i)!);
+  }
+  // Orders the events before `to` by time. Those before `from` are in order already, so most of them stay untouched.
+  sort(from: number, to: number) {
+    const earliest = this.slice(from, to).reduce((ms, e) => Math.min(ms, e.timestamp_ms), Infinity);
+    let at = Math.max(from, this.first);
+    while (at > this.first && this.get(at - 1)!.timestamp_ms > earliest) at--;
+    for (const e of this.slice(at, to).sort(byTime)) this.kept[at++ % this.most] = e;
   }
   clear() {
     this.kept.fill(undefined);

@@ -1,4 +1,4 @@
-// The list of events, newest first: stored ones from SQL, and on top of them those that the socket brings. All go into a
+// The list of events, newest first: stored ones from SQL, and among them by time those that the socket brings. All go into a
 // ring. At most four times a second, what is in sight is put into rows that are reused: about 40, whatever the rate.
 // A pause freezes the view, never the buffer. The chosen event unfolds below its row, or on top if the list does not have it.
 import { batch, type Signal, useSignal } from "@preact/signals";
@@ -10,12 +10,12 @@ import { place, visible, zone } from "../base/prefs.ts";
 import { say } from "../base/say.ts";
 import { fillCells, type Layout, makeCells, tracksOf } from "../events/cells.ts";
 import type { Field } from "../events/fields.ts";
-import type { Part } from "../events/scope.ts";
-import { type ListEvent, loadStored, pageEvents } from "../events/stored.ts";
+import { oldestFirst, type Part, setSort, type Sort } from "../events/scope.ts";
+import { computeValues, idOf, lacksValues, type ListEvent, loadStored, pageEvents } from "../events/stored.ts";
 import { get, type Problem } from "../server/api.ts";
 import { linkState, listen, type LiveEvent, type Subscription } from "../server/live.ts";
 import { Icon } from "../ui/icons.tsx";
-import { Ring } from "./ring.ts";
+import { byTime, Ring } from "./ring.ts";
 
 const paintEveryMs = 250;
 const pointer = "the pointer rests on the list";
@@ -23,13 +23,17 @@ const kept = 50_000;
 const charsKept = 64 << 20;
 const credit = 20_000;
 const tickMs = 500;
+const retryMs = 2000;
 const awayMs = 15_000; // hidden for longer: the tail goes on at the end and says what it passed over
 
 interface Asked {
   stream: string;
+  relation: string; // its name in SQL
+  hasEventTime: boolean; // otherwise the list shows the arrival
+  sort: Sort | undefined;
   parts: Part[]; // the stored events
   where: string; // the same conditions, for those that come
-  isLive: boolean; // the time range has no end
+  isLive: boolean; // the time range has no end, and the newest come first
   from: string | undefined; // instead of the stored events, the log from here: end, beginning, a time of arrival, a cursor
 }
 
@@ -111,8 +115,8 @@ export function Tail({ asked, isFiltered, chosen, unfolded, layout, heading, too
   const state = f.ended ? "ended" : f.older === "loading" && f.received === 0 ? "reading" : linkState.value !== "open" ? "connecting" : paused.value ? "paused" : f.atEnd ? "live" : "reading";
   const isPinned = paused.value && why.value !== pointer;
   const headingFor = (of: Field | "columns", label: string, name = "") => (
-    <button type="button" key={label} class={name} title={of === "columns" ? "Choose columns" : `Top values of ${label}`} aria-haspopup="dialog" aria-expanded={heading === of} onClick={(e) => onHeading(of, e.currentTarget.getBoundingClientRect().left - e.currentTarget.closest(".tail")!.getBoundingClientRect().left)}>
-      <span>{label}</span><Icon name="down" size={12} />
+    <button type="button" key={label} class={name} title={of === "columns" ? "Choose columns" : `Sort by ${label}, or see its top values`} aria-haspopup="dialog" aria-expanded={heading === of} onClick={(e) => onHeading(of, e.currentTarget.getBoundingClientRect().left - e.currentTarget.closest(".tail")!.getBoundingClientRect().left)}>
+      <span>{label}</span>{asked.sort?.sql && asked.sort.name === label ? <b>{asked.sort.isDescending ? "↓" : "↑"}</b> : <Icon name="down" size={12} />}
     </button>
   );
   return (
@@ -138,7 +142,9 @@ export function Tail({ asked, isFiltered, chosen, unfolded, layout, heading, too
       <div class="popover-anchor">{children}</div>
       <div class="tail-table scroll-x" style={tracksOf(layout)}>
         <div class={`tail-head ${layout.shown.length === 0 ? "json" : ""}`}>
-          <span>{layout.timePath ? "Event time" : "Arrived"} {!layout.hasDays && zoneName()}</span>
+          <button type="button" class="time" title={`Show the ${asked.sort ? "newest" : "oldest"} first`} onClick={() => setSort(asked.sort ? undefined : oldestFirst)}>
+            <span>{asked.hasEventTime ? "Event time" : "Arrived"} {!layout.hasDays && zoneName()}</span>{!asked.sort?.sql && <b>{asked.sort ? "↑" : "↓"}</b>}
+          </button>
           {layout.shown.length === 0 ? <><span>Partition:offset</span><span>Event</span></> : [...layout.shown.map((c) => headingFor(c, c.name, c.kind === "number" && !c.isIdentity && !c.isLevel ? "n" : "")), headingFor("columns", "other fields")]}
         </div>
         <div class="tail-box" ref={box}>
@@ -172,7 +178,7 @@ export function Tail({ asked, isFiltered, chosen, unfolded, layout, heading, too
         {f.passed > 0 && <span data-fact="passed" class="warn-text"><b>{full(f.passed)}</b> arrived while this tab was hidden (they are stored)</span>}
         <span class="spring" />
         {f.older === "no room" || (f.older === "more" && f.forgotten > 0) ? <span>The list is full. Narrow the time range to see older events.</span> : f.older !== "none" && f.received > 0 && (
-          <button type="button" class="button small" aria-busy={f.older === "loading"} onClick={() => engine.current?.showOlder()}>Show older events</button>
+          <button type="button" class="button small" aria-busy={f.older === "loading"} onClick={() => engine.current?.showOlder()}>Show {asked.sort ? "more" : "older"} events</button>
         )}
       </p>
       {f.received === 0 && !chosen && (
@@ -183,8 +189,6 @@ export function Tail({ asked, isFiltered, chosen, unfolded, layout, heading, too
     </section>
   );
 }
-
-const idOf = (e: ListEvent) => `${e.partition}/${e.offset}`;
 
 // Owns the rows and the subscription. Preact renders around it, never inside.
 class Engine {
@@ -198,7 +202,7 @@ class Engine {
   private height = 0;
   private width = 0;
   private rowPx = 24;
-  private paintedAt = 0;
+  private advancedAt = 0;
   private timer: ReturnType<typeof setTimeout> | undefined;
   private current = -1; // index in the ring
   private pressed = -1; // likewise, of the row on which the button went down
@@ -211,7 +215,9 @@ class Engine {
   private lastBeforeAway = new Map<number, number>(); // other gaps in offsets come from DELETE and compaction
   private firstLive = new Map<number, number>(); // a partition's first offset that the socket brought
   private stored = new Set<string>(); // the events that SQL brought; the socket may bring them too
-  private oldest: ListEvent | undefined; // of those
+  private paged: { count: number; last?: ListEvent } = { count: 0 }; // of those
+  private isAdvancing = false;
+  private computesAt = 0; // no values are asked for before this time
   private counted = [{ at: performance.now(), n: 0 }]; // of the last seconds
   private isPast = true; // until the end of the log is reached: that comes at once
   private ticker: ReturnType<typeof setInterval>;
@@ -264,18 +270,18 @@ class Engine {
     this.isPast = false;
     this.f.atEnd = true;
     if (this.ask.isLive) this.subscribe(end?.next ?? "end");
-    else this.f.ended = "the time range has an end";
+    else this.f.ended = this.ask.sort ? "sorted, so new events are not added" : "the time range has an end";
     this.tick();
   }
 
   private async loadOlder() {
     this.f.older = "loading";
     try {
-      const page = await loadStored(this.ask.parts, this.oldest, this.gone.signal);
-      this.oldest = page.at(-1);
+      const page = await loadStored(this.ask.parts, this.ask.sort, this.columns.computed, this.paged, this.gone.signal);
+      this.paged = { count: this.paged.count + page.length, last: page.at(-1) };
       this.f.older = page.length < pageEvents ? "none" : "more";
       for (const e of page) {
-        if (e.offset >= (this.firstLive.get(e.partition) ?? Infinity)) continue;
+        if (e.offset >= (this.firstLive.get(e.partition) ?? Infinity) || this.stored.has(idOf(e))) continue;
         if (!this.ring.unshift(e)) {
           this.f.older = "no room";
           break;
@@ -284,6 +290,7 @@ class Engine {
         this.f.received++;
         for (const c of this.counted) c.n++; // they are in no rate
       }
+      if (this.firstLive.size > 0) this.order(this.ring.first);
       this.repaint();
     } catch (e) {
       if (this.gone.signal.aborted) return;
@@ -372,6 +379,7 @@ class Engine {
       if (this.ask.where === "" && before !== undefined && e.offset > before + 1) this.f.passed += e.offset - before - 1;
       this.last.set(e.partition, e.offset);
       if (this.stored.delete(idOf(e))) continue;
+      if (!this.ask.hasEventTime) e.timestamp_ms = Date.parse(e.append_time);
       this.ring.push(e);
       taken++;
     }
@@ -383,10 +391,53 @@ class Engine {
     }
     this.dirty = true;
     if (events.length > 0 && this.f.ended === "") this.sub?.credit(events.length);
+    this.planAdvance();
+  }
+
+  private planAdvance() {
     this.timer ??= setTimeout(() => {
       this.timer = undefined;
-      this.schedule();
-    }, this.paintedAt + paintEveryMs - performance.now());
+      void this.advance();
+    }, this.advancedAt + paintEveryMs - performance.now());
+  }
+
+  // Shows the events that have arrived. Those that will be in sight get their computed values first, so no cell flickers.
+  private async advance() {
+    const end = this.ring.n;
+    if (this.isAdvancing || end === this.total) return;
+    this.advancedAt = performance.now();
+    this.isAdvancing = true;
+    if (!this.paused.peek()) await this.compute(this.ring.slice(this.total, end).sort(byTime).slice(-this.rows.length));
+    this.isAdvancing = false;
+    if (this.gone.signal.aborted) return;
+    if (this.paused.peek()) return this.schedule();
+    this.showUpTo(end);
+    if (this.ring.n > end) this.planAdvance();
+  }
+
+  private showUpTo(end: number) {
+    const from = this.total;
+    this.total = Math.max(end, from);
+    this.order(from);
+    this.repaint();
+  }
+
+  // Moves the shown events from `from` on to their places in time. The marks follow their events.
+  private order(from: number) {
+    const { ring } = this;
+    if (!this.ask.hasEventTime) return;
+    const marks = (["current", "pressed", "unfolded"] as const).map((mark) => [mark, ring.get(this[mark])] as const);
+    ring.sort(from, this.total);
+    for (const [mark, e] of marks) if (e && ring.get(this[mark]) !== e) this[mark] = ring.first + ring.slice(ring.first, ring.n).indexOf(e);
+  }
+
+  // One query runs at a time. If it fails, the rows show what the events' JSON has until a later one succeeds.
+  private async compute(events: ListEvent[]) {
+    const lacking = events.filter((e) => lacksValues(e, this.columns.computed));
+    if (lacking.length === 0 || performance.now() < this.computesAt) return;
+    this.computesAt = Infinity;
+    this.computesAt = await computeValues(this.ask.relation, lacking, this.columns.computed, this.gone.signal).then(() => 0, () => performance.now() + retryMs);
+    if (!this.gone.signal.aborted) this.repaint();
   }
 
   // A hidden tab has no socket; behind a short absence the subscription goes on by its cursor, and nothing is missed.
@@ -409,6 +460,7 @@ class Engine {
     if (why !== pointer) say(on ? `Paused: ${why}` : "Live", false);
     if (!on) getSelection()?.removeAllRanges();
     if (!on) this.isRevealing = false;
+    if (!on) void this.advance();
     this.repaint();
   }
 
@@ -440,7 +492,7 @@ class Engine {
     this.unfolded = -1;
     for (let i = this.ring.first; chosen && i < this.ring.n; i++) if (idOf(this.ring.get(i)!) === chosen) this.unfolded = i;
     if (this.unfolded >= 0) {
-      if (!this.paused.peek()) this.total = this.ring.n;
+      if (!this.paused.peek()) this.showUpTo(this.ring.n);
       this.pause(true, "you chose an event");
     }
     this.isRevealing = chosen !== undefined;
@@ -565,10 +617,8 @@ class Engine {
     this.frame = 0;
     if (!this.dirty) return;
     this.dirty = false;
-    this.paintedAt = performance.now();
     const { ring, rows, rowPx } = this;
     const live = !this.paused.peek();
-    if (live) this.total = ring.n;
     const first = Math.min(ring.first, this.total);
     this.setHeight();
     if (live && (this.foldPx === 0 || this.rowsAbove() > 0)) this.scrollTo(0);
@@ -599,12 +649,17 @@ class Engine {
       if (index === this.current) active = row.box.id;
       row.box.style.transform = `translateY(${this.yOf(index)}px)`;
     }
+    void this.compute(rows.flatMap((row) => ring.get(row.index) ?? []));
     if (active) this.space.setAttribute("aria-activedescendant", active);
     else this.space.removeAttribute("aria-activedescendant");
   };
 
   private tick() {
     const now = performance.now();
+    if (this.computesAt > 0 && now >= this.computesAt) {
+      this.computesAt = 0;
+      this.repaint();
+    }
     if (this.counted.length > 10) this.counted.shift();
     const before = this.counted[0]!;
     const rate = ((this.f.received - before.n) * 1000) / (now - before.at);

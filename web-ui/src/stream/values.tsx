@@ -6,9 +6,8 @@ import { shownZone } from "../base/calendar.ts";
 import * as f from "../base/format.ts";
 import { go, query, sqlPath } from "../base/router.tsx";
 import { say } from "../base/say.ts";
-import { conditionOf, type Field, measuresOf, shortText } from "../events/fields.ts";
-import { levelOf } from "../events/levels.ts";
-import { addChip, areDays, filterOf, eventsName, rangeSql, shownOf, toggleColumn, whereOf } from "../events/scope.ts";
+import { conditionOf, type Field, isForFlows, measuresOf, shortText } from "../events/fields.ts";
+import { addChip, areDays, filterOf, eventsName, rangeSql, setSort, shownOf, toggleColumn, whereOf } from "../events/scope.ts";
 import { chartSql, events, type Measure, measureLabel, measureSql, numberSql, timeSql } from "../events/statements.ts";
 import { ident, type Problem, sql, tokens, useResource } from "../server/api.ts";
 import { may } from "../server/me.ts";
@@ -110,12 +109,20 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
     addChip(conditionOf(field, token, has));
     onClose();
   };
+  const sortBy = (order: string) => {
+    setSort(order);
+    onClose();
+  };
   const split = field.isMeasure || field.kind === "time" ? undefined : field;
   const summed = field.isMeasure ? field : measure?.of;
   const total = Number(found.data.value?.rows[0]?.[3] ?? 0);
   const note = found.data.value && `in ${f.full(total, "events")}${filterOf(fields).length > 0 ? " that match" : ""}`;
   return (
     <Popover title={field.name} note={note} left={left} onClose={onClose}>
+      <div class="row popover-tools">
+        <button type="button" class="button small" onClick={() => sortBy(field.name)}>↑ Sort ascending</button>
+        <button type="button" class="button small" onClick={() => sortBy(`-${field.name}`)}>↓ Sort descending</button>
+      </div>
       <Shown of={found} what="Counting values" rows={4}>
         {({ rows, range }) => {
           const others = Number(rows[0]?.[4] ?? 0) - rows.length;
@@ -134,8 +141,7 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
                 </thead>
                 <tbody>
                   {rows.map(([token, n, value]) => {
-                    const level = field.scale && /^"?\d/.test(token) && levelOf(shortText(token), field.scale);
-                    const text = token === "null" ? "no value" : token === '""' ? "empty" : level ? `${level} (${shortText(token)})` : shortText(token);
+                    const text = token === "null" ? "no value" : token === '""' ? "empty" : shortText(token);
                     return (
                       <tr key={token}>
                         <td class={token === "null" || token === '""' ? "value dim" : "value mono"} title={text} style={{ "--share": String(Number(n) / Number(rows[0]![1])) }}>{text}</td>
@@ -153,7 +159,7 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
               <div class="row popover-foot">
                 {!field.isMeasure && <button type="button" class="button small primary" onClick={() => void chart(split, events)}>Chart by {field.name}</button>}
                 {summed && (["sum", "avg"] as const).map((how) => <button type="button" key={how} class="button small" onClick={() => void chart(split, { of: summed, how })}>Chart {measureLabel({ of: summed, how })}</button>)}
-                {may("admin") && !field.sql.startsWith("_value") && <button type="button" class="button small" onClick={() => onCount(measure?.of?.sql.startsWith("_value") ? events : (measure ?? events))}>Count by {field.name}</button>}
+                {may("admin") && isForFlows(field) && <button type="button" class="button small" onClick={() => onCount(measure?.of && isForFlows(measure.of) ? measure : events)}>Count by {field.name}</button>}
                 <button type="button" class="button small quiet" onClick={() => { toggleColumn(fields, field); onClose(); }}>Hide column</button>
               </div>
             </>

@@ -71,7 +71,7 @@ export function CopyAs({ forms }: { forms: () => CopyForms }) {
     <button type="button" class="menu-item" key={name} onClick={() => void copy(text, `Copied ${name}`)}><b>{name}</b> <code>{text}</code></button>
   );
   return (
-    <Dropdown label="Copy as" icon="copy">
+    <Dropdown label="Copy as" icon="copy" isBare>
       {() => {
         const { curl, cli, sql } = forms();
         return [item("curl", curl), item("weir", cli), item("SQL", sql), item("link", location.href)];

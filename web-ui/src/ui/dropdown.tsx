@@ -4,7 +4,8 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { Icon, type IconName } from "./icons.tsx";
 
-export function Dropdown({ label, icon, class: more = "", children }: { label: string; icon: IconName; class?: string; children: () => ComponentChildren }) {
+// `isBare`: the button shows only its icon.
+export function Dropdown({ label, icon, class: more = "", isBare, children }: { label: string; icon: IconName; class?: string; isBare?: boolean; children: () => ComponentChildren }) {
   const open = useSignal(false);
   const root = useRef<HTMLDivElement>(null);
   useEffect(() => {
@@ -30,8 +31,8 @@ export function Dropdown({ label, icon, class: more = "", children }: { label: s
       e.stopPropagation();
       e.preventDefault();
     }}>
-      <button type="button" class="button small" aria-expanded={open.value} onClick={() => (open.value = !open.value)}>
-        <Icon name={icon} /> <span>{label}</span>
+      <button type="button" class={isBare ? "button quiet square" : "button small"} title={isBare ? label : undefined} aria-expanded={open.value} onClick={() => (open.value = !open.value)}>
+        <Icon name={icon} /> <span class={isBare ? "offscreen" : undefined}>{label}</span>
       </button>
       {open.value && <div class="menu-box" onClick={close}>{children()}</div>}
     </div>

@@ -35,7 +35,7 @@ export function need(condition: unknown, what: string): asserts condition {
   if (!condition) throw new Lack(what);
 }
 
-function written(write: () => string[]): { statements: string[]; lack?: string } {
+export function written(write: () => string[]): { statements: string[]; lack?: string } {
   try {
     return { statements: write(), lack: undefined };
   } catch (e) {

@@ -1,0 +1,164 @@
+// The search box. It suggests fields and their frequent values, and shows how the server reads each term.
+import { useComputed, useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import { useEffect, useId, useLayoutEffect, useRef } from "preact/hooks";
+import { count } from "../base/format.ts";
+import { ident, tokens, useResource } from "../server/api.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
+import { Icon } from "../ui/icons.tsx";
+import { type Field, literal, wholeText } from "./fields.ts";
+import { eventsName, words } from "./scope.ts";
+import { explain, hitsOf, searchWord, type Term } from "./search.ts";
+
+const offersMost = 8;
+const sampledEvents = 2000;
+const settleMs = 150;
+
+interface Offer {
+  label: string;
+  note: string;
+  text: string; // replaces the term that is being typed
+}
+
+// Loads once `key` has stopped changing. Until then the previous result stays, and `isCurrent` is false.
+export function useSettled<T>(key: string, load: (signal: AbortSignal) => Promise<T> | undefined) {
+  const settled = useSignal(key);
+  useEffect(() => {
+    const timer = setTimeout(() => (settled.value = key), settleMs);
+    return () => clearTimeout(timer);
+  }, [key]);
+  const found = useResource(async (signal) => {
+    void settled.value;
+    try {
+      return { key, data: await load(signal) };
+    } catch (e) {
+      return { key, failure: (e as Error).message };
+    }
+  }).data.value;
+  return { data: found?.data, failure: found?.failure, isCurrent: found?.key === key };
+}
+
+// Returns what to highlight for the search in the address.
+export function useHits(info: StreamInfo, fields: Field[]): RegExp | undefined {
+  const typed = useComputed(words);
+  const { data, error } = useResource((signal) => explain(info.name, typed.value, fields, signal));
+  return error.value ? undefined : hitsOf(data.value?.terms.flatMap((term) => term.highlight) ?? []);
+}
+
+const nameOf = (field: Field) => (field.isLevel ? "level" : field.name === "_key" ? "key" : searchWord(field.name));
+
+async function frequentValues(info: StreamInfo, field: Field, part: string, signal: AbortSignal): Promise<Offer[]> {
+  const newest = `SELECT ${field.sql} AS v FROM ${ident(eventsName(info))} ORDER BY _append_time DESC LIMIT ${sampledEvents}`;
+  const { rows } = await tokens(`SELECT v, count(*) FROM (${newest}) WHERE length(v) <= 200 AND instr(lower(v), lower(${literal(part)})) > 0 GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT ${offersMost}`, { signal });
+  return rows.map(([token, n]) => {
+    const label = field.type === "BOOLEAN" ? String(/^(1|true)$/.test(token!)) : wholeText(token!);
+    return { label, note: count(Number(n)), text: `${nameOf(field)}:${searchWord(label)} ` };
+  });
+}
+
+// `term`: what is being typed, or undefined while nothing should be offered.
+function useOffers(info: StreamInfo, fields: Field[], term: string | undefined): Offer[] {
+  const field = fields.find((f) => term?.startsWith(`${nameOf(f)}:`) && f.kind !== "time" && !/^(JSON|BLOB)$/.test(f.type));
+  const values = useSettled(field ? term! : "", (signal) => field && frequentValues(info, field, term!.slice(nameOf(field).length + 1), signal));
+  if (field) return (values.isCurrent && values.data) || [];
+  if (term === undefined) return [];
+  const place = (f: Field) => nameOf(f).toLowerCase().indexOf(term.toLowerCase());
+  const named = fields.filter((f) => place(f) >= 0).sort((a, b) => place(a) - place(b));
+  return named.slice(0, offersMost).map((f) => ({ label: `${nameOf(f)}:`, note: f.type.toLowerCase(), text: `${nameOf(f)}:` }));
+}
+
+interface Props {
+  info: StreamInfo;
+  fields: Field[];
+  value: string;
+  onChange: (text: string) => void;
+  onSearch?: (text: string) => void; // on Enter, and when a click completes the search
+  children?: ComponentChildren; // beside the box
+}
+
+export function SearchBox({ info, fields, value, onChange, onSearch, children }: Props) {
+  const id = useId();
+  const input = useRef<HTMLInputElement>(null);
+  const caret = useSignal<number | undefined>(undefined); // undefined: the list of offers is closed
+  const active = useSignal(-1);
+  const showsSql = useSignal(false);
+  const before = value.slice(0, caret.value);
+  const isInQuotes = before.split(/(?<!\\)"/).length % 2 === 0;
+  const term = caret.value === undefined || isInQuotes ? undefined : /(?:"[^"]*"|[^\s()"])*$/.exec(before)![0].replace(/^-/, "");
+  const offers = useOffers(info, fields, term);
+  const read = useSettled(value.trim(), (signal) => explain(info.name, value.trim(), fields, signal));
+  const offerAt = (at: number | undefined) => {
+    caret.value = at;
+    active.value = -1;
+  };
+  useLayoutEffect(() => {
+    if (caret.value !== undefined && input.current!.selectionEnd !== caret.value) input.current!.setSelectionRange(caret.value, caret.value);
+  }, [value]);
+  const search = (text: string) => {
+    offerAt(undefined);
+    onChange(text);
+    onSearch?.(text.trim());
+  };
+  const take = (offer: Offer) => {
+    const start = before.slice(0, before.length - term!.length) + offer.text;
+    const text = start + value.slice(before.length);
+    if (!offer.text.endsWith(":")) return search(text);
+    onChange(text);
+    offerAt(start.length);
+  };
+  const onKeyDown = (e: KeyboardEvent) => {
+    const offer = offers[active.value];
+    if (e.isComposing) return;
+    if (e.key === "ArrowDown" && offers.length === 0) offerAt(input.current!.selectionEnd!);
+    else if (e.key === "ArrowDown") active.value = (active.value + 1) % offers.length;
+    else if (e.key === "ArrowUp") active.value = Math.max(active.value - 1, -1);
+    else if (offer && (e.key === "Enter" || e.key === "Tab")) take(offer);
+    else if (e.key === "Enter") search(value);
+    else if (e.key === "Escape" && offers.length > 0) offerAt(undefined);
+    else return /^(Arrow|Home|End)/.test(e.key) ? offerAt(undefined) : undefined;
+    e.preventDefault();
+    e.stopPropagation();
+  };
+  const correct = ({ text, field, suggestion }: Term) => search(value.replace(text, () => text.replace(searchWord(field!), () => searchWord(suggestion!))));
+  return (
+    <div class="search-box">
+      <div class="row">
+        <div class="where">
+          <Icon name="search" />
+          <input
+            ref={input} type="text" class="mono" value={value} enterKeyHint="search" autocapitalize="off" spellcheck={false} autocomplete="off"
+            role="combobox" aria-label="Search" aria-autocomplete="list" aria-expanded={offers.length > 0} aria-controls={id}
+            aria-activedescendant={offers[active.value] && `${id}-${active.value}`}
+            placeholder={`words, "a phrase", ${fields.some((f) => f.isLevel) ? "level:error" : "field:value"}, or SQL`}
+            onKeyDown={onKeyDown}
+            onClick={() => offerAt(value === "" ? 0 : undefined)}
+            onBlur={() => offerAt(undefined)}
+            onInput={({ currentTarget: box }) => {
+              onChange(box.value);
+              offerAt(box.selectionEnd!);
+            }}
+          />
+          {value && <button type="button" class="button quiet small" aria-label="Clear the search" onClick={() => search("")}><Icon name="cross" size={12} /></button>}
+          <button type="button" class="button quiet small" aria-label="Show as SQL" aria-pressed={showsSql.value} onClick={() => (showsSql.value = !showsSql.value)}>SQL</button>
+          <ul class="suggestions" id={id} role="listbox" aria-label="Suggestions" hidden={offers.length === 0} onMouseDown={(e) => e.preventDefault()}>
+            {offers.map((offer, i) => (
+              <li key={offer.text} id={`${id}-${i}`} role="option" aria-selected={i === active.value} onClick={() => take(offer)}><span class="mono">{offer.label}</span> <small class="dim">{offer.note}</small></li>
+            ))}
+          </ul>
+        </div>
+        {children}
+      </div>
+      <div class="terms" role="status" aria-label="How the terms are read" aria-busy={!read.isCurrent}>
+        {read.failure && <span class="status err">{read.failure}</span>}
+        {read.data?.terms.map((one, i) => <span key={i} class="term" title={one.text}>{one.negated && <b>not: </b>}{one.meaning}</span>)}
+        {read.data?.terms.filter((one) => one.warning).map((one) => (
+          <span key={one.text} class="status warn">
+            <Icon name="warn" /> {one.warning}
+            {one.suggestion && <button type="button" class="button small" onClick={() => correct(one)}>Use {one.suggestion}</button>}
+          </span>
+        ))}
+      </div>
+      {showsSql.value && read.isCurrent && read.data && <p class="becomes dim">As SQL: <code>{read.data.sql}</code></p>}
+    </div>
+  );
+}
