@@ -76,7 +76,7 @@ def test_other_dialects_a_view_names_its_differences_from_postgres() -> None:
                 ("count(*) AS n FROM trips WHERE car LIKE 'A%'", "letter case"),
                 ("count(*) AS n FROM trips WHERE car <> 'like'", None),
                 ("ts AT TIME ZONE 'Asia/Tokyo' AS t, count(*) AS n FROM trips GROUP BY 1", "cast it to date"),
-                ("date_trunc('day', ts) AS d, count(*) AS n FROM trips GROUP BY 1", "'1d', 'Asia/Tokyo'"),
+                ("date_trunc('day', ts) AS d, count(*) AS n FROM trips GROUP BY 1", "'day', ts, 'Asia/Tokyo'"),
                 ("bucket(ts, '1d', 'Asia/Tokyo') AS d, count(*) AS n FROM trips GROUP BY 1", None)]):
             notices.clear()
             session.execute(f"{VIEW}{number} AS SELECT {select}")

@@ -221,6 +221,7 @@ TOKENIZERS = {
     "engine/query/explain.cc": "parses EXPLAIN and DESCRIBE",
     "engine/query/short_reads.cc": "parses pages of views, without the cost of a tree",
     "engine/pgsql/detail/lexer.cc": "is the tokenizer of PostgreSQL's dialect",
+    "engine/pgsql/differences.cc": "parses the query inside one of our own statements",
     "engine/pgsql/outline.cc": "parses a change that only our own grammar has",
     "protocol/postgres/command.cc": "parses the commands of a session",
     "app/cli/test/test_file.cc": "parses the statements of `weir test`, and the comments between them",

@@ -116,6 +116,12 @@ Translation Translator::run(const syntax::Query& root) {
     return finished(std::move(out));
 }
 
+ExpressionTypes Translator::types_of(const syntax::Query& root) {
+    ExpressionTypes& found = types_.emplace();
+    run(root);
+    return std::move(found);
+}
+
 Translation Translator::finished(Translation out) {
     is_within_limits(0, out.sql.size());
     if (error_ || lack_) return {error_ ? error_ : lack_};

@@ -86,6 +86,14 @@ Checked<> run_parts(Engine& engine, const Job& job, const Command& command, OwnS
     return {};
 }
 
+Problem strict_refusal(const std::vector<Problem>& differences) {
+    Problem refusal = differences.front();
+    refusal.message = "weir.strict is on, and this statement would not compute what its SELECT gives in this session";
+    for (const Problem& difference : differences)
+        append_all(refusal.message, &difference == differences.data() ? ": " : "; ", difference.message);
+    return refusal;
+}
+
 }  // namespace
 
 // If the translation keeps its error, the statement is as the client wrote it, and runs with our meaning.
@@ -246,6 +254,11 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
                      .must_hold = change.returns_rows || (may_hold && is_in_block) || !portal.further_parts.empty(),
                      .holds_edits = may_edit && holds_edits,
                      .earlier = may_edit ? held_.find(change.table) : nullptr};
+    const std::vector<Problem> differences =
+        command.has_subquery ? engine.differences(job, command, dialect_session()) : std::vector<Problem>();
+    if (job.is_strict && !differences.empty() &&
+        (tag == "CREATE MATERIALIZED VIEW" || tag == "CREATE STREAM" || tag == "CREATE TABLE"))
+        return located<Answer>(strict_refusal(differences), command.text, portal.prepared->text_character).error();
     Checked<Answer> ran = engine.run_own(job, command, own);
     // Only the table's shard knows whether SET DEFAULT can add IF ABSENT.
     if (!ran && tag == "ALTER TABLE" && ran.error().state != "40003" && own.text == engine.own_text(job, command)) {
@@ -266,8 +279,9 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     for (const std::string& notice : declaration_notices(command, variables_))
         notify("NOTICE", "00000", notice);
     if (command.has_subquery) {
-        for (std::string& notice : dialect_notices(command, zone))
-            notify("NOTICE", "00000", std::move(notice));
+        notify("NOTICE", "00000", "the SELECT in this statement has Weirhouse's meaning, not PostgreSQL's");
+        for (const Problem& difference : differences)
+            notify("NOTICE", "00000", difference.message);
     }
     for (std::string& warning : answer.warnings)
         notify("NOTICE", "00000", std::move(warning));

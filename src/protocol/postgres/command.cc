@@ -808,37 +808,4 @@ Checked<std::string> with_literals(std::string_view statement, std::span<const p
     return text.append(statement.substr(copied));
 }
 
-std::vector<std::string> dialect_notices(const Command& command, std::string_view zone) {
-    int orders_without_nulls = 0;
-    bool has_like = false, has_local_time = false, has_calendar = false;
-    for (Words words(command.text); !words.at_end(); words.next()) {
-        Words ahead = words;
-        if (ahead.take("order"))
-            orders_without_nulls += ahead.is("by") ? 1 : 0;
-        else if (ahead.take("nulls"))
-            orders_without_nulls -= ahead.is_any({"first", "last"}) ? 1 : 0;
-        else if (ahead.take("at"))
-            has_local_time |= ahead.take("time") && ahead.is("zone");
-        has_like |= words.is("like");
-        has_calendar |= words.is_any({"date_trunc", "date_part", "extract", "to_char", "date", "current_date"});
-    }
-    std::vector<std::string> notices = {"the SELECT in this statement has Weirhouse's meaning, not PostgreSQL's"};
-    // A derived stream is ordered only by its event time, which is never NULL.
-    if (orders_without_nulls > 0 && command.tag != "CREATE STREAM")
-        notices.emplace_back(
-            "its ORDER BY puts NULL first, and last with DESC. For PostgreSQL's order, write NULLS LAST, or DESC NULLS "
-            "FIRST");
-    if (has_like)
-        notices.emplace_back("its LIKE ignores letter case. To match the case, use ~ with a regular expression");
-    if (has_local_time)
-        notices.emplace_back(
-            "its AT TIME ZONE gives a timestamptz that shows the local clock only in a UTC session. For a local day, "
-            "cast it to date, or write bucket(ts, '1d', 'Europe/Berlin')");
-    else if (has_calendar && zone != "UTC" && command.tag != "CREATE VIEW")
-        notices.push_back(
-            concat("its days are in UTC unless it names a zone. For the session's days, write bucket(ts, '1d', '", zone,
-                   "')"));
-    return notices;
-}
-
 }  // namespace weir::postgres

@@ -104,8 +104,4 @@ std::string without_public(std::string statement, const std::function<bool(const
 std::size_t count_parameters(std::string_view statement);
 Checked<std::string> with_literals(std::string_view statement, std::span<const pgsql::Parameter> parameters);
 
-// For one of our own statements that contains a query: says that the query is in Weirhouse's SQL, and names the
-// differences from PostgreSQL that its text may meet. `zone` is the session's time zone.
-std::vector<std::string> dialect_notices(const Command& command, std::string_view zone);
-
 }  // namespace weir::postgres

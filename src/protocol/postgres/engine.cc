@@ -1,6 +1,7 @@
 #include "postgres/engine.h"
 
 #include "base/reason.h"
+#include "pgsql/differences.h"
 #include "pgsql/reasons.h"
 #include "sql/script.h"
 #include "sql/tokens.h"
@@ -297,6 +298,19 @@ Checked<pgsql::Relation> Engine::relation(const Job& job, std::string_view name)
     auto described = describe_relation(context_, job, name);
     if (!described && described.error().state == "42P01") return no_relation(name);
     return described;
+}
+
+std::vector<Problem> Engine::differences(const Job& job, const Command& command, pgsql::Session session) {
+    using pgsql::StoredAs;
+    session.describe = [&](std::string_view name) -> std::optional<pgsql::Relation> {
+        Checked<pgsql::Relation> found = relation(job, name);
+        return found ? std::optional(std::move(found.value())) : std::nullopt;
+    };
+    return pgsql::find_differences(command.text,
+                                   command.tag == "CREATE STREAM" ? StoredAs::events
+                                   : command.tag == "CREATE VIEW" ? StoredAs::query
+                                                                  : StoredAs::rows,
+                                   session);
 }
 
 std::string Engine::own_text(const Job& job, const Command& command, bool set_if_absent) {

@@ -70,6 +70,8 @@ class Engine {
     Checked<pgsql::Translation> translate(const Job& job, const Command& command, pgsql::Session session,
                                           std::span<const pgsql::Parameter> parameters,
                                           const std::function<bool(std::string_view)>& is_hidden = {});
+    // For one of our own statements that contains a query: where its meaning is not PostgreSQL's.
+    std::vector<Problem> differences(const Job& job, const Command& command, pgsql::Session session);
     // Returns the text of one of our own statements. In the query of a CREATE, public.t becomes t, unless a relation
     // has the former name. `set_if_absent` is as in ColumnClauses.
     std::string own_text(const Job& job, const Command& command, bool set_if_absent = true);

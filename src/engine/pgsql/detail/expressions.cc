@@ -28,23 +28,7 @@ Value number(const std::string& text) {
     return {text.starts_with('-') ? "(" + text + ")" : text, type, text};
 }
 
-// A pattern of LIKE as one of GLOB, which knows case.
-std::string glob_of(std::string_view pattern, std::string_view escape) {
-    std::string out;
-    for (std::size_t i = 0; i < pattern.size(); ++i) {
-        const bool is_escaped =
-            !escape.empty() && pattern.substr(i).starts_with(escape) && i + escape.size() < pattern.size();
-        i += is_escaped ? escape.size() : 0;
-        const char c = pattern[i];
-        if (c == '*' || c == '?' || c == '[')
-            out += {'[', c, ']'};
-        else
-            out += is_escaped ? c : c == '%' ? '*' : c == '_' ? '?' : c;
-    }
-    return out;
-}
-
-// The same for a pattern that is computed. Control characters stand for what is escaped.
+// As glob_of(), for a pattern that is computed. Control characters stand for what is escaped.
 constexpr std::string_view computed_glob =
     "replace(replace(replace(replace(replace(replace(replace(replace(replace(replace(replace(replace($1, $2 || $2, "
     "char(1)), $2 || '%', char(2)), "
@@ -79,6 +63,21 @@ bool concatenates_jsonb(const Value& left, const Value& right) {
 
 }  // namespace
 
+std::string glob_of(std::string_view pattern, std::string_view escape) {
+    std::string out;
+    for (std::size_t i = 0; i < pattern.size(); ++i) {
+        const bool is_escaped =
+            !escape.empty() && pattern.substr(i).starts_with(escape) && i + escape.size() < pattern.size();
+        i += is_escaped ? escape.size() : 0;
+        const char c = pattern[i];
+        if (c == '*' || c == '?' || c == '[')
+            out += {'[', c, ']'};
+        else
+            out += is_escaped ? c : c == '%' ? '*' : c == '_' ? '?' : c;
+    }
+    return out;
+}
+
 Value truth(const std::string& sql) {
     return made("(" + sql + ")", Type::boolean);
 }
@@ -105,6 +104,7 @@ Value Translator::expression(const Expr& expr, Scope& scope) {
     Value value = is_within_limits(expr.token, 0) ? of_kind(expr, scope) : Value();
     --depth_;
     value.token = expr.bare().span.first;
+    if (types_) (*types_)[place_in_text(tree_, expr)] = value.type;
     return is_within_limits(expr.token, value.sql.size()) ? value : Value();
 }
 
@@ -265,6 +265,7 @@ Value Translator::column(const Expr& expr, Scope& scope) {
         return field->value;
     }
     if (!table_row(expr, scope).empty()) return lack(expr.token, "0A000", std::string(no_rows_as_values));
+    if (types_) return made("NULL", has_word("window_start window_end", name) ? Type::timestamptz : Type::unknown);
     return fail(expr.token, "42703",
                 "column " +
                     (expr.path.size() == 1 ? "\"" + name + "\"" : expr.path[expr.path.size() - 2].text + "." + name) +

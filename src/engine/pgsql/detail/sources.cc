@@ -132,6 +132,9 @@ Source Translator::source(const Table& table, Scope& scope) {
     Source out;
     if (table.form == Table::Form::name) {
         out = named_source(table, scope, alias);
+    } else if (types_ && has_word("tumble hop session", table.name) && !table.args.empty() &&
+               table.args[0]->path.size() == 1) {
+        return source({.span = table.span, .name = table.args[0]->path[0].text, .alias = table.alias}, scope);
     } else if (table.form == Table::Form::query) {
         // Without LATERAL, it does not see the tables before it.
         const bool is_lateral = table.span.first > 0 && tree_.tokens[table.span.first - 1].is_word("lateral");

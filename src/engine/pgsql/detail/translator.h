@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <deque>
 #include <initializer_list>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -136,6 +137,16 @@ std::optional<Problem> missing_syntax(std::span<const syntax::Token> tokens, std
 std::optional<Problem> mistake_in_deletion(std::string_view text, const Session& session,
                                            std::span<const Parameter> parameters);
 
+std::string glob_of(std::string_view pattern, std::string_view escape);  // of a pattern of LIKE. GLOB knows case
+
+// The positions of an expression's first and last token, which are the same in the trees of both grammars.
+using TextPlace = std::pair<std::size_t, std::size_t>;
+inline TextPlace place_in_text(const syntax::Tree& tree, const Expr& expr) {
+    if (expr.span.empty()) return {};
+    return {tree.tokens[expr.span.first].position, tree.tokens[expr.span.last - 1].position};
+}
+using ExpressionTypes = std::map<TextPlace, Type>;
+
 class Translator {
   public:
     Translator(const syntax::Tree& tree, const Session& session, std::span<const Parameter> parameters,
@@ -143,6 +154,8 @@ class Translator {
         : tree_(tree), session_(session), shows_keys_(shows_keys), parameters_(parameters.begin(), parameters.end()) {}
     Translation run(const syntax::Query& root);
     Translation run(const Change& change);
+    // For the query of a flow, which may have windows and members. After an error, types are unknown.
+    ExpressionTypes types_of(const syntax::Query& root);
     std::optional<Problem> mistake_in(const syntax::Table& target, const Expr& whole);  // in mistakes.cc
 
   private:
@@ -299,7 +312,8 @@ class Translator {
     std::deque<Relation> described_;
     std::optional<Problem> error_, lack_;
     std::vector<std::pair<std::string, std::string>> settings_;
-    const syntax::Query* root_ = nullptr;  // null: the statement is a change
+    const syntax::Query* root_ = nullptr;   // null: the statement is a change
+    std::optional<ExpressionTypes> types_;  // only in types_of()
     std::vector<Signal> signals_;
     std::vector<std::string> notices_;
     bool reads_streams_ = false;
