@@ -72,7 +72,7 @@ test("which path got slow in the last ten minutes", async () => {
 test("columns follow the schema; a heading filters, hides, and proposes a view", async () => {
   const { page, click, end } = await visitor("/s/requests");
   await page.getByRole("option", { name: /<img src=x.*agent=curl/ }).first().waitFor();
-  assert.deepEqual(await page.locator(".tail-head button").allTextContents(), ["id", "visitor", "path", "status", "duration_ms", "other fields"]);
+  assert.deepEqual(await page.locator(".tail-head button:not(.time)").allTextContents(), ["id", "visitor", "path", "status", "duration_ms", "other fields"]);
   await click("status");
   await click("Hide column");
   assert.deepEqual(new URL(page.url()).searchParams.getAll("column"), ["id", "visitor", "path", "duration_ms"]);

@@ -134,69 +134,28 @@ test("the axes of the histogram have round values", async () => {
   f("2015-05-01T10:00", "2026-03-31T10:00", "2016 2018 2020 2022 2024 2026");
 });
 
-test("what is typed into the filter is a condition, or a text to search for", async () => {
+test("what is typed into the filter is SQL, or a search for the server", async () => {
   const { filterSql } = await load("events/search.ts");
-  const fields = [["status", "INTEGER"], ["path", "TEXT"], ["error", "TEXT"], ["ok", "BOOLEAN"], ["http.status", "INTEGER", `payload ->> '$."http.status"'`]].map(([name, type, sql]) => ({ name, type, sql: sql ?? name }));
-  const f = (typed, want = typed) => assert.equal(filterSql(typed, fields), want);
-  for (const sql of ["status >= 500", "status >= 500 AND path = '/a:b'", "NOT ok", "path LIKE '/a%'", "path is not null", "status IN (1, 2)", "status BETWEEN 1 AND 2", "length(path)", 'path = "error"']) f(sql);
-  f("ok:true status:>=(500 OR 7)", "ok = true AND (status >= 500 OR status >= 7)");
-  const word = (text) => `json_regexp_like(_value, '${text.replace("'", "''")}', 'i')`;
-  for (const text of ["not found", "it's", "user is not allowed", "error: no route", "12:30"]) f(text, text.split(" ").map(word).join(" AND "));
-  f("timed out (30 s)", `${word("timed")} AND ${word("out")} AND (${word("30")} AND ${word("s")})`);
-  f('"a = b"', word("a\\s+=\\s+b"));
-  f(`status = 1 OR path = 'a status:1'`);
-  f("status::text = '1'");
-  const not = (sql) => `NOT coalesce(${sql}, FALSE)`;
-  f("fatal -debug -status:500", `${word("fatal")} AND ${not(word("debug"))} AND ${not("status = 500")}`);
-  for (const text of ["-1", "--force", "a-b", "a - b"]) f(text, text.split(" ").map(word).join(" AND "));
-  f("“a = b” -„c d“", `${word("a\\s+=\\s+b")} AND ${not(word("c\\s+d"))}`);
-  f("path = '“a”'");
-  f("status:500", "status = 500");
-  f("status=500 path=/a", "status = 500 AND path = '/a'");
-  f("status > 1 + 2 AND path = error");
-  f("path:500", "path = '500'");
-  f(String.raw`eth1\/0 run\(2\)`, `${word(String.raw`eth1\\?/0`)} AND ${word(String.raw`run\\?\(2\\?\)`)}`);
-  f(String.raw`path:"web\-1"`, String.raw`regexp_like(path, '^web\\?-1$', 'i')`);
-  f(String.raw`path:12\:30`, "path = '12:30'");
-  f(String.raw`C:\logs\.old\*`, word(String.raw`C:\\logs\\\.old\\`));
-  f("a && b || c", `${word("a")} AND ${word("b")} OR ${word("c")}`);
-  f("-_exists_:path", not("path IS NOT NULL"));
-  f("path:200.1.17.9/20", "(path = '200.1.17.9/20' OR inet(path) BETWEEN inet('200.1.16.0') AND inet('200.1.31.255'))");
-  f("path:2001:DB8:f::/33", "(path = '2001:DB8:f::/33' OR inet(path) BETWEEN inet('2001:db8:0:0:0:0:0:0') AND inet('2001:db8:7fff:ffff:ffff:ffff:ffff:ffff'))");
-  f('path:"::1/128"', "(path = '::1/128' OR inet(path) BETWEEN inet('0:0:0:0:0:0:0:1') AND inet('0:0:0:0:0:0:0:1'))");
-  f("/time(d )?out/ /api/", `${word("time(d )?out")} AND ${word("/api/")}`);
-  f("(path:/a|b/)", String.raw`(regexp_like(path, '(?s)^(?:a|b|/a\|b/)$', 'i'))`);
-  f("path:/1 OR path:/", "path = '/1' OR path = '/'");
-  assert.equal(filterSql("msg:/a.c/", [{ name: "msg", type: "TEXT", sql: "msg" }]), "regexp_like(msg, 'a.c', 'i')");
-  f("path:*a*", "regexp_like(path, '(?s)^.*a.*$', 'i')"); // also in a value of several lines
-  assert.equal(filterSql("err_msg:refused", [{ name: "err_msg", type: "TEXT", sql: "err_msg" }]), "regexp_like(err_msg, 'refused', 'i')");
-  f('path = "it\'s"', "path = 'it''s'");
-  f("http.status >= 500", `payload ->> '$."http.status"' >= 500`);
+  const fields = [["status", "INTEGER"], ["path", "TEXT"], ["error", "TEXT"], ["ok", "BOOLEAN"], ["http.status", "INTEGER"], ["Country name", "TEXT"]].map(([name, type]) => ({ name, type, sql: name.includes(".") ? "member" : name, isColumn: /^\w+$/.test(name) }));
+  const conditions = [
+    "status >= 500", "status >= 500 AND path = '/a:b'", "NOT ok", "path LIKE '/a%'", "path is not null", "status IN (1, 2)", "status BETWEEN 1 AND 2", "length(path)",
+    'path = "error"', "status = 1 OR path = 'a status:1'", "status::text = '1'", "path = '“a”'", "status > 1 + 2 AND path = error", "_offset > 5", "status/100 = 5", "status-1 > 5",
+  ];
+  for (const sql of conditions) assert.equal(filterSql(sql, fields), sql);
+  const searches = [
+    "ok:true status:>=(500 OR 7)", "not found", "it's", "user is not allowed", "error: no route", "timed out (30 s)", '"a = b"', "“a = b” -„c d“", "status=500 path=/a",
+    "stauts=500", "/time(d )?out/ /api/", "/cart?a=1", 'path = "it\'s"', "http.status >= 500", "level:x';--", String.raw`run\(2\)`,
+  ];
+  for (const text of searches) assert.equal(filterSql(text, fields), `search('${text.replaceAll("'", "''")}')`);
+  assert.equal(filterSql("Country name:DE", fields, "e"), `search('"Country name":DE', e)`);
+  assert.equal(filterSql("http.status IN (1, 2)", fields), "member IN (1, 2)");
 });
 
-test("any words become a condition with balanced parentheses and nothing of them outside literals", async () => {
-  const { filterSql, hitsOf } = await load("events/search.ts");
-  const fields = [{ name: "f", type: "TEXT", sql: "f" }];
-  const pieces = ["(", ")", " ", " ", '"', "'", "\\", "*", "f:", "NOT ", " OR ", " and ", "x", ";", "--", "["];
-  let seed = 1;
-  const piece = () => pieces[(seed = (seed * 48_271) % 2_147_483_647) % pieces.length];
-  for (let i = 0; i < 5000; i++) {
-    const typed = Array.from({ length: 1 + (i % 9) }, piece).join("").trim();
-    const condition = typed && filterSql(typed, fields);
-    if (condition === typed) continue; // it was read as SQL
-    const bare = condition.replace(/'(?:[^']|'')*'/g, "");
-    assert.match(bare, /^(json_regexp_like|regexp_like|_value|coalesce|CAST|iif|json_valid|->>|AS TEXT|FALSE|NULL|NOT|AND|OR|IS|[f=(), ])+$/, typed);
-    assert.equal(bare.split("(").length, bare.split(")").length, typed);
-    hitsOf([condition]);
-  }
-});
-
-test("hits are the texts that the filter searches for, and a link cannot make them slow", async () => {
-  const { filterSql, hitsOf } = await load("events/search.ts");
-  const hits = (typed, text) => text.split(hitsOf([filterSql(typed, [])]) ?? /(?!)/).filter((_, i) => i % 2 === 1);
-  assert.deepEqual(hits(`fatal "it's  a.b" NOT (debug OR x) time*out`, "FATAL debug x it's a.b it's axb timed_out"), ["FATAL", "it's a.b", "time", "out"]);
-  assert.deepEqual(hits("NOT debug (a) \\d", "debug a \\d 1"), ["a", "\\d"]);
-  for (const pattern of ["(a+)+$", "a*a*a*b", "\\s+\\s+x", "a\\s+\\s+x", "[", "\\"]) assert.equal(hitsOf([`regexp_like(m, '${pattern}', 'i')`]), undefined, pattern);
+test("hits are plain texts, so a link cannot make them slow", async () => {
+  const { hitsOf } = await load("events/search.ts");
+  const hits = (texts, text) => text.split(hitsOf(texts)).filter((_, i) => i % 2 === 1);
+  assert.deepEqual(hits(["fatal", "it's  a.b", "(a+)+$", "\\d", "a-/"], "FATAL it's a.b it's axb aaa (a+)+$ \\d 1 a-/"), ["FATAL", "it's a.b", "(a+)+$", "\\d", "a-/"]);
+  assert.equal(hitsOf([" "]), undefined);
 });
 
 test("a file proposes its stream's name", async () => {

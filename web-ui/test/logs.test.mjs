@@ -37,7 +37,7 @@ test("a user finds an exception by two words in any case, reads its stack trace 
   assert.ok((await message.boundingBox()).width > 550, "the message has the room that is left");
   await page.getByLabel("Search", { exact: true }).fill("sockettimeout ILLEGALSTATE");
   await page.getByRole("button", { name: "Show as SQL" }).click();
-  await page.getByText("As SQL: json_regexp_like(_value, 'sockettimeout', 'i') AND json_regexp_like(_value, 'ILLEGALSTATE', 'i')").waitFor();
+  await page.getByText(/^As SQL: .*sockettimeout.* AND .*ILLEGALSTATE/).waitFor();
   await onPhoneAndLaptop(page, "logs");
   await page.getByLabel("Search", { exact: true }).press("Enter");
   await listed(page, 1);
@@ -164,7 +164,7 @@ test("deleting by words shows the SQL and some of the events, and removes only t
   await search(page, "ANN");
   await page.getByRole("button", { name: "More actions" }).click();
   await page.getByRole("button", { name: "Delete these events" }).click();
-  await page.getByText("DELETE FROM mail WHERE json_regexp_like(_value, 'ANN', 'i')").waitFor();
+  await page.getByText("DELETE FROM mail WHERE search('ANN')").waitFor();
   await page.locator(".samples li", { hasText: "WARN sent to Ann" }).waitFor();
   assert.equal(await page.locator(".samples li").count(), 2);
   await onPhoneAndLaptop(page, "logs-delete");
@@ -195,12 +195,13 @@ test("the errors of a pino log: their patterns, a stack trace, a download, a til
   const page = await tab(`${node.url}/s/api`, { size: { width: 1440, height: 900 }, zone: "Asia/Kolkata" });
   const button = (name) => page.getByRole("button", { name, exact: true });
   await button("error 33").waitFor();
-  assert.deepEqual(await page.locator(".tail-head button").allTextContents(), ["level", "msg", "other fields"]);
+  assert.deepEqual(await page.locator(".tail-head button:not(.time)").allTextContents(), ["level", "msg", "other fields"]);
   await search(page, "level:error");
   await page.getByText("33 events match").waitFor();
   await page.reload();
   assert.equal(await page.getByLabel("Search", { exact: true }).inputValue(), "level:error");
 
+  await button("More actions").click();
   await button("Download").click();
   const csv = (await saved(page, () => page.getByRole("button", { name: /^CSV/ }).click())).text.split("\r\n");
   assert.equal(csv.length, 35);
@@ -228,9 +229,11 @@ test("the errors of a pino log: their patterns, a stack trace, a download, a til
   await page.getByRole("option", { name: /query 302/ }).waitFor();
   assert.equal(await page.getByRole("option", { name: /another error/ }).count(), 0);
 
+  await button("More actions").click();
   await button("Open in SQL").click();
   await page.locator(".grid-table").getByText("query 302 failed after 1s", { exact: true }).waitFor();
   await page.goBack();
+  await button("More actions").click();
   await button("Add to dashboard").click();
   await page.getByLabel("Name of the new dashboard").fill("Errors");
   await button("Add").click();
@@ -257,6 +260,7 @@ test("a download has every match once, also beyond a result's rows, and one that
   const lines = Array.from({ length: 10_050 }, (_, n) => `{"ts":"2026-01-31T18:00:00.00000${n % 3}Z","n":${n},"id":1712238412889623552}`);
   await node.send("many", lines);
   const page = await tab(`${node.url}/s/many`, { expectErrors: true });
+  await page.getByRole("button", { name: "More actions" }).click();
   await page.getByRole("button", { name: "Download" }).click();
   const ndjson = () => page.getByRole("button", { name: /^NDJSON/ }).click();
   assert.deepEqual((await saved(page, ndjson)).text.trimEnd().split("\n").sort(), lines.sort());
@@ -272,6 +276,7 @@ test("a download has the event time's own column, and a search that fails as SQL
   await node.sql("CREATE STREAM visits (day DATE, note TEXT, EVENT TIME day)");
   await node.send("visits", [{ day: "2026-03-05", note: "room=[4], late" }]);
   const page = await tab(`${node.url}/s/visits`, { expectErrors: true });
+  await page.getByRole("button", { name: "More actions" }).click();
   await page.getByRole("button", { name: "Download" }).click();
   const csv = (await saved(page, () => page.getByRole("button", { name: /^CSV/ }).click())).text;
   assert.match(csv, /^\uFEFF_time,note,day,_value\r\n.*late",2026-03-05,"/);

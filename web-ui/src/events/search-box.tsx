@@ -3,12 +3,12 @@ import { useComputed, useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useId, useLayoutEffect, useRef } from "preact/hooks";
 import { count } from "../base/format.ts";
-import { ident, tokens, useResource } from "../server/api.ts";
+import { get, ident, tokens, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { Icon } from "../ui/icons.tsx";
 import { type Field, literal, wholeText } from "./fields.ts";
 import { eventsName, words } from "./scope.ts";
-import { explain, hitsOf, searchWord, type Term } from "./search.ts";
+import { filterSql, hitsOf, searchIn, searchWord } from "./search.ts";
 
 const offersMost = 8;
 const sampledEvents = 2000;
@@ -18,6 +18,22 @@ interface Offer {
   label: string;
   note: string;
   text: string; // replaces the term that is being typed
+}
+
+interface Term {
+  text: string;
+  field: string | null;
+  negated: boolean;
+  meaning: string; // without the negation
+  highlight: string[];
+  warning: string | null;
+  suggestion: string | null; // a field with a similar name
+}
+
+async function explain(stream: string, typed: string, fields: Field[], signal: AbortSignal): Promise<{ sql: string; terms: Term[] }> {
+  const search = searchIn(typed, fields);
+  if (!search) return { sql: typed ? filterSql(typed, fields) : "TRUE", terms: [] };
+  return get(`/v1/streams/${encodeURIComponent(stream)}/search?q=${encodeURIComponent(search)}`, { signal });
 }
 
 // Loads once `key` has stopped changing. Until then the previous result stays, and `isCurrent` is false.

@@ -1,27 +1,11 @@
 // The search box takes a search or a SQL condition. The page only decides which it is: the server reads searches.
-import { get } from "../server/api.ts";
 import { type Field, literal } from "./fields.ts";
-
-export interface Term {
-  text: string;
-  field: string | null;
-  negated: boolean;
-  meaning: string; // without the negation
-  highlight: string[];
-  warning: string | null;
-  suggestion: string | null; // a field with a similar name
-}
-
-export interface Explained {
-  sql: string;
-  terms: Term[];
-}
 
 const quotedText = /"(?:[^"\\]|\\.)*"|(?<!\w)'(?:[^']|'')*'|[“”„][^“”„"]+[“”]/g;
 const sqlSigns = /[=<>]|(?<![\w.])(?!(AND|OR|NOT)\()\w+\(|\b(IS (NOT )?(NULL\b|TRUE\b|FALSE\b|DISTINCT\b|['\d])|(I?LIKE|GLOB|REGEXP) ?'|IN ?\(|BETWEEN ('|-?\d|ago\())/i;
 // A single colon, a URL's path with a query, or a /regular expression/.
 const searchSigns = /(?<!:):(?!:)|(^|\s)\/\S*\?|(^|[\s(])\/\S[^/]*\/($|[\s)])/;
-const comparison = /([\p{L}_@][\p{L}\d_.@-]*)\s*(?:<>|[!<>]?=|<|>)\s*("[^"]*"|'(?:[^']|'')*'|[\p{L}\d_./-]+)/gu;
+const comparison = /([\p{L}_@][\p{L}\d_.@-]*)(?<!-\d+)\s*(?:<>|[!<>]?=|<|>)\s*("[^"]*"|'(?:[^']|'')*'|[\p{L}\d_./-]+)/gu;
 
 // Recognizes plain comparisons that would fail as SQL: without AND between them, with a text that lacks single quotes, or
 // of a field that is not a column.
@@ -33,7 +17,7 @@ function areTerms(typed: string, fields: Field[]): boolean {
   return /=[\s-]+=/.test(outline) || [...typed.matchAll(comparison)].some(([, name, value]) => !isColumn(name!) || !isSqlValue(value!));
 }
 
-export function isSql(typed: string, fields: Field[]): boolean {
+function isSql(typed: string, fields: Field[]): boolean {
   const words = typed.split(/[\s()]+/).filter((word) => !/^(|NOT|AND|OR)$/i.test(word));
   if (words.length > 0 && words.every((word) => fields.some((f) => f.type === "BOOLEAN" && f.sql === word))) return true;
   const bare = typed.replace(quotedText, (text) => (text.startsWith("'") ? "''" : '""'));
@@ -44,22 +28,18 @@ export const phraseOf = (text: string) => `"${text.replace(/["\\]/g, "\\$&")}"`;
 export const searchWord = (text: string) => (/^[\p{L}\d_@][\p{L}\d_.@-]*$/u.test(text) && !/^(and|or|not)$/i.test(text) ? text : phraseOf(text));
 export const plainPattern = (text: string) => text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&");
 
-// A heading such as `Country name` may begin the box without its quotes.
-function withQuotedHeading(typed: string, fields: Field[]): string {
-  const field = fields.find((f) => searchWord(f.name) !== f.name && typed.startsWith(f.name) && /^\s*[:=<>!]/.test(typed.slice(f.name.length)));
-  return field ? `${phraseOf(field.name)}:${typed.slice(field.name.length).replace(/^\s*:?\s*([<>!=]*)\s*/, "$1")}` : typed;
+// Returns the search, or undefined for SQL. A heading such as `Country name` may begin it without quotes.
+export function searchIn(typed: string, fields: Field[]): string | undefined {
+  const heading = fields.find(({ name }) => searchWord(name) !== name && typed.startsWith(name) && /^\s*[:=<>!]/.test(typed.slice(name.length)))?.name;
+  if (heading) return `${phraseOf(heading)}:${typed.slice(heading.length).replace(/^\s*:?\s*([<>!=]*)\s*/, "$1")}`;
+  return isSql(typed, fields) ? undefined : typed;
 }
 
-// Returns the condition for what was typed. `relation` names the stream in a join.
+// Returns the condition for what was typed. SQL may begin with a field that is not a column. `relation` names the stream in a join.
 export function filterSql(typed: string, fields: Field[], relation?: string): string {
-  const text = withQuotedHeading(typed, fields);
-  return isSql(text, fields) ? text : `search(${literal(text)}${relation ? `, ${relation}` : ""})`;
-}
-
-export async function explain(stream: string, typed: string, fields: Field[], signal: AbortSignal): Promise<Explained> {
-  const text = withQuotedHeading(typed, fields);
-  if (text === "" || isSql(text, fields)) return { sql: text || "TRUE", terms: [] };
-  return get<Explained>(`/v1/streams/${encodeURIComponent(stream)}/search?q=${encodeURIComponent(text)}`, { signal });
+  const search = searchIn(typed, fields);
+  if (search !== undefined) return `search(${literal(search)}${relation ? `, ${relation}` : ""})`;
+  return typed.replace(/^[\w.@]+(?=[\s=<>!])/, (name) => fields.find((f) => f.name === name && !f.isColumn)?.sql ?? name);
 }
 
 // Returns what to highlight. Only plain texts are used, because a link can have any pattern, and the browser's regular
