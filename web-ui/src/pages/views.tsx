@@ -134,7 +134,7 @@ function None() {
         <pre>{statement}</pre>
         <Copy text={statement} />
       </div>
-      {stream && <Link to={sqlPath(statement)} class="button">Open in SQL</Link>}
+      {stream && <Link to={sqlPath(statement)} class="button primary">Open in SQL</Link>}
     </Empty>
   );
 }
