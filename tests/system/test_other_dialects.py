@@ -1,6 +1,6 @@
 """Statements as people write them for other systems: each refusal or notice names a way out, and that way works."""
 from harness import Server, wait_for
-from test_postgres_changes import notices_of
+from test_postgres_changes import failure, notices_of
 from test_postgres_port import PostgresServer, connect
 
 TRIPS = "CREATE STREAM trips (car TEXT, km INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1"
@@ -84,3 +84,39 @@ def test_other_dialects_a_view_names_its_differences_from_postgres() -> None:
             assert len(told) == (notice is not None) and all(notice in one for one in told), (select, notices)
         assert session.execute("SELECT km FROM v1").fetchall() == [(3,)]
         assert session.execute("SELECT n FROM v6 WHERE d = '2024-01-02'").fetchall() == [(2,)]
+
+
+def test_other_dialects_each_named_form_gives_a_view_the_value_of_the_session() -> None:
+    with PostgresServer() as server, connect(server.postgres, options="-c TimeZone=Asia/Tokyo") as session:
+        notices = notices_of(session)
+        server.sql("CREATE STREAM s (qty INTEGER, r REAL, t TEXT, j JSON, ts TIMESTAMP, EVENT TIME ts)")
+        server.sql("INSERT INTO s VALUES " + ", ".join(
+            f"""({qty}, 2.75, 'ab', '{{"n":{8 + qty}}}', '2024-01-01T17:00:00Z')""" for qty in (1, 2, 2, 2)))
+
+        def create(select: str) -> list[str]:
+            session.execute("DROP MATERIALIZED VIEW IF EXISTS v")
+            notices.clear()
+            session.execute(f"{VIEW} AS {select}")
+            return [one for one in notices if one.startswith("its ")]
+
+        for around, part in [
+                ("{} AS x FROM s", "sum(qty) / count(*)"), ("{} AS x FROM s", "100 * coalesce(sum(qty), 0) / 8"),
+                ("{} AS x FROM (SELECT sum(qty) AS total FROM s) q", "total / 2"), ("sum({}) AS x FROM s", "r % 2"),
+                ("sum({}) AS x FROM s", "CAST(r AS INTEGER)"), ("count(*) AS x FROM s WHERE {}", "t LIKE 'A%'"),
+                ("max({}) AS x FROM s", "ts::date"), ("max({}) AS x FROM s", "extract(hour FROM ts)"),
+                ("max({}) AS x FROM s", "date_trunc('month', ts)"), ("{} AS x FROM s", "max(j ->> 'n')"),
+                ("max({}::text) AS x FROM s", "(qty > 1)")]:
+            select = "SELECT " + around
+            wanted = session.execute(select.format(part)).fetchall()
+            [told] = create(select.format(part))
+            assert told.startswith(f"its {part} "), told
+            assert session.execute("TABLE v", prepare=False).fetchall() != wanted, told
+            assert create(select.format(told.split(" write ")[1])) == [], told
+            assert session.execute("TABLE v", prepare=False).fetchall() == wanted, told
+
+        session.execute("SET weir.strict = on")
+        windows = "SELECT window_start, {} AS x FROM TUMBLE(s, 1h) GROUP BY 1 LATENESS 1m EMIT FINAL"
+        assert create(windows.format("sum(r) / count(*) + max(qty) / 2 + sum(qty)::numeric / 2")) == []
+        assert "sum(qty) * 1.0 / 2" in failure(session, f"{VIEW}2 AS " + windows.format("sum(qty) / 2"))
+        assert "offset" in failure(session, "CREATE STREAM v2 AS SELECT qty FROM s WHERE ts >= '2024-01-02'")
+        assert server.sql("SELECT name FROM sys.views") == [["v"]]

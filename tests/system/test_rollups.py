@@ -84,7 +84,7 @@ def test_rollups_are_the_same_on_three_nodes_over_a_leader_change():
 
 
 def kept_items(server, view):
-    return int(server.sql(f"EXPLAIN VIEW {view}")[-1][0].split("keep ")[1].split()[0])
+    return int(str(server.sql(f"EXPLAIN VIEW {view}")).split("its steps keep ")[1].split()[0])
 
 
 def test_rollups_keep_only_the_expired_value_that_can_win():

@@ -2,6 +2,7 @@
 import json
 import time
 
+import generated_ids
 import generated_joins
 import generated_streams
 from harness import Server, wait_for
@@ -74,7 +75,7 @@ def rows(server, view):
 
 def kept(server, view):
     """Returns how many rows and values its state has."""
-    return int(server.sql(f"EXPLAIN VIEW {view}")[-1][0].split()[-4])
+    return int(str(server.sql(f"EXPLAIN VIEW {view}")).split("its steps keep ")[1].split()[0])
 
 
 def with_clause(views):
@@ -87,6 +88,21 @@ def follow(views):
 
 def test_stream_joins_generated_views_equal_their_queries():
     follow(generated_streams.views(1, 60))
+
+
+def test_stream_joins_generated_views_with_ids_of_mixed_types_equal_their_queries():
+    def change_ids(server, seed, count):
+        for name, changed in generated_ids.changes(seed, count).items():
+            send(server, name, changed)
+
+    def define_ids(server, early):
+        for statement in generated_ids.SOURCES:
+            server.sql(statement)
+        change_ids(server, 0, 1)  # creates the streams
+        for name, select in early.items():
+            create(server, name, select)
+    views = generated_ids.views(1, 60)
+    follow_changes(with_clause(views), define_ids, change_ids, lambda ask, _: check(ask, views))
 
 
 def test_stream_joins_other_spellings_equal_their_queries():

@@ -139,7 +139,7 @@ def test_view_meaning_an_old_join_of_json_with_text_names_its_cure():
         assert "SEMANTICS 7 at its end" in warnings_of(server, f"CREATE {view} SEMANTICS 6")
         assert "SEMANTICS 7 at its end" in str(server.sql("EXPLAIN VIEW named"))
         assert rows(server, "named") == []
-        assert b"its SEMANTICS has changed" in server.sql_answer(f"CREATE OR REPLACE {view} SEMANTICS 7")[2]
+        assert b"its SEMANTICS has changed" in server.sql_answer(f"CREATE OR REPLACE {view} SEMANTICS 8")[2]
         wait_for(lambda: rows(server, "named") == [["a"]], "the new view is live")
         assert "warning" not in str(server.sql("EXPLAIN VIEW named"))
 

@@ -1,0 +1,29 @@
+-- An id from JSON or in a TEXT column has several spellings, and a join with a number finds them all.
+CREATE TABLE cu (id INTEGER PRIMARY KEY, g TEXT);
+CREATE TABLE codes (code TEXT PRIMARY KEY, q INTEGER);
+CREATE STREAM o (j JSON);
+INSERT INTO cu VALUES (3, 'a');
+INSERT INTO codes VALUES ('3', 10), ('03', 1);
+INSERT INTO o VALUES ('{"c":"3","q":10}'), ('{"c":3,"q":1}');
+CREATE MATERIALIZED VIEW joined AS SELECT g, sum(o.j ->> 'q') AS q FROM cu JOIN o ON cu.id = o.j ->> 'c' GROUP BY g;
+--> no warnings
+CREATE MATERIALIZED VIEW by_text AS SELECT g, sum(q) AS q FROM cu LEFT JOIN codes ON code = id GROUP BY g;
+CREATE MATERIALIZED VIEW correlated AS SELECT g, (SELECT sum(j ->> 'q') FROM o WHERE j ->> 'c' = cu.id) AS q FROM cu;
+SELECT a.q AS joined, b.q AS by_text, c.q AS correlated FROM joined a, by_text b, correlated c;
+--> joined | by_text | correlated
+--> 11     | 11      | 11
+
+-- An older view keeps its plan, and names the cure.
+CREATE MATERIALIZED VIEW older AS SELECT g, sum(q) AS q FROM cu JOIN codes ON code = id GROUP BY g SEMANTICS 7;
+--> warning: SEMANTICS 8 at its end
+CREATE OR REPLACE MATERIALIZED VIEW older AS
+  SELECT g, sum(q) AS q FROM cu JOIN codes ON code = id GROUP BY g SEMANTICS 8;
+SELECT q FROM older;
+--> q
+--> 11
+
+-- A derived stream looks up one row for each event.
+CREATE MATERIALIZED VIEW by_id AS SELECT j ->> 'c' AS c, count(*) AS n FROM o GROUP BY 1;
+CREATE STREAM visits (id INTEGER);
+CREATE STREAM enriched AS SELECT id, n FROM visits JOIN by_id ON c = id;
+--> warning: 3 and '3' are two keys
