@@ -96,6 +96,8 @@ SHARED_STATEMENTS = [
 ]
 # Only the new program knows these. They must wait for the new format.
 NEW_STATEMENTS = [
+    "ALTER MATERIALIZED VIEW {}sums ACCEPT DELETED EVENTS",
+    "CREATE MATERIALIZED VIEW {}listed AS SELECT json_agg(id ORDER BY id) AS ids FROM {}latest",
     "CREATE TABLE {}small (id INTEGER BITS 32 PRIMARY KEY)",
     "ALTER STREAM {}prices ADD COLUMN pieces INTEGER BITS 16",
     "CREATE STREAM {}visits (ts TIMESTAMP, EVENT TIME ts CLOCKS UNTRUSTED)",
