@@ -379,7 +379,8 @@ class Engine {
       if (this.ask.where === "" && before !== undefined && e.offset > before + 1) this.f.passed += e.offset - before - 1;
       this.last.set(e.partition, e.offset);
       if (this.stored.delete(idOf(e))) continue;
-      if (!this.ask.hasEventTime) e.timestamp_ms = Date.parse(e.append_time);
+      // During an upgrade, another shard's node may not send timestamps yet.
+      if (!this.ask.hasEventTime || e.timestamp_ms === undefined) e.timestamp_ms = Date.parse(e.append_time);
       this.ring.push(e);
       taken++;
     }
