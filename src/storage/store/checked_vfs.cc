@@ -5,6 +5,8 @@
 //                 not write these must not write to such a database.
 //   its log       Each frame has SQLite's own checksum, which SQLite itself only reads after a crash.
 //
+// On its way to the database, a page can also lose the old bytes that `secure_delete` leaves: see zero_unused().
+//
 // https://www.sqlite.org/fileformat2.html#checksum_algorithm
 #include "base/wire.h"
 #include "store/detail/vfs.h"
@@ -56,6 +58,38 @@ bool is_page_size(int size) {
     return size >= 512 && std::has_single_bit(static_cast<unsigned>(size));
 }
 
+// https://www.sqlite.org/fileformat2.html#pointer_map_or_ptrmap_pages
+bool is_pointer_map(sqlite3_int64 number, int page_bytes) {
+    if (number < 2) return false;
+    const sqlite3_int64 lock_page = (1 << 30) / page_bytes + 1, apart = (page_bytes - checksum_reserve_bytes) / 5 + 1;
+    const sqlite3_int64 map = (number - 2) / apart * apart + 2;
+    return number == (map == lock_page ? map + 1 : map);
+}
+
+// When SQLite balances a B-tree, copies of the moved rows stay in the gap and in the free blocks of its pages.
+//
+// Such a page begins with 2, 5, 10 or 13. Pointer maps are known by their numbers. Overflow and free-list pages begin
+// with zeros or a page number, whose first byte is 0 or 1 up to zeroed_pages_max. So no other page is ever changed.
+// https://www.sqlite.org/fileformat2.html#b_tree_pages
+void zero_unused(char* page, int size, sqlite3_int64 offset) {
+    const int head = offset == 0 ? 100 : 0, end = size - checksum_reserve_bytes;
+    const bool is_interior = page[head] == 2 || page[head] == 5, is_leaf = page[head] == 10 || page[head] == 13;
+    if (!(is_interior || is_leaf) || is_pointer_map(offset / size + 1, size)) return;
+    const auto number_at = [page](int at) {
+        return static_cast<std::uint8_t>(page[at]) << 8 | static_cast<std::uint8_t>(page[at + 1]);
+    };
+    const int gap = head + (is_leaf ? 8 : 12) + 2 * number_at(head + 3);
+    int done = number_at(head + 5);  // where the cells begin
+    if (gap > done || done > end) return;
+    std::fill(page + gap, page + done, '\0');
+    // A free block is: next u16 | size u16 | unused.
+    for (int block = number_at(head + 1); block >= done && block + 4 <= end; block = number_at(block)) {
+        done = block + number_at(block + 2);
+        if (done < block + 4 || done > end) return;
+        std::fill(page + block + 4, page + done, '\0');
+    }
+}
+
 struct CheckedVfs : WrappingVfs {
     explicit CheckedVfs(const std::string& base_name) : WrappingVfs(base_name, &open) {
         szOsFile += static_cast<int>(sizeof(File));
@@ -63,7 +97,7 @@ struct CheckedVfs : WrappingVfs {
 
     // What SQLite holds for an open file; the file of `base` follows it.
     struct File : sqlite3_file {
-        bool is_log = false, has_checksums = false;
+        bool is_log = false, has_checksums = false, zeroes_unused = false;
         // Of the log: frames from here on belong to the open transaction, and may get their checksums at its commit.
         sqlite3_int64 uncommitted_at = no_offset;
         sqlite3_int64 commit_page_at = no_offset;
@@ -144,8 +178,9 @@ struct CheckedVfs : WrappingVfs {
         } else if (file.is_log && is_page_size(size) && offset != file.commit_page_at) {
             file.uncommitted_at = std::min(file.uncommitted_at, offset);
         } else if (!file.is_log && file.has_checksums && is_page_size(size)) {
-            const PageSum sum = sum_of_page(from, size, offset);
             file.page.assign(from, static_cast<std::size_t>(size) - sizeof(StoredPageSum));
+            if (file.zeroes_unused) zero_unused(file.page.data(), size, offset);
+            const PageSum sum = sum_of_page(file.page.data(), size, offset);
             file.page.append(bytes_of(beu32(sum.s1))).append(bytes_of(beu32(sum.s2)));
             bytes = file.page.data();
         }
@@ -153,9 +188,12 @@ struct CheckedVfs : WrappingVfs {
     }
 
     static int control(sqlite3_file* file, int operation, void* argument) {
-        if (operation != control_write_checksums)
+        if (operation == control_write_checksums)
+            static_cast<File*>(file)->has_checksums = true;
+        else if (operation == control_zero_unused)
+            static_cast<File*>(file)->zeroes_unused = *static_cast<const bool*>(argument);
+        else
             return pass<&sqlite3_io_methods::xFileControl>(file, operation, argument);
-        static_cast<File*>(file)->has_checksums = true;
         return SQLITE_OK;
     }
 

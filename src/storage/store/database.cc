@@ -52,11 +52,16 @@ void write_checksums(sqlite3* db) {
     CHECK(sqlite3_file_control(db, "main", detail::control_write_checksums, nullptr) == SQLITE_OK);
 }
 
-Status write_copy(sqlite3* source, const std::string& path, const std::string& vfs, bool has_checksums) {
+void set_zeroes_unused(sqlite3* db, bool is_on) {
+    CHECK(sqlite3_file_control(db, "main", detail::control_zero_unused, &is_on) == SQLITE_OK);
+}
+
+Status write_copy(sqlite3* source, const std::string& path, const std::string& vfs, bool has_checksums, bool erases) {
     const Connection target = TRY(detail::open_connection(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, vfs));
     TRY(detail::execute(target.get(),
                         "PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=OFF; PRAGMA synchronous=OFF"));
     if (has_checksums) write_checksums(target.get());
+    set_zeroes_unused(target.get(), erases);  // pages from the log still have their old bytes
     sqlite3_backup* backup = sqlite3_backup_init(target.get(), "main", source, "main");
     if (backup == nullptr) return error_of(target.get(), sqlite3_errcode(target.get()), "copy to " + path);
     const int code = sqlite3_backup_step(backup, -1);
@@ -107,6 +112,7 @@ class SqliteDatabase final : public Database {
         }
         page_size.reset();  // while a statement runs, no function takes the place of SQLite's own
         look_at_file();
+        TRY(follow_header());
         return register_functions(db, nullptr);
     }
 
@@ -120,7 +126,8 @@ class SqliteDatabase final : public Database {
     Status begin() override { return detail::execute(db_.get(), "BEGIN IMMEDIATE"); }
 
     Status commit(bool durable) override {
-        Status done = detail::execute(db_.get(), "COMMIT");
+        Status done = end_erasure_if_too_large();
+        if (done) done = detail::execute(db_.get(), "COMMIT");
         if (!done) rollback();
         return done && durable ? sync_log() : done;
     }
@@ -162,7 +169,7 @@ class SqliteDatabase final : public Database {
 
     Result<std::function<Status()>> pin_copy(const std::string& path) override {
         if (is_exclusive_) {  // there can be no second connection
-            TRY(write_copy(db_.get(), path, plain_vfs_->name, has_checksums_));
+            TRY(write_copy(db_.get(), path, plain_vfs_->name, has_checksums_, erases_));
             return std::function<Status()>([] { return Status(); });
         }
         // Through SQLite, because closing any other descriptor of the file would release this process's locks on it.
@@ -172,9 +179,10 @@ class SqliteDatabase final : public Database {
                                               [vfs = plain_vfs_](sqlite3* db) { sqlite3_close_v2(db); });
         sqlite3_busy_timeout(reader.get(), busy_timeout_ms);
         TRY(detail::execute(reader.get(), "BEGIN; SELECT count(*) FROM sqlite_schema"));
-        return std::function<Status()>([reader, path, vfs = plain_vfs_, has_checksums = has_checksums_] {
-            return write_copy(reader.get(), path, vfs->name, has_checksums);
-        });
+        return std::function<Status()>(
+            [reader, path, vfs = plain_vfs_, has_checksums = has_checksums_, erases = erases_] {
+                return write_copy(reader.get(), path, vfs->name, has_checksums, erases);
+            });
     }
 
     bool has_checksums() const override { return has_checksums_; }
@@ -194,7 +202,36 @@ class SqliteDatabase final : public Database {
         return done;
     }
 
+    Status rewrite_for_erasure(std::uint64_t free_bytes) override {
+        TRY(exec("PRAGMA secure_delete=ON; PRAGMA auto_vacuum=INCREMENTAL"));
+        Status done = rewrite(free_bytes);
+        if (!done && !can_shrink_) TRY(exec("PRAGMA auto_vacuum=NONE"));  // or a later rewrite() would switch it on
+        TRY(follow_header());
+        return done;
+    }
+
+    bool can_shrink() const override { return can_shrink_; }
+    bool erases_in_place() const override { return erases_; }
+
   private:
+    // The header records rewrite_for_erasure() as its auto_vacuum, in the same commit. An application_id records that
+    // the file has been too large since.
+    Status follow_header() {
+        can_shrink_ = has_checksums_ && TRY(integer("PRAGMA auto_vacuum")) != 0;
+        erases_ = can_shrink_ && TRY(integer("PRAGMA application_id")) == 0;
+        TRY(exec(erases_ ? "PRAGMA secure_delete=ON" : "PRAGMA secure_delete=OFF"));
+        set_zeroes_unused(db_.get(), erases_);
+        return end_erasure_if_too_large();
+    }
+
+    // Before a checkpoint can see a page number that checked_vfs.cc would mistake.
+    Status end_erasure_if_too_large() {
+        if (!erases_ || TRY(integer("PRAGMA page_count")) < detail::zeroed_pages_max) return {};
+        erases_ = false;
+        set_zeroes_unused(db_.get(), false);
+        return exec("PRAGMA application_id=1");
+    }
+
     // Only checkpoints change its size.
     void look_at_file() {
         sqlite3_file* file = nullptr;
@@ -222,7 +259,7 @@ class SqliteDatabase final : public Database {
     std::shared_ptr<const detail::WrappingVfs> plain_vfs_;  // does not wait for room
     std::optional<detail::PatientVfs> vfs_;                 // none: nobody waits for room
     Connection db_;
-    bool is_exclusive_ = false, has_checksums_ = false;
+    bool is_exclusive_ = false, has_checksums_ = false, can_shrink_ = false, erases_ = false;
     std::uint64_t page_bytes_ = 4096;
     std::uint64_t file_bytes_ = 0;
 };

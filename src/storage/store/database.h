@@ -57,6 +57,12 @@ class Database {
     virtual Status exec(const std::string& sql) = 0;  // DDL and friends; several statements
     virtual Result<std::unique_ptr<Statement>> prepare(std::string_view sql) = 0;
     Status run(std::string_view sql, const auto&... parameters) { return TRY(prepare(sql))->run(parameters...); }
+    // Returns the first value of the first row, or 0 without a row.
+    Result<std::int64_t> integer(std::string_view sql, const auto&... parameters) {
+        const std::unique_ptr<Statement> statement = TRY(prepare(sql));
+        TRY(statement->run(parameters...));
+        return statement->column(0).integer;
+    }
     virtual Status begin() = 0;  // IMMEDIATE
     // `durable`: synchronous=FULL for this commit (syncs SQLite's log whatever readers do). After an error the
     // transaction is rolled back. Errors: disk_full, io.
@@ -80,6 +86,11 @@ class Database {
     // Version 0.2 must not write to it afterwards. Outside of a transaction. Errors: io, corrupt; disk_full if it needs
     // more than `free_bytes`.
     virtual Status rewrite(std::uint64_t free_bytes) = 0;
+    // As rewrite(). From then on the file can_shrink() and erases_in_place(), and version 0.5 must not write to it.
+    virtual Status rewrite_for_erasure(std::uint64_t free_bytes) = 0;
+    virtual bool can_shrink() const = 0;  // by PRAGMA incremental_vacuum
+    // Whether the file has no bytes of deleted rows once SQLite's log is empty. That ends when it reaches 128 GiB.
+    virtual bool erases_in_place() const = 0;
     static std::string engine_version();  // "3.40.1"
 };
 

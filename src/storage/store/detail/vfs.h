@@ -34,6 +34,10 @@ constexpr int checksum_reserve_bytes = 12;
 // For sqlite3_file_control(): the pages of this database have room for checksums. The header in the file may say so
 // only later, because a checkpoint can write other pages before the first one.
 constexpr int control_write_checksums = 0x77656972;
+// The same, with a pointer to a bool: whether the unused bytes of B-tree pages are written as zeros. The database must
+// have checksums and pointer maps, and must never have had zeroed_pages_max pages.
+constexpr int control_zero_unused = control_write_checksums + 1;
+constexpr std::int64_t zeroed_pages_max = (1 << 25) - 1;
 
 // Its writes wait for room. A commit that finds the disk full is rolled back, and its rows stand nowhere else: so what
 // found no room is written again once there is some. Owner: the thread of the connection that is open on it.
