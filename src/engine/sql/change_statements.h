@@ -96,9 +96,10 @@ struct DeleteRows : RowChange {
     std::string condition;                // over the target alone: WHERE, and with USING an EXISTS around it
     std::int64_t condition_position = 0;  // added to a position in its WHERE, it gives the one in the statement
     bool cascade = false;
-    bool is_explained = false;  // EXPLAIN DELETE only counts
-    bool forgets_ids = false;   // FORGET IDS: the events can be sent again
-    bool allows_stale = false;  // ALLOW STALE: what it reads may have any health
+    bool is_explained = false;   // EXPLAIN DELETE only counts
+    bool forgets_ids = false;    // FORGET IDS: the events can be sent again
+    bool allows_stale = false;   // ALLOW STALE: what it reads may have any health
+    bool keeps_history = false;  // KEEP HISTORY: it changes rows, and erases nothing
 };
 
 // Reads the name and FORGET IDS of a DELETE that without_literals() has recorded. Such a text may not parse, as with

@@ -3,7 +3,7 @@
 //   INSERT INTO target [AS alias] [(columns)] rows or query [ON CONFLICT ...] [RETURNING items]
 //   UPDATE target [alias] SET assignments [FROM tables] [WHERE condition] [RETURNING items]
 //   [EXPLAIN] DELETE FROM target [alias] [USING tables] [WHERE condition] [CASCADE] [FORGET IDS] [ALLOW STALE]
-//       [RETURNING items]
+//       [KEEP HISTORY] [RETURNING items]
 //   TRUNCATE target [CASCADE]
 //   SELECT items FROM target [alias] [WHERE condition] [ORDER BY ...] [LIMIT ...] FOR UPDATE
 #pragma once
@@ -55,7 +55,7 @@ struct Change {
     OnConflict on_conflict = OnConflict::unsaid;
     std::vector<std::string> conflict_key = {};
     // Of a DELETE:
-    bool is_explained = false, cascades = false, forgets_ids = false, allows_stale = false;
+    bool is_explained = false, cascades = false, forgets_ids = false, allows_stale = false, keeps_history = false;
 };
 
 // Skipped rows have only their spans. That is enough to divide an INSERT that is too long for one tree.

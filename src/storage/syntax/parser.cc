@@ -516,7 +516,10 @@ class Parser {
             out.cascades = out.cascades || take("CASCADE");
             out.forgets_ids = out.forgets_ids || take_both("FORGET", "IDS");
             out.allows_stale = out.allows_stale || take_both("ALLOW", "STALE");
+            out.keeps_history = out.keeps_history || take_both("KEEP", "HISTORY");
         }
+        if (out.keeps_history && (out.cascades || out.forgets_ids || out.is_explained))
+            fail(at_, "KEEP HISTORY only removes rows, so it cannot be combined with CASCADE, FORGET IDS or EXPLAIN");
         if (out.is_explained && sees("RETURNING")) fail(at_, "EXPLAIN DELETE has no RETURNING");
         returning(out);
     }

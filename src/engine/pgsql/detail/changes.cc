@@ -160,7 +160,7 @@ std::string Translator::deletion(const Change& change, const Relation& target, S
     return concat(change.is_explained ? "EXPLAIN " : "", "DELETE FROM ", syntax::quoted_name(target.name), tables,
                   change.where == nullptr ? " WHERE true" : where_clause(change.where, scope),
                   cascades ? " CASCADE" : "", change.forgets_ids ? " FORGET IDS" : "",
-                  change.allows_stale ? " ALLOW STALE" : "");
+                  change.allows_stale ? " ALLOW STALE" : "", change.keeps_history ? " KEEP HISTORY" : "");
 }
 
 // A bare `user` is the session's user, so `user <> 'ann'` is true for every row.

@@ -155,6 +155,7 @@ class RowChangeReader {
         out.is_explained = change_.is_explained;
         out.forgets_ids = change_.forgets_ids;
         out.allows_stale = change_.allows_stale;
+        out.keeps_history = change_.keeps_history;
         return out;
     }
 

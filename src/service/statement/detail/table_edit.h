@@ -37,7 +37,7 @@ Outcome merge_into_table(const Run& run, const sql::Insert& insert, std::string 
                          query::QueryLog::Running& listed);
 // Whether the DELETE is an edit. Any other erases the rows with their history (delete.cc).
 inline bool keeps_history(const Request& request, const sql::DeleteRows& deletion) {
-    return !deletion.is_explained && (request.held != nullptr || !deletion.returning.empty());
+    return !deletion.is_explained && (deletion.keeps_history || request.held != nullptr || !deletion.returning.empty());
 }
 Outcome delete_table_rows(const Run& run, const sql::DeleteRows& deletion);
 

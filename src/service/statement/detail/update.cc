@@ -21,7 +21,7 @@ Error not_a_table(const Run& run, const TableEdit& edit, const std::string& name
     if (!run.request.holds_edits)
         return Error{Errc::unsupported,
                      "DELETE has RETURNING only for the rows of a declared table, and without CASCADE or FORGET IDS: "
-                     "run a SELECT with the same condition first"};
+                     "run a SELECT with the same condition first. KEEP HISTORY also needs a declared table"};
     return with_reason(
         Reason::needs_autocommit,
         {Errc::invalid_argument,
@@ -123,7 +123,7 @@ Outcome delete_table_rows(const Run& run, const sql::DeleteRows& deletion) {
     TRY(edited_table(run, edit));
     Outcome outcome =
         with_result(run, deletion, "deleted", [&edit](const Run& writing) { return run_listed_edit(writing, edit); });
-    if (outcome.summary && outcome.summary.value().rows > 0)
+    if (outcome.summary && outcome.summary.value().rows > 0 && !deletion.keeps_history)
         outcome.summary.value().warnings.emplace_back(
             "this DELETE erases no history: the table's earlier changes still have the rows. To erase those, use "
             "DELETE ... CASCADE, outside a transaction and without RETURNING");
