@@ -7,6 +7,7 @@
 #include "target/postgres_values.h"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,9 +21,10 @@ struct PostgresColumn {
     // Of these, messages have only is_key, which is then true for each column of the REPLICA IDENTITY:
     std::string type_name = {};  // for PostgresType::named()
     bool is_key = false;
-    std::int32_t number = 0;       // a column that is dropped and added again gets another
-    std::uint32_t altered_by = 0;  // the transaction that last changed its definition
-    bool has_missing = false;      // rows that are older than the column have a value in it
+    std::int32_t number = 0;                  // a column that is dropped and added again gets another
+    std::uint32_t altered_by = 0;             // the transaction that last changed its definition
+    bool has_missing = false;                 // rows that are older than the column have a value in it
+    std::optional<std::string> missing = {};  // that value as text, if all partitions have the same
 };
 
 // A table or all tables of a schema, as CREATE SOURCE names them.

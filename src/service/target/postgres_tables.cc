@@ -144,7 +144,9 @@ SELECT attname, atttypid, atttypmod, attnum, attgenerated <> '', (
   EXISTS (SELECT FROM leaves JOIN pg_attribute m ON m.attrelid = leaves.oid WHERE m.attname = a.attname AND m.atthasmissing),
   $3 = '' OR attnum = ANY (nullif($3, '')::int2[]), (
   WITH RECURSIVE types(id) AS (SELECT atttypid UNION SELECT typbasetype FROM types JOIN pg_type ON oid = id)
-  SELECT bool_or(typtype = 'e' OR typname = 'citext') FROM types JOIN pg_type ON oid = id)
+  SELECT bool_or(typtype = 'e' OR typname = 'citext') FROM types JOIN pg_type ON oid = id), (
+  SELECT '=' || min(array_to_string(m.attmissingval, '')) FROM leaves JOIN pg_attribute m ON m.attrelid = leaves.oid
+  WHERE m.attname = a.attname HAVING bool_and(m.atthasmissing) AND count(DISTINCT m.attmissingval::text) = 1)
 FROM pg_attribute a WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum)sql";
 
 // The type below domains; of an array, "_" and that of its elements. An array of boxes has no commas, and stays text.
@@ -251,7 +253,7 @@ Status PostgresReader::describe_in_snapshot(PostgresTable& table, const std::str
     }
     const Texts cells = TRY(sql_->run(concat(with_leaves, select_source_columns), {id, identity, column_list}));
     std::map<int, std::size_t> key;  // by place
-    for (std::size_t at = 0; at + 10 <= cells.size(); at += 10) {
+    for (std::size_t at = 0; at + 11 <= cells.size(); at += 11) {
         const std::string* const row = &cells[at];
         const auto type_id = leading_number<std::uint32_t>(row[1]);
         const bool is_generated = row[4] == "t", is_key = !row[5].empty();
@@ -271,6 +273,7 @@ Status PostgresReader::describe_in_snapshot(PostgresTable& table, const std::str
         table.columns.push_back({row[0], type_id, leading_number<std::int32_t>(row[2]), TRY(type_name(type_id)), is_key,
                                  leading_number<std::int32_t>(row[3]), leading_number<std::uint32_t>(row[6]),
                                  row[7] == "t"});
+        if (!row[10].empty()) table.columns.back().missing = row[10].substr(1);
     }
     if (!table.fault.empty()) return {};
     for (const auto& [place, column] : key)

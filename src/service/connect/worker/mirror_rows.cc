@@ -105,6 +105,9 @@ void MirrorRows::read(const target::PostgresRow& row, const Cells& cells, Member
         if (row.empty() || f >= source_columns_.size()) continue;
         const int at = cells[source_columns_[f]];
         target::PostgresCell cell = at < 0 ? target::PostgresCell() : row[static_cast<std::size_t>(at)];
+        // The change is older than the column.
+        if (const auto& missing = table_.source.columns[source_columns_[f]].missing; at < 0 && missing)
+            cell = {State::text, *missing};
         if (fields_[f].trims) cell.text = cell.text.substr(0, cell.text.find_last_not_of(' ') + 1);
         if (cell.text == "null" && fields_[f].type.kind == target::PostgresType::Kind::json)
             table_.json_nulls.insert(table_.state.columns[source_columns_[f]].path);
