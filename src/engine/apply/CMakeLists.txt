@@ -17,6 +17,7 @@ room(apply LEVEL 5
           undo_step.cc undo.cc undo_resend.cc flows/restored.cc past_shard.cc past_objects.cc past_deletions.cc
           kinds/query_parameters.cc stored_sql.cc
           flows/waits.cc
+          upkeep.cc flows/row_layout.cc flows/stored_layout.cc
   DECODERS checkpoint.cc group_store.cc object_store.cc
   USES types base record schemas obs os log dedup store sql stream
   LIBS json)

@@ -7,6 +7,7 @@
 #include "apply/flows/build.h"
 #include "apply/purge.h"
 #include "apply/tables.h"
+#include "apply/upkeep.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "log/segment_file.h"
@@ -48,6 +49,7 @@ Applier::Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::Sta
       flows_(std::make_unique<Flows>(*this)),
       rewrites_(std::make_unique<Rewrites>(*this)),
       purge_(std::make_unique<Purge>(*this)),
+      upkeep_(std::make_unique<Upkeep>(*this)),
       ids_(std::make_unique<DedupIds>(*this)) {
     view_cache_->bytes_max = options_.views_cache_bytes;
 }
@@ -73,6 +75,10 @@ void Applier::assert_indexes() const {
 
 bool Applier::ids_are_damaged() const {
     return ids_->is_repairing();
+}
+
+bool Applier::frees_rows() const {
+    return upkeep_->is_freeing();
 }
 
 void Applier::want_repair() {
@@ -180,7 +186,8 @@ bool Applier::has_disk_space() {
     const auto free_bytes = disk_.free_bytes(options_.dir);
     // What changed of views is written to view.db, its log and the state store, each with pages around it.
     disk_space_needed_ = options_.disk_min_bytes == 0 ? 0 : database_->disk_space_for_log() + 6 * dirty_bytes();
-    const bool room = !free_bytes || free_bytes.value() >= disk_space_needed_;
+    free_bytes_ = free_bytes ? free_bytes.value() : UINT64_MAX;
+    const bool room = free_bytes_ >= disk_space_needed_;
     if (room != had_disk_space_) {
         had_disk_space_ = room;
         obs::log(room ? obs::Level::info : obs::Level::error, room ? "apply_goes_on" : "apply_waits_for_disk",
@@ -408,7 +415,8 @@ void Applier::drop_late_rows(const Stream& stream, PartitionNo partition, std::i
         write_later([this, removal](store::Database& database) -> Status {
             TRY(database.exec(removal));
             const auto count = TRY(database.prepare("SELECT changes()"));
-            if (TRY(count->step()) && count->column(0).integer > 0) purge_->note_removed();  // they had events' bytes
+            if (TRY(count->step()) && count->column(0).integer > 0)
+                purge_->note_removed_rows();  // they had events' bytes
             return {};
         });
     }
@@ -488,6 +496,7 @@ Result<std::int64_t> Applier::settle(bool force) {
         database_->hold_readers(false);  // nothing makes SQLite's log longer
         // An empty log gives back more room than the copy takes.
         if (recovered_ && database_->may_copy_log()) (void)TRY(database_->truncate_log());
+        if (recovered_ && !paused_) TRY(upkeep_->step(false));
         if (!writes_nothing) return 100'000;
     }
     database_->resume_log_copy();
@@ -508,6 +517,7 @@ Result<std::int64_t> Applier::settle(bool force) {
     if (recovered_ && !paused_ && std::erase_if(fields_->emptied(), is_sampled_again) > 0) unsettled_ = true;
     const std::int64_t build_due_us = recovered_ && builds_ > 0 && has_room ? TRY(flows_->run_builds()) : INT64_MAX;
     const bool is_migrating = recovered_ && has_room && !paused_ && TRY(flows_->migrate_slice());
+    if (recovered_ && has_room && !paused_) TRY(upkeep_->step(true));
     const std::int64_t rows_every_us = defers_rows() ? deferred_rows_us : options_.rows_every_us;
     if (unsettled_ &&
         (force || !answers_.empty() || late_bytes_ >= late_bytes_max || now_us - last_rows_us_ >= rows_every_us)) {
@@ -520,12 +530,13 @@ Result<std::int64_t> Applier::settle(bool force) {
             before_us + took_us + std::clamp<std::int64_t>(took_us * 2 - options_.rows_every_us, 0, rows_pause_us_max);
     }
     database_->resume_log_copy();  // under load, a table may keep a transaction open at all other times
+    if (recovered_ && has_room && !paused_ && options_.measures_sizes) TRY(upkeep_->measure());
     TRY(ids_->begin_job());
     const bool is_purging = recovered_ && has_room && TRY(purge_->step(now_us));
     if (recovered_ && !checkpoint_running_ && (!checkpoint_is_current() || is_copy_due())) {
         if (checkpoint_wanted_ || is_copy_due() || ids_->need_checkpoint() || database_->undo().needs_checkpoint() ||
             dirty_bytes() >= options_.checkpoint_dirty_bytes || log_bytes_ >= options_.checkpoint_log_bytes ||
-            now_us - last_checkpoint_us_ >= options_.checkpoint_every_us) {
+            now_us - last_checkpoint_us_ >= checkpoint_every_us()) {
             TRY(begin_checkpoint());
         }
     }
@@ -534,11 +545,19 @@ Result<std::int64_t> Applier::settle(bool force) {
     if (!has_room) return 100'000;
     if (is_migrating) return 0;
     if (build_due_us != INT64_MAX) return std::max<std::int64_t>(0, build_due_us - clock_.monotonic_us());
+    if (const auto due_us = upkeep_->due_in_us(); due_us && !paused_) return std::min(*due_us, rewrite_look_us);
     if (unsettled_) return std::max<std::int64_t>(1000, last_rows_us_ + rows_every_us - now_us);
     if (rewrites_->is_busy() || is_purging) return rewrite_look_us;
     if (!checkpoint_is_current())
-        return std::clamp<std::int64_t>(last_checkpoint_us_ + options_.checkpoint_every_us - now_us, 1000, 1'000'000);
+        return std::clamp<std::int64_t>(last_checkpoint_us_ + checkpoint_every_us() - now_us, 1000, 1'000'000);
     return 1'000'000;
+}
+
+// A checkpoint writes dozens of pages however little has changed, and a few events are replayed in no time.
+std::int64_t Applier::checkpoint_every_us() const {
+    const bool is_quiet = log_bytes_ < deferred_bytes_max && !changed_beside_log_ && removed_.empty() &&
+                          catalog_changed_.empty() && unlinks_.empty();
+    return std::max(options_.checkpoint_every_us, is_quiet ? options_.quiet_checkpoint_every_us : 0);
 }
 
 // Without room, nobody waits for readers that may still want the files.

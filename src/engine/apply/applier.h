@@ -106,6 +106,10 @@ struct ApplyOptions {
     std::size_t log_files_max = 4'096;     // written since the last checkpoint and open; more are synced between two
     std::uint64_t disk_reserve_bytes = 0;  // less free: the doors refuse events, so no rewrite may bring that about
     bool erases_leftovers = false;         // purge.h. False: each DELETE rewrites all stores, and nothing else does
+    std::size_t slice_rows = 4096;         // upkeep.h
+    bool measures_sizes = false;           // of tables and views, for _sizes
+    // In the place of checkpoint_every_us while only a few events come. 0: the same.
+    std::int64_t quiet_checkpoint_every_us = 0;
 };
 
 struct ApplyCounters {  // read by metrics
@@ -119,6 +123,7 @@ struct ApplyCounters {  // read by metrics
     std::atomic<std::uint64_t> stored{0}, duplicate{0}, dead_lettered{0}, refused{0};
     std::atomic<std::uint64_t> rewritten_index{0}, rewritten_segments{0}, removed_records{0}, rewrites_waiting{0};
     std::atomic<std::uint64_t> id_changes_waiting{0};  // streams
+    std::atomic<std::uint64_t> upkeep_slices{0};
 };
 
 // Rewrites some segments (detail/rewrites.h). It must be called once, and stops early if `may_go_on` says no.
@@ -229,6 +234,7 @@ class Applier {
     }
     // The entry at `index` frees disk space, once a checkpoint has it. Up to there, a lack of room stops only builds.
     void make_room(LogIndex index) { frees_at_ = index; }
+    bool frees_rows() const;  // view.db is giving room back, and may need a little for that
     // While nobody reads or watches, a few rows may wait for more: each row commit writes several pages.
     void defer_rows(bool may_defer) { may_defer_rows_ = may_defer; }
     bool defers_rows() const;
@@ -269,6 +275,7 @@ class Applier {
     class Purge;
     class Sections;
     class Undo;
+    class Upkeep;
     friend class PastShard;
 
     Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::StateStore& state, Outputs outputs);
@@ -355,6 +362,7 @@ class Applier {
     Status begin_checkpoint();
     bool is_copy_due() const { return !copy_orders_.empty() && applied_ >= copy_orders_.front().at_least; }
     void begin_copy(CheckpointJob& job);
+    std::int64_t checkpoint_every_us() const;
     bool has_disk_space();
     void touch(Stream& stream);
     StreamFacts facts_of(const Stream& stream, bool with_recent) const;
@@ -395,6 +403,7 @@ class Applier {
     std::unique_ptr<Flows> flows_;
     std::unique_ptr<Rewrites> rewrites_;
     std::unique_ptr<Purge> purge_;
+    std::unique_ptr<Upkeep> upkeep_;
     std::unique_ptr<DedupIds> ids_;
     std::map<ObjectId, CatalogRecord> catalog_;
     std::array<std::size_t, 2> catalog_counts_{};  // of catalog_: streams, views
@@ -425,7 +434,7 @@ class Applier {
     std::vector<PendingLate> late_;
     std::size_t late_bytes_ = 0;
     bool had_disk_space_ = true;
-    std::uint64_t disk_space_needed_ = 0;
+    std::uint64_t disk_space_needed_ = 0, free_bytes_ = 0;  // as has_disk_space() last found them
     LogIndex frees_at_;
     bool may_defer_rows_ = false;
     std::uint64_t unwritten_bytes_ = 0;  // of the entries since the last row commit

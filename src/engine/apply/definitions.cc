@@ -112,6 +112,7 @@ void rebucket(std::vector<dedup::RunPtr>& runs, std::int64_t from_ms, std::int64
 
 Status Applier::change_objects(Result<RowWrite> change) {
     write_later(TRY(std::move(change)));
+    purge_->note_stale_state();  // the state of a connector or an alert can quote values
     definitions_changed_ = true;
     return {};
 }
@@ -544,17 +545,23 @@ Status Applier::drop_view(ObjectId id) {
         view.replaces->replacement = nullptr;
         tell_view(*view.replaces);
     }
+    purge_->note_removed(id);
     flows_->remove(view);
-    purge_->note_removed();
     std::erase_if(late_, [&](const auto& row) { return row.view == &view; });
     removed_.push_back({object_key('v', id), std::nullopt});
     removed_.push_back({object_key('o', id), std::nullopt, true});  // its state
-    std::string removal = concat("DROP TABLE IF EXISTS ", store::quote_name(late_table(id)), "; DROP TABLE IF EXISTS ",
-                                 saved_rows_table(id));
-    if (view.table && view.table->stored_rows() != nullptr)
+    const auto drop_later = [this](const std::string& table) {
+        write_later([this, table](store::Database&) { return database_->drop_table(table); });
+    };
+    drop_later(late_table(id));
+    drop_later(saved_rows_table(id));
+    if (view.table && view.table->stored_rows() != nullptr) {
         TRY(view.table->stored_rows()->drop());
-    else
-        removal += "; DROP TABLE IF EXISTS " + store::quote_name(view_table(id));
+        checkpoint_wanted_ = checkpoint_wanted_ || format() >= Format::v7;  // only then does its room come back
+    } else {
+        drop_later(view_table(id));
+    }
+    std::string removal = concat("DELETE FROM _sizes WHERE view = ", id.packed());
     for (const char* rows : {"_objects WHERE id", "_views WHERE view", "_watermarks WHERE view", "_windows WHERE view",
                              "_view_windows WHERE view", "_erased_rows WHERE view", "_removed_rows WHERE view",
                              "_flows WHERE id", "_overflows WHERE view", "_sources WHERE flow", "_row_views WHERE view",
@@ -604,7 +611,7 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
     std::erase(touched_, &stream);
     ids_->drop_stream(stream);
     unlink_later({stream.dir}, true);
-    purge_->note_removed();
+    purge_->note_removed_rows();  // drop_view() has noted the state of its flows
     tell_gone(id, stream.def->name);
     definition_bytes_ -= it->second->def->statement.size();
     streams_.erase(it);

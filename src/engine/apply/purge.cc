@@ -4,6 +4,7 @@
 #include "apply/detail/state.h"
 #include "apply/kinds/kinds.h"
 #include "apply/tables.h"
+#include "apply/upkeep.h"
 #include "base/number_text.h"
 #include "obs/log.h"
 
@@ -42,6 +43,7 @@ void Applier::Purge::recover() {
     const auto marker = os::read_file(self_.disk_, marker_path(), limits::kib);
     const std::uint64_t erased = marker ? leading_number<std::uint64_t>(marker.value()) : 0;
     self_.counters_.erased_index = std::min(erased, wanted_.value);
+    has_stale_state_ = self_.applied_.value > 0;
     if (!self_.options_.erases_leftovers) return;
     if (const auto has_leftovers = self_.disk_.exists(leftovers_path());
         !has_leftovers || has_leftovers.value() || erased < wanted_.value)
@@ -54,7 +56,19 @@ void Applier::Purge::note(Leftovers more) {
     if (!left_.any() && !in_round_.any() && self_.disk_.open(leftovers_path(), os::OpenMode::create))
         (void)self_.disk_.sync_dir(self_.options_.dir);
     if (!left_.any()) left_since_us_ = self_.clock_.monotonic_us();
-    left_ = {left_.in_stores || more.in_stores, left_.in_log || more.in_log};
+    left_ = {left_.in_state || more.in_state, left_.in_rows || more.in_rows, left_.in_log || more.in_log};
+}
+
+void Applier::Purge::note_removed(ObjectId relation) {
+    const auto found = self_.streams_.find(relation);
+    if (found == self_.streams_.end() || self_.format() < Format::v7) return note_removed();
+    const Stream& stream = *found->second;
+    const View* const own = stream.flow;
+    const bool is_stateless =
+        own == nullptr ||
+        (own->table && !own->deriver && own->readers.empty() &&
+         std::ranges::all_of(own->timelines, [](const stream::Timeline* state) { return state->items() == 0; }));
+    is_stateless&& stream.views.empty() && stream.joined_by.empty() ? note_removed_rows() : note_removed();
 }
 
 // With a long RETAIN, an earlier round has usually removed them from the log.
@@ -64,13 +78,15 @@ void Applier::Purge::note_expired(std::int64_t append_ms) {
 
 Status Applier::Purge::add(log::ObjectPut record, std::int64_t append_ms) {
     const CatalogKind& kind = *find_catalog_kind(deletion_kind_name);
+    const bool had_stale_state = has_stale_state_;  // these records have no values
     if (const auto records = objects_of(self_.objects_.all(), kind); records.size() >= kind.count_max)
         TRY(self_.change_objects(self_.objects_.drop({kind.name, std::string(records.front().first)})));
     record.name = std::to_string(self_.applied_.value);
     record.name.insert(0, deletion_name_digits - record.name.size(), '0');
     TRY(self_.change_objects(self_.objects_.put(record, append_ms)));
+    has_stale_state_ = had_stale_state;
     wanted_ = self_.applied_;
-    if (leading_number<std::uint64_t>(record.body[3]) > 0) note_removed();
+    if (leading_number<std::uint64_t>(record.body[3]) > 0) note_removed_rows();
     if (!self_.writes_rows()) return {};
     self_.counters_.deletions++;
     const ObjectId stream = ObjectId::from_packed(leading_number<std::uint64_t>(record.body[4]));
@@ -112,19 +128,21 @@ std::uint64_t Applier::Purge::state_bytes() const {
 
 bool Applier::Purge::take_state_turn() {
     if (step_ != Step::state || self_.clock_.monotonic_us() < retry_us_) return false;
+    in_round_.in_state |= std::exchange(has_stale_state_, false);
     const auto free_bytes = self_.disk_.free_bytes(self_.options_.dir);
     if (const std::uint64_t bytes = state_bytes();
-        free_bytes && free_bytes.value() < bytes + self_.options_.disk_reserve_bytes) {
+        in_round_.in_state && free_bytes && free_bytes.value() < bytes + self_.options_.disk_reserve_bytes) {
         wait_for_room(Step::state, bytes);
         return false;
     }
-    go_to(Step::checkpoint);
-    return true;
+    go_to(Step::checkpoint);  // also for the undo records of tables
+    return in_round_.in_state;
 }
 
 void Applier::Purge::checkpoint_done(bool has_rewritten_state) {
     if (step_ != Step::checkpoint) return;
-    has_rewritten_state ? go_to(Step::rows) : wait_for_room(Step::state, state_bytes());
+    if (has_rewritten_state) in_round_.in_state = false;
+    in_round_.in_state ? wait_for_room(Step::state, state_bytes()) : go_to(Step::rows);
 }
 
 // They are hard links to segments, and copies of the stores (shard/copy_server.h).
@@ -157,8 +175,9 @@ bool Applier::Purge::is_due(std::int64_t now_us) {
 
 // It takes over what an unfinished round has left.
 void Applier::Purge::begin_round(bool is_deletion) {
-    if (!self_.options_.erases_leftovers) left_ = {true, true};
-    in_round_ = {in_round_.in_stores || left_.in_stores, in_round_.in_log || left_.in_log};
+    if (!self_.options_.erases_leftovers) left_ = {true, true, true};
+    in_round_ = {in_round_.in_state || left_.in_state, in_round_.in_rows || left_.in_rows,
+                 in_round_.in_log || left_.in_log};
     left_ = {};
     is_deletion_ = is_deletion;
     round_ = is_deletion ? wanted_ : self_.applied_;
@@ -190,9 +209,15 @@ Result<bool> Applier::Purge::step(std::int64_t now_us) {
 }
 
 Result<bool> Applier::Purge::rewrite_rows() {
+    if (self_.database_->has_waiting_writes()) TRY(self_.commit_rows(false));  // they remove undo records and seeds
+    store::Database& rows = self_.database_->connection();
+    if (rows.can_shrink()) self_.upkeep_->want_shrink();
+    if (TRY(rows.integer("SELECT 1 FROM _dropped")) > 0) return false;
     TRY(self_.commit_rows(false));
+    if (rows.erases_in_place()) return true;
     const std::uint64_t free_bytes = TRY(self_.disk_.free_bytes(self_.options_.dir));
-    const Status done = self_.database_->rewrite(free_bytes - std::min(free_bytes, self_.options_.disk_reserve_bytes));
+    const Status done =
+        self_.database_->rewrite(free_bytes - std::min(free_bytes, self_.options_.disk_reserve_bytes), self_.format());
     if (done) return true;
     if (done.error().code == Errc::corrupt) return done.error();
     if (is_deletion_) obs::log(obs::Level::warning, "deletion_waits", {{"error", done.error().detail}});
@@ -211,7 +236,7 @@ Result<bool> Applier::Purge::take_step(std::int64_t now_us) {
         case Step::segments:
             self_.counters_.erasing_room = is_deletion_ ? self_.rewrites_->room_wanted() : 0;
             if (self_.rewritten() < round_) return false;
-            go_to(in_round_.in_stores ? Step::state : Step::old_files);
+            go_to(in_round_.in_rows ? Step::state : Step::old_files);
             return true;
         case Step::state:
             self_.checkpoint_wanted_ = self_.changed_beside_log_ = true;
@@ -224,7 +249,7 @@ Result<bool> Applier::Purge::take_step(std::int64_t now_us) {
             const bool is_empty = TRY(self_.database_->truncate_log());
             if (is_deletion_) self_.database_->hold_readers(!is_empty);
             if (!is_empty) return false;
-            in_round_.in_stores = false;
+            in_round_.in_rows = false;
             // No query has an older snapshot, so none needs the files that RETAIN and DROP have left.
             for (Unlink& file : self_.unlinks_)
                 if (file.after <= round_) file.due_us = std::min(file.due_us, now_us + old_files_grace_us);

@@ -1,7 +1,8 @@
 // Removes the bytes of what was deleted, dropped or has expired from this node's files. Private to the room.
 //
 // Stores keep old bytes in free pages and reused files. Nobody looks for those: a round writes each store that may have
-// some anew, one after the other. A DELETE begins a round at once, and deletions that come meanwhile share the next.
+// some anew, one after the other. From format 7 on, view.db erases in place, so only its log has to be emptied.
+// A DELETE begins a round at once, and deletions that come meanwhile share the next.
 // Any other round waits for a pause in the events, or for an hour, and holds up neither readers nor absent nodes.
 //
 // Two files in the shard's folder outlast a restart. `erased` has the index of the last deletion that is done. No copy
@@ -27,7 +28,11 @@ class Applier::Purge {
     // Applies the last entry of a DELETE. Errors end the process.
     Status add(log::ObjectPut record, std::int64_t append_ms);
     // Something has gone that view.db, the state store and the write-ahead log may still hold.
-    void note_removed() { note({.in_stores = true, .in_log = true}); }
+    void note_removed() { note({.in_state = true, .in_rows = true, .in_log = true}); }
+    void note_removed_rows() { note({.in_rows = true, .in_log = true}); }  // the state store never had it
+    void note_removed(ObjectId relation);  // one of the two, for events or rows of this stream, table or view
+    // The state store may have old values that no present flow accounts for. The next round of the stores rewrites it.
+    void note_stale_state() { has_stale_state_ = true; }
     // Events have left their segments. The newest may have been appended at this time.
     void note_expired(std::int64_t append_ms);
     // Goes on as far as it can. True: a DELETE waits for more. Errors end the process.
@@ -39,8 +44,8 @@ class Applier::Purge {
   private:
     enum class Step : std::uint8_t { none, segments, state, checkpoint, rows, rows_log, old_files, log, copies };
     struct Leftovers {
-        bool in_stores = false, in_log = false;
-        bool any() const { return in_stores || in_log; }
+        bool in_state = false, in_rows = false, in_log = false;
+        bool any() const { return in_state || in_rows || in_log; }
     };
 
     void note(Leftovers more);
@@ -63,6 +68,7 @@ class Applier::Purge {
     Leftovers left_, in_round_;
     LogIndex round_, cleared_at_;  // the entries that the present round is for, and at which it clears the log
     bool is_deletion_ = false;     // the present round is for one
+    bool has_stale_state_ = false;
     Step step_ = Step::none;
     std::int64_t retry_us_ = 0, left_since_us_ = 0, last_events_us_ = 0;
     std::uint64_t records_ = 0;             // applied up to last_events_us_

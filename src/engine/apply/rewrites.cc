@@ -187,7 +187,8 @@ Result<Applier::Stream*> Applier::Rewrites::stream_to_change(ObjectId id) const 
 }
 
 Status Applier::Rewrites::remove(const log::Remove& remove, std::int64_t append_ms) {
-    self_.purge_->note_removed();  // without offsets, it only says that something has left the stores
+    // Without offsets, it only says that something has left the stores.
+    remove.offsets.empty() ? self_.purge_->note_removed() : self_.purge_->note_removed(remove.stream);
     Stream& stream = *TRY(stream_to_change(remove.stream));
     log::PartitionLog* const partition = find({remove.stream, remove.partition});
     std::int64_t end = 0;

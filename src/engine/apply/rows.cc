@@ -5,6 +5,7 @@
 #include "apply/field_sampler.h"
 #include "apply/flows/build.h"
 #include "apply/tables.h"
+#include "apply/upkeep.h"
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "os/thread.h"
@@ -61,8 +62,7 @@ Status Applier::commit_rows(bool durable) {
             return written;
         }
         TRY(database_->commit(applied_, last_append_ms_ == INT64_MIN ? 0 : last_append_ms_, durable));
-        // Version 0.2 would write pages without checksums.
-        if (!durable && present_.format >= Format::v4) TRY(database_->add_checksums());
+        if (!durable) TRY(database_->upgrade_file(present_.format));
         counters_.row_commits.fetch_add(1, std::memory_order_relaxed);
         visible_ = applied_.value;
     } else if (!writes) {
@@ -293,6 +293,7 @@ Status Applier::write_view_rows(View& view) {
     const std::uint64_t id = view.id.packed();
     const ViewDatabase::Statements& statements = database_->statements();
     view.touched = false;
+    if (options_.measures_sizes) upkeep_->note_written(view.id);
     if ((view.op && view.op->has_dirty_rows()) || (view.table && view.table->has_dirty_rows()))
         TRY(take_dirty_rows(view));
     TRY(write_waiting_rows());
@@ -333,8 +334,8 @@ Result<std::string> Applier::digest() {
     }
     TRY(commit_rows(false));
     std::string all;
-    auto add_table = [&](const std::string& sql) -> Status {
-        auto rows = TRY(database_->prepare(sql));
+    auto add_table = [&](const std::string& sql, const std::string& instead = {}) -> Status {
+        auto rows = TRY(database_->prepare(instead.empty() ? sql : instead));
         all += sql + "\n";
         while (TRY(rows->step())) {
             for (int c = 0; c < rows->columns(); c++) {
@@ -386,7 +387,8 @@ Result<std::string> Applier::digest() {
         if (view->stateful())
             TRY(add_table("SELECT * FROM " + store::quote_name(late_table(id)) + " ORDER BY 1, 2, 3"));
         if (view->kind == FlowKind::stream) continue;
-        TRY(add_table("SELECT * FROM " + store::quote_name(view_table(id)) + " ORDER BY _k"));
+        const std::string ordered = TRY(ordered_rows_sql(database_->connection(), view_table(id)));
+        TRY(add_table("SELECT * FROM " + store::quote_name(view_table(id)) + " ORDER BY _k", ordered));
     }
     return all;
 }

@@ -51,6 +51,8 @@ CREATE TABLE IF NOT EXISTS _watermarks(view INTEGER NOT NULL, partition INTEGER 
 CREATE TABLE IF NOT EXISTS _windows(view INTEGER NOT NULL, window_start INTEGER NOT NULL, window_end INTEGER NOT NULL,
   groups INTEGER NOT NULL, PRIMARY KEY (view, window_start)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _undo(number INTEGER PRIMARY KEY, name TEXT NOT NULL, retired TEXT NOT NULL, rows BLOB);
+CREATE TABLE IF NOT EXISTS _dropped(name TEXT PRIMARY KEY) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS _sizes(view INTEGER PRIMARY KEY, bytes INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _queries(name TEXT PRIMARY KEY, sql TEXT NOT NULL, description TEXT NOT NULL,
   created_at INTEGER NOT NULL, updated_at INTEGER NOT NULL) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _catalog_objects(kind TEXT NOT NULL, name TEXT NOT NULL, created_at INTEGER NOT NULL,
@@ -64,7 +66,9 @@ CREATE TABLE IF NOT EXISTS _changes(stream INTEGER NOT NULL, number INTEGER NOT 
 constexpr int changes_kept = 100;
 // _flows: derived streams and tables, which are of the kind 'stream' in _objects, and views that join. `stream` is the
 // first that it reads; _sources has all its streams and tables. A table's rows are stored as a view's are,
-// from format 6 on with one more column (flows/sql_row.h). _undo: see detail/table_undo.h.
+// from format 6 on with one more column (flows/row_layout.h). _undo: see detail/table_undo.h.
+// _dropped: the SQL tables that are emptied in slices. _sizes: what the rows of a table or view take in this file. Both
+// are this node's own (upkeep.h).
 // _overflows: how often a flow has computed a DECIMAL with too many digits. It is this node's own, because a sum counts
 // each time that its row is written.
 // _row_views: the views that read the clock, and the rollups. `bucket_part` is the part of a rollup's key that has its
@@ -94,6 +98,8 @@ inline std::string view_table(ObjectId id) {
 inline std::string late_table(ObjectId id) {
     return "l" + id.file_text();
 }
+// Before view_table(): a copy that is being filled, and will replace it (flows/stored_layout.cc).
+constexpr std::string_view compacted_prefix = "compacted_";
 // While a DELETE runs: the keys that a flow has state of, in the columns of its rows (flows/erase.cc).
 inline std::string keys_table(ObjectId id) {
     return "keys_" + id.file_text();

@@ -486,11 +486,11 @@ Status CatalogReader::add_with_keys(const Table& table) {
     const std::string state = select + "_k AS _row_key, 1 AS _is_state, NULL AS _group FROM main." + keys;
     if (table.kind != Kind::view) return reader_.add_view(table.shape.name, state);
     const std::string key = table.object.is_view ? "_k" : apply::row_version_sql(table.shape.columns.size() - 3);
-    // The groups of a row view are listed once more, with their keys.
-    return reader_.add_view(
-        table.shape.name, concat(state, " WHERE _k NOT IN (SELECT _k FROM main.", rows, ") UNION ALL ", select, key,
-                                 ", 0, NULL FROM main.", rows, " UNION ALL ", select, "_k, 2, _group FROM main.", keys,
-                                 " WHERE _group IS NOT NULL"));
+    // The groups of a row view are listed once more, with their keys. A row has its `_k` in that column.
+    return reader_.add_view(table.shape.name,
+                            concat(state, " WHERE _k NOT IN (SELECT _k FROM main.", rows, ") UNION ALL ", select, key,
+                                   ", 0, hex(_k) FROM main.", rows, " UNION ALL ", select, "_k, 2, _group FROM main.",
+                                   keys, " WHERE _group IS NOT NULL"));
 }
 
 Status CatalogReader::add_source(const std::string& name, const std::string& shown,

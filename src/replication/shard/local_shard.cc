@@ -446,7 +446,7 @@ Status Shard::open(obs::Metrics& metrics,
     apply.wal_checkpoint = wal_checkpoint;
     apply.disk_min_bytes = disk_min_bytes();
     apply.disk_reserve_bytes = options_.disk_reserve_bytes;
-    apply.erases_leftovers = true;
+    apply.erases_leftovers = apply.measures_sizes = true;
     apply.database.wait_for_disk_space = [this] { return commit_waits("a commit of SQLite found no room"); };
     apply.checkpoint_every_us = options_.checkpoint_every_us;
     apply.sqlite_log_bytes_max = options_.sqlite_log_bytes_max;
@@ -955,6 +955,7 @@ bool Shard::wait_for_disk_space(const char* who, const std::string& why) {
 // ends.
 bool Shard::commit_waits(const std::string& why) {
     if (!started_) return false;
+    if (applier_ && applier_->frees_rows() && give_room()) return true;
     waits_for_disk_space_ = true;
     return wait_for_disk_space("apply_waits_for_disk", why);
 }

@@ -55,6 +55,8 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
     gauge("weir_wal_bytes_in_use", "Bytes of write-ahead log that cannot be reclaimed yet.", flusher.wal_bytes);
     gauge("weir_disk_full", "1 while the disk is below its reserve and events are refused.", flusher.disk_full);
     counter("weir_deletions_total", "DELETE statements that this node has applied since its start.", apply.deletions);
+    counter("weir_table_slices_total",
+            "Slices of background work on dropped tables, dropped columns and table compaction.", apply.upkeep_slices);
     one("weir_deletion_pending", "1 while files of this node may still hold bytes that a DELETE has removed.", false,
         [&apply] { return *apply.erasing.load() != '\0' ? 1 : 0; });
     counter("weir_applied_entries_total", "Log entries applied.", apply.entries);

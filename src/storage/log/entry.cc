@@ -286,8 +286,9 @@ struct SectionFields {
     }
     void operator()(Of<Erase>& s) {
         wire(s.flow, s.step);
+        if (s.step == Erase::Step::keyed_rows) wire.list(s.row_keys, [&](auto& key) { wire(key); });
         rest(s.keys, [&](auto& key) { wire(key.hi, key.lo); });
-        refuse_if(s.step > Erase::Step::hidden_events || !std::ranges::is_sorted(s.keys),
+        refuse_if(s.step > Erase::Step::keyed_rows || !std::ranges::is_sorted(s.keys),
                   "an entry deletes rows in an unknown way");
     }
     void operator()(Of<Mark>& s) {

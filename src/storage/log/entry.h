@@ -258,10 +258,11 @@ struct Compact {
 
 // One step of a DELETE in a flow (apply/flows/erase.cc). It is alone in its entry. Needs format 4.
 struct Erase {
-    enum class Step : std::uint8_t { list_keys, rows, late_rows, hidden_events };
+    enum class Step : std::uint8_t { list_keys, rows, late_rows, hidden_events, keyed_rows };
     ObjectId flow;  // for hidden_events: a stream, whose files lose the events below the start of each partition
     Step step = Step::rows;
     std::vector<record::Fingerprint> keys = {};  // of rows and state; ascending
+    std::vector<std::string> row_keys = {};      // keyed_rows, from format 7 on, looks only at the rows with these `_k`
 };
 
 // What one node adds to sys.audit and sys.usage.

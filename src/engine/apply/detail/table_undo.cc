@@ -14,20 +14,32 @@ namespace {
 
 constexpr std::string_view table_undo_key = "table undo";  // in the state store
 constexpr std::uint64_t undone_rows_max = 200'000;         // about two seconds of a start
+constexpr const char* definitions_record = "sqlite_schema";
 
 Error malformed_undo() {
     return {Errc::corrupt, "the undo log of tables is malformed"};
 }
 
-Status remove_undo_below(store::Database& database, std::uint64_t number) {
+Status restore_definitions(ViewDatabase& database, std::string_view record) {
+    ViewDatabase::SqlDefinitions definitions;
+    for (WireReader in(record); !in.at_end();) {
+        const std::string_view name = in.bytes();
+        definitions.emplace_back(name, in.bytes());
+        if (!in.ok()) return malformed_undo();
+    }
+    return database.redefine(definitions);
+}
+
+Status remove_undo_below(ViewDatabase& database, std::uint64_t number) {
     CHECK(number > 0);  // the record before it will stand for the removed ones
-    std::string drops;
+    std::vector<std::string> tables;
     const auto retired = TRY(database.prepare(concat("SELECT retired FROM _undo WHERE number < ", number)));
     while (TRY(retired->step()))
-        if (const std::string_view name = retired->column(0).text; !name.empty())
-            append_all(drops, "DROP TABLE IF EXISTS ", store::quote_name(name), "; ");
-    return database.exec(concat(drops, "DELETE FROM _undo WHERE number < ", number, "; INSERT INTO _undo VALUES (",
-                                number - 1, ", '', '', x'')"));
+        if (const std::string_view name = retired->column(0).text; !name.empty()) tables.emplace_back(name);
+    for (const std::string& table : tables)
+        TRY(database.drop_table(table));
+    return database.exec(concat("DELETE FROM _undo WHERE number < ", number, "; INSERT INTO _undo VALUES (", number - 1,
+                                ", '', '', x'')"));
 }
 
 }  // namespace
@@ -36,7 +48,7 @@ Status TableUndo::roll_back(stream::StateReader& checkpoint) {
     CHECK(next_ == 0);  // nothing was recorded since the start
     if (const auto stored = TRY(checkpoint.get(table_undo_key))) {
         WireReader in(*stored);
-        next_ = collected_ = in.u64();
+        next_ = collected_ = checkpointed_ = in.u64();
         if (!in.ok()) return malformed_undo();
     }
     const auto last = TRY(database_.prepare(
@@ -54,7 +66,7 @@ Status TableUndo::roll_back(stream::StateReader& checkpoint) {
                          "replaced by an older copy. Restore the data directory from a backup"};
         has_gap_ = has_gap_ || table.empty();
         TRY(database_.begin());
-        TRY(restore_rows(table, rows));
+        TRY(table == definitions_record ? restore_definitions(database_, rows) : restore_rows(table, rows));
         if (!retired.empty() && retired != table)
             TRY(database_.exec(concat("DROP TABLE IF EXISTS ", store::quote_name(table), "; ALTER TABLE ",
                                       store::quote_name(retired), " RENAME TO ", store::quote_name(table))));
@@ -102,6 +114,19 @@ Status TableUndo::add_retired(const std::string& table, const std::string& retir
     return add(table, "", retired);
 }
 
+Result<std::uint64_t> TableUndo::add_definitions(const std::string& table) {
+    std::string record;
+    WireWriter out(record);
+    const auto listed = TRY(database_.prepare(
+        "SELECT name, sql FROM sqlite_schema WHERE sql IS NOT NULL AND tbl_name = " + store::quote_text(table)));
+    while (TRY(listed->step())) {
+        out.bytes(listed->column(0).text);
+        out.bytes(listed->column(1).text);
+    }
+    TRY(add(definitions_record, record, ""));
+    return next_;
+}
+
 std::string TableUndo::free_name() const {
     return concat("retired_", next_);
 }
@@ -117,12 +142,25 @@ Status TableUndo::collect_checkpoint(stream::StateChanges& changes) {
     return changes.add({std::string(table_undo_key), std::string(bytes_of(le64(next_)))});
 }
 
-// The next row commit removes the records. One always comes before view.db is rewritten for a DELETE.
 void TableUndo::checkpoint_done() {
-    CHECK(removed_below_ <= collected_);
-    if (std::exchange(removed_below_, collected_) == collected_) return;
+    checkpointed_ = collected_;
+    remove_checkpointed();
+}
+
+Result<bool> TableUndo::release_retired() {
+    if (TRY(database_.connection().integer("SELECT 1 FROM _undo WHERE number < ?1 AND retired <> ''", checkpointed_)) ==
+        0)
+        return false;
+    remove_checkpointed();  // after a start, no checkpoint has done so
+    return true;
+}
+
+// The next row commit removes the records. One always comes before a DELETE is done with view.db.
+void TableUndo::remove_checkpointed() {
+    CHECK(removed_below_ <= checkpointed_);
+    if (std::exchange(removed_below_, checkpointed_) == checkpointed_) return;
     database_.write_later(
-        [number = collected_](store::Database& database) { return remove_undo_below(database, number); });
+        [this, number = checkpointed_](store::Database&) { return remove_undo_below(database_, number); });
 }
 
 }  // namespace weir::apply

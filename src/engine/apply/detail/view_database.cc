@@ -126,16 +126,45 @@ void ViewDatabase::rollback() {
     if (std::exchange(in_transaction_, false)) connection_->rollback();
 }
 
+// https://www.sqlite.org/lang_altertable.html#otheralter. ALTER TABLE would parse all definitions for each column.
+Status ViewDatabase::redefine(const SqlDefinitions& definitions) {
+    CHECK(in_transaction_);
+    const std::int64_t version = TRY(connection_->integer("PRAGMA schema_version"));
+    TRY(exec("PRAGMA writable_schema=ON"));
+    for (const auto& [name, text] : definitions)
+        TRY(run("UPDATE sqlite_schema SET sql = ?2 WHERE name = ?1", name, text));
+    return exec(concat("PRAGMA schema_version=", version + 1, "; PRAGMA writable_schema=RESET"));
+}
+
+// SQLite has no statement that renames an index.
+Status ViewDatabase::rename_table(const std::string& from, const std::string& to) {
+    CHECK(in_transaction_);
+    TRY(exec("PRAGMA writable_schema=ON"));
+    TRY(run("UPDATE sqlite_schema SET name = ?2, sql = replace(sql, ?1, ?2) WHERE name = ?1", from + "_by_key",
+            to + "_by_key"));
+    return exec(concat("PRAGMA writable_schema=RESET; ALTER TABLE ", from, " RENAME TO ", to));
+}
+
+Status ViewDatabase::drop_table(const std::string& name) {
+    CHECK(in_transaction_);
+    // In a file that cannot shrink, SQLite only lists the pages as free.
+    if (!connection_->can_shrink() ||
+        TRY(connection_->integer("SELECT 1 FROM dbstat WHERE name = ?1 LIMIT 1 OFFSET 4", name)) == 0)
+        return exec("DROP TABLE IF EXISTS " + store::quote_name(name));
+    has_dropped_ = true;
+    return run("INSERT OR IGNORE INTO _dropped VALUES (?1)", name);
+}
+
 Result<std::function<Status()>> ViewDatabase::pin_copy(const std::string& path) {
     CHECK(!in_transaction_);
     TRY(end_reading());
     return connection_->pin_copy(path);
 }
 
-Status ViewDatabase::rewrite(std::uint64_t free_bytes) {
+Status ViewDatabase::rewrite(std::uint64_t free_bytes, Format in_force) {
     CHECK(!in_transaction_);
     TRY(end_reading());
-    return connection_->rewrite(free_bytes);
+    return in_force >= Format::v7 ? connection_->rewrite_for_erasure(free_bytes) : connection_->rewrite(free_bytes);
 }
 
 Result<bool> ViewDatabase::truncate_log() {
@@ -144,12 +173,15 @@ Result<bool> ViewDatabase::truncate_log() {
     return connection_->checkpoint_truncate();
 }
 
-Status ViewDatabase::add_checksums() {
-    if (connection_->has_checksums() || std::exchange(has_tried_checksums_, true)) return {};
+Status ViewDatabase::upgrade_file(Format in_force) {
+    if (in_force <= tried_format_) return {};
+    tried_format_ = in_force;
+    if (in_force >= Format::v7 ? connection_->can_shrink() : connection_->has_checksums()) return {};
     const std::uint64_t free_bytes = TRY(disk_.free_bytes(options_.dir));
-    Status added = rewrite(free_bytes - std::min(free_bytes, limits::disk_reserve_bytes));
+    Status added = rewrite(free_bytes - std::min(free_bytes, limits::disk_reserve_bytes), in_force);
     if (added || added.error().code == Errc::corrupt) return added;
-    obs::log(obs::Level::warning, "views_without_checksums", {{"error", added.error().detail}});
+    obs::log(obs::Level::warning, connection_->has_checksums() ? "views_cannot_shrink" : "views_without_checksums",
+             {{"error", added.error().detail}});
     return {};
 }
 

@@ -9,6 +9,7 @@
 
 #include "apply/detail/table_undo.h"
 #include "apply/object_store.h"
+#include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "os/disk.h"
@@ -54,6 +55,7 @@ class ViewDatabase {
     TableUndo& undo() { return undo_; }
     // Before many small reads: outside of a transaction, each would lock and unlock the file. Nothing has to end it.
     Status begin_reading();
+    Status end_reading();
 
     // Keeps a change for the next begin().
     void write_later(RowWrite change) { waiting_writes_.push_back(std::move(change)); }
@@ -65,12 +67,21 @@ class ViewDatabase {
     Status commit(LogIndex applied, std::int64_t append_ms, bool durable);
     void rollback();  // does nothing outside of a transaction
 
+    // These need an open transaction, and their cost does not depend on the number of rows.
+    using SqlDefinitions = std::vector<std::pair<std::string, std::string>>;  // names, and their CREATE statements
+    Status redefine(const SqlDefinitions& definitions);                       // the stored rows must fit them
+    Status rename_table(const std::string& from, const std::string& to);      // with its index by key
+    // If it exists. One with more than a few pages only gets a row in _dropped, and keeps its name until it is gone.
+    Status drop_table(const std::string& name);
+    bool take_has_dropped() { return std::exchange(has_dropped_, false); }  // since the last call
+
     // These need the transaction to be closed. See store::Database.
     Result<std::function<Status()>> pin_copy(const std::string& path);
-    Status rewrite(std::uint64_t free_bytes);
+    Status rewrite(std::uint64_t free_bytes, Format in_force);
     Result<bool> truncate_log();  // false: a reader is in the way
-    // Gives the pages checksums if they have none. It tries once per start, and only corruption is an error.
-    Status add_checksums();
+    // Rewrites the file if it lacks what the format allows: checksums from 4 on, and erasure in place from 7 on. It
+    // tries once per start and format, and only corruption is an error.
+    Status upgrade_file(Format in_force);
 
     // The free space that copying SQLite's log into the file needs. A slow reader may have let the log grow for long.
     std::uint64_t disk_space_for_log() const;
@@ -85,7 +96,6 @@ class ViewDatabase {
   private:
     Status create_tables();
     Status prepare_statements();
-    Status end_reading();
 
     const Options options_;
     os::Disk& disk_;
@@ -96,7 +106,8 @@ class ViewDatabase {
     LogIndex index_at_start_, index_;
     TableUndo undo_{*this};
     bool in_transaction_ = false, is_reading_ = false;
-    bool has_tried_checksums_ = false;
+    Format tried_format_ = Format::v3;  // by upgrade_file()
+    bool has_dropped_ = false;
     bool log_copy_waits_ = false;
     bool holds_readers_ = false;
 };

@@ -4,6 +4,7 @@
 // A flow that runs is not opened again, because its state since the last checkpoint would be lost. It goes on with the
 // columns that it was planned with, and finds their values by their numbers. Only a wider type needs more (widen.cc).
 #include "apply/flows/flows.h"
+#include "apply/purge.h"
 #include "apply/stored_sql.h"
 #include "apply/tables.h"
 #include "base/ascii.h"
@@ -299,6 +300,7 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
     if (plan) {
         TRY(open(*own, std::move(*plan)));
         TRY(link(*own));
+        self_.purge_->note_stale_state();  // of what it no longer reads
         own->history.was_replaced = true;
         self_.exec_later(own->dependencies_sql());
     }
@@ -326,7 +328,7 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
     return make_error(Errc::io, "rewriting the rows of ", def->name, ": ", rewritten.error().detail);
 }
 
-// The SQL table is made anew in the entry's transaction. Nothing changes for readers, because they read none of the
+// The SQL table gets its columns in the entry's transaction. Nothing changes for readers, because they read none of the
 // columns that differ. One that follows a wider type is not among them just now.
 Status Applier::Flows::rewrite_rows(View& table, const record::StreamPtr& def) {
     for (View* reader : table.readers)
@@ -341,7 +343,7 @@ Status Applier::Flows::rewrite_rows(View& table, const record::StreamPtr& def) {
                                 rows_table_ddl(table.id, table.plan.columns, key)));
     self_.checkpoint_wanted_ = true;  // or each start would repeat this
     const record::StreamPtr topic = def->is_from_topic ? table.inputs[0]->def : nullptr;
-    TRY(table.table->rewrite_rows(def, topic, [&](std::size_t bytes) -> Status {
+    TRY(table.table->rewrite_rows(def, topic, self_.format(), [&](std::size_t bytes) -> Status {
         table.changed = table.touched = true;
         TRY(self_.write_dirty_rows(table));
         return count_fed(bytes);

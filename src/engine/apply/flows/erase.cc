@@ -2,7 +2,8 @@
 //
 // The log never has the condition. A query evaluates it over the flow's rows, and the entry names their keys by keyed
 // hashes. Some state has no row, such as an open window with EMIT FINAL. So an entry before the query lists the keys of
-// the state in view.db, where the query finds them.
+// the state in view.db, where the query finds them. From format 7 on, the entry for a table also has the keys of its
+// rows, so that apply need not hash all others. The purge removes that entry with the rest of the write-ahead log.
 #include "apply/detail/rewrites.h"
 #include "apply/field_sampler.h"
 #include "apply/flows/flows.h"
@@ -17,8 +18,8 @@ namespace weir::apply {
 
 Status Applier::Flows::erase(View& view, const log::Erase& erase) {
     if (erase.step == log::Erase::Step::list_keys) return self_.writes_rows() ? list_keys(view) : Status();
-    self_.purge_->note_removed();
-    if (erase.step == log::Erase::Step::rows) self_.rewrites_->note_removal(view.id);
+    self_.purge_->note_removed(view.id);
+    if (erase.step != log::Erase::Step::late_rows) self_.rewrites_->note_removal(view.id);
     const stream::IsErased is_erased = [&](std::string_view key) {
         return std::ranges::binary_search(erase.keys, record::fingerprint(self_.options_.fingerprint_key, key));
     };
@@ -31,7 +32,7 @@ Status Applier::Flows::erase(View& view, const log::Erase& erase) {
     TRY(self_.write_dirty_rows(view));
     if (view.stateful()) TRY(view.stateful()->erase(is_erased, self_.drafts_));
     if (view.table) TRY(view.table->forget_deleted_keys(is_erased));
-    if (view.op || view.table || (view.rows && view.rows->shows_events())) TRY(erase_rows(view, is_erased));
+    if (view.op || view.table || (view.rows && view.rows->shows_events())) TRY(erase_rows(view, erase, is_erased));
     if (view.rows && !view.stopped()) TRY(after_telling(view, view.rows->erase(is_erased)));
     if (view.rows) make_due(view);
     return drain_readers(view);
@@ -80,17 +81,22 @@ Status Applier::Flows::list_keys(View& view) {
 
 // Only view.db has the rows of closed windows, and after a crash it may have lost them already. So a replay finds their
 // keys in a seed table, as a new reader does (readers.cc).
-Status Applier::Flows::erase_rows(View& view, const stream::IsErased& is_erased) {
+Status Applier::Flows::erase_rows(View& view, const log::Erase& erase, const stream::IsErased& is_erased) {
     store::Database& database = self_.database_->connection();
     const std::string seed = seed_name(view);
     if (self_.writes_rows()) {
         if (view.op) TRY(self_.remove_old_rows(view));
         TRY(database.exec("CREATE TABLE IF NOT EXISTS " + seed + "(_k BLOB)"));
         const std::string key = view.table ? row_version_sql(view.plan.columns.size()) : "_k";
-        const auto rows = TRY(database.prepare(concat("SELECT _k, ", key, " FROM ", view_table(view.id))));
+        const bool has_keys = erase.step == log::Erase::Step::keyed_rows;
+        const auto rows = TRY(database.prepare(
+            concat("SELECT _k, ", key, " FROM ", view_table(view.id), has_keys ? " WHERE _k = ?1" : " ORDER BY _k")));
         const auto insert = TRY(database.prepare("INSERT INTO " + seed + " VALUES (?)"));
-        while (TRY(rows->step()))
-            if (is_erased(rows->column(1).text)) TRY(insert->run(rows->column(0)));
+        for (std::size_t i = 0; i < (has_keys ? erase.row_keys.size() : 1); ++i) {
+            if (has_keys) rows->bind(1, store::Value::of_blob(erase.row_keys[i]));
+            while (TRY(rows->step()))
+                if (is_erased(rows->column(1).text)) TRY(insert->run(rows->column(0)));
+        }
         if (view.op && view.plan.row_per_group)
             TRY(database.exec(concat("UPDATE _erased_rows SET rows = rows + (SELECT count(*) FROM ", seed,
                                      ") WHERE view = ", view.id.packed())));

@@ -227,7 +227,7 @@ class Applier::Flows {
     Status erase_follower(View& view);  // readers.cc
 
     Status list_keys(View& view);
-    Status erase_rows(View& view, const stream::IsErased& is_erased);
+    Status erase_rows(View& view, const log::Erase& erase, const stream::IsErased& is_erased);
     Status erase_late_rows(View& view, const stream::IsErased& is_erased);
     std::string seed_name(const View& view) const;
 

@@ -186,8 +186,8 @@ Status Applier::Flows::make_seed(const std::string& name, View& source) {
     if (self_.writes_rows()) {
         TRY(self_.database_->begin());
         if (source.op) TRY(self_.remove_old_rows(source));
-        TRY(self_.database_->exec(concat("CREATE TABLE IF NOT EXISTS ", name, " AS SELECT * FROM ",
-                                         store::quote_name(view_table(source.id)))));
+        const std::string rows = TRY(ordered_rows_sql(self_.database_->connection(), view_table(source.id)));
+        TRY(self_.database_->exec(concat("CREATE TABLE IF NOT EXISTS ", name, " AS ", rows)));
     }
     seeds_.insert(name);
     self_.checkpoint_wanted_ = true;
@@ -195,7 +195,9 @@ Status Applier::Flows::make_seed(const std::string& name, View& source) {
 }
 
 Status Applier::Flows::read_seed(const std::string& name, const OnSeedRow& on_row) {
-    const auto rows = TRY(self_.database_->prepare("SELECT * FROM " + name));
+    std::string select = "SELECT * FROM " + name;
+    if (!name.starts_with(seed_prefix)) select = TRY(ordered_rows_sql(self_.database_->connection(), name));
+    const auto rows = TRY(self_.database_->prepare(select));
     std::vector<store::Value> row(static_cast<std::size_t>(rows->columns() - 1));
     while (TRY(rows->step())) {
         for (std::size_t c = 0; c < row.size(); ++c)
@@ -248,9 +250,7 @@ void Applier::Flows::drop_seeds() {
     std::erase_if(seeds_, [this](const std::string& name) {
         const std::string_view rest = std::string_view(name).substr(seed_prefix.size());
         if (number_from<std::uint64_t>(rest.substr(0, rest.find('_'))) > self_.checkpointed_.value) return false;
-        self_.database_->write_later([name](store::Database& database) {
-            return database.exec("DROP TABLE IF EXISTS " + store::quote_name(name));
-        });
+        self_.database_->write_later([this, name](store::Database&) { return self_.database_->drop_table(name); });
         self_.unsettled_ = true;
         return true;
     });

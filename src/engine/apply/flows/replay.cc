@@ -108,7 +108,8 @@ Status compare_events(os::Disk& disk, const RecomputeInput& input, const Recorde
 }
 
 Status compare_rows(store::Database& view_db, ObjectId id, Table& table, RecomputedView& found) {
-    const auto rows = TRY(view_db.prepare("SELECT * FROM " + store::quote_name(view_table(id))));
+    const std::string select = TRY(ordered_rows_sql(view_db, view_table(id)));
+    const auto rows = TRY(view_db.prepare(select));
     std::uint64_t count = 0;
     const stream::OnRow on_row = [&](std::string_view, const std::vector<store::Value>& made) -> Status {
         for (std::size_t c = 0; c < made.size(); ++c) {
@@ -278,7 +279,8 @@ Result<RecomputedView> recompute_rows(os::Disk& disk, store::Database& view_db, 
     TRY(flow->start(clock_ms));
     const std::vector<record::StreamPtr> sources(plan.followed.rbegin(), plan.followed.rend());  // as seed() does
     for (const record::StreamPtr& source : sources) {
-        const auto rows = TRY(view_db.prepare("SELECT * FROM " + store::quote_name(view_table(source->id))));
+        const std::string select = TRY(ordered_rows_sql(view_db, view_table(source->id)));
+        const auto rows = TRY(view_db.prepare(select));
         std::vector<store::Value> row(static_cast<std::size_t>(rows->columns() - 1));
         for (; TRY(rows->step()); ++found.events) {
             for (std::size_t c = 0; c < row.size(); ++c)

@@ -7,6 +7,7 @@
 #include <bit>
 #include <cmath>
 #include <cstdint>
+#include <utility>
 
 namespace weir::apply {
 namespace {
@@ -55,7 +56,7 @@ Status SqlRow::read_cells(const record::Stream& table, std::string_view cells) {
     return in.ok() ? Status() : malformed_row();
 }
 
-Status SqlRow::read_item(const record::Stream& table, std::string_view item) {
+Status SqlRow::read_item(const record::Stream& table, const RowLayout& layout, std::string_view item) {
     TRY(read_cells(table, cells_of(item)));
     extra = item.substr(1, goes_by_time(table) ? item_head_bytes - 1 : 0);
     WireWriter out(extra);
@@ -64,16 +65,19 @@ Status SqlRow::read_item(const record::Stream& table, std::string_view item) {
         const record::Column& column = table.schema.columns[c];
         const TableCell cell = read_table_cell(in, column);
         if (survives_sql(column, cell, values[c])) continue;
-        out.u16(static_cast<std::uint16_t>(c));
+        out.u16(static_cast<std::uint16_t>(layout.places[c]));
         write_table_cell(out, column, cell);
     }
-    values.push_back(extra.empty() ? store::Value() : store::Value::of_blob(extra));
+    values.resize(layout.fields.size());
+    for (std::size_t c = layout.places.size(); c-- > 0 && layout.places[c] != c;)
+        values[layout.places[c]] = std::exchange(values[c], {});
+    if (!extra.empty()) values[layout.extra_place] = store::Value::of_blob(extra);
     return {};
 }
 
-Status item_of_row(const record::Stream& table, const store::Statement& row, std::string& item) {
-    const std::size_t width = table.schema.columns.size() - 1;
-    WireReader extra(row.column(static_cast<int>(width) + 1).text);
+Status item_of_row(const record::Stream& table, const RowLayout& layout, const store::Statement& row,
+                   std::string& item) {
+    WireReader extra(row.column(static_cast<int>(layout.extra_place) + 1).text);
     item.assign(1, row_item);
     if (goes_by_time(table)) item += extra.take(item_head_bytes - 1);
     item.resize(item_head_bytes);
@@ -81,14 +85,17 @@ Status item_of_row(const record::Stream& table, const store::Statement& row, std
     std::string scratch;
     const auto next_in_extra = [&extra] { return extra.at_end() ? SIZE_MAX : std::size_t{extra.u16()}; };
     std::size_t in_extra = next_in_extra();
-    for (std::size_t c = 0; c < width; ++c) {
-        const record::Column& column = table.schema.columns[c];
-        if (c != in_extra) {
-            write_table_cell(out, column, cell_of_value(column, row.column(static_cast<int>(c) + 1), scratch));
-            continue;
+    for (std::size_t place = 0, c = 0; place < layout.fields.size(); ++place) {
+        if (layout.fields[place].is_column()) {
+            const record::Column& column = table.schema.columns[c++];
+            write_table_cell(out, column,
+                             place == in_extra
+                                 ? read_table_cell(extra, column)
+                                 : cell_of_value(column, row.column(static_cast<int>(place) + 1), scratch));
+        } else if (place == in_extra && extra.u8() != 0) {  // of a dropped column, which was a REAL or had no type
+            (void)(layout.fields[place].type.empty() ? extra.bytes() : extra.take(sizeof(double)));
         }
-        write_table_cell(out, column, read_table_cell(extra, column));
-        in_extra = next_in_extra();
+        if (place == in_extra) in_extra = next_in_extra();
     }
     return extra.ok() && in_extra == SIZE_MAX ? Status() : malformed_row();
 }

@@ -1,13 +1,14 @@
 // Converts between a table's item (table_item.h) and its row in view.db. Private to the room.
 //
-// Queries read the columns c0, c1 ... The last column, `_x`, has what the item says beyond them, and is mostly NULL:
+// Queries read the columns c0, c1 ... The field `_x` has what the item says beyond them, and is mostly NULL:
 //
 //   _x   the item's head without its kind, if the table goes by time | for each cell that its column cannot give
-//        back: column u16 | cell
+//        back: its place (row_layout.h) u16 | cell
 //
 // Such cells are -0.0, NaN, and JSON tokens of columns without a type, such as `true` and `1.50`.
 #pragma once
 
+#include "apply/flows/row_layout.h"
 #include "base/result.h"
 #include "record/stream.h"
 #include "store/database.h"
@@ -27,10 +28,12 @@ struct SqlRow {
 
     // Errors of both: corrupt.
     Status read_cells(const record::Stream& table, std::string_view cells);
-    Status read_item(const record::Stream& table, std::string_view item);  // the last value is `_x`
+    Status read_item(const record::Stream& table, const RowLayout& layout,
+                     std::string_view item);  // one for each field
 };
 
-// `row` has `_k`, the table's columns and `_x`. Errors: corrupt.
-Status item_of_row(const record::Stream& table, const store::Statement& row, std::string& item);
+// `row` has `_k` and all fields. Errors: corrupt.
+Status item_of_row(const record::Stream& table, const RowLayout& layout, const store::Statement& row,
+                   std::string& item);
 
 }  // namespace weir::apply

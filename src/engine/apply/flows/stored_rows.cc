@@ -22,23 +22,6 @@ constexpr unsigned stored_rows_a_turn = 32;
 constexpr std::size_t prefetched_rows = 4;
 constexpr std::size_t migrated_rows_max = 256, migrated_bytes_max = limits::mib;  // in one slice
 
-std::uint64_t counted_bytes(std::string_view key, std::string_view item) {
-    return item.empty() ? 0 : counted_row_bytes + key.size() + item.size();
-}
-
-// SQLite rewrites the index by key if a statement sets one of its columns. Only a key without a type can change under
-// one `_k`, from 1 to '1'.
-std::string upsert_row_sql(const record::Stream& table, const std::string& name) {
-    std::string values = "?, ?", updates;
-    for (std::size_t c = 0; c + 1 < table.schema.columns.size(); ++c) {
-        values += ", ?";
-        if (table.schema.columns[c].is_untyped || std::ranges::count(table.primary_key, static_cast<int>(c)) == 0)
-            append_all(updates, 'c', c, " = excluded.c", c, ", ");
-    }
-    return concat("INSERT INTO ", name, " VALUES (", values, ") ON CONFLICT DO UPDATE SET ", updates,
-                  "_x = excluded._x");
-}
-
 bool has_same_values(const store::Statement& row, const std::vector<store::Value>& values) {
     for (std::size_t c = 0; c < values.size(); ++c) {
         const store::Value has = row.column(static_cast<int>(c) + 1);
@@ -50,6 +33,10 @@ bool has_same_values(const store::Statement& row, const std::vector<store::Value
 }
 
 }  // namespace
+
+std::uint64_t StoredRows::counted_bytes(std::string_view key, std::string_view item) {
+    return item.empty() ? 0 : counted_row_bytes + key.size() + item.size();
+}
 
 StoredRows::StoredRows(record::StreamPtr table, Options options)
     : table_(std::move(table)), options_(std::move(options)), name_(view_table(table_->id)) {
@@ -109,38 +96,63 @@ Result<std::unique_ptr<StoredRows>> StoredRows::create(const record::StreamPtr& 
     return stored;
 }
 
+// SQLite rewrites the index by key if a statement sets one of its columns. Only a key without a type can change under
+// one `_k`, from 1 to '1'.
+std::string StoredRows::upsert_sql(const std::string& name) const {
+    std::string values = "?", updates;
+    int column = 0;
+    for (const RowLayout::Field& field : layout_.fields) {
+        values += ", ?";
+        const bool is_key = field.is_column() && std::ranges::count(table_->primary_key, column++) > 0;
+        if (!is_key || field.type.empty())
+            append_all(updates, updates.empty() ? "" : ", ", field.name, " = excluded.", field.name);
+    }
+    return concat("INSERT INTO ", name, " VALUES (", values, ") ON CONFLICT DO UPDATE SET ", updates);
+}
+
 Status StoredRows::prepare() {
     if (statements_.remove) return {};
     ViewDatabase& database = *options_.database;
+    layout_ = TRY(RowLayout::read(database.connection(), name_));
+    if (layout_.places.size() + 1 != table_->schema.columns.size() || layout_.extra_place == 0)
+        return make_error(Errc::corrupt, "view.db has other columns for ", table_->name, " than its definition");
     statements_.find = TRY(database.prepare(concat("SELECT * FROM ", name_, " WHERE _k = ?1")));
     statements_.find_before =
         TRY(database.prepare(concat("SELECT * FROM ", name_, " WHERE _k BETWEEN ?1 AND ?2 ORDER BY _k DESC LIMIT 1")));
-    statements_.put = TRY(database.prepare(upsert_row_sql(*table_, name_)));
+    statements_.put = TRY(database.prepare(upsert_sql(name_)));
     statements_.remove = TRY(database.prepare(concat("DELETE FROM ", name_, " WHERE _k = ?1")));
     return {};
 }
 
 Status StoredRows::write(std::string_view key, std::string_view item) {
     CHECK(options_.database->in_transaction());  // a row is committed together with its undo record
-    if (item.empty()) return statements_.remove->run(store::Value::of_blob(key));
-    TRY(row_.read_item(*table_, item));
-    for (std::size_t c = 0; c < row_.values.size(); ++c)
-        statements_.put->bind(static_cast<int>(c) + 2, row_.values[c]);
-    return statements_.put->run(store::Value::of_blob(key));
+    row_.values.clear();
+    if (!item.empty()) TRY(row_.read_item(*table_, layout_, item));
+    count_overflow(key, row_.values);
+    const auto run = [&](store::Statement& statement) {
+        for (std::size_t c = 0; c < row_.values.size(); ++c)
+            statement.bind(static_cast<int>(c) + 2, row_.values[c]);
+        return statement.run(store::Value::of_blob(key));
+    };
+    TRY(run(item.empty() ? *statements_.remove : *statements_.put));
+    const bool is_in_copy = pass_ && pass_->put_copy && (key <= pass_->after || key > pass_->last);
+    return is_in_copy ? run(item.empty() ? *pass_->remove_copy : *pass_->put_copy) : Status();
 }
 
-Status StoredRows::read_item(const record::Stream& table, const store::Statement& row, std::string& item) {
+Status StoredRows::read_item(const record::Stream& table, const RowLayout& layout, const store::Statement& row,
+                             std::string& item) {
     const std::string_view key = row.column(0).text;
     if (key.size() < sizeof(beu64)) return malformed_row();
     item = is_migrating() ? TRY(old_item(key)) : std::string_view();
-    return item.empty() ? item_of_row(table, row, item) : Status();
+    return item.empty() ? item_of_row(table, layout, row, item) : Status();
 }
 
-Status StoredRows::scan(const record::Stream& table, const std::string& name, const OnItem& on_item) {
+Status StoredRows::scan(const record::Stream& table, const RowLayout& layout, const std::string& name,
+                        const OnItem& on_item) {
     const auto all = TRY(options_.database->prepare(concat("SELECT * FROM ", name, " ORDER BY _k")));
     os::Pauses pauses(stored_rows_a_turn);
     for (std::string item; TRY(all->step()); pauses.step()) {
-        TRY(read_item(table, *all, item));
+        TRY(read_item(table, layout, *all, item));
         TRY(on_item(all->column(0).text, item));
     }
     return {};
@@ -148,14 +160,17 @@ Status StoredRows::scan(const record::Stream& table, const std::string& name, co
 
 Status StoredRows::for_each(const OnItem& on_item) {
     TRY(flush());
-    return scan(*table_, name_, on_item);
+    TRY(prepare());
+    return scan(*table_, layout_, name_, on_item);
 }
 
 // The new rows need no undo records, because a start puts the retired table back.
-Status StoredRows::rewrite(record::StreamPtr table,
-                           const std::function<Status(std::string_view old, std::string& item)>& convert) {
+Status StoredRows::rewrite(record::StreamPtr table, const Convert& convert) {
     CHECK(table->id == table_->id);
     TRY(flush());
+    TRY(cancel_pass());
+    TRY(prepare());
+    const RowLayout old_layout = layout_;
     cache_.clear();
     statements_ = {};
     ViewDatabase& database = *options_.database;
@@ -167,7 +182,7 @@ Status StoredRows::rewrite(record::StreamPtr table,
     TRY(make_table());
     TRY(prepare());
     bytes_ = 0;
-    TRY(scan(*old, retired, [&](std::string_view key, std::string_view item) -> Status {
+    TRY(scan(*old, old_layout, retired, [&](std::string_view key, std::string_view item) -> Status {
         TRY(convert(item, item_));
         bytes_ += counted_bytes(key, item_);
         options_.on_written(key, true);
@@ -178,6 +193,7 @@ Status StoredRows::rewrite(record::StreamPtr table,
 }
 
 Status StoredRows::drop() {
+    TRY(cancel_pass());
     TRY(options_.database->begin());
     return options_.database->undo().add_retired(name_, name_);
 }
@@ -239,7 +255,7 @@ Status StoredRows::migrate_slice() {
         const std::string_view item = TRY(old_item(migrated_key_));
         if (item.empty()) continue;
         bytes += item.size();
-        TRY(row_.read_item(*table_, item));
+        TRY(row_.read_item(*table_, layout_, item));
         if (!has_same_values(*next, row_.values)) incomplete.push_back(migrated_key_);
     }
     next->reset();
@@ -277,7 +293,7 @@ Result<RowCache::Entry*> StoredRows::load(std::string_view key) {
     store::Statement& row = *statements_.find;
     row.bind(1, store::Value::of_blob(key));
     if (!TRY(row.step())) return &cache_.add(key, {});
-    const Status read = read_item(*table_, row, item_);
+    const Status read = read_item(*table_, layout_, row, item_);
     row.reset();
     TRY(Status(read));
     return &cache_.add(key, item_);
@@ -299,7 +315,7 @@ Result<std::optional<stream::Timeline::Item>> StoredRows::at_or_before(std::stri
     latest.bind(2, store::Value::of_blob(key));
     if (!TRY(latest.step())) return std::optional<stream::Timeline::Item>();
     const std::string_view found = latest.column(0).text;
-    const Status read = found.size() == key.size() ? read_item(*table_, latest, item_) : malformed_row();
+    const Status read = found.size() == key.size() ? read_item(*table_, layout_, latest, item_) : malformed_row();
     const stream::Moment moment = read ? split_key(found).moment : stream::Moment();
     latest.reset();
     TRY(Status(read));
@@ -309,8 +325,17 @@ Result<std::optional<stream::Timeline::Item>> StoredRows::at_or_before(std::stri
 Status StoredRows::keep_earlier(std::string_view key, std::string_view item) {
     scratch_.clear();
     append_row_value(scratch_, store::Value::of_blob(key));
-    if (!item.empty()) {
-        TRY(row_.read_item(*table_, item));
+    TRY(prepare());
+    // A start may undo DROP COLUMN too, and the item no longer has that value.
+    if (!item.empty() && !options_.database->undo().is_checkpointed(layout_undo_end_) && layout_.has_dropped_values()) {
+        store::Statement& row = *statements_.find;
+        row.bind(1, store::Value::of_blob(key));
+        if (!TRY(row.step())) return malformed_row();
+        for (int c = 1; c < row.columns(); ++c)
+            append_row_value(scratch_, row.column(c));
+        row.reset();
+    } else if (!item.empty()) {
+        TRY(row_.read_item(*table_, layout_, item));
         for (const store::Value& value : row_.values)
             append_row_value(scratch_, value);
     }
@@ -335,7 +360,8 @@ Status StoredRows::put(std::string_view key, std::string_view item) {
         dirty_bytes_ += counted_bytes(key, item);
     }
     rows_ = rows_ - (entry->item().empty() ? 0 : 1) + (item.empty() ? 0 : 1);
-    bytes_ = bytes_ - counted_bytes(key, entry->item()) + counted_bytes(key, item);
+    // After DROP COLUMN, the total is an estimate.
+    bytes_ = rows_ == 0 ? 0 : bytes_ - std::min(bytes_, counted_bytes(key, entry->item())) + counted_bytes(key, item);
     cache_.set(*entry, item);
     return make_room();
 }

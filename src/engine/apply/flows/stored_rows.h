@@ -9,6 +9,9 @@
 // last key to the first, so that new rows at the end cannot prolong it. Its position follows the totals: rows visited
 // u64 | length u32 | the last `_k` visited.
 //
+// stored_layout.cc changes the layout of the SQL table (row_layout.h). Its slices change no item, so they need no undo
+// records, and each node takes them at its own pace. After a start they begin at the first row again.
+//
 // Keys are `_k` and values are items (table_item.h). An empty item means that there is no row.
 // Owner: the apply thread.
 #pragma once
@@ -47,6 +50,7 @@ class StoredRows {
         std::function<void(std::string_view key, bool has_row)> on_written;
     };
     using OnItem = std::function<Status(std::string_view key, std::string_view item)>;
+    using Convert = std::function<Status(std::string_view old, std::string& item)>;
 
     // Null: the checkpoint has no such table. It does not use view.db yet.
     // `old_rows`, here and below, is the table's Timeline. It must live while is_migrating().
@@ -73,14 +77,21 @@ class StoredRows {
 
     Status flush();  // into the open transaction
     // Makes the SQL table anew for another definition. `convert` gives the item for that.
-    Status rewrite(record::StreamPtr table,
-                   const std::function<Status(std::string_view old, std::string& item)>& convert);
+    Status rewrite(record::StreamPtr table, const Convert& convert);
+    // The same without changing a row, if columns only go or come, and `convert` gives all rows the same new values.
+    // False: it needs rewrite(). Format 7.
+    Result<bool> alter_in_place(const record::StreamPtr& table, const Convert& convert);
     void rename_columns(record::StreamPtr table) { table_ = std::move(table); }
     Status drop();  // the SQL table goes after the next checkpoint
 
     bool is_migrating() const { return old_rows_ != nullptr; }
     Status migrate_slice();  // into the open transaction; it takes about a millisecond
     std::uint64_t migrated_rows() const { return migrated_rows_; }
+
+    enum class Work : std::uint8_t { none, erase_columns, compact };
+    // Returns what is to be done between entries, if this much of the disk may be used. Format 7.
+    Result<Work> due_work(std::uint64_t spare_bytes);
+    Result<bool> work_slice(Work work, std::size_t rows_max);  // into the open transaction. True: it is finished
 
     std::uint64_t rows() const { return rows_; }
     std::uint64_t bytes() const { return bytes_; }  // as a Timeline counts them
@@ -91,6 +102,11 @@ class StoredRows {
   private:
     struct Statements {
         std::unique_ptr<store::Statement> find, find_before, put, remove;
+    };
+    // A walk over the keys that the table had at its beginning.
+    struct Pass {
+        std::string after, last;
+        std::unique_ptr<store::Statement> put_copy, remove_copy;  // null unless it compacts
     };
     struct EarlierRows {
         std::string bytes;
@@ -109,14 +125,33 @@ class StoredRows {
     Result<RowCache::Entry*> load(std::string_view key);
     Status keep_earlier(std::string_view key, std::string_view item);
     Status write(std::string_view key, std::string_view item);
-    Status scan(const record::Stream& table, const std::string& name, const OnItem& on_item);
+    Status scan(const record::Stream& table, const RowLayout& layout, const std::string& name, const OnItem& on_item);
     Result<std::string_view> old_item(std::string_view key);
-    Status read_item(const record::Stream& table, const store::Statement& row, std::string& item);
+    Status read_item(const record::Stream& table, const RowLayout& layout, const store::Statement& row,
+                     std::string& item);
+    std::string upsert_sql(const std::string& name) const;
+    static std::uint64_t counted_bytes(std::string_view key, std::string_view item);
+
+    // stored_layout.cc
+    Result<std::optional<RowLayout>> altered_layout(const record::Stream& table, const Convert& convert);
+    Result<std::uint64_t> converted_bytes(const Convert& convert);
+    Status set_layout(const RowLayout& layout);
+    void count_overflow(std::string_view key, const std::vector<store::Value>& fields);
+    Status sample_overflow();
+    Status begin_pass(Work work);
+    Status finish_pass(Work work);
+    Status cancel_pass();
 
     record::StreamPtr table_;
     const Options options_;
     const std::string name_;  // of the SQL table
     Statements statements_;
+    RowLayout layout_;                   // prepare() reads it
+    std::uint64_t layout_undo_end_ = 0;  // the undo record after the last change of layout_
+    std::optional<Pass> pass_;
+    // Of recently written rows: their bytes, and what their overflow pages leave unused.
+    std::uint64_t written_bytes_ = 0, wasted_bytes_ = 0;
+    bool has_sampled_ = false;
     RowCache cache_;
     std::uint64_t allowed_bytes_ = 0;  // taken from the shared cache
     std::uint64_t rows_ = 0, bytes_ = 0;

@@ -140,6 +140,12 @@ class RowConverter {
         }
     }
 
+    // Whether all rows get the same new values.
+    bool only_adds_defaults() const {
+        return std::ranges::all_of(
+            origins_, [](const Origin& from) { return from.stays || (from.column < 0 && !from.is_of_record); });
+    }
+
     // Appends the new cells to `item`. False: the old ones are malformed.
     bool convert(std::string_view cells, std::string& item) {
         WireReader in(cells);
@@ -623,7 +629,7 @@ void Table::rename_columns(record::StreamPtr changes) {
     changes_ = std::move(changes);
 }
 
-Status Table::rewrite_rows(record::StreamPtr changes, const record::StreamPtr& topic,
+Status Table::rewrite_rows(record::StreamPtr changes, const record::StreamPtr& topic, Format in_force,
                            const std::function<Status(std::size_t bytes)>& on_some) {
     const record::StreamPtr old = std::exchange(changes_, std::move(changes));
     RowConverter converter(old->schema, changes_->schema, topic == nullptr ? nullptr : &topic->schema);
@@ -631,6 +637,9 @@ Status Table::rewrite_rows(record::StreamPtr changes, const record::StreamPtr& t
         converted = item.substr(0, item_head_bytes);
         return converter.convert(cells_of(item), converted) ? Status() : malformed_row();
     };
+    if (stored_ && in_force >= Format::v7 && converter.only_adds_defaults() &&
+        TRY(stored_->alter_in_place(changes_, convert)))
+        return {};
     if (stored_) return stored_->rewrite(changes_, convert);
     std::size_t bytes = 0;
     TRY(rows_->walk_keys("", [&](const std::string& key) -> Status {

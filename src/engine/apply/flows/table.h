@@ -13,6 +13,7 @@
 
 #include "apply/flows/stored_rows.h"
 #include "apply/flows/table_item.h"
+#include "base/format.h"
 #include "base/result.h"
 #include "record/columns.h"
 #include "record/stream.h"
@@ -88,8 +89,8 @@ class Table {
     Status check_room_for(const record::Schema& next) const;  // Errors: too_large
     // Gives each row the new columns. Before format 6, it also makes them dirty, and calls `on_some` with their bytes
     // after each few of them.
-    // `topic`: the stream of a table FROM TOPIC, or null.
-    Status rewrite_rows(record::StreamPtr changes, const record::StreamPtr& topic,
+    // `topic`: the stream of a table FROM TOPIC, or null. From format 7 on, it changes no row if it can.
+    Status rewrite_rows(record::StreamPtr changes, const record::StreamPtr& topic, Format in_force,
                         const std::function<Status(std::size_t bytes)>& on_some);
 
     // Dirty rows have changed since they were last taken. Stored rows become dirty only while the table is followed.

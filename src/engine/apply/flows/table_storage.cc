@@ -1,5 +1,6 @@
 // Where a table's rows are stored: the part of Applier::Flows that creates them, and moves them to format 6.
 #include "apply/flows/flows.h"
+#include "apply/purge.h"
 #include "obs/log.h"
 
 #include <string>
@@ -75,6 +76,7 @@ void Applier::Flows::follow_migration(View& view) {
     }
     if (migrating_.erase(view.id) > 0 || old_rows->items() > 0) {
         obs::log(obs::Level::info, "table_migrated", {{"table", view.name}});
+        self_.purge_->note_stale_state();
         self_.removed_.push_back({timeline_options(view, table_letter).prefix + row_item, std::nullopt, true});
         self_.checkpoint_wanted_ = true;
     }

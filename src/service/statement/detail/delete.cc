@@ -1,5 +1,5 @@
 // DELETE, on the node that got it. It first searches all relations (delete_search.h), so that a subquery still sees
-// what goes. Then it logs what goes, by offsets and keyed hashes. Its last entry makes every node remove the bytes from
+// what goes. Then it logs what goes, by offsets and keys. Its last entry makes every node remove the bytes from
 // its files (apply/purge.h), and it waits for that.
 //
 // The entries are not one transaction. After a failure the same statement finds and removes the rest.
@@ -27,7 +27,7 @@
 namespace weir::statement {
 namespace {
 
-constexpr std::size_t erased_keys_max = 100'000;  // in one entry
+constexpr std::size_t erased_keys_max = 100'000, erased_row_keys_max = 4000;  // in one entry
 constexpr std::chrono::seconds deletion_entry_patience{30};
 constexpr std::int64_t purge_patience_us = 30'000'000;
 constexpr std::int64_t build_patience_us = 3'000'000;
@@ -503,8 +503,16 @@ class Deletion {
     Status log_keys(const Doomed& doomed) {
         const auto step = doomed.kind == "late rows" ? log::Erase::Step::late_rows : log::Erase::Step::rows;
         for (std::span<const record::Fingerprint> left = doomed.keys; !left.empty();) {
-            const auto some = left.first(std::min(left.size(), erased_keys_max));
-            TRY(log_entry(log::Erase{doomed.id, step, {some.begin(), some.end()}}));
+            const auto some =
+                left.first(std::min(left.size(), doomed.row_keys ? erased_row_keys_max : erased_keys_max));
+            log::Erase erase{
+                doomed.id, doomed.row_keys ? log::Erase::Step::keyed_rows : step, {some.begin(), some.end()}};
+            for (const record::Fingerprint& key : some)
+                if (doomed.row_keys && doomed.row_keys->contains(key))
+                    erase.row_keys.push_back(doomed.row_keys->at(key));
+            std::ranges::sort(erase.row_keys);
+            erase.row_keys.erase(std::unique(erase.row_keys.begin(), erase.row_keys.end()), erase.row_keys.end());
+            TRY(log_entry(erase));
             left = left.subspan(some.size());
         }
         return {};

@@ -2,6 +2,7 @@
 
 #include "apply/tables.h"
 #include "base/ascii.h"
+#include "base/encodings.h"
 #include "base/reason.h"
 #include "base/text.h"
 #include "sql/column_paths.h"
@@ -229,10 +230,20 @@ Status DeleteSearch::find_rows(Doomed& doomed, const record::Stream* shape) {
             is_known += " AND " + sql::quoted_name(column) + " IS NOT NULL";
     const record::FingerprintKey secret = run_.context.catalog.home().fingerprint_key();
     std::int64_t rows = 0;
-    TRY(select("SELECT _row_key, _is_state" + from(sql::quoted_name(concat(doomed.name, apply::keys_suffix))),
+    constexpr std::size_t row_key_bytes_max = 1024, row_keys_bytes_max = 32 << 20, map_node_bytes = 96;
+    std::size_t bytes = 0;
+    if (shape != nullptr && shape->is_table() && !shape->view && run_.context.catalog.snapshot()->format >= Format::v7)
+        doomed.row_keys.emplace();
+    TRY(select(concat("SELECT _row_key, _is_state", doomed.row_keys ? ", _group" : "") +
+                   from(sql::quoted_name(concat(doomed.name, apply::keys_suffix))),
                " AND (_is_state = 0 OR _is_state = 1 AND " + is_known + ")", [&](const Values& row) {
                    doomed.keys.push_back(record::fingerprint(secret, row[0].text));
                    rows += 1 - row[1].integer;
+                   if (!doomed.row_keys || row[1].integer != 0) return;
+                   const std::string& key = (*doomed.row_keys)[doomed.keys.back()] = from_hex(row[2].text).value_or("");
+                   bytes += map_node_bytes + key.size();
+                   if (key.empty() || key.size() > row_key_bytes_max || bytes > row_keys_bytes_max)
+                       doomed.row_keys.reset();
                }));
     std::ranges::sort(doomed.keys);
     doomed.count = doomed.count.value_or(rows);

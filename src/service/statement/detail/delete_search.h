@@ -29,6 +29,8 @@ struct Doomed {
     std::string note = {};
     std::vector<std::pair<PartitionNo, std::int64_t>> offsets = {};  // ascending, each once
     std::vector<record::Fingerprint> keys = {};
+    // The `_k` of each of those that is a table's row. Nothing: they are too many or too long, so apply must search.
+    std::optional<std::map<record::Fingerprint, std::string>> row_keys = {};
 };
 
 // Where the columns of a relation come from. All names are in lower case.

@@ -1,0 +1,231 @@
+// The part of StoredRows that changes the layout of its SQL table (row_layout.h): at once for ADD and DROP COLUMN, and
+// in slices to erase dropped values or to give it row ids.
+#include "apply/change_notes.h"
+#include "apply/detail/view_database.h"
+#include "apply/flow_plan.h"
+#include "apply/flows/stored_rows.h"
+#include "apply/flows/table_item.h"
+#include "apply/tables.h"
+#include "base/limits.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+constexpr std::size_t layout_fields_max = 2 * limits::columns_max;  // each dropped one takes a byte of every row
+constexpr std::uint64_t pass_slice_bytes = 2 * limits::mib, sampled_rows_max = 1000;
+constexpr std::uint64_t sql_page_bytes = 4096, inline_row_bytes_max = 990;
+constexpr std::uint64_t wasted_bytes_min = 256 * limits::kib, recently_written_bytes = 16 * limits::mib;
+
+std::vector<std::uint32_t> key_column_numbers(const record::Stream& table) {
+    std::vector<std::uint32_t> numbers(table.primary_key.size());
+    std::ranges::transform(table.primary_key, numbers.begin(),
+                           [&table](int c) { return table.schema.columns[static_cast<std::size_t>(c)].number; });
+    return numbers;
+}
+
+// Nothing: SQLite would not read the literal as exactly this value.
+Result<std::optional<std::string>> exact_literal(store::Database& database, const store::Value& value) {
+    const auto quoted = TRY(database.prepare("SELECT quote(?1)"));
+    TRY(quoted->run(value));
+    std::optional<std::string> literal(quoted->column(0).text);
+    const Result<std::int64_t> is_same = database.integer("SELECT ?1 IS " + *literal, value);
+    if (!is_same || is_same.value() == 0) literal.reset();
+    return literal;
+}
+
+}  // namespace
+
+// ---- In the entry
+
+Result<std::optional<RowLayout>> StoredRows::altered_layout(const record::Stream& table, const Convert& convert) {
+    using Altered = std::optional<RowLayout>;
+    RowLayout next{layout_.fields, {}, layout_.extra_place, layout_.has_row_ids};
+    for (const std::size_t place : layout_.places)
+        next.fields[place].name = concat('d', place);
+    for (const ViewColumn& column : table_columns(table.schema)) {
+        const int old = table_->schema.numbered(table.schema.columns[column.slot].number);
+        next.places.push_back(old < 0 ? next.fields.size() : layout_.places[static_cast<std::size_t>(old)]);
+        if (old < 0) next.fields.push_back({"", column.type});
+        RowLayout::Field& field = next.fields[next.places.back()];
+        if (field.type != column.type) return Altered();
+        field.name = concat('c', column.slot);
+    }
+    if (!std::ranges::is_sorted(next.places) || next.fields.size() > layout_fields_max ||
+        key_column_numbers(table) != key_column_numbers(*table_))
+        return Altered();
+    // A row of NULLs gets only the defaults.
+    TRY(convert(std::string(item_head_bytes, row_item).append(layout_.places.size(), '\0'), item_));
+    TRY(row_.read_item(table, next, item_));
+    if (row_.extra.size() > (goes_by_time(table) ? item_head_bytes - 1 : 0)) return Altered();
+    for (std::size_t place = layout_.fields.size(); place < next.fields.size(); ++place) {
+        std::optional<std::string> literal = TRY(exact_literal(options_.database->connection(), row_.values[place]));
+        if (!literal) return Altered();
+        next.fields[place].default_sql = std::move(*literal);
+    }
+    return Altered(std::move(next));
+}
+
+// Only a scan could tell the size of a dropped column. The first rows stand for all, and are the same on every node.
+Result<std::uint64_t> StoredRows::converted_bytes(const Convert& convert) {
+    const auto first = TRY(options_.database->prepare(concat("SELECT * FROM ", name_, " ORDER BY _k")));
+    std::uint64_t count = 0, before = 0, after = 0;
+    for (; count < sampled_rows_max && before < pass_slice_bytes && TRY(first->step()); ++count) {
+        TRY(read_item(*table_, layout_, *first, scratch_));
+        TRY(convert(scratch_, item_));
+        before += counted_bytes(first->column(0).text, scratch_);
+        after += counted_bytes(first->column(0).text, item_);
+    }
+    if (count == 0 || count == rows_) return after;
+    if (after >= before) return bytes_ + (after - before) * rows_ / count;
+    return bytes_ / before * after + bytes_ % before * after / before;
+}
+
+Status StoredRows::set_layout(const RowLayout& layout) {
+    ViewDatabase& database = *options_.database;
+    statements_ = {};
+    TRY(database.begin());
+    layout_undo_end_ = TRY(database.undo().add_definitions(name_));
+    TRY(database.redefine(
+        {{name_, layout.table_ddl(name_)}, {name_ + "_by_key", key_index_ddl(name_, table_->primary_key)}}));
+    return prepare();
+}
+
+Result<bool> StoredRows::alter_in_place(const record::StreamPtr& table, const Convert& convert) {
+    if (rows_ == 0) return false;
+    TRY(flush());
+    while (is_migrating())  // its Timeline has items with the old columns
+        TRY(migrate_slice());
+    TRY(prepare());
+    const std::optional<RowLayout> next = TRY(altered_layout(*table, convert));
+    if (!next) return false;
+    TRY(cancel_pass());
+    bytes_ = TRY(converted_bytes(convert));
+    cache_.clear();
+    table_ = table;
+    TRY(set_layout(*next));
+    // For tails and sinks every row has changed. Beyond this many, they read the whole table again.
+    const auto keys =
+        TRY(options_.database->prepare(concat("SELECT _k FROM ", name_, " LIMIT ", ChangeNotes::keys_max + 1)));
+    while (TRY(keys->step()))
+        options_.on_written(keys->column(0).text, false);
+    return true;
+}
+
+// ---- Between entries
+
+void StoredRows::count_overflow(std::string_view key, const std::vector<store::Value>& fields) {
+    std::uint64_t bytes = key.size();
+    for (const store::Value& value : fields)
+        bytes += value.is_number() ? 1 + sizeof(double) : 1 + value.text.size();
+    written_bytes_ += bytes;
+    if (bytes > inline_row_bytes_max && bytes < sql_page_bytes) wasted_bytes_ += sql_page_bytes - bytes;
+    if (written_bytes_ < recently_written_bytes) return;
+    written_bytes_ /= 2;
+    wasted_bytes_ /= 2;
+}
+
+// For the rows that were written before the start.
+Status StoredRows::sample_overflow() {
+    const auto last =
+        TRY(options_.database->prepare(concat("SELECT * FROM ", name_, " ORDER BY _k DESC LIMIT ", sampled_rows_max)));
+    std::vector<store::Value> fields(layout_.fields.size());
+    while (written_bytes_ < pass_slice_bytes && TRY(last->step())) {
+        for (std::size_t place = 0; place < fields.size(); ++place)
+            fields[place] = last->column(static_cast<int>(place) + 1);
+        count_overflow(last->column(0).text, fields);
+    }
+    return {};
+}
+
+Result<StoredRows::Work> StoredRows::due_work(std::uint64_t spare_bytes) {
+    // Until then a start would restore the earlier layout, which needs the rows as they are.
+    if (is_migrating() || !options_.database->undo().is_checkpointed(layout_undo_end_)) return Work::none;
+    TRY(prepare());
+    if (layout_.has_dropped_values()) return Work::erase_columns;
+    if (layout_.has_row_ids) return Work::none;
+    if (pass_ && spare_bytes == 0) TRY(cancel_pass());
+    if (!std::exchange(has_sampled_, true)) (void)sample_overflow();  // damage stops only those who need the rows
+    const bool is_wasteful = wasted_bytes_ > std::max(wasted_bytes_min, written_bytes_ / 2);
+    return pass_ || (is_wasteful && spare_bytes / 3 > bytes_) ? Work::compact : Work::none;
+}
+
+Status StoredRows::begin_pass(Work work) {
+    ViewDatabase& database = *options_.database;
+    pass_ = Pass();
+    if (work == Work::compact) {
+        const std::string copy = concat(compacted_prefix, name_);
+        RowLayout next = layout_;
+        next.has_row_ids = true;
+        TRY(database.exec(concat(next.table_ddl(copy), "; ", key_index_ddl(copy, table_->primary_key))));
+        pass_->put_copy = TRY(database.prepare(upsert_sql(copy)));
+        pass_->remove_copy = TRY(database.prepare(concat("DELETE FROM ", copy, " WHERE _k = ?1")));
+    }
+    const auto last = TRY(database.prepare(concat("SELECT max(_k) FROM ", name_)));
+    TRY(last->step());
+    pass_->last = last->column(0).text;
+    return {};
+}
+
+Result<bool> StoredRows::work_slice(Work work, std::size_t rows_max) {
+    ViewDatabase& database = *options_.database;
+    TRY(database.begin());
+    if (!pass_) TRY(begin_pass(work));
+    const std::string after = pass_->after,
+                      range = concat("SELECT * FROM ", name_, " WHERE _k > ?1 AND _k <= ?2 ORDER BY _k");
+    const auto next = TRY(database.prepare(range));
+    next->bind(1, store::Value::of_blob(after));
+    next->bind(2, store::Value::of_blob(pass_->last));
+    std::vector<std::pair<std::string, std::string>> stale;  // keys and items
+    bool has_more = true;
+    for (std::size_t count = 0, bytes = 0; count < rows_max && bytes < pass_slice_bytes; ++count) {
+        has_more = TRY(next->step());
+        if (!has_more) break;
+        pass_->after = next->column(0).text;
+        bool has_values = false;
+        for (std::size_t place = 0; place < layout_.fields.size(); ++place) {
+            const store::Value value = next->column(static_cast<int>(place) + 1);
+            bytes += sizeof(double) + value.text.size();
+            has_values |= value.type != store::ValueType::null && !layout_.fields[place].is_column();
+        }
+        if (work == Work::erase_columns && has_values)
+            TRY(read_item(*table_, layout_, *next, stale.emplace_back(pass_->after, "").second));
+    }
+    next->reset();
+    for (const auto& [key, item] : stale)
+        TRY(write(key, item));
+    if (work == Work::compact)
+        TRY(database.run(concat("INSERT INTO ", compacted_prefix, name_, ' ', range), store::Value::of_blob(after),
+                         store::Value::of_blob(pass_->after)));
+    if (!has_more) TRY(finish_pass(work));
+    return !has_more;
+}
+
+Status StoredRows::finish_pass(Work work) {
+    pass_.reset();
+    if (work == Work::erase_columns) {
+        RowLayout next = layout_;
+        for (std::size_t place = 0; place < next.fields.size(); ++place)
+            if (next.fields[place].has_dropped_values()) next.fields[place] = {concat('e', place), ""};
+        return set_layout(next);  // with an undo record, because earlier records can bring values back
+    }
+    // Both have the same fields, so the undo records fit either.
+    ViewDatabase& database = *options_.database;
+    statements_ = {};
+    TRY(database.rename_table(name_, "sparse_" + name_));
+    TRY(database.rename_table(concat(compacted_prefix, name_), name_));
+    TRY(database.drop_table("sparse_" + name_));
+    return prepare();
+}
+
+Status StoredRows::cancel_pass() {
+    const bool has_copy = pass_ && pass_->put_copy;
+    pass_.reset();
+    if (!has_copy) return {};
+    TRY(options_.database->begin());
+    return options_.database->drop_table(concat(compacted_prefix, name_));
+}
+
+}  // namespace weir::apply

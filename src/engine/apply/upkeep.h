@@ -1,0 +1,46 @@
+// The work on view.db that no entry waits for: emptying dropped tables, giving free pages back to the disk, erasing
+// dropped columns, compacting tables, and measuring sizes. Private to the room.
+//
+// It changes no row that a query or a flow can read, so each node works at its own pace. A slice is committed like any
+// change of rows, and view.db itself says what is left. So a start, a copy and a restored backup simply go on.
+//
+// Owner: the apply thread.
+#pragma once
+
+#include "apply/applier.h"
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace weir::apply {
+
+class Applier::Upkeep {
+  public:
+    explicit Upkeep(Applier& applier) : self_(applier) {}
+
+    // Takes at most one slice. Without room, it only frees some. Errors end the process.
+    Status step(bool has_room);
+    // Returns the microseconds until the next slice. Nothing: there is no work.
+    std::optional<std::int64_t> due_in_us() const;
+    void want_shrink() { is_shrinking_ = true; }
+    bool is_freeing() const { return is_shrinking_ || is_busy_; }
+    Status measure();  // some of the flows that were written to
+    void note_written(ObjectId flow) { written_.insert(flow); }
+
+  private:
+    Status find_dropped();
+    Result<bool> make_log_room(std::uint64_t free_bytes);
+    Status shrink();
+    Result<bool> empty_table(const std::string& name, std::int64_t& rows_left);
+    Result<bool> work_on_tables(std::uint64_t free_bytes);
+
+    Applier& self_;
+    std::optional<std::uint64_t> checkpoints_;  // as find_dropped() last counted them
+    bool is_shrinking_ = false, is_busy_ = false;
+    std::int64_t next_us_ = 0, next_measure_us_ = 0;
+    std::set<ObjectId> written_, unmeasured_;  // for the next round of measure(), and for this one
+};
+
+}  // namespace weir::apply
