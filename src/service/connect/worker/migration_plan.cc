@@ -2,10 +2,12 @@
 
 #include "base/ascii.h"
 #include "base/text.h"
+#include "record/json.h"
 #include "sql/alter_columns.h"
 #include "sql/flow.h"
 #include "sql/rewrite.h"
 #include "sql/row_plan.h"
+#include "sql/statement.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -36,6 +38,37 @@ bool converts_without_loss(const record::Column& column, const std::string& type
     const record::Column next = sql::column_of_type(column.name, type);
     if (sql::is_wider(column, next)) return true;
     return in_force >= Format::v6 && !column.loses_digits() && holds_type(next, column.declared_type());
+}
+
+// Returns the clause that gives the mirror's rows what PostgreSQL's older rows have in a new column. Empty: no literal
+// is read exactly as a copy of that value would be.
+std::string missing_value_clause(const PostgresColumn& column, const std::string& type) {
+    constexpr std::size_t missing_bytes_max = 1024;
+    if (!column.missing || column.missing->size() > missing_bytes_max) return {};
+    const std::string& text = *column.missing;
+    if (column.type_name == "bpchar" && text.ends_with(' ')) return {};  // some sources trim it
+    std::string json;
+    target::append_postgres_json(json, target::PostgresType::named(column.type_name), text);
+    const std::string inner = json.starts_with('"') ? json.substr(1, json.size() - 2) : json;
+    for (const std::string& literal : {sql::quote_string(text), sql::quote_string(inner), json,
+                                       text.starts_with("\\x") ? "X" + sql::quote_string(text.substr(2)) : "NULL"}) {
+        std::string clause = concat(" DEFAULT (", literal, ") IF ABSENT");
+        const auto tried =
+            sql::parse_as<sql::CreateStream>(concat("CREATE STREAM s (sent ", type, ", absent ", type, clause, ')'));
+        if (!tried) continue;
+        const record::Schema& schema = tried.value().schema;
+        std::string event = concat("{\"sent\":", json, '}');
+        event.reserve(event.size() + record::JsonDecoder::padding_bytes);
+        record::ColumnBatch row;
+        row.reset(schema);
+        record::JsonDecoder decoder;
+        decoder.decode_stored(schema, {event}, row);
+        if (row.columns[0].present[0] == 0 || row.columns[1].present[0] == 0) continue;
+        if (record::is_sliced(schema.columns[0].type) ? row.text(0, 0) == row.text(1, 0)
+                                                      : row.columns[0].number[0] == row.columns[1].number[0])
+            return clause;
+    }
+    return {};
 }
 
 // A migration may come between the creation of a mirror and its first inspection.
@@ -87,7 +120,7 @@ class MirrorPlanner {
         const PostgresColumn& source;
         std::string name = mirrored_name(source.name);
         const MirroredColumn* old = nullptr;  // as it was last seen
-        std::string type = {};
+        std::string type = {}, default_clause = {};
         const record::Column* own = nullptr;
         bool has_new_type = false;
         bool is_replaced = false;  // `own` has the values of another column
@@ -223,7 +256,10 @@ class MirrorPlanner {
         if ((!retypes && !pair.is_replaced) || (is_key(&own) && !changes_key_)) return {};
         if (options_.retypes && !is_masked_column(mirror_, own)) {
             const bool has_no_rows = changes_key_ || (!table_.state.is_filled && table_.format >= Format::v6);
-            if (!has_no_rows && (pair.is_replaced || !converts_without_loss(own, pair.type, table_.format)))
+            // TRUE and FALSE, as missing_value_clause() writes them, are no DEFAULT for another type.
+            const bool has_unfit_default = own.default_keeps_null && own.type == record::ColumnType::boolean;
+            if (!has_no_rows &&
+                (pair.is_replaced || has_unfit_default || !converts_without_loss(own, pair.type, table_.format)))
                 pair.change = Pair::Change::stage;
             else if (retypes)
                 pair.change = Pair::Change::convert;
@@ -245,7 +281,12 @@ class MirrorPlanner {
         const bool is_new = pair.old == nullptr || pair.old->is_staged();
         if (is_needed && (!options_.adds || is_taken(pair.name))) return misfit("it lacks the key column " + pair.name);
         if (!options_.adds || !(is_new || is_needed) || is_taken(pair.name)) return {};
-        const bool has_values = pair.source.has_missing || options_.stages_new_columns || pair.is_replaced;
+        // A DEFAULT passes no MASK.
+        if (options_.adds_defaults && table_.format >= Format::v7 && table_.state.is_filled && !changes_key_ &&
+            !options_.stages_new_columns && !pair.is_replaced && mirror_.schema.masks.empty())
+            pair.default_clause = missing_value_clause(pair.source, pair.type);
+        const bool has_values =
+            (pair.source.has_missing && pair.default_clause.empty()) || options_.stages_new_columns || pair.is_replaced;
         pair.change = has_values && table_.state.is_filled && !changes_key_ ? Pair::Change::stage : Pair::Change::add;
         plan_.lacks_values |= has_values;
         return {};
@@ -294,7 +335,8 @@ class MirrorPlanner {
         const std::string path = new_path(pair);
         const auto addition = [&](const std::string& as) {
             const std::string from = sql::quote_string(sql::member_column(path, std::nullopt).path_text);
-            return concat("ADD COLUMN ", sql::quoted_name(as), ' ', pair.type, as == path ? "" : " FROM " + from);
+            return concat("ADD COLUMN ", sql::quoted_name(as), ' ', pair.type, pair.default_clause,
+                          as == path ? "" : " FROM " + from);
         };
         if (pair.own != nullptr) plan_.final_clauses.push_back("DROP COLUMN " + sql::quoted_name(name));
         plan_.final_clauses.push_back(addition(name));

@@ -39,7 +39,8 @@ struct MigrationOptions {
     // What the plan may do to the mirror.
     bool alters = false;  // rename columns, and drop those that no flow reads
     bool adds = false;
-    bool retypes = false;  // also replace a column, and change the key
+    bool adds_defaults = false;  // in the place of a copy
+    bool retypes = false;        // also replace a column, and change the key
 
     bool stages_new_columns = false;             // PostgreSQL's rows may have values in them that were never sent
     std::vector<std::string> read_columns = {};  // by flows

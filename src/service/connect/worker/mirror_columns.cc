@@ -58,17 +58,21 @@ Status bind_to(MirroredColumn& column, const record::Stream& mirror, const std::
 
 Result<bool> follow_columns(SlotTable& table, const target::PostgresTable& now, bool stages_new_columns,
                             const std::function<Status()>& delete_rows) {
-    // Whether a plan may alter, add and retype.
-    constexpr std::array<std::array<bool, 3>, 5> attempts{
-        {{true, true, true}, {true, false, true}, {true, true, false}, {true, false, false}, {false, false, false}}};
+    // Whether a plan may alter, add, retype, and add a DEFAULT.
+    constexpr std::array<std::array<bool, 4>, 6> attempts{{{true, true, true, true},
+                                                           {true, true, true},
+                                                           {true, false, true},
+                                                           {true, true, false},
+                                                           {true, false, false},
+                                                           {}}};
     const bool follows = table.job.format >= Format::v5 && follows_migrations(*table.stream, table.state.is_created);
     MigrationOptions options;
     options.stages_new_columns = stages_new_columns;
     if (follows) options.read_columns = TRY(table.job.ask({Message::Kind::read_columns, {table.stream->name}})).texts;
     table.staged.clear();
     std::vector<std::pair<std::vector<std::string>, std::vector<std::string>>> refused;
-    for (const auto& [alters, adds, retypes] : std::span(attempts).last(follows ? attempts.size() : 1)) {
-        options.alters = alters, options.adds = adds, options.retypes = retypes;
+    for (const auto& [alters, adds, retypes, adds_defaults] : std::span(attempts).last(follows ? attempts.size() : 1)) {
+        options.alters = alters, options.adds = adds, options.retypes = retypes, options.adds_defaults = adds_defaults;
         Result<MigrationPlan> planned = plan_migration(planned_mirror(table), now, options);
         if (!planned && alters) continue;
         MigrationPlan plan = TRY(std::move(planned));
