@@ -6,5 +6,6 @@ room(statement LEVEL 8 SOURCES detail/column_warnings.cc copy_in.cc execute.cc f
   definitions.cc plan.cc row_fate.cc detail/pipeline.cc detail/saved.cc detail/retyping.cc
   detail/composed_query.cc detail/older_shards.cc
   stored_sql.cc detail/sql_check.cc detail/sql_steps.cc
+  detail/wait_warning.cc
   USES base record schemas obs os log consensus store syntax sql stream replica apply query shard catalog cluster auth
   LIBS json)

@@ -10,6 +10,7 @@
 #include "statement/detail/source_warnings.h"
 #include "statement/detail/sql_check.h"
 #include "statement/detail/table_edit.h"
+#include "statement/detail/wait_warning.h"
 #include "statement/freshness.h"
 #include "statement/other_shards.h"
 #include "statement/row_fate.h"
@@ -130,6 +131,7 @@ void announce(const Run& run, const sql::Statement& statement, RowFate fate, Out
         for (std::string& warning : partial_column_warnings(run, *alter))
             warnings.push_back(std::move(warning));
     if (!run.caller.streams.is_limited()) add_source_warnings(run.context, statement, warnings);
+    warn_of_wait(run, *run.context.catalog.snapshot(), statement, warnings);
     // A loss is also a warning, because some formats have no notice. A port that shows notices removes the warning.
     if (fate.kind == RowFate::Kind::lost) warnings.push_back(outcome.notice);
 }

@@ -19,6 +19,7 @@
 #include "statement/detail/run.h"
 #include "statement/detail/saved.h"
 #include "statement/detail/sql_steps.h"
+#include "statement/detail/wait_warning.h"
 #include "statement/freshness.h"
 #include "statement/row_fate.h"
 #include "store/expression.h"
@@ -267,7 +268,10 @@ class Planner {
         }
         fate = TRY(row_fate(*context_.catalog.snapshot(), past_of_, parsed));
         Outcome outcome = std::visit([&run](const auto& one) { return perform(run, one); }, parsed);
-        // The trial has no events to count.
+        // The trial has no events or rows to count.
+        if (outcome.summary && outcome.has_changed)
+            warn_of_wait({running_, caller_, request, none}, *context_.catalog.snapshot(), parsed,
+                         outcome.summary.value().warnings);
         if (const auto* alter = std::get_if<sql::AlterStream>(&parsed); alter != nullptr && outcome.summary)
             for (std::string& warning : warnings_of_new_paths({running_, caller_, request, none}, *alter))
                 outcome.summary.value().warnings.push_back(std::move(warning));

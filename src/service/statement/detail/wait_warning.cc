@@ -1,0 +1,60 @@
+#include "statement/detail/wait_warning.h"
+
+#include "base/text.h"
+
+#include <algorithm>
+#include <set>
+#include <variant>
+
+namespace weir::statement {
+namespace {
+
+constexpr std::int64_t visited_rows_a_second = 170'000;
+
+// Returns the tables and views whose rows the statement converts, or gives to a new flow.
+std::set<std::string> visited_relations(const catalog::CatalogSnapshot& after, const sql::Statement& statement) {
+    using Change = sql::AlterStream::ColumnChange;
+    if (const auto* alter = std::get_if<sql::AlterStream>(&statement)) {
+        const record::StreamPtr table = after.stream(after.declared_name(alter->name));
+        if (table == nullptr || !table->is_table() ||
+            std::ranges::count(alter->changes, Change::Kind::type, &Change::kind) == 0)
+            return {};
+        return {table->name};
+    }
+    std::string name;
+    if (const auto* view = std::get_if<sql::CreateView>(&statement)) name = view->name;
+    if (const auto* rebuild = std::get_if<sql::RebuildView>(&statement)) name = rebuild->name;
+    if (const auto* stream = std::get_if<sql::CreateStream>(&statement)) name = stream->name;
+    const apply::ViewPtr flow = name.empty() ? nullptr : after.flow(after.declared_name(name));
+    if (flow == nullptr || flow->sources.empty()) return {};
+    const Result<sql::CreateView> stored = sql::stored_view(flow->statement);
+    const bool reads_tables = stored && stored.value().is_row_view;  // any other flow only looks rows up
+    std::set<std::string> names;
+    for (const auto& source : after.views) {
+        const apply::FlowKind kind = source.value->kind;
+        if ((kind == apply::FlowKind::view || (reads_tables && kind == apply::FlowKind::table)) &&
+            std::ranges::count(flow->sources, source.value->id) > 0)
+            names.insert(source.value->name);
+    }
+    return names;
+}
+
+}  // namespace
+
+void warn_of_wait(const Run& run, const catalog::CatalogSnapshot& after, const sql::Statement& statement,
+                  std::vector<std::string>& warnings) {
+    const std::set<std::string> names = visited_relations(after, statement);
+    if (names.empty()) return;
+    std::int64_t rows = 0;
+    EachRow each([&](const auto& row) { rows += names.contains(std::string(row[0].text)) ? row[1].integer : 0; });
+    Request request{.text = "SELECT name, rows FROM sys.views WHERE rows > 1000", .stays_here = true};
+    request.arrived_us = run.context.clock.monotonic_us();
+    if (!read_rows({run.context, run.caller, request, each}, run.context.own_queries, request.text, each) ||
+        rows < visited_rows_a_second)
+        return;
+    warnings.push_back(concat("this goes through ", people_count_of(rows, "row"),
+                              " at once, so new events of this shard reach queries and other flows about ",
+                              people_count_of(rows / visited_rows_a_second, "second"), " late"));
+}
+
+}  // namespace weir::statement
