@@ -25,7 +25,8 @@ namespace weir::apply {
 namespace {
 
 constexpr std::int64_t rows_pause_us_max = 2'000'000;
-constexpr std::int64_t deferred_rows_us = 2'000'000;
+constexpr std::int64_t deferred_rows_us = 2'000'000, quiet_rows_us = 6'000'000, quiet_checkpoint_factor = 6;
+constexpr std::uint64_t quiet_after_checkpoints = 4;
 constexpr std::uint64_t deferred_bytes_max = 64 * limits::kib;
 constexpr std::int64_t rewrite_look_us = 20'000;
 constexpr std::uint64_t replay_entries_max = 200;
@@ -518,7 +519,10 @@ Result<std::int64_t> Applier::settle(bool force) {
     const std::int64_t build_due_us = recovered_ && builds_ > 0 && has_room ? TRY(flows_->run_builds()) : INT64_MAX;
     const bool is_migrating = recovered_ && has_room && !paused_ && TRY(flows_->migrate_slice());
     if (recovered_ && has_room && !paused_) TRY(upkeep_->step(true));
-    const std::int64_t rows_every_us = defers_rows() ? deferred_rows_us : options_.rows_every_us;
+    const std::int64_t rows_every_us = !defers_rows() ? options_.rows_every_us
+                                       : is_quiet()   ? quiet_rows_us
+                                                      : deferred_rows_us;
+    const std::int64_t checkpoint_every_us = options_.checkpoint_every_us * (is_quiet() ? quiet_checkpoint_factor : 1);
     if (unsettled_ &&
         (force || !answers_.empty() || late_bytes_ >= late_bytes_max || now_us - last_rows_us_ >= rows_every_us)) {
         const std::int64_t before_us = clock_.monotonic_us();
@@ -536,7 +540,8 @@ Result<std::int64_t> Applier::settle(bool force) {
     if (recovered_ && !checkpoint_running_ && (!checkpoint_is_current() || is_copy_due())) {
         if (checkpoint_wanted_ || is_copy_due() || ids_->need_checkpoint() || database_->undo().needs_checkpoint() ||
             dirty_bytes() >= options_.checkpoint_dirty_bytes || log_bytes_ >= options_.checkpoint_log_bytes ||
-            now_us - last_checkpoint_us_ >= checkpoint_every_us()) {
+            now_us - last_checkpoint_us_ >= checkpoint_every_us) {
+            small_checkpoints_ = !checkpoint_wanted_ && log_bytes_ < deferred_bytes_max ? small_checkpoints_ + 1 : 0;
             TRY(begin_checkpoint());
         }
     }
@@ -549,15 +554,14 @@ Result<std::int64_t> Applier::settle(bool force) {
     if (unsettled_) return std::max<std::int64_t>(1000, last_rows_us_ + rows_every_us - now_us);
     if (rewrites_->is_busy() || is_purging) return rewrite_look_us;
     if (!checkpoint_is_current())
-        return std::clamp<std::int64_t>(last_checkpoint_us_ + checkpoint_every_us() - now_us, 1000, 1'000'000);
+        return std::clamp<std::int64_t>(last_checkpoint_us_ + checkpoint_every_us - now_us, 1000, 1'000'000);
     return 1'000'000;
 }
 
 // A checkpoint writes dozens of pages however little has changed, and a few events are replayed in no time.
-std::int64_t Applier::checkpoint_every_us() const {
-    const bool is_quiet = log_bytes_ < deferred_bytes_max && !changed_beside_log_ && removed_.empty() &&
-                          catalog_changed_.empty() && unlinks_.empty();
-    return std::max(options_.checkpoint_every_us, is_quiet ? options_.quiet_checkpoint_every_us : 0);
+bool Applier::is_quiet() const {
+    return options_.slows_when_quiet && small_checkpoints_ >= quiet_after_checkpoints &&
+           log_bytes_ < deferred_bytes_max && !changed_beside_log_ && removed_.empty() && unlinks_.empty();
 }
 
 // Without room, nobody waits for readers that may still want the files.

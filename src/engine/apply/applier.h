@@ -108,8 +108,7 @@ struct ApplyOptions {
     bool erases_leftovers = false;         // purge.h. False: each DELETE rewrites all stores, and nothing else does
     std::size_t slice_rows = 4096;         // upkeep.h
     bool measures_sizes = false;           // of tables and views, for _sizes
-    // In the place of checkpoint_every_us while only a few events come. 0: the same.
-    std::int64_t quiet_checkpoint_every_us = 0;
+    bool slows_when_quiet = false;         // a trickle of events gets fewer row commits and checkpoints
 };
 
 struct ApplyCounters {  // read by metrics
@@ -362,7 +361,7 @@ class Applier {
     Status begin_checkpoint();
     bool is_copy_due() const { return !copy_orders_.empty() && applied_ >= copy_orders_.front().at_least; }
     void begin_copy(CheckpointJob& job);
-    std::int64_t checkpoint_every_us() const;
+    bool is_quiet() const;
     bool has_disk_space();
     void touch(Stream& stream);
     StreamFacts facts_of(const Stream& stream, bool with_recent) const;
@@ -437,7 +436,8 @@ class Applier {
     std::uint64_t disk_space_needed_ = 0, free_bytes_ = 0;  // as has_disk_space() last found them
     LogIndex frees_at_;
     bool may_defer_rows_ = false;
-    std::uint64_t unwritten_bytes_ = 0;  // of the entries since the last row commit
+    std::uint64_t small_checkpoints_ = 0;  // the last ones in a row that only their time had asked for
+    std::uint64_t unwritten_bytes_ = 0;    // of the entries since the last row commit
     std::size_t waiting_row_bytes_ = 0;
     std::vector<store::Value> row_columns_;  // scratch
     std::vector<std::pair<LogIndex, std::vector<std::pair<log::ControlDone, Status>>>>

@@ -434,7 +434,9 @@ Status Shard::open(obs::Metrics& metrics,
     const std::uint64_t times_memory =
         std::clamp<std::uint64_t>(options_.views_cache_bytes / limits::views_cache_bytes, 1, 8);
     apply.checkpoint_dirty_bytes *= times_memory;
-    apply.database.cache_kib *= static_cast<int>(times_memory);
+    // 32 MiB by default.
+    apply.database.cache_kib = static_cast<int>(
+        std::clamp<std::uint64_t>(options_.views_cache_bytes / 3, 8 * limits::mib, 256 * limits::mib) / limits::kib);
     apply.memory_bytes = options_.memory_bytes;
     apply.last_at_start = raft_->last_at_start();
     apply.readable_from = raft_->readable_from();
@@ -447,6 +449,7 @@ Status Shard::open(obs::Metrics& metrics,
     apply.disk_min_bytes = disk_min_bytes();
     apply.disk_reserve_bytes = options_.disk_reserve_bytes;
     apply.erases_leftovers = apply.measures_sizes = true;
+    apply.slows_when_quiet = options_.defers_rows;
     apply.database.wait_for_disk_space = [this] { return commit_waits("a commit of SQLite found no room"); };
     apply.checkpoint_every_us = options_.checkpoint_every_us;
     apply.sqlite_log_bytes_max = options_.sqlite_log_bytes_max;
