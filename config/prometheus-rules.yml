@@ -47,7 +47,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.instance }} is full, and events are refused."
-          description: "Free space, or lower RETAIN or MAX of the largest streams in sys.streams."
+          description: "Free space, drop what you do not need, or lower RETAIN or MAX. sys.streams and sys.views show the sizes."
 
       - alert: WeirDiskFilling
         expr: predict_linear(weir_disk_free_bytes[6h], 24 * 3600) < 0 and weir_disk_free_bytes offset 1h
@@ -55,7 +55,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within a day."
-          description: "Add space, or lower RETAIN or MAX of the largest streams in sys.streams."
+          description: "Add space, drop what you do not need, or lower RETAIN or MAX. sys.streams and sys.views show the sizes."
 
       - alert: WeirOverloaded
         expr: rate(weir_requests_turned_away_total[2m]) > 0

@@ -64,7 +64,8 @@ std::vector<StoredTable> make_stored_tables() {
          // CatalogReader turns the last column into the stored bytes. A stream has a row in _ends for each
          // partition from its definition on.
          "SELECT o.name AS name, (o.id >> 48) || ':' || (o.id & 281474976710655) AS id, o.id >> 48 AS shard, ?leader "
-         "AS leader, coalesce(e.partitions, 0) AS partitions, coalesce(e.events, 0) AS events, coalesce(e.bytes, 0) AS "
+         "AS leader, coalesce(e.partitions, 0) AS partitions, coalesce(e.events, 0) AS events, coalesce(e.bytes, 0) + "
+         "coalesce((SELECT z.bytes FROM main._sizes z WHERE z.view = o.id), 0) AS "
          "bytes, o.created_at AS created_at, o.id AS stored_bytes "
          "FROM main._objects o LEFT JOIN (SELECT stream, sum(partition >= 0) AS "
          "partitions, sum(CASE WHEN partition >= 0 THEN end_offset - start_offset - coalesce(removed, 0) ELSE 0 END) "
@@ -82,15 +83,15 @@ std::vector<StoredTable> make_stored_tables() {
              "name TEXT, stream TEXT, state TEXT, progress REAL, rows INTEGER, seen INTEGER, filtered INTEGER, "
              "windowed INTEGER, late INTEGER, kind TEXT, windows TEXT, replacement_progress REAL, unmatched INTEGER, "
              "overflows INTEGER, clock TIMESTAMP, expensive_changes INTEGER, expensive_rows INTEGER, "
-             "limit_used REAL, nearest_limit TEXT"),
+             "limit_used REAL, nearest_limit TEXT, bytes INTEGER"),
          "SELECT o.name AS name, s.name AS stream, o.state AS state, o.progress AS progress, coalesce(v.row_count, 0) "
          "AS rows, coalesce(v.seen, 0) AS seen, coalesce(v.filtered, 0) AS filtered, "
          "coalesce(v.windowed, 0) AS windowed, coalesce(v.late, 0) AS late, coalesce(f.kind, o.kind) AS kind, "
          "iif(w.view IS NULL AND o.kind = 'view', 'tumble', w.kind) AS windows, r.progress AS replacement_progress, "
          "coalesce(f.unmatched, 0) AS unmatched, coalesce(x.results, 0) AS overflows, t.clock AS clock, "
          "coalesce(e.changes, 0) AS expensive_changes, coalesce(e.rows, 0) AS expensive_rows, "
-         "u.share AS limit_used, u.name AS nearest_limit "
-         "FROM main._objects o LEFT JOIN main._overflows x ON x.view = o.id "
+         "u.share AS limit_used, u.name AS nearest_limit, coalesce(z.bytes, 0) AS bytes "
+         "FROM main._objects o LEFT JOIN main._overflows x ON x.view = o.id LEFT JOIN main._sizes z ON z.view = o.id "
          "LEFT JOIN main._row_views t ON t.view = o.id LEFT JOIN main._costs e ON e.view = o.id "
          "LEFT JOIN main._flows f ON f.id = o.id LEFT JOIN main._limits u ON u.view = o.id "
          "LEFT JOIN main._objects s ON s.id = coalesce(o.stream, f.stream) "

@@ -104,10 +104,14 @@ Findings check_disk(const Health& health, const State& state) {
     const auto& samples = health.free_bytes;
     if (samples.empty()) return std::nullopt;
     const double left = samples.back().second;
+    std::string largest;
+    for (const auto& [name, bytes] : health.largest)
+        append_all(largest, largest.empty() ? ". Largest: " : ", ", name, " (", people_bytes(bytes), ')');
     const auto finding = [&](const std::string& more) {
         return Found{{health.node, concat("The disk of ", health.node, " has ", people_bytes(left), " free", more,
-                                          ". Ingest stops when it is full: add space, or lower RETAIN or MAX of the "
-                                          "largest streams in sys.streams.")}};
+                                          ". Ingest stops when it is full: add space, drop what you do not need, or "
+                                          "lower a stream's RETAIN or MAX",
+                                          largest, '.')}};
     };
     if (left < free_bytes_min) return finding("");
     if (samples.size() <= trend_checks) return std::nullopt;

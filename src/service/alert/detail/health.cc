@@ -262,6 +262,14 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
     health.add(TRY(read_counts(*reader)));
     health.limits.add(health.now_ms,
                       TRY(read_flow_limits(*reader, *parts.statements.catalog.snapshot(), copying_mirrors(parts))));
+    health.largest.clear();
+    TRY(reader->query_internal(
+        "SELECT coalesce(f.kind, o.kind) || ' ' || o.name, coalesce(z.bytes, 0) + coalesce((SELECT sum(e.bytes) FROM "
+        "_ends e "
+        "WHERE e.stream = o.id), 0) AS size FROM _objects o LEFT JOIN _flows f ON f.id = o.id LEFT JOIN _sizes z ON "
+        "z.view = o.id "
+        "WHERE size > 0 AND o.kind IN ('stream', 'view') ORDER BY size DESC LIMIT 3",
+        [&health](const Row& row) { health.largest.emplace_back(row[0].text, row[1].as_double()); }));
     health.consumers.clear();
     health.old_transactions.clear();
     health.log_ahead_ms = leads ? parts.own_shard.append_clock_ms() - parts.statements.clock.wall_ms() : 0;
