@@ -1,4 +1,5 @@
-// Tables through power cuts: one that outgrows both caches while it migrates to format 6, and one under racing UPDATEs.
+// Tables through power cuts: one that outgrows both caches while it migrates to format 6, one whose columns change,
+// and one under racing UPDATEs.
 #include "obs/log.h"
 #include "sim/checks.h"
 #include "sim/one_node.h"
@@ -28,6 +29,8 @@ class TableHistory {
             wal = {.file_bytes = 256 * 1024, .wal_bytes = 4096 * 1024};
             apply.views_cache_bytes = 1;
             apply.database.cache_kib = 32;
+            apply.slice_rows = 16;
+            apply.erases_leftovers = true;
         };
     }
 
@@ -102,7 +105,99 @@ class TableHistory {
         return outdated_;
     }
 
+    // Each round adds a column, joins it, and drops it, often before a checkpoint has any of that. The rows are wide
+    // enough to be compacted. Returns how often the power was cut right after a slice.
+    int change_columns() {
+        constexpr std::uint64_t keys = 300;
+        restart();
+        node_->control(log::RaiseFormat{}, true);
+        create("CREATE TABLE t (first TEXT, k INTEGER PRIMARY KEY, n INTEGER, r REAL, note TEXT)");
+        create("CREATE STREAM s (k INTEGER) PARTITIONS 1");
+        create("CREATE STREAM seen AS SELECT s.k, t.first AS v FROM s LEFT JOIN t ON t.k = s.k");
+        std::string column = "first";
+        const auto put_some = [&](std::uint64_t from) {
+            std::string lines;
+            for (std::uint64_t k = from; k < from + 30; ++k)
+                append_all(lines, "{\"", column, "\":\"secret", k, "\",",
+                           change(k, world_.prng.chance(0.1), 1000).substr(1));
+            store("t", lines);
+        };
+        for (std::uint64_t from = 0; from < keys; from += 30)
+            put_some(from);
+        int cuts_in_work = cut_during_slices();
+        for (int round = 0; round < 8; ++round) {
+            const std::uint64_t from = world_.prng.below(keys - 30);
+            store("s", concat("{\"k\":", from, "}\n{\"k\":", from + 1, "}\n"));
+            const std::string old = std::exchange(column, concat("added", round));
+            alter(concat("ALTER TABLE t ADD COLUMN ", column, " TEXT DEFAULT 'as ", round, "'"));
+            join_column(column);
+            alter("ALTER TABLE t DROP COLUMN " + old);
+            put_some(from);
+            if (world_.prng.chance(0.5)) restart();
+            cuts_in_work += cut_during_slices();
+            put_some(world_.prng.below(keys - 30));
+        }
+        join_column("note");
+        alter("ALTER TABLE t DROP COLUMN " + column);
+        const std::string tables = node_->applier->digest().value();
+        const ObjectId id = node_->definitions->flow("t")->id;
+        const std::string rows = rows_in_digest(tables, id);
+        for (const auto& [k, n] : rows_)
+            REQUIRE(rows.find(shown(k) + shown(n)) != std::string::npos);
+        CHECK(check_replica(*node_, seed_, tables) == "");
+        wait_for_file([](const std::string& bytes) {
+            return bytes.find("secret") == std::string::npos && bytes.size() < 4 * keys * 1000;
+        });
+        CHECK(rows_in_digest(node_->applier->digest().value(), id) == rows);
+        node_->control(log::DropStream{id, true}, true);
+        wait_until([this] { return node_->definitions->stream("t") == nullptr; });
+        cuts_in_work += cut_during_slices();
+        wait_for_file([](const std::string& bytes) {
+            return bytes.find("xxxxxxxx") == std::string::npos && bytes.size() < keys * 1000;
+        });
+        return cuts_in_work;
+    }
+
   private:
+    int cut_during_slices() {
+        int cuts = 0;
+        for (int turn = 0; turn < 2; ++turn) {
+            const std::uint64_t until = node_->applier->counters().upkeep_slices + 1 + world_.prng.below(20);
+            for (int steps = 0; steps < 400 && node_->applier->counters().upkeep_slices < until; ++steps)
+                REQUIRE(node_->step(world_.prng.next()));
+            cuts += node_->applier->counters().upkeep_slices >= until ? 1 : 0;
+            world_.cut_at = world_.real_disk.operations() + world_.prng.below(60) + 1;
+            for (int steps = 0; steps < 20 && node_->step(world_.prng.next());)
+                ++steps;
+            restart();
+        }
+        return cuts;
+    }
+
+    void wait_for_file(const auto& is_done) {
+        for (int seconds = 0;
+             !is_done(os::read_file(world_.real_disk, concat(shard_dir, "/view.db"), SIZE_MAX).value()); ++seconds) {
+            REQUIRE(seconds < 200);
+            world_.clock.advance_ms(1000);
+            for (std::uint64_t step = 0; step < 50; ++step)
+                REQUIRE(node_->step(step));
+        }
+    }
+
+    void define(const log::DefineStream& next) {
+        node_->control(next, true);
+        wait_until([&] { return node_->definitions->stream(next.name)->version == next.version; });
+    }
+
+    void alter(const std::string& text) { define(alteration_of(text, *node_->definitions).value()); }
+
+    void join_column(const std::string& column) {
+        const record::StreamPtr seen = node_->definitions->stream("seen");
+        const std::string text =
+            concat("CREATE STREAM seen AS SELECT s.k, t.", column, " AS v FROM s LEFT JOIN t ON t.k = s.k");
+        define({seen->id, seen->version + 1, seen->name, creation_of(text, *node_->definitions).value().statement});
+    }
+
     struct Reading {
         std::uint64_t k = 0, n = 0;
         LogIndex at;
@@ -152,10 +247,10 @@ class TableHistory {
     }
 
     // -0.0 is a value that only the state store has before the migration.
-    std::string change(std::uint64_t k, bool deletes) {
+    std::string change(std::uint64_t k, bool deletes, std::size_t note_bytes = 60) {
         rows_[k] = world_.prng.below(1'000'000);
-        std::string line = concat("{\"k\":", k, ",\"n\":", rows_[k], R"(,"r":-0.0,"note":")", std::string(60, 'x'),
-                                  deletes ? "\",\"_deleted\":true}\n" : "\"}\n");
+        std::string line = concat("{\"k\":", k, ",\"n\":", rows_[k], R"(,"r":-0.0,"note":")",
+                                  std::string(note_bytes, 'x'), deletes ? "\",\"_deleted\":true}\n" : "\"}\n");
         if (deletes) rows_.erase(k);
         return line;
     }
@@ -234,6 +329,14 @@ TEST_CASE("a large table, its migration and its joins survive power cuts") {
         cuts += TableHistory(seed).run();
     }
     CHECK(cuts > 20);
+}
+
+TEST_CASE("added and dropped columns, compaction and DROP TABLE survive power cuts") {
+    obs::set_log_level(obs::Level::error);
+    for (std::uint64_t seed = 1; seed <= 4; seed++) {
+        INFO("seed " << seed);
+        CHECK(TableHistory(seed).change_columns() > 4);
+    }
 }
 
 TEST_CASE("racing UPDATEs lose no increment through power cuts") {

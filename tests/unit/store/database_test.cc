@@ -57,6 +57,38 @@ TEST_CASE("with checksums a changed byte is an error, in the database, in its lo
     CHECK(is_corrupt("a.db"));
 }
 
+TEST_CASE("erasure in place leaves no deleted value and changes no other, also in a copy") {
+    const test::TempDir dir;
+    auto db = open_ok(dir.file("a.db"));
+    // The blobs look like the heads of B-tree pages, and need overflow pages and a second pointer map.
+    const std::string churn =
+        "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 9000) REPLACE INTO t SELECT "
+        "(i * 7919 % 4001) || iif(i * 7919 % 4001 % 2, 'secret', 'public'), "
+        "replace(hex(zeroblob(iif(i % 5, i % 37, i % 1900))), '0', char(13, 2)) FROM n";
+    REQUIRE(db->exec("CREATE TABLE t(k TEXT PRIMARY KEY, v) WITHOUT ROWID; " + churn));
+    CHECK_FALSE(db->rewrite_for_erasure(0));
+    REQUIRE(db->rewrite(1 << 30));
+    CHECK_FALSE(db->erases_in_place());
+    REQUIRE(db->rewrite_for_erasure(1 << 30));
+    REQUIRE(db->exec(churn));
+    const std::string kept = "SELECT md5(group_concat(k || md5(v))) FROM t WHERE k GLOB '*public'",
+                      before = one(*db, kept);
+    REQUIRE(db->pin_copy(dir.file("copy.db")).value()());
+    for (const char* name : {"a.db", "copy.db"}) {
+        db.reset();
+        db = open_ok(dir.file(name));
+        REQUIRE(db->erases_in_place());
+        REQUIRE(db->exec("DELETE FROM t WHERE k GLOB '*secret'"));
+        db.reset();
+        std::ifstream file(dir.file(name), std::ios::binary);
+        CHECK(std::string(std::istreambuf_iterator<char>(file), {}).find("secret") == std::string::npos);
+        db = open_ok(dir.file(name));
+        CHECK(db->integer("PRAGMA page_count").value() > 820);
+        CHECK(one(*db, "PRAGMA integrity_check") == one(*db, "SELECT 'ok'"));
+        CHECK(one(*db, kept) == before);
+    }
+}
+
 TEST_CASE("a transaction is whole or not there") {
     const test::TempDir dir;
     auto db = open_ok(dir.file("a.db"));
