@@ -122,6 +122,28 @@ def test_mirror_migrations_give_readers_the_column_that_takes_a_name():
     side_by_side(same_type, other_type, in_one_transaction, reader_in_the_way, own_table, swapped_names)
 
 
+def constant_defaults(t):
+    begin(t, ORDERS.format("int"))
+    table_is(t, "a", "running")
+    copies = table_of(t, "a", "copies")
+    defaults = ["int DEFAULT -5", "text DEFAULT 'it''s, \"so\"'", "text DEFAULT ''", "boolean DEFAULT true",
+                "numeric(8, 2) DEFAULT 1.5", "float8 DEFAULT 0.1", "timestamptz DEFAULT now()", "date DEFAULT '2020-02-29'",
+                "jsonb DEFAULT '{}'", "bytea DEFAULT 'ab'", "uuid DEFAULT md5('')::uuid"]
+    # The mirror gets the columns before it reads the first INSERT.
+    t.there("INSERT INTO @.a VALUES (3, 1); ALTER TABLE @.a " + ", ".join(f"ADD c{n} {one}" for n, one in enumerate(defaults))
+            + "; ALTER TABLE @.a ALTER c0 SET DEFAULT 6; INSERT INTO @.a (id, c1, c3) VALUES (4, NULL, NULL)")
+    agrees(t, "a", "id, c0, c1")
+    assert verified(t) == EQUAL and table_of(t, "a", "copies") == copies
+    t.there("ALTER TABLE @.a ALTER c3 TYPE text, ALTER c0 TYPE numeric, ADD other float8 DEFAULT random()")
+    becomes(lambda: "other" in columns_of(t, "a"), True, "the copied column")
+    table_is(t, "a", "running")
+    assert verified(t) == EQUAL and table_of(t, "a", "copies") > copies
+
+
+def test_mirror_migrations_need_no_copy_for_a_constant_default():
+    side_by_side(constant_defaults)
+
+
 def sink_has(t, table, query):
     want = t.postgres.table(query.format(f"{t.name}.a"))
     becomes(lambda: t.postgres.table(query.format(f"{t.name}_{table}_out")), want, f"the sink of {table}")

@@ -153,7 +153,7 @@ def columns_follow(t):
     migrate("UPDATE a SET x = 'x1'; ALTER TABLE a RENAME x TO t; ALTER TABLE a RENAME y TO x;"
             "ALTER TABLE a RENAME t TO y; UPDATE a SET x = 'y1' WHERE id = 1", False, "id", "y", "x", "n", "z")
     migrate("ALTER TABLE a DROP x", False, "id", "y", "n", "z")
-    migrate("ALTER TABLE a ADD x int DEFAULT 5", True, "id", "y", "n", "z", "x")
+    migrate("ALTER TABLE a ADD x int DEFAULT 5", False, "id", "y", "n", "z", "x")
     migrate("UPDATE a SET z = 'old'; ALTER TABLE a DROP z, ADD z text", True, "id", "y", "n", "x", "z")
     migrate("ALTER TABLE a ALTER n TYPE numeric(9, 2) USING n / 4.0", True, "id", "y", "n", "x", "z")
     t.pause()

@@ -1,0 +1,182 @@
+"""Work on a table costs what it touches: ADD and DROP COLUMN, DELETE, DROP TABLE, and the size of rows."""
+import json
+import os
+import random
+import tempfile
+
+from archives import Vault
+from harness import Server, noise, wait_for
+from test_apply import apply
+from test_delete import ANN, check_doctor, files_with, send, wait_until_done
+from test_erased import log_of
+from test_main_job import fill, is_allocated, small_disk, turned_away
+from test_released import WITH_STORED_TABLES, unpack
+from three_nodes import PATIENCE, Cluster
+
+MIB = 1 << 20
+TABLE = "CREATE TABLE t (mail TEXT, id INTEGER PRIMARY KEY, note TEXT)"
+SUMS = "SELECT count(*), sum(id), sum(length(note)), sum(n) FROM t"
+
+
+def load(server, rows, size):
+    server.sql(TABLE)
+    for first in range(0, rows, 2000):
+        send(server, "t", ({"mail": ANN, "id": k, "note": "x" * size} for k in range(first, first + 2000)))
+    wait_for(lambda: server.sql("SELECT count(*) FROM t") == [[rows]], "the rows", PATIENCE)
+
+
+def file_bytes(server):
+    return os.path.getsize(server.data + "/d/shards/0/view.db")
+
+
+def written_bytes(server):
+    with open(f"/proc/{server.pid()}/io") as file:
+        return int(dict(line.split(": ") for line in file)["wchar"])
+
+
+def in_view_db(server):
+    return [name for name in files_with(server) if "view.db" in name]
+
+
+def purge(server):
+    """Any DELETE begins the cleanup that otherwise waits for a quiet time."""
+    server.sql("DELETE FROM t WHERE id = -1", timeout_ms=60_000)
+    wait_until_done(server)
+
+
+def test_table_upkeep_small_statements_write_little():
+    with Server() as server:
+        load(server, 30_000, 700)
+        server.sql("CREATE TABLE tiny (k TEXT PRIMARY KEY)")
+        server.sql("INSERT INTO tiny VALUES ('first-secret'), ('second-secret'), ('c'), ('d')")
+        server.sql("DELETE FROM tiny WHERE k = 'first-secret'", timeout_ms=60_000)
+        state = server.data + "/d/shards/0/state/data.mdb"
+        with open(state) as old_state:
+            before = written_bytes(server)
+            server.sql("ALTER TABLE t ADD COLUMN n INTEGER DEFAULT 7")
+            server.sql("DELETE FROM tiny WHERE k = 'second-secret'", timeout_ms=60_000)
+            assert written_bytes(server) - before < file_bytes(server) / 2
+            assert os.fstat(old_state.fileno()).st_ino == os.stat(state).st_ino
+        assert files_with(server, "-secret") == []
+        assert server.sql("SELECT sum(n) FROM t") == [[210_000]]
+
+
+def test_table_upkeep_stores_wide_rows_compactly_and_shows_sizes():
+    with Server() as server:
+        load(server, 6000, 1000)
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT id, mail FROM t")
+        wait_for(lambda: "table_compacted" in log_of(server), "the compaction", PATIENCE)
+        purge(server)
+        wait_for(lambda: file_bytes(server) < 12_000_000, "a smaller file", PATIENCE)
+        sizes = ("SELECT count(*) FROM sys.views WHERE name = 't' AND bytes BETWEEN 6e6 AND 12e6 "
+                 "OR name = 'v' AND bytes BETWEEN 1e5 AND 2e6")
+        wait_for(lambda: server.sql(sizes) == [[2]], "the sizes", PATIENCE)
+        assert server.sql("SELECT stored_bytes > 6e6 FROM sys.streams WHERE name = 't'") == [[True]]
+        assert server.sql("SELECT length(note) FROM t WHERE id = 77") == [[1000]]
+        check_doctor(server)
+
+
+def test_table_upkeep_drop_frees_a_full_disk():
+    with small_disk("480m") as point, Server(data=point, env={"WEIR_ALERTS_EVERY": "100ms"}) as server:
+        server.sql("CREATE STREAM kept (text TEXT)")
+        load(server, 16_000, 8000)  # its changes compress to nearly nothing, so only view.db can give enough room back
+        assert server.stop() == 0
+        server.start()
+        wait_for(lambda: is_allocated(point + "/d/weir.reserve"), "the reserve")
+        wait_for(lambda: server.sql("SELECT bytes > 1e8 FROM sys.views") == [[True]], "its size", PATIENCE)
+        wait_for(lambda: "Largest: table t (" in str(server.sql("SELECT * FROM sys.alerts")), "the alert", PATIENCE)
+        fill(point)
+        wait_for(lambda: turned_away(server, "kept"), "503 disk_full")
+        server.sql("DROP TABLE t")
+        wait_for(lambda: file_bytes(server) < MIB, "the room", 120)
+        wait_for(lambda: server.post("kept", '{"text": "again"}')[0] == 200, "writes", PATIENCE)
+        check_doctor(server)
+
+
+def test_table_upkeep_erases_what_format_6_and_many_updates_have_left():
+    chance = random.Random(1)
+
+    def update(server):
+        for _ in range(8):
+            send(server, "churned", ({"k": f"{k} {ANN if k % 2 else ''}", "note": noise(chance.choice([9, 90, 400]), k)}
+                                     for k in chance.sample(range(2000), 1000)))
+            server.sql("SELECT count(*) FROM churned")
+
+    with tempfile.TemporaryDirectory() as folder:
+        unpack(WITH_STORED_TABLES, "clean", folder + "/d")
+        with Server(folder, env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
+            server.sql("CREATE TABLE churned (k TEXT PRIMARY KEY, note TEXT)")
+            update(server)
+            server.sql("ALTER TABLE churned ADD COLUMN n INTEGER DEFAULT 7")
+            assert server.stop() == 0
+            with open(folder + "/d/shards/0/view.db", "rb") as file:  # version 0.5 can still use it
+                assert file.read(56)[52:] == bytes(4) and b"DEFAULT 7" not in file.read()
+        with Server(folder) as server:
+            update(server)
+            kept = server.sql("SELECT * FROM churned WHERE k LIKE '% ' ORDER BY k")
+            assert in_view_db(server)
+            server.sql("DELETE FROM churned WHERE k NOT LIKE '% '", timeout_ms=60_000)
+            wait_until_done(server)
+            assert files_with(server) == [] and server.sql("SELECT * FROM churned ORDER BY k") == kept
+            with open(folder + "/d/shards/0/view.db", "rb") as file:
+                assert file.read(56)[52:] != bytes(4)  # it has pointer maps
+
+
+def test_table_upkeep_goes_on_after_kills_in_a_backup_and_from_the_archive():
+    def check(server):
+        assert server.sql(SUMS) == [[40_000, sum(range(40_000)), 400_000, 7 * 39_999]]
+        wait_for(lambda: purge(server) or not in_view_db(server), "the dropped values are gone", PATIENCE)
+        check_doctor(server)
+
+    with Vault() as vault, Server(env=vault.env) as server:
+        load(server, 40_000, 10)
+        server.sql("ALTER TABLE t ADD COLUMN n INTEGER DEFAULT 7, DROP COLUMN mail")
+        assert server.cli("backup", "create", vault.folder + "/backup").returncode == 0
+        server.sql("UPDATE t SET n = 0 WHERE id = 39000")
+        for _ in range(2):
+            server.kill()
+            server.start()
+        vault.wait_for(server)
+        check(server)
+        with Server(vault.restore()[0]) as copy:
+            check(copy)
+        restored = server.cli("backup", "restore", vault.folder + "/backup", "--data", vault.folder + "/b/d")
+        assert restored.returncode == 0, restored
+        with Server(vault.folder + "/b") as copy:
+            copy.sql("UPDATE t SET n = 0 WHERE id = 39000")
+            check(copy)
+
+
+def test_table_upkeep_leaves_the_same_rows_on_a_killed_and_a_copied_node():
+    with Cluster() as cluster:
+        cluster.start()
+        leader, wiped, killed = cluster.roles()
+        load(leader, 6000, 1000)
+        wiped.wipe()
+        wiped.start()
+        wiped.wait_for_output("weir node replace")
+        leader.sql("ALTER TABLE t ADD COLUMN n INTEGER DEFAULT 7")
+        leader.sql("ALTER TABLE t DROP COLUMN mail")
+        leader.command("node", "replace", wiped.name)
+        cluster.wait_until_whole()
+        leader.sql("ALTER TABLE t DROP COLUMN note")
+        killed.kill()
+        leader.sql("ALTER TABLE t ADD COLUMN note TEXT DEFAULT 'new'")
+        cluster.start()
+        assert cluster.same_rows(SUMS) == [[6000, sum(range(6000)), 18_000, 42_000]]
+        wait_for(lambda: purge(leader) or not any(map(in_view_db, cluster.nodes)), "the values are gone", PATIENCE)
+
+
+def test_table_upkeep_says_how_long_other_flows_wait():
+    with Server() as server:
+        table = "CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER)"
+        server.sql(table)
+        for first in range(0, 170_000, 10_000):
+            send(server, "t", ({"id": k} for k in range(first, first + 10_000)))
+        wait_for(lambda: server.sql("SELECT rows FROM sys.views") == [[170_000]], "the rows", PATIENCE)
+        warning = "goes through 170,000 rows at once"
+        view = "CREATE MATERIALIZED VIEW v AS SELECT count(*) AS c FROM t"
+        assert warning in json.dumps(apply(server, table.replace("n INTEGER", "n REAL"), "--dry-run")[1])
+        assert warning not in str(server.sql_answer("ALTER TABLE t ADD COLUMN m INTEGER"))
+        answer = server.sql_answer(view)
+        assert warning in str(answer), answer
