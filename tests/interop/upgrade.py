@@ -96,6 +96,7 @@ SHARED_STATEMENTS = [
 ]
 # Only the new program knows these. They must wait for the new format.
 NEW_STATEMENTS = [
+    "CREATE MATERIALIZED VIEW {}refreshed AS SELECT id FROM {}latest EXCEPT SELECT 1 REFRESH EVERY 1h",
     "ALTER MATERIALIZED VIEW {}sums ACCEPT DELETED EVENTS",
     "CREATE MATERIALIZED VIEW {}listed AS SELECT json_agg(id ORDER BY id) AS ids FROM {}latest",
     "CREATE TABLE {}small (id INTEGER BITS 32 PRIMARY KEY)",

@@ -26,6 +26,7 @@
 #include "server/server_tables.h"
 #include "shard/copy.h"
 #include "statement/other_shards.h"
+#include "statement/refresher.h"
 #include "statement/schemas.h"
 #include "store/database.h"
 #include "tls/context.h"
@@ -323,6 +324,10 @@ void Node::make_pools(const Opening& opening) {
     own_queries_ = query::Pool::make(pool);
     alert_queries_ = query::Pool::make(pool);
     pool.server_tables.clear();
+    query::PoolOptions refreshes = pool;  // with half of the threads that a query has
+    const std::size_t threads = pool.worker_threads > 0 ? pool.worker_threads : os::usable_cores();
+    refreshes.worker_threads = static_cast<std::uint32_t>(std::clamp<std::size_t>(threads / 2, 1, 8));
+    refresh_queries_ = query::Pool::make(std::move(refreshes));
     pool.spill = nullptr;
     pool.worker_memory_bytes = tail_worker_bytes;
     tail_queries_ = query::Pool::make(pool);
@@ -333,11 +338,11 @@ Status Node::open_shard(const Opening& opening) {
     const Identity& identity = opening.identity;
     catalog::Trial::remove_leftovers(*disk_, shard::shard_dir(settings.data_dir, identity.shard));
     shard::LocalShardOptions shard;
-    shard.hold_readers =
-        [pools = std::array{queries_.get(), own_queries_.get(), tail_queries_.get(), alert_queries_.get()}](bool on) {
-            for (query::Pool* each : pools)
-                each->hold(on);
-        };
+    shard.hold_readers = [pools = std::array{queries_.get(), own_queries_.get(), tail_queries_.get(),
+                                             alert_queries_.get(), refresh_queries_.get()}](bool on) {
+        for (query::Pool* each : pools)
+            each->hold(on);
+    };
     shard.shard = identity.shard;
     shard.data_dir = settings.data_dir;
     shard.dedup_memory = settings.dedup_memory_bytes;
@@ -425,6 +430,12 @@ void Node::make_services(const Opening& opening) {
             all.push_back(std::move(one));
         return all;
     };
+    const auto watch = [this, subscriber = feed_.new_subscriber()](log::Watch&& wanted) {
+        feed_.watch(subscriber, catalog_->home(), std::move(wanted));
+    };
+    refresher_ = std::make_unique<statement::Refresher>(
+        statement::Refresher::Parts{*statements_, *refresh_queries_, *shard_, *metrics_, watch});
+    statements_->wake_refresher = [this] { refresher_->wake(); };
     statements_->make_trial = [this](statement::Context& trial) {
         trial.change_connector = [this, &trial](const sql::ChangeConnector& change) {
             return connectors_->change(change, &trial.catalog);
@@ -546,6 +557,7 @@ Node::~Node() {
     sampler_.reset();
     if (keyring_) keyring_->stop();
     if (alerts_) alerts_->stop();
+    if (refresher_) refresher_->stop();
     if (connectors_) connectors_->stop();
     if (compactor_) compactor_->stop();
     if (member_) member_->controller().step_down();  // first, so that clients of the other nodes wait for no election
@@ -557,7 +569,8 @@ Node::~Node() {
     shard_calls_.reset();
     tracer_.reset();
     if (activity_writer_) activity_writer_->stop();
-    for (query::Pool* pool : {queries_.get(), own_queries_.get(), tail_queries_.get(), alert_queries_.get()})
+    for (query::Pool* pool :
+         {queries_.get(), own_queries_.get(), tail_queries_.get(), alert_queries_.get(), refresh_queries_.get()})
         if (pool != nullptr) pool->stop();
     if (archiver_) archiver_->stop();  // after everything that logs
     if (member_) member_->stop();

@@ -47,8 +47,9 @@ struct InForce;
 }  // namespace weir::login
 
 namespace weir::statement {
+class Refresher;
 class SchemaCopier;
-}
+}  // namespace weir::statement
 
 namespace weir::server {
 
@@ -74,6 +75,7 @@ class Node {
     const kafka::Server* kafka_server() const { return kafka_.get(); }
     const postgres::Server* postgres_server() const { return postgres_.get(); }
     catalog::Catalog& own_catalog() { return *catalog_; }
+    const statement::Context& statements() const { return *statements_; }
     void reload() { reloader_->ask(); }  // has the settings read again; the log tells what came of it
 
   private:
@@ -113,6 +115,7 @@ class Node {
     std::unique_ptr<query::Pool> own_queries_;        // one for lists and SHOW
     std::unique_ptr<query::Pool> tail_queries_;       // one more, for the expressions of filtered tails
     std::unique_ptr<query::Pool> alert_queries_;      // and one for alerts
+    std::unique_ptr<query::Pool> refresh_queries_;    // and one for views with REFRESH EVERY
     std::unique_ptr<query::ShortReads> short_reads_;  // pages of views, for the door's loop
     std::unique_ptr<ClusterMember> member_;           // links to the other nodes; null: this node is alone
     std::unique_ptr<shard::LocalShard> shard_;        // log, consensus, apply: everything durable
@@ -130,10 +133,11 @@ class Node {
     std::unique_ptr<auth::Authenticator> auth_;
     std::atomic<bool> stopping_{false};
     std::unique_ptr<statement::Context> statements_;  // for the doors, alerts and other shards
-    std::unique_ptr<tcp::Server> tcp_;                // null: there are no listeners
-    std::unique_ptr<kafka::Server> kafka_;            // null: the port is off
-    std::unique_ptr<postgres::Server> postgres_;      // the same
-    std::unique_ptr<http::Server> http_;              // the door opens last
+    std::unique_ptr<statement::Refresher> refresher_;
+    std::unique_ptr<tcp::Server> tcp_;            // null: there are no listeners
+    std::unique_ptr<kafka::Server> kafka_;        // null: the port is off
+    std::unique_ptr<postgres::Server> postgres_;  // the same
+    std::unique_ptr<http::Server> http_;          // the door opens last
     std::shared_ptr<alert::Alerts> alerts_;
     std::unique_ptr<Reloader> reloader_;
     std::unique_ptr<cluster::CallThreads> shard_calls_;

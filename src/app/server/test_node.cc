@@ -3,6 +3,7 @@
 #include "log/entry.h"
 #include "record/time.h"
 #include "server/node.h"
+#include "statement/refresher.h"
 
 #include <algorithm>
 #include <chrono>
@@ -110,7 +111,15 @@ Status TestNode::settle() {
         for (const ObjectId input : inputs)
             if (!input.is_null() && ticked.insert(input).second) ticks.emplace_back(log::Tick{input});
     }
-    return apply_in_order(node_->own_catalog().home(), ticks);
+    TRY(apply_in_order(node_->own_catalog().home(), ticks));
+    for (const apply::ViewPtr& flow : flows) {
+        if (!flow->is_refreshed) continue;
+        // After a failed run, the test goes on and sees the view's health.
+        const std::int64_t deadline_us = clock_.monotonic_us() + test_patience_s * 1'000'000;
+        Status ran = statement::refresh_now(node_->statements(), flow->id, deadline_us);
+        if (!ran && ran.error().code != Errc::conflict) return ran;
+    }
+    return {};
 }
 
 }  // namespace weir::server

@@ -326,7 +326,7 @@ class Applier {
     Status finish_replacement(View& view);
     Status drop_stream(ObjectId id, bool with_views);
     Status drop_view(ObjectId id);  // with the flows that read it
-    static Status check_unread(const View& view);
+    Status check_unread(const View& view) const;
     void record_change(ObjectId stream, const std::string& object, const log::Author& author);  // definitions.cc
 
     void apply_tick(Stream& stream, std::int64_t append_ms);

@@ -5,6 +5,7 @@
 #include "apply/field_sampler.h"
 #include "apply/flows/build.h"
 #include "apply/purge.h"
+#include "apply/refresh.h"
 #include "apply/registry.h"
 #include "apply/replace_view.h"
 #include "apply/tables.h"
@@ -75,9 +76,11 @@ Error name_taken(log::ObjectKind kind, const std::string& by, std::string_view w
 }
 
 record::StreamPtr Definitions::root_stream(std::string_view name) const {
+    if (name.empty()) return std::make_shared<const record::Stream>();
     record::StreamPtr found = source(name);
     if (found == nullptr || !found->view) return found;
     const ObjectId root = flow(found->name)->stream;
+    if (root == found->id) return std::make_shared<const record::Stream>();
     for (const auto& one : streams)
         if (one.value->id == root) return one.value;
     return nullptr;
@@ -358,7 +361,7 @@ Status Applier::rename_stream(const log::RenameStream& rename, std::int64_t appe
                               sql::quoted_if_needed(define.name), " AS SELECT * FROM ",
                               sql::quoted_if_needed(old.name));
         std::string readers;
-        for (const View* view : stream.views)
+        for (const View* view : stream.views.empty() ? flows_->queriers_of(old.id) : stream.views)
             readers += (readers.empty() ? "" : ", ") + view->name;
         if (!readers.empty())
             return make_error(Errc::conflict, old.name, " is read by ", readers,
@@ -418,9 +421,15 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     if (views_.contains(define.id)) return {};
     TRY(check_awaited(define.id, define.name));
     const auto it = streams_.find(define.stream);
-    if (it == streams_.end()) return make_error(Errc::not_found, "the stream of view ", define.name, " is gone");
     sql::CreateView create = TRY(sql::stored_view(define.statement));
-    const record::StreamPtr root = current_root(present_, create, it->second->def);
+    const record::StreamPtr root = create.is_refreshed() || define.stream.is_null()
+                                       ? present_.root_stream(create.stream)
+                                   : it != streams_.end() ? current_root(present_, create, it->second->def)
+                                                          : nullptr;
+    if (root == nullptr) return make_error(Errc::not_found, "the stream of view ", define.name, " is gone");
+    if (root->id.is_null() && !create.is_refreshed())
+        return make_error(Errc::unsupported, create.stream,
+                          " comes from no stream or table, so it cannot be the first source of this view");
     FlowPlan plan = TRY(plan_flow(*root, create, flows_->find_by_name()));
 
     const auto* named = present_.views.find(define.name);
@@ -443,7 +452,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     if (alters && !create.keeps_history) view->history.kept_before_ms = replaced->history.kept_before_ms;
     if (start != nullptr) view->history.kept_before_ms = flows_->saved_before_ms(create, plan, *start);
     view->id = define.id;
-    view->stream = root->id;
+    view->stream = root->id.is_null() ? define.id : root->id;
     view->name = define.name;
     view->statement = sql::definition(create);
     view->created_at_ms = alters ? replaced->created_at_ms : append_ms;
@@ -454,7 +463,8 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     // The old view goes on answering during the build, unless it has no rows to show yet. Without a build it stays only
     // within this entry, to hand over its readers or its rows.
     const bool hands_over =
-        replaced != nullptr && (!replaced->readers.empty() || view->history.has_kept_rows() || alters);
+        replaced != nullptr && (!replaced->readers.empty() || view->history.has_kept_rows() || alters ||
+                                view->is_refreshed || !flows_->queriers_of(replaced->id).empty());
     const bool stands_by =
         (building || hands_over) && replaced != nullptr && !replaced->build && present_.format >= Format::v3;
     if (stands_by) {
@@ -479,7 +489,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
                                                                : ", NULL)"));
     }
     // By value: the view may be dropped again before the next row commit.
-    write_later([define, stream = root->id, statement = present.statement, created_at_ms = present.created_at_ms,
+    write_later([define, stream = present.stream, statement = present.statement, created_at_ms = present.created_at_ms,
                  building, stands_by](store::Database& database) {
         return database.run(put_object_row, define.id.packed(), stands_by ? "replacement" : "view",
                             stands_by ? replacement_name(define.name) : define.name, stream.packed(), 1, statement,
@@ -489,6 +499,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     record_change(root->id, define.name, define.author);
     tell_view(present);
     TRY(flows_->seed(present));
+    if (present.is_refreshed) return flows_->ask_for_first_run(present);
     return stands_by && !building ? finish_replacement(present) : Status();
 }
 
@@ -503,7 +514,7 @@ Status Applier::finish_replacement(View& view) {
     const Result<std::vector<log::Restated>> readers =
         view.stopped() ? Error{Errc::conflict, view.state.text()}
         : !carried     ? carried.error()
-        : old.readers.empty()
+        : old.readers.empty() && flows_->queriers_of(old.id).empty()
             ? Result<std::vector<log::Restated>>(std::vector<log::Restated>())
             : check_replacement(present_, *present_.flow(old.name), TRY(sql::stored_view(view.statement)));
     const ObjectId gone = readers ? old.id : view.id;
@@ -526,15 +537,17 @@ Status Applier::finish_replacement(View& view) {
     return {};
 }
 
-Status Applier::check_unread(const View& view) {
-    if (view.readers.empty()) return {};
-    return with_reason(
-        Reason::has_dependents,
-        make_error(Errc::conflict, view.name, " is read by ", view.readers[0]->name,
-                   view.readers.size() > 1 ? " and others" : "", ": drop its readers first, or add CASCADE"));
+Status Applier::check_unread(const View& view) const {
+    const std::vector<View*> readers = view.readers.empty() ? flows_->queriers_of(view.id) : view.readers;
+    if (readers.empty()) return {};
+    return with_reason(Reason::has_dependents,
+                       make_error(Errc::conflict, view.name, " is read by ", readers[0]->name,
+                                  readers.size() > 1 ? " and others" : "", ": drop its readers first, or add CASCADE"));
 }
 
 Status Applier::drop_view(ObjectId id) {
+    for (auto queriers = flows_->queriers_of(id); !queriers.empty(); queriers = flows_->queriers_of(id))
+        TRY(drop_view(queriers.back()->id));
     const auto it = views_.find(id);
     if (it == views_.end()) return {};
     View& view = *it->second;
@@ -546,6 +559,8 @@ Status Applier::drop_view(ObjectId id) {
         tell_view(*view.replaces);
     }
     purge_->note_removed(id);
+    if (const ObjectName state = RefreshState::name_of(id); view.is_refreshed)
+        TRY(change_objects(objects_.drop({state.first, state.second})));
     flows_->remove(view);
     std::erase_if(late_, [&](const auto& row) { return row.view == &view; });
     removed_.push_back({object_key('v', id), std::nullopt});
@@ -579,9 +594,11 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
     if (it == streams_.end()) return with_views ? drop_view(id) : Status();  // DROP VIEW ... CASCADE
     Stream& stream = *it->second;
     const std::vector<View*> followers = stream.flow != nullptr ? stream.flow->readers : std::vector<View*>();
+    const std::vector<View*> queriers = flows_->queriers_of(id);
     std::vector<std::string> names;
     bool are_all_views = true;
-    for (const auto* readers : {&std::as_const(stream.views), &std::as_const(stream.joined_by), &followers}) {
+    for (const auto* readers :
+         {&std::as_const(stream.views), &std::as_const(stream.joined_by), &followers, &queriers}) {
         for (const View* view : *readers) {
             are_all_views = are_all_views && view->output == nullptr;
             if (std::ranges::count(names, view->name) == 0) names.push_back(view->name);  // a replacement has it too
@@ -596,7 +613,7 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
         while (!readers->empty())  // as deep as a chain is long
             TRY(drop_stream(readers->back()->id, true));
     }
-    TRY(drop_view(id));  // its own flow
+    TRY(drop_view(id));  // its own flow, and the views that query it
     TRY(flush_logs());
     removed_.push_back({object_key('s', id), std::nullopt});
     producers_.forget(id);
@@ -620,7 +637,7 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
 }
 
 void Applier::record_change(ObjectId stream, const std::string& object, const log::Author& author) {
-    if (author.text.empty()) return;
+    if (author.text.empty() || stream.is_null()) return;
     write_later([id = stream.packed(), object, author, time_ms = last_append_ms_](store::Database& database) -> Status {
         const std::string last = concat("(SELECT coalesce(max(number), 0) FROM _changes WHERE stream = ", id, ")");
         TRY(database.run(concat("INSERT INTO _changes VALUES (", id, ", ", last, " + 1, ?1, nullif(?2, ''), ?3, ?4)"),
@@ -645,6 +662,7 @@ void Applier::tell_view(const View& view) {
     }
     told.replacement_failure = named.replacement_failure;
     told.kind = named.kind;
+    told.is_refreshed = named.is_refreshed;
     told.sources = named.source_ids();
     told.as_table = named.as_table;
     told.created_at_ms = named.created_at_ms;

@@ -51,6 +51,7 @@ struct ViewDefinition {
     std::int64_t created_at_ms = 0;
     std::int64_t kept_before_ms = INT64_MIN;
     std::vector<OversizedColumn> oversized = {};
+    bool is_refreshed = false;  // the leader queries its sources, and apply does not feed it (refresh.h)
 };
 using ViewPtr = std::shared_ptr<const ViewDefinition>;
 
@@ -104,7 +105,8 @@ struct Definitions {
         const ViewPtr found = flow(declared);
         return found != nullptr ? found->as_table : nullptr;
     }
-    // The stream of this name, or the one that the view of this name comes from.
+    // The stream of this name, or the one that the view of this name comes from. A refreshed view may read nothing.
+    // Then its `stream` is its own id, and this returns one without an id, as it does for an empty name.
     record::StreamPtr root_stream(std::string_view name) const;
     std::vector<ViewPtr> flows_in_order() const;  // as sources_first()
     ViewPtr flow(std::string_view name) const {

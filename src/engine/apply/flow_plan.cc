@@ -1,10 +1,12 @@
 #include "apply/flow_plan.h"
 
 #include "apply/flows/join_plan.h"
+#include "apply/flows/row_values.h"
 #include "base/limits.h"
 #include "base/reason.h"
 #include "sql/alter_columns.h"
 #include "sql/join_interval.h"
+#include "sql/refresh.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
 #include "store/expression.h"
@@ -46,6 +48,8 @@ Status check_joined_view(const Join& join, const record::Stream& table, int sema
     }
     const auto hidden = std::ranges::find(table.primary_key, -1);
     if (hidden == table.primary_key.end()) return {};
+    if (table.view->key_names.front() == "_row")
+        return refusal_at(join.position, "a stream joins a view by its key: give ", table.name, " a PRIMARY KEY");
     return refusal_at(join.position, "ON must give the whole key of ", table.name, ": it must select ",
                       table.view->key_names[static_cast<std::size_t>(hidden - table.primary_key.begin())], " for that");
 }
@@ -63,6 +67,12 @@ Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::Find
         add_once(step.source->is_table() ? plan.followed : plan.inputs, step.source);
         step.gets_old_rows = statement.semantics >= 7 && step.source->is_table() && !step.source->view;
     }
+    if (statement.is_refreshed()) {
+        std::vector<record::StreamPtr>& queried = plan.queried.emplace();
+        for (const sql::Printed& input : sql::notes_in(statement, sql::printed_input))
+            if (queried.emplace_back(find(input.written)) == nullptr)
+                return make_error(Errc::not_found, "there is no stream, table or view named ", input.written);
+    }
     plan.printed = rows.printed;
     plan.warnings = rows.warnings;
     plan.view.aggregation.lateness_ms = stream::never_late_ms;
@@ -72,11 +82,8 @@ Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::Find
     plan.as_table.view->expiries = rows.expiries;
     for (const sql::RowStep& step : rows.steps)
         if (step.rollup) plan.as_table.view->bucket_part = static_cast<int>(step.rollup->part);
-    for (const auto& [name, type] : shape.columns) {
-        const bool has_affinity =
-            type == "TEXT" || type == "INTEGER" || type == "REAL" || type == "TIMESTAMP" || type == "BOOLEAN";
-        plan.view.columns.push_back({name, has_affinity ? type : "", plan.view.columns.size()});
-    }
+    for (const auto& [name, type] : shape.columns)
+        plan.view.columns.push_back({name, affinity_in_row_view(type), plan.view.columns.size()});
     return plan;
 }
 

@@ -66,8 +66,9 @@ struct FlowPlan {
     std::optional<sql::RowPlan> rows;                     // of a row view; then `view` has only the columns
     // The tables and views that a row view reads, or the views that a stream joins; each once.
     std::vector<record::StreamPtr> followed;
-    record::Stream as_table;            // of a view: sql::view_as_table()
-    std::vector<std::string> warnings;  // for whoever creates it
+    std::optional<std::vector<record::StreamPtr>> queried;  // the inputs of a refreshed view
+    record::Stream as_table;                                // of a view: sql::view_as_table()
+    std::vector<std::string> warnings;                      // for whoever creates it
 
     bool events_wait() const { return stream_join || over; }  // in a stream::EventOperator
 };

@@ -136,6 +136,8 @@ class Recompute {
             view_db_.prepare(concat("SELECT 1 FROM _erased_rows WHERE view = ", input_.view_id.packed()));
         if (!input_.view.state.is_live()) {
             found_.why_not = "it is " + input_.view.state.text();
+        } else if (recorded_.flow.queried) {
+            found_.why_not = "it has REFRESH EVERY, so its rows are those of an earlier moment";
         } else if (erased && TRY(erased.value()->step())) {
             found_.why_not = "DELETE has removed some of its rows";
         } else if (input_.view.history.has_kept_rows()) {
@@ -474,9 +476,10 @@ class Recompute {
 Result<RecordedPlan> plan_of_record(ObjectId id, const ViewRecord& view, const StreamRecords& streams,
                                     const ViewRecords& views, store::Database* view_db, std::size_t depth) {
     std::vector<ObjectId> needed = view.sources;
-    needed.push_back(view.kind == FlowKind::view ? view.stream : id);
+    if (view.kind != FlowKind::view || view.stream != id)
+        needed.push_back(view.kind == FlowKind::view ? view.stream : id);
     std::map<std::string, record::StreamPtr, NameLess> by_name;
-    record::StreamPtr last;
+    auto last = std::make_shared<const record::Stream>();
     sql::CreateStream last_statement;
     for (const ObjectId stream : needed) {
         const auto stored = streams.find(stream);

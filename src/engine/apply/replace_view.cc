@@ -199,7 +199,8 @@ Status check_chains(const std::vector<ViewPtr>& flows, const ViewDefinition& old
             below.insert(flow->id);
     }
     std::vector<ObjectId> sources;
-    for (const auto* some : {&next.inputs, &next.tables, &next.followed}) {
+    const std::vector<record::StreamPtr> queried = next.queried.value_or(std::vector<record::StreamPtr>());
+    for (const auto* some : {&next.inputs, &next.tables, &next.followed, &queried}) {
         for (const record::StreamPtr& source : *some) {
             if (source->id == old.id)
                 return make_error(Errc::conflict, old.name, " cannot read itself: give the new view another name");
@@ -362,6 +363,9 @@ Result<std::vector<log::Restated>> check_replacement(const Definitions& present,
     std::vector<std::string> obstacles;
     for (const ViewPtr& reader : flows) {
         if (std::ranges::count(reader->sources, old.id) == 0) continue;
+        if (root->id.is_null() && old.stream != old.id)
+            obstacles.push_back(reader->name + " needs it to read a stream or a table");
+        if (reader->is_refreshed) continue;
         const Status rolls_up = check_rollup(*reader, old, next, present.format);
         Result<std::string> statement = rolls_up ? check.statement_of(*reader) : rolls_up.error();
         if (!statement)

@@ -4,6 +4,7 @@
 #include "apply/flow_plan.h"
 #include "apply/migration.h"
 #include "apply/plain_view.h"
+#include "apply/refresh.h"
 #include "apply/stored_sql.h"
 #include "apply/tables.h"
 #include "apply/widening.h"
@@ -13,6 +14,7 @@
 #include "base/number_text.h"
 #include "base/text.h"
 #include "sql/alter_columns.h"
+#include "sql/refresh.h"
 #include "sql/row_plan.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
@@ -175,13 +177,37 @@ StoredSql renamed_object(StoredSql object, Relations& relations, const sql::Rena
     return object;
 }
 
+// Both outlive the result.
+Relations relations_in(const Definitions& present, sql::TableShape& shape) {
+    return {query_shapes(present, shape), [&present](std::string_view name) { return present.source(name); },
+            [&present](const std::string& name) { return bound_plain_view(*present.objects, name); }};
+}
+
+// Its query follows as stored SQL does.
+Result<std::string> renamed_in_refreshed(const Definitions& present, const ViewDefinition& flow,
+                                         const sql::Renaming& renaming) {
+    sql::TableShape shape;
+    Relations relations = relations_in(present, shape);
+    sql::CreateView view = TRY(sql::stored_view(flow.statement));
+    StoredSql object{find_catalog_kind(refresh_kind_name), flow.name, {}, {{"", binding_of_refreshed(view)}}};
+    for (const sql::Printed& first : sql::notes_in(view, sql::printed_first_binding))
+        object.texts[0].earlier.push_back(TRY(decode_binding(first.type)));
+    Status followed;
+    const StoredText text = renamed_object(std::move(object), relations, renaming, followed).texts[0];
+    TRY(std::move(followed));
+    set_binding_of_refreshed(view, text.bound);
+    if (!text.earlier.empty())
+        sql::set_note(view, std::string(sql::printed_first_binding), encode_binding(text.earlier[0]));
+    std::string statement = sql::definition(std::move(view));
+    TRY(sql::check_length(statement, "with the new names"));
+    return statement;
+}
+
 // Only a plain view can be an obstacle. Any writer can save the others, so they must not hold up a rename.
 void restate_stored_sql(const Definitions& present, const sql::Renaming& renaming, std::vector<log::Restated>& readers,
                         std::vector<std::string>& obstacles) {
     sql::TableShape shape;
-    Relations relations(
-        query_shapes(present, shape), [&present](std::string_view name) { return present.source(name); },
-        [&present](const std::string& name) { return bound_plain_view(*present.objects, name); });
+    Relations relations = relations_in(present, shape);
     const auto fits = [](const StoredSql& one) { return check_object(*one.kind, one.name, one.stored(), Format::v7); };
     for (const StoredSql& object : StoredSql::all(*present.objects, renaming.table)) {
         const bool is_view = object.kind->name == plain_view_kind_name;
@@ -261,7 +287,7 @@ Result<std::vector<log::Restated>> restated_readers(const Definitions& present, 
             continue;
         const record::StreamPtr own = present.stream(flow.name);
         add({flow.id, flow.name, own == nullptr ? crc32c(0, flow.statement) : own->version, {}}, flow.statement,
-            restater.statement_of(flow));
+            flow.is_refreshed ? renamed_in_refreshed(present, flow, restater.renaming()) : restater.statement_of(flow));
     }
     restate_stored_sql(present, restater.renaming(), readers, obstacles);
     std::size_t bytes = 0;

@@ -110,13 +110,16 @@ class Applier::Sections {
 
     Status operator()(const log::RenameView& rename) { return answer(self_.flows_->rename(rename)); }
 
+    Status operator()(const log::Refresh& refresh) { return answer(self_.flows_->refresh(refresh)); }
+
     Status operator()(const log::DropStream& drop) { return answer(self_.drop_stream(drop.id, drop.with_views)); }
 
     Status operator()(const log::DropView& drop) {
         const View* view = find_view(drop.id);
         if (view != nullptr && view->output != nullptr)
             return answer(make_error(Errc::conflict, view->name, " is not a view"));
-        if (view != nullptr && !view->readers.empty()) return answer(check_unread(*view));
+        if (Status unread = view != nullptr ? self_.check_unread(*view) : Status(); !unread)
+            return answer(std::move(unread));
         if (view != nullptr) self_.record_change(view->stream, view->name, drop.author);
         return answer(self_.drop_view(drop.id));
     }
@@ -153,6 +156,7 @@ class Applier::Sections {
     Status operator()(const log::Remove& remove) {
         Status removed = self_.rewrites_->remove(remove, append_ms_);
         if (removed) TRY(self_.flows_->forget_events(remove));
+        if (removed) TRY(self_.flows_->refuse_earlier_runs(remove.stream));
         if (removed && remove.forgets_ids) self_.ids_->forget(remove);
         return answer(std::move(removed));
     }
@@ -194,6 +198,7 @@ class Applier::Sections {
         // A build reads tables and views as they were earlier, and how far it is differs between replicas.
         if (self_.builds_ > 0) return answer(Error{Errc::building, "a flow is being built"});
         TRY(self_.flows_->erase(*view, erase));
+        if (erase.step != log::Erase::Step::list_keys) TRY(self_.flows_->refuse_earlier_runs(erase.flow));
         return answer({});
     }
 

@@ -216,6 +216,7 @@ class Comparison {
         WantedTable watermarks{"_watermarks", {"view", "partition", "watermark", "max_event_time", "idle"}, 2};
         for (const auto& [id, view] : records_.views) {
             const auto stream = records_.streams.find(view.stream);
+            if (stream == records_.streams.end() && view.stream == id) views.rows[fields_of(id)].assign(6, any_value);
             if (stream == records_.streams.end()) continue;  // the view's own check says so
             const FlowPlan plan = TRY(recorded_plan(id, view, records_.streams, records_.views)).flow;
             Fields& row = views.rows[fields_of(id)];

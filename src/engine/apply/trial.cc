@@ -76,7 +76,9 @@ Status Applier::adopt(const Definitions& all, const std::map<ObjectId, Past>& pa
         catalog_[view->replacement] = entry;
         ++catalog_counts_[1];
         names_[view->name].push_back(view->replacement);
-        drop_catalog(define(view->replacement, entry) ? view->id : view->replacement);
+        const Status defined = define(view->replacement, entry);
+        if (defined && next.is_refreshed()) TRY(finish_replacement(*views_.at(view->replacement)));
+        drop_catalog(defined ? view->id : view->replacement);
         TRY(flows_->end_entry(0));
     }
     for (auto& [id, stream] : streams_) {

@@ -231,8 +231,8 @@ Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
             return make_error(Errc::corrupt, "the definition of view ", object.name,
                               " is not readable by this version");
         };
-        if (!source || source->is_view) return unreadable();
-        table.stream = TRY(stream_of(*source));
+        if (!source || (source->is_view && source->id != object.id)) return unreadable();
+        table.stream = source->is_view ? std::make_shared<const record::Stream>() : TRY(stream_of(*source));
         ViewShape& known = view_shapes_[object.id];
         if (known.stream != table.stream || known.statement != object.statement) {
             const auto create = sql::stored_view(object.statement);

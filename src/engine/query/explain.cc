@@ -77,8 +77,9 @@ std::optional<ExplainStatement> read_explain(std::string_view statement) {
     const auto tokens = sql::tokenize(statement);
     if (!tokens || tokens.value().size() < 3) return std::nullopt;
     const std::vector<sql::Token>& all = tokens.value();
-    const bool has_query = (all[1].is_word("select") || all[1].is_word("with") || all[1].is_word("values")) &&
-                           all.size() > 3 && !all[2].is(";") && !all[2].is("-") && !all[2].is(".");
+    const bool has_query =
+        (all[1].is_word("select") || all[1].is_word("with") || all[1].is_word("values") || all[1].is("(")) &&
+        all.size() > 3 && !all[2].is(";") && (all[1].end() < all[2].position || (!all[2].is("-") && !all[2].is(".")));
     if (all[0].is_word("describe") && !has_query) {
         const bool has_kind =
             (all[1].is_word("table") || all[1].is_word("stream") || all[1].is_word("view")) && all[2].is_name();

@@ -301,7 +301,10 @@ Result<std::vector<std::string>> CatalogReader::explain_view(std::string_view na
     const OwnedRow sums = TRY(select_rows(reader_, of_windows, {store::Value::of(least_ms), id})).at(0);
     const Windows windows{sums[0].integer, sums[1].integer, sums[2].integer, time_of(sums[3]), time_of(sums[4])};
 
-    const std::string source = create.is_row_view ? ", follows changing rows" : ", over stream " + table->stream->name;
+    const std::string source = create.is_refreshed()
+                                   ? ", refreshed every " + record::format_duration(create.refresh.every_ms)
+                               : create.is_row_view ? ", follows changing rows"
+                                                    : ", over stream " + table->stream->name;
     std::vector<std::string> lines{state_text(view.name, view.state, view.progress) + source, view.statement};
     const std::string replacement = apply::replacement_name(view.name);
     constexpr const char* progress = "SELECT CAST(progress * 100 AS INTEGER) FROM main._objects WHERE name = ?1";

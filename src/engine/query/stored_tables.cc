@@ -83,19 +83,21 @@ std::vector<StoredTable> make_stored_tables() {
              "name TEXT, stream TEXT, state TEXT, progress REAL, rows INTEGER, seen INTEGER, filtered INTEGER, "
              "windowed INTEGER, late INTEGER, kind TEXT, windows TEXT, replacement_progress REAL, unmatched INTEGER, "
              "overflows INTEGER, clock TIMESTAMP, expensive_changes INTEGER, expensive_rows INTEGER, "
-             "limit_used REAL, nearest_limit TEXT, bytes INTEGER"),
+             "limit_used REAL, nearest_limit TEXT, bytes INTEGER, refreshed_at TIMESTAMP, refresh_ms INTEGER"),
          "SELECT o.name AS name, s.name AS stream, o.state AS state, o.progress AS progress, coalesce(v.row_count, 0) "
          "AS rows, coalesce(v.seen, 0) AS seen, coalesce(v.filtered, 0) AS filtered, "
          "coalesce(v.windowed, 0) AS windowed, coalesce(v.late, 0) AS late, coalesce(f.kind, o.kind) AS kind, "
          "iif(w.view IS NULL AND o.kind = 'view', 'tumble', w.kind) AS windows, r.progress AS replacement_progress, "
          "coalesce(f.unmatched, 0) AS unmatched, coalesce(x.results, 0) AS overflows, t.clock AS clock, "
          "coalesce(e.changes, 0) AS expensive_changes, coalesce(e.rows, 0) AS expensive_rows, "
-         "u.share AS limit_used, u.name AS nearest_limit, coalesce(z.bytes, 0) AS bytes "
+         "u.share AS limit_used, u.name AS nearest_limit, coalesce(z.bytes, 0) AS bytes, "
+         "nullif(json_extract(q.m0, '$.ran_at'), 0) AS refreshed_at, json_extract(q.m0, '$.duration_ms') AS refresh_ms "
          "FROM main._objects o LEFT JOIN main._overflows x ON x.view = o.id LEFT JOIN main._sizes z ON z.view = o.id "
          "LEFT JOIN main._row_views t ON t.view = o.id LEFT JOIN main._costs e ON e.view = o.id "
          "LEFT JOIN main._flows f ON f.id = o.id LEFT JOIN main._limits u ON u.view = o.id "
-         "LEFT JOIN main._objects s ON s.id = coalesce(o.stream, f.stream) "
+         "LEFT JOIN main._objects s ON s.id = coalesce(nullif(o.stream, o.id), f.stream) "
          "LEFT JOIN main._objects r ON r.name = lower(o.name) || ' (replacement)' "
+         "LEFT JOIN main._catalog_objects q ON q.kind = 'refresh' AND q.name = CAST(o.id AS TEXT) "
          "LEFT JOIN main._view_windows w ON w.view = o.id "
          "LEFT JOIN main._views v ON v.view = o.id WHERE o.kind = 'view' OR f.kind <> 'view'"},
         {"sys.watermarks", RowsFrom::every_shard, Access::by_object,
@@ -143,7 +145,7 @@ std::vector<StoredTable> make_stored_tables() {
          "o LEFT JOIN main._flows f ON f.id = o.id LEFT JOIN main._sources i ON i.flow = o.id "
          "LEFT JOIN (SELECT DISTINCT json_extract(m2, '$.answers_id') AS answers, json_extract(m2, '$.relation_id') "
          "AS input FROM main._catalog_objects WHERE kind = 'connector') c ON c.answers = o.id "
-         "LEFT JOIN main._objects s ON s.id = coalesce(i.source, o.stream, c.input) "
+         "LEFT JOIN main._objects s ON s.id = coalesce(i.source, nullif(o.stream, o.id), c.input) "
          "UNION ALL SELECT DISTINCT json_extract(r.value, '$.name'), b.name, b.kind FROM (" +
              apply::select_stored_sql() + ") b, json_each(b.binding, '$.tables') r",
          nullptr, 1},

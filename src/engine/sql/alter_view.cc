@@ -169,6 +169,19 @@ bool is_column_named(const syntax::Item& item, std::string_view name) {
     return item.value->kind == syntax::Kind::column && item.value->path.back().text == name;
 }
 
+// Its query stays as it is, and its list of columns gives the name.
+void rename_in_refreshed(CreateView& view, std::size_t index, const AlterView::Renamed& renamed) {
+    std::vector<std::string>& columns = view.refresh.columns;
+    while (columns.size() <= index)
+        columns.push_back(view.items[columns.size()].name);
+    columns[index] = renamed.to;
+    for (std::string& part : view.refresh.primary_key)
+        if (same_word(part, renamed.from)) part = renamed.to;
+    for (Printed& one : view.printed)
+        for (const std::string_view kind : {printed_column, printed_key})
+            if (one.written == concat(kind, renamed.from)) one.written = one.sql = concat(kind, renamed.to);
+}
+
 Status rename_in_query(CreateView& view, std::size_t index, const AlterView::Renamed& renamed) {
     const auto query = TRY(read_query(view.query.sql, syntax::Grammar::weir));
     const syntax::Select& select = *TRY(columns_select(view, *query.root));
@@ -223,7 +236,10 @@ Result<CreateView> with_renamed_column(CreateView view, AlterView::Renamed renam
     if (!index) return no_view_column(view, renamed.from);
     if (item_index(view, renamed.to).value_or(*index) != *index) return view_has_column(view, renamed.to);
     renamed.from = view.items[*index].name;
-    TRY(view.is_row_view ? rename_in_query(view, *index, renamed) : rename_in_having(view, renamed));
+    if (view.is_refreshed())
+        rename_in_refreshed(view, *index, renamed);
+    else
+        TRY(view.is_row_view ? rename_in_query(view, *index, renamed) : rename_in_having(view, renamed));
     ViewColumnHistory history = history_of(view, renamed.from);
     set_history(view, {renamed.from});
     if (history.first_name.empty()) history.first_name = renamed.from;
@@ -300,6 +316,10 @@ bool keeps_state_in_alter(const CreateView& view) {
 }
 
 Result<CreateView> altered(CreateView view, const AlterView& alter, bool has_all_state) {
+    if (view.is_refreshed() && alter.changes_columns())
+        return make_error(Errc::unsupported, view.name,
+                          " has REFRESH EVERY, so it loses nothing if it is replaced: use CREATE OR REPLACE "
+                          "MATERIALIZED VIEW with the new columns");
     if (!alter.new_name.empty()) view.name = alter.new_name;
     for (const AlterView::Renamed& renamed : alter.renamed)
         view = TRY(with_renamed_column(std::move(view), renamed));

@@ -4,6 +4,7 @@
 #include "sql/column_paths.h"
 #include "sql/detail/parsers.h"
 #include "sql/detail/view_aggregates.h"
+#include "sql/refresh.h"
 #include "sql/row_plan.h"
 #include "sql/stream_statements.h"
 #include "sql/tokens.h"
@@ -192,6 +193,9 @@ std::string canonical(const CreateView& statement) {
                              : statement.keep_ms == record::retain_forever_ms
                                  ? " KEEP FOREVER"
                                  : " KEEP " + record::format_duration(statement.keep_ms);
+    if (statement.is_refreshed())
+        return concat(out, refreshed_text(statement), history,
+                      statement.semantics == 0 ? "" : semantics_text(statement.semantics, statement.printed) + tail);
     if (statement.is_row_view) {
         return concat(
             out, quoted_if_needed(statement.name), " AS (", statement.query.sql, ")", keep, history,

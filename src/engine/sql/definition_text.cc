@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "sql/alter_view.h"
 #include "sql/detail/parsers.h"
+#include "sql/refresh.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
@@ -143,6 +144,7 @@ std::string written_text(CreateStream stream, bool lists_columns) {
 }
 
 std::string written_text(CreateView view) {
+    if (view.is_refreshed()) return "CREATE MATERIALIZED VIEW " + refreshed_text(view, "\n  ");
     view = without_history(std::move(view));
     if (view.is_row_view) {
         // Its query keeps its own lines, and the clauses follow the parentheses that stand in its place.

@@ -198,6 +198,11 @@ Result<Statement> parse_first(Cursor& cursor) {
     if (cursor.accept({"DROP"})) return parse_drop(cursor);
     if (cursor.accept({"SHOW"})) return parse_show(cursor);
     if (cursor.accept({"CANCEL"})) return parse_cancel(cursor);
+    if (cursor.accept({"REFRESH"})) {
+        TRY(cursor.expect({"MATERIALIZED", "VIEW"}));
+        if (cursor.peek(1).is_name()) cursor.accept({"CONCURRENTLY"});  // readers never wait
+        return Statement(RefreshView{TRY(cursor.name("a view after REFRESH MATERIALIZED VIEW"))});
+    }
     if (cursor.accept({"FLUSH"})) return Statement(FlushView{TRY(cursor.name("a view after FLUSH"))});
     if (begins_query(cursor) || cursor.sees_any({"EXPLAIN", "DESCRIBE"})) return parse_query(cursor);
     const std::string word = upper_ascii(cursor.peek().text);
@@ -295,7 +300,7 @@ std::string without_literals(std::string_view text) {
 }
 
 bool is_read(const Statement& statement) {
-    static_assert(std::variant_size_v<Statement> == 17, "decide whether the new statement only reads");
+    static_assert(std::variant_size_v<Statement> == 18, "decide whether the new statement only reads");
     return std::holds_alternative<Select>(statement) || std::holds_alternative<Show>(statement);
 }
 

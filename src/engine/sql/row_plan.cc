@@ -14,6 +14,7 @@
 namespace weir::sql {
 
 Result<RowPlan> plan_rows(const CreateView& view, const FindStream& find, const CheckExpression& check) {
+    if (view.is_refreshed()) return RowPlan{{}, view.printed, {}};
     const auto query = TRY(with_origin(syntax::read_query(view.query.sql, syntax::Grammar::weir), view.query.places));
     return with_origin(RowViewPlanner(view, query.tokens, find, check).plan(*query.root), view.query.places);
 }

@@ -134,6 +134,7 @@ bool has_grouping_clause(const CreateView& view) {
 }  // namespace
 
 ViewDifference view_difference(const CreateView& stored, const CreateView& wanted, bool has_bare_members) {
+    if (stored.refresh != wanted.refresh) return ViewDifference::rows;
     if (stored.is_row_view) {
         const bool is_same = stored.keep_ms == wanted.keep_ms && !has_grouping_clause(wanted) &&
                              is_same_query(stored.query.sql, wanted.query.sql, {stored.semantics, has_bare_members});

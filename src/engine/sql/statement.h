@@ -44,7 +44,7 @@ struct Select {
 
 using Statement = std::variant<CreateStream, CreateView, AlterStream, Insert, DropObject, FlushView, Show, Select,
                                CancelQuery, CreatePlainView, DeleteRows, ChangeConnector, ChangeAlert, RebuildView,
-                               AlterView, Update, ChangeSaved>;
+                               AlterView, Update, ChangeSaved, RefreshView>;
 
 // One statement, a trailing ';' allowed. Errors: invalid_argument with position and what was expected; unsupported for
 // statements that are understood and not built, named.

@@ -89,6 +89,15 @@ struct ViewColumnHistory {
     std::optional<std::int64_t> since_ms = {};
 };
 
+// The clauses of a refreshed view (refresh.h).
+struct RefreshRule {
+    std::int64_t every_ms = 0;  // 0: the view is incremental
+    std::int64_t timeout_ms = 300'000;
+    std::vector<std::string> columns = {}, primary_key = {};  // empty: not said
+    std::string zone = {}, session_zone = {};  // of the whole query, or only of the plain views that it reads
+    bool operator==(const RefreshRule&) const = default;
+};
+
 struct CreateView {
     std::string name;
     bool if_not_exists = false;
@@ -126,6 +135,9 @@ struct CreateView {
     // How many statements have added or dropped columns since its rows were computed. Both need format 6.
     std::uint32_t revision = 0;
     std::vector<ViewColumnHistory> histories = {};
+    RefreshRule refresh = {};  // needs format 7
+
+    bool is_refreshed() const { return refresh.every_ms > 0; }
 };
 
 // ALTER MATERIALIZED VIEW. One statement renames the view, or renames columns, or drops and then adds columns.
@@ -196,6 +208,10 @@ struct CreatePlainView {
     std::string query;
     std::int64_t query_position = 0;  // in the statement that was parsed
     std::string fields_of;            // AS FIELDS OF this stream, in the place of a query
+};
+
+struct RefreshView {
+    std::string name;
 };
 
 struct FlushView {

@@ -2,6 +2,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "postgres/session.h"
+#include "sql/refresh.h"
 #include "sql/tokens.h"
 #include "statement/held_query.h"
 #include "statement/packed_values.h"
@@ -86,12 +87,36 @@ Checked<> run_parts(Engine& engine, const Job& job, const Command& command, OwnS
     return {};
 }
 
-Problem strict_refusal(const std::vector<Problem>& differences) {
+Problem strict_refusal(const std::vector<Problem>& differences, std::string_view tag) {
     Problem refusal = differences.front();
     refusal.message = "weir.strict is on, and this statement would not compute what its SELECT gives in this session";
     for (const Problem& difference : differences)
         append_all(refusal.message, &difference == differences.data() ? ": " : "; ", difference.message);
+    if (tag == "CREATE MATERIALIZED VIEW") refusal.message += ". A view with REFRESH EVERY 1m has PostgreSQL's meaning";
     return refusal;
+}
+
+// Returns a view with REFRESH EVERY with its query in our own SQL. That text keeps PostgreSQL's meaning and the
+// session's zone wherever it is sent.
+Checked<std::string> translated_view(Engine& engine, const Job& job, const Command& command,
+                                     const pgsql::Session& session) {
+    Result<sql::CreateView> parsed = sql::parse_as<sql::CreateView>(command.without_query());
+    if (!parsed) return problem_of(parsed.error());
+    sql::CreateView& view = parsed.value();
+    if (!view.refresh.zone.empty())
+        return Problem{"0A000", "on this port a view has the session's time zone: use SET TIME ZONE instead of ZONE"};
+    Command query{.kind = Command::Kind::query, .text = command.text.substr(0, command.query_end)};
+    std::fill_n(query.text.begin(), command.query_begin, ' ');
+    const pgsql::Translation translation = TRY(engine.translate(job, query, session, {}));
+    if (translation.error) return *translation.error;
+    if (!translation.parameters.empty()) return Problem{"0A000", "the query of a view cannot have parameters"};
+    view.query = {translation.sql};
+    std::vector<std::string>& names = view.refresh.columns;
+    while (names.size() < translation.columns.size())
+        names.push_back(translation.columns[names.size()].name);
+    names = sql::distinct_column_names(std::move(names));
+    if (session.time_zone != "UTC") view.refresh.session_zone = session.time_zone;
+    return sql::canonical(view);
 }
 
 }  // namespace
@@ -103,6 +128,12 @@ Checked<pgsql::Translation> Session::translate_change(const Prepared& prepared,
     const Command& command = prepared.command;
     pgsql::Translation translation;
     std::string text = command.text;
+    if (command.query_end != 0) {
+        const Job job = TRY(begin_job());
+        translation.sql =
+            TRY(located(translated_view(*engine_, job, command, dialect_session()), text, prepared.text_character));
+        return translation;
+    }
     if (command.tag.starts_with("CREATE") || command.tag == "ALTER TABLE") {
         const Job job = TRY(begin_job());
         text = engine_->own_text(job, command);
@@ -258,7 +289,7 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
         command.has_subquery ? engine.differences(job, command, dialect_session()) : std::vector<Problem>();
     if (job.is_strict && !differences.empty() &&
         (tag == "CREATE MATERIALIZED VIEW" || tag == "CREATE STREAM" || tag == "CREATE TABLE"))
-        return located<Answer>(strict_refusal(differences), command.text, portal.prepared->text_character).error();
+        return located<Answer>(strict_refusal(differences, tag), command.text, portal.prepared->text_character).error();
     Checked<Answer> ran = engine.run_own(job, command, own);
     // Only the table's shard knows whether SET DEFAULT can add IF ABSENT.
     if (!ran && tag == "ALTER TABLE" && ran.error().state != "40003" && own.text == engine.own_text(job, command)) {

@@ -152,10 +152,6 @@ class CommandParser {
         if (in_.is_any({"select", "with", "values", "table", "("}))
             return Command{.kind = Kind::query, .tag = "SELECT", .text = std::string(text_)};
         if (in_.is("merge")) return in_.here("0A000", "MERGE is not supported: use INSERT ... ON CONFLICT DO UPDATE");
-        if (in_.is("refresh"))
-            return in_.here("0A000",
-                            "REFRESH is not needed, because a materialized view is updated as events arrive. To "
-                            "compute its rows again, use ALTER MATERIALIZED VIEW name REBUILD");
         if (in_.is_any({"listen", "notify", "prepare", "execute", "grant", "revoke", "vacuum", "analyze", "lock", "do",
                         "call", "comment", "checkpoint", "cluster", "reindex"}))
             return in_.here("0A000", upper_ascii(Words(in_).next()) + " is not supported");
@@ -240,7 +236,7 @@ class CommandParser {
             return {};
         }
         command_.text = text_;
-        const bool defines = verb == "create" || verb == "drop" || verb == "alter";
+        const bool defines = verb == "create" || verb == "drop" || verb == "alter" || verb == "refresh";
         const bool had_schema = (defines || verb == "describe") && blank_out_qualifiers();
         if (defines && !had_schema) TRY(check_no_schema());
         const bool is_read = verb == "show" || verb == "explain" || verb == "describe" || verb == "desc";
@@ -251,9 +247,10 @@ class CommandParser {
             if (in_.take("materialized")) command_.tag += " MATERIALIZED";
             command_.tag += ' ' + upper_ascii(in_.next());
         }
+        if (command_.tag == "CREATE MATERIALIZED VIEW") find_refreshed_query();
         for (int depth = 0; !in_.at_end(); in_.next()) {
             command_.declares_key |= command_.tag == "CREATE TABLE" && depth > 0 && is_at("primary", "key");
-            command_.has_subquery |= in_.is("select");
+            command_.has_subquery |= in_.is("select") && command_.query_end == 0;
             if (command_.tag.ends_with(" TABLE") && !command_.has_subquery && is_at_plain_timestamp())
                 command_.declares_timestamp = true;
             if ((command_.tag.ends_with(" TABLE") || command_.tag.ends_with(" STREAM")) && !command_.has_subquery &&
@@ -262,6 +259,23 @@ class CommandParser {
             depth += in_.is("(") ? 1 : in_.is(")") ? -1 : 0;
         }
         return {};
+    }
+
+    void find_refreshed_query() {
+        Words words = in_;
+        while (!words.at_end() && !words.take("as"))
+            words.next();
+        const std::size_t begin = words.position();
+        for (std::size_t key_at = SIZE_MAX; !words.at_end(); words.next()) {
+            if (words.is("primary")) key_at = std::min(key_at, words.position());
+            Words ahead = words;
+            if (!ahead.take("refresh") || !ahead.take("every")) continue;
+            if (ahead.sort() != Words::Sort::number && ahead.sort() != Words::Sort::string && !ahead.is("interval"))
+                continue;
+            command_.query_begin = begin;
+            command_.query_end = std::min(key_at, words.position());
+            return;
+        }
     }
 
     bool is_at(std::string_view first, std::string_view second) const {
@@ -737,6 +751,12 @@ bool is_blank(std::string_view script) {
     while (in.is(";"))
         in.next();
     return in.at_end();
+}
+
+std::string Command::without_query() const {
+    std::string blank = "SELECT";
+    blank.resize(query_end - query_begin, ' ');
+    return std::string(text).replace(query_begin, blank.size(), blank);
 }
 
 Checked<Command> parse_command(std::string_view statement) {

@@ -64,6 +64,8 @@ struct Command {
     bool declares_key = false;        // CREATE TABLE with a PRIMARY KEY in its list of columns
     bool is_destructive = false;      // a ROLLBACK would be expected to bring something back
     bool is_translated = false;       // it is a change of rows, which `change` describes
+    // Of a view with REFRESH EVERY: where its query is in `text`. Both are 0 in other statements.
+    std::size_t query_begin = 0, query_end = 0;
     pgsql::Outline change = {};
     std::optional<CopyOptions> copy = std::nullopt;
 
@@ -77,6 +79,8 @@ struct Command {
     bool is_binary = false, is_held = false;  // of DECLARE
     std::int64_t count = 1;                   // of FETCH and MOVE; -1: back to the beginning
 
+    // Returns a view with REFRESH EVERY with a query that our parser can read. All other words keep their places.
+    std::string without_query() const;
     bool is_insert() const { return tag.starts_with("INSERT"); }
     bool is_for_update() const { return change.verb == pgsql::Outline::Verb::select; }
     bool is_truncate() const { return change.verb == pgsql::Outline::Verb::truncate; }

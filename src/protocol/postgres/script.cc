@@ -41,7 +41,7 @@ Checked<> check_command(const Command& command) {
                                                : std::nullopt;
     if (!is_own(command) || (command.is_translated && !problem)) return problem ? Checked<>(*problem) : Checked<>();
     if (command.is_translated) return check_ours_instead(command.text, *problem);
-    const Result<sql::Statement> parsed = sql::parse_whole(command.text);
+    const Result<sql::Statement> parsed = sql::parse_whole(command.without_query());
     return parsed ? Checked<>() : problem_of(parsed.error());
 }
 
@@ -85,7 +85,7 @@ class NameCheck {
 
     // Notes what the statement does to names.
     void pass(const Command& command) {
-        const Result<sql::Statement> parsed = sql::parse(command.text);
+        const Result<sql::Statement> parsed = sql::parse(command.without_query());
         if (command.kind == Command::Kind::own_change && parsed)
             std::visit([this](const auto& one) { this->note(one); }, parsed.value());
     }
@@ -168,6 +168,7 @@ class NameCheck {
     Checked<> check_names(const sql::CancelQuery&) { return {}; }
     Checked<> check_names(const sql::ChangeSaved&) { return {}; }
     Checked<> check_names(const sql::Select& select) { return compile("", select.text); }  // EXPLAIN or DESCRIBE
+    Checked<> check_names(const sql::RefreshView& view) { return require(view.name); }
     Checked<> check_names(const sql::FlushView& flush) { return require(flush.name); }
     Checked<> check_names(const sql::RebuildView& view) { return view.if_exists ? Checked<>() : require(view.name); }
     Checked<> check_names(const sql::AlterView& view) { return view.if_exists ? Checked<>() : require(view.name); }
@@ -177,7 +178,7 @@ class NameCheck {
         return view.fields_of.empty() ? compile("DESCRIBE ", view.query) : require(view.fields_of);
     }
     Checked<> check_names(const sql::CreateView& view) {
-        return view.if_not_exists ? Checked<>() : require_sources(view.stream, view.joins);
+        return view.if_not_exists || view.is_refreshed() ? Checked<>() : require_sources(view.stream, view.joins);
     }
     Checked<> check_names(const sql::CreateStream& create) {
         if (!create.query || create.if_not_exists) return {};

@@ -1,3 +1,3 @@
 room(catalog LEVEL 7
-  SOURCES clocks.cc health.cc local_catalog.cc schema_faults.cc pasts.cc stars.cc trial.cc undo.cc flow_faults.cc
+  SOURCES clocks.cc health.cc local_catalog.cc schema_faults.cc pasts.cc stars.cc trial.cc undo.cc flow_faults.cc refresh_faults.cc
   USES base record schemas obs os log dedup store sql stream replica apply shard)

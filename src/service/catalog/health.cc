@@ -4,6 +4,7 @@
 #include "apply/widening.h"
 #include "base/ascii.h"
 #include "catalog/flow_faults.h"
+#include "catalog/refresh_faults.h"
 #include "catalog/schema_faults.h"
 #include "record/time.h"
 #include "sql/reads.h"
@@ -107,6 +108,7 @@ HealthReport::Ptr HealthReport::of(std::shared_ptr<const apply::Definitions> pre
     own_faults(*present, faults);
     add_flow_faults(*present, faults);
     add_schema_faults(*present, faults);
+    add_refresh_faults(*present, faults);
     auto report = std::make_shared<HealthReport>();
     if (!faults.empty()) {
         const bool is_same = last != nullptr && last->origins_.faults == faults &&

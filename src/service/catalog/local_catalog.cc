@@ -163,6 +163,7 @@ Result<sql::CreateView> as_row_view(sql::CreateView view) {
 
 // The view as it was sent, with bare names of members written out. What PRINTED said does not count.
 Result<sql::CreateView> with_members(const CatalogSnapshot& present, sql::CreateView view) {
+    if (view.is_refreshed()) return view;  // the server has just written it
     view.printed.clear();
     const record::StreamPtr stream = present.source(view.stream);
     if (stream == nullptr || view.is_row_view) return view;
@@ -319,7 +320,7 @@ bool is_unchanged(const CatalogSnapshot& catalog, const std::string& definition,
     auto present = sql::stored_view(definition);
     if (!present || has_grown_star(catalog, present.value())) return false;
     sql::settle(statement, present.value().semantics);
-    statement.printed = present.value().printed;
+    if (!statement.is_refreshed()) statement.printed = present.value().printed;
     return sql::definition(sql::without_history(std::move(present).value())) == sql::definition(std::move(statement));
 }
 
@@ -826,7 +827,7 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
         auto changed = create_object({log::ObjectKind::view, statement.name, sql::canonical(statement), epoch},
                                      stream->id, statement.sent);
         if (has_lapsed(changed, epoch)) continue;
-        if (changed) TRY(wait_built(changed.value().id, statement.name));
+        if (changed && !statement.is_refreshed()) TRY(wait_built(changed.value().id, statement.name));
         if (changed || !statement.if_not_exists || changed.error().code != Errc::already_exists) return changed;
     }
 }

@@ -85,6 +85,7 @@ struct Context {
     // context's catalog, and no other system.
     std::function<std::vector<Declared>(const catalog::CatalogSnapshot&)> declared = {};
     std::function<void(Context&)> make_trial = {};
+    std::function<void()> wake_refresher = {};  // see refresher.h; empty in a trial, which runs no refreshes
 };
 
 }  // namespace weir::statement

@@ -5,6 +5,7 @@
 #include "query/tables.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/query_health.h"
+#include "statement/detail/refreshed_views.h"
 #include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
 #include "statement/detail/source_warnings.h"
@@ -150,7 +151,9 @@ std::optional<Request> respelled_query(const Request& sent, const sql::Statement
 }  // namespace
 
 Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink) {
-    sql::Statement parsed = TRY(parse_one(request.text));
+    Result<sql::Statement> read = parse_one(request.text);
+    if (!read) return with_refresh_advice(context, caller, request.text, std::move(read).error());
+    sql::Statement& parsed = read.value();
     // Once: nothing is left to respell.
     if (const auto respelled = respelled_query(request, parsed)) return execute(context, caller, *respelled, sink);
     const std::optional<Request> own = with_rules_of_health(request, parsed);
@@ -172,6 +175,8 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     if (!outcome.summary && outcome.summary.error().code == Errc::not_leader &&
         std::holds_alternative<sql::CreateStream>(parsed))
         if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
+    if (!outcome.summary && std::holds_alternative<sql::CreateView>(parsed))
+        outcome.summary = with_refresh_advice(context, caller, request.text, outcome.summary.error());
     if (outcome.has_changed && outcome.summary) announce(run, parsed, std::move(fate), outcome);
     stored_sql.finish(outcome);
     account(run, parsed, outcome, began_us);

@@ -54,6 +54,7 @@ constexpr std::array section_types{stored_as<BatchSection>(batch_type),
                                    stored_as<ObjectDrop>(19),
                                    stored_as<RenameStream>(30),
                                    stored_as<RenameView>(37),
+                                   stored_as<Refresh>(38),
                                    stored_as<GroupGeneration>(50),
                                    stored_as<GroupCommit>(51),
                                    stored_as<GroupDrop>(52),
@@ -296,6 +297,11 @@ struct SectionFields {
         refuse_if(s.kind > Mark::Kind::retention, "an entry has a mark of an unknown kind");
     }
     void operator()(Of<Undo>& s) { wire(s.appends_to, s.claim_epoch, s.author.key, s.author.text, s.step); }
+    void operator()(Of<Refresh>& s) {
+        wire(s.view, s.step, s.term, s.began, s.checksum, s.time_ms, s.duration_ms, s.failure);
+        wire(s.inherited.health, s.inherited.since_ms, s.inherited.origin, s.inherited.why, s.changes);
+        refuse_if(s.step > Refresh::Step::erase, "an entry refreshes a view in an unknown way");
+    }
     void operator()(Of<Leap>& s) {
         wire(s.to_ms, s.by_ms);
         refuse_if(!s.is_possible(), "an entry has an impossible clock jump");
@@ -428,7 +434,7 @@ bool may_change_tables(std::string_view section) {
     const auto type = std::ranges::find(section_types, number, &SectionType::number);
     if (type == section_types.end()) return number != claimed_object_put_type;
     return !is_one_of<Relayed, ActivityRows, Tick, Retain, Compact, ObjectPut, GroupCommit, GroupGeneration, GroupEpoch,
-                      NewProducer, Transaction, StagingStep>(type->make());
+                      NewProducer, Transaction, StagingStep, Refresh>(type->make());
 }
 
 std::size_t leading_mark_bytes(std::string_view sections) {

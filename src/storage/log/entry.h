@@ -43,6 +43,8 @@
 //                  detail | count i64}... | {key | events, bytes, queries, query us, throttled u64}...
 //   mark:          kind u8 | statement     a DROP or DELETE begins with the next section
 //   undo:          stream u64 | claim epoch u64 | key | text | step
+//   refresh:       view u64 | step u8 | term u64 | began u64 | checksum u32 | time i64 | duration i64 | failure |
+//                  health u8 | since i64 | origin | why | changes
 //   raise format:  format u32     the entries after this one may use it (base/format.h)
 //
 // All little-endian. A section of an unknown type makes the entry unreadable: replicas must not guess.
@@ -290,6 +292,26 @@ struct Undo {
     std::string step;
 };
 
+// One step of a view with REFRESH EVERY (apply/refresh.h). A result is alone in its entry. Needs format 7.
+struct Refresh {
+    enum class Step : std::uint8_t { result, late, ask, erase };
+    struct Fault {  // the worst of the inputs, as catalog::Fault
+        std::uint8_t health = 0;
+        std::int64_t since_ms = 0;
+        std::string origin = {}, why = {};
+    };
+    ObjectId view;
+    Step step = Step::result;
+    // The first two steps are refused under another leader, after a DELETE or another result, or with another text.
+    Term term = {};
+    LogIndex began = {};
+    std::uint32_t checksum = 0;  // CRC-32C of the view's statement
+    std::int64_t time_ms = 0, duration_ms = 0;
+    std::string failure = {};  // with it, the view keeps its rows
+    Fault inherited = {};
+    std::string changes = {};
+};
+
 struct RaiseFormat {
     Format to = format_newest;
 };
@@ -320,7 +342,7 @@ using Section =
     std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream, DropView,
                  RenameStream, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, Produced,
                  NewProducer, Trim, Remove, Compact, RaiseFormat, GroupGeneration, GroupEpoch, GroupCommit, GroupDrop,
-                 Transaction, StagingStep, ActivityRows, Erase, Mark, Undo, RenameView>;
+                 Transaction, StagingStep, ActivityRows, Erase, Mark, Undo, RenameView, Refresh>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;

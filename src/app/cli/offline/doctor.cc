@@ -394,6 +394,7 @@ Result<std::string> Doctor::check_tables() {
 Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& view) {
     if (!database_ || !state_) return nothing("no database");
     const auto stream = records_.streams.find(view.stream);
+    if (view.kind == apply::FlowKind::view && view.stream == id) return nothing("it comes from no stream");
     if (stream == records_.streams.end()) return corrupt("its stream is missing from the checkpoint");
     const std::string name = printable(stream->second.name);
     for (const std::string& needed : {std::string("database"), "segments of " + name, "journal of " + name})

@@ -106,6 +106,10 @@ struct SectionWords {
     std::string operator()(const log::DefineView& s) const {
         return concat("view ", s.id.file_text(), " ", printable(s.name), ": ", out.shown(s.statement));
     }
+    std::string operator()(const log::Refresh& s) const {
+        constexpr std::array steps{"a run has ended", "a run is late", "a run is asked for", "its rows are erased"};
+        return concat("refresh of view ", s.view.file_text(), ": ", steps.at(static_cast<std::size_t>(s.step)));
+    }
     std::string operator()(const log::RenameView& s) const {
         return concat("view ", s.id.file_text(), " has new names: ", out.shown(s.statement));
     }

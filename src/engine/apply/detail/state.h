@@ -193,6 +193,13 @@ struct Applier::View {
     record::StreamPtr as_table;            // of a view
     std::map<ObjectId, std::unique_ptr<stream::Timeline>> overlays;  // by table, while it is built
     std::vector<stream::Timeline*> timelines;                        // of `table` and `overlays`
+    // A refreshed view is a row view without steps (flows/refreshed.cc).
+    struct Queried {
+        ObjectId id;
+        View* flow = nullptr;  // null: it is a stream that takes events
+    };
+    bool is_refreshed = false;
+    std::vector<Queried> queried;
     FlowHistory history;
     std::uint64_t overflows = 0;  // since the last row commit
     bool changed = true;          // since the last checkpoint
@@ -216,7 +223,7 @@ struct Applier::View {
     bool stopped() const { return state.is_stopped(); }
     bool is_plain_view() const { return kind == FlowKind::view && tables.empty() && followed.empty() && !rows; }
     Follower& follower() const { return rows ? static_cast<Follower&>(*rows) : *joined_views; }
-    std::vector<ObjectId> source_ids() const;  // of sources(), then of `followed`
+    std::vector<ObjectId> source_ids() const;  // of sources(), `followed` and `queried`
     std::vector<Stream*> sources() const;      // inputs, then tables
     std::size_t partitions_read() const;
     std::size_t chain_length() const;          // of the longest chain of flows that ends in it

@@ -17,6 +17,7 @@
 //   step.cc         the step, and the turns of builds
 //   readers.cc      flows that follow the rows of tables and views
 //   row_times.cc    the clocks of row views, and the KEEP of rollups
+//   refreshed.cc    views whose rows the leader computes
 //   erase.cc        what DELETE takes out of them
 //   restored.cc     the saved rows of what an undo brings back
 //   build.cc        the entries that a new flow has missed
@@ -42,6 +43,8 @@
 
 namespace weir::apply {
 
+struct RefreshState;
+
 class Applier::Flows {
   public:
     struct Batch {
@@ -66,7 +69,8 @@ class Applier::Flows {
     // ---- links.cc. Errors are answers to the statement, except io and disk_full.
 
     sql::FindStream find_by_name() const;
-    Status check_count() const;  // whether there can be another
+    const record::Stream& root_of(const View& view) const;  // of a view, as Definitions::root_stream()
+    Status check_count() const;                             // whether there can be another
     // Checks what the plan depends on, and opens the flow's state. Nothing knows of the flow until add().
     Status prepare(View& view, FlowPlan plan);
     // Null: the statement is that of an ordinary stream.
@@ -147,6 +151,13 @@ class Applier::Flows {
     Status find_seeds();  // at a start
     void drop_seeds();    // after a checkpoint
 
+    // ---- refreshed.cc. Errors of refresh() are answers, except io and disk_full. The others end the process.
+
+    Status refresh(const log::Refresh& refresh);
+    Status ask_for_first_run(const View& view, bool was_erased = false);
+    Status refuse_earlier_runs(ObjectId erased);           // of the views that read it, perhaps through flows
+    std::vector<View*> queriers_of(ObjectId input) const;  // the refreshed views that read it
+
     // ---- row_times.cc
 
     void tick_clocks(const Stream& stream);
@@ -170,6 +181,11 @@ class Applier::Flows {
 
   private:
     Result<std::string> take_saved_rows(const View& view);
+
+    Status put_refresh_state(const View& view, const RefreshState& state);
+    Status write_result(View& view, std::string_view changes);
+    Status erase_result(View& view);
+    Status end_run(View& view, const log::Refresh& run, RefreshState state);
 
     struct Alteration;
     Result<std::string> obstacle_in(const View& reader, const Alteration& change) const;

@@ -22,6 +22,11 @@ sql::FindStream Applier::Flows::find_by_name() const {
     return [this](std::string_view name) { return self_.present_.source(name); };
 }
 
+const record::Stream& Applier::Flows::root_of(const View& view) const {
+    static const record::Stream none;
+    return view.stream == view.id ? none : *self_.streams_.at(view.stream)->def;
+}
+
 const Applier::View* Applier::Flows::build_that_needs(const Stream& stream) {
     if (stream.flow != nullptr && stream.flow->build) return stream.flow;
     for (const auto* readers : {&stream.views, &stream.joined_by})
@@ -76,6 +81,9 @@ Status Applier::Flows::check_inputs(const View& view, const FlowPlan& plan) cons
             }
         }
     }
+    for (const record::StreamPtr& source : plan.queried.value_or(std::vector<record::StreamPtr>()))
+        if (const auto feeder = self_.views_.find(source->id); feeder != self_.views_.end())
+            TRY(check_feeder(view, *feeder->second));
     return check_followed(view, plan);
 }
 
@@ -115,6 +123,11 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
         view.inputs.push_back(self_.streams_.at(input->id).get());
     for (const record::StreamPtr& table : plan.tables)
         view.tables.push_back(self_.streams_.at(table->id).get());
+    view.is_refreshed = plan.queried.has_value();
+    view.queried.clear();
+    for (const record::StreamPtr& source : plan.queried.value_or(std::vector<record::StreamPtr>()))
+        view.queried.push_back(
+            {source->id, self_.views_.contains(source->id) ? self_.views_.at(source->id).get() : nullptr});
     if (!view.rows) view.stream = plan.inputs.empty() ? view.id : plan.inputs[0]->id;
     return {};
 }
@@ -261,7 +274,7 @@ void Applier::Flows::remove(View& view) {
 // The flows that it reads have been recovered.
 Status Applier::Flows::recover(ObjectId id, const ViewRecord& record) {
     std::vector<ObjectId> needed = record.sources;
-    needed.push_back(record.stream);
+    if (record.stream != id) needed.push_back(record.stream);
     if (record.kind != FlowKind::view) needed.push_back(id);
     const auto source_of = [this](ObjectId source) -> record::StreamPtr {
         if (const auto stream = self_.streams_.find(source); stream != self_.streams_.end()) return stream->second->def;
@@ -285,13 +298,12 @@ Status Applier::Flows::recover(ObjectId id, const ViewRecord& record) {
     view.first_ms = record.first_ms;
     view.state = record.state;
     view.history = record.history;
-    TRY(open(view,
-             TRY(record.kind == FlowKind::view
-                     ? plan_flow(*self_.streams_.at(record.stream)->def, TRY(sql::stored_view(record.statement)), find)
-                     : plan_flow(TRY(stored_stream(record.name, self_.streams_.at(id)->def->statement)), find))));
+    TRY(open(view, TRY(record.kind == FlowKind::view
+                           ? plan_flow(root_of(view), TRY(sql::stored_view(record.statement)), find)
+                           : plan_flow(TRY(stored_stream(record.name, self_.streams_.at(id)->def->statement)), find))));
     TRY(link(view));
     const bool is_built = record.state.is_building() || record.built_up_to.value != 0 || record.is_replacement;
-    return is_built ? begin_build(view, record.built_up_to) : Status();
+    return is_built && !view.is_refreshed ? begin_build(view, record.built_up_to) : Status();
 }
 
 ViewRecord Applier::Flows::record_of(const View& view) {

@@ -151,6 +151,7 @@ Status Applier::Flows::check_input_kept(const View& old, const Stream& input, co
 
 // The old rows may also come from events that the new view would read through another flow, or not at all.
 Status Applier::Flows::check_events_kept(const View& old, const sql::CreateView& create, const FlowPlan& plan) const {
+    if (old.is_refreshed) return {};
     for (const record::StreamPtr& input : plan.inputs)
         TRY(check_input_kept(old, *self_.streams_.at(input->id), create));
     if (self_.format() < Format::v6 || create.from_retained) return {};
@@ -241,6 +242,11 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
     // Some readers may have the new rows by now, so a failure cannot be the statement's answer.
     Status moved = keep_flushed_windows(old, next);
     if (moved && (!old.readers.empty() || next.history.has_kept_rows() || next.plan.revision > 0)) moved = move_all();
+    for (View* querier : queriers_of(old.id)) {
+        *std::ranges::find(querier->queried, old.id, &View::Queried::id) = {next.id, &next};
+        forget_turns();
+        if (moved) moved = store_sources(*querier, true);
+    }
     if (moved || moved.error().code == Errc::disk_full) return moved;
     return make_error(Errc::io, "replacing ", old.name, ": ", moved.error().detail);
 }
@@ -362,7 +368,7 @@ Status Applier::Flows::move_reader(View& reader, View& old, View& next, const st
 Status Applier::Flows::store_sources(View& reader, bool has_new_source) {
     const record::StreamPtr root =
         reader.rows ? self_.present_.root_stream(TRY(sql::stored_view(reader.statement)).stream) : nullptr;
-    const bool has_new_root = root != nullptr && root->id != reader.stream;
+    const bool has_new_root = root != nullptr && !root->id.is_null() && root->id != reader.stream;
     if (!has_new_source && !has_new_root) return {};
     if (has_new_root) {
         reader.stream = root->id;
@@ -372,6 +378,8 @@ Status Applier::Flows::store_sources(View& reader, bool has_new_source) {
     reader.changed = reader.touched = true;
     self_.exec_later(reader.dependencies_sql());
     self_.tell_view(reader);
+    for (View* below : has_new_root ? queriers_of(reader.id) : std::vector<View*>())
+        TRY(store_sources(*below, false));
     for (View* below : has_new_root ? reader.readers : std::vector<View*>())
         TRY(store_sources(*below, false));
     return {};

@@ -84,6 +84,11 @@ store::Value whole_if_possible(const store::Value& value) {
     return is_whole ? store::Value::of(static_cast<std::int64_t>(value.real)) : value;
 }
 
+std::string affinity_in_row_view(const std::string& type) {
+    return type == "TEXT" || type == "INTEGER" || type == "REAL" || type == "TIMESTAMP" || type == "BOOLEAN" ? type
+                                                                                                             : "";
+}
+
 store::Value as_stored(const store::Value& value, std::string_view type) {
     if (type.empty()) return value;
     if (type != "REAL") return whole_if_possible(value);

@@ -53,6 +53,7 @@ Status for_each_item(stream::Timeline& state, stream::StateDrafts& drafts, const
 
 // 2.0 as 2, so that numbers which are equal in SQL have equal keys.
 store::Value whole_if_possible(const store::Value& value);
+std::string affinity_in_row_view(const std::string& type);  // returns ViewColumn::type for a type of the binder
 // As SQLite stores it in a column of a view that has this ViewColumn::type.
 store::Value as_stored(const store::Value& value, std::string_view type);
 std::string key_of_columns(RowValues row, const std::vector<std::size_t>& columns);

@@ -28,6 +28,8 @@ std::vector<ObjectId> Applier::View::source_ids() const {
         ids.push_back(source->def->id);
     for (const View* source : followed)
         ids.push_back(source->id);
+    for (const Queried& source : queried)
+        ids.push_back(source.id);
     return ids;
 }
 
@@ -47,6 +49,9 @@ std::size_t Applier::View::chain_length() const {
                 if (source->flow != nullptr && source->flow->deriver) feeders.insert(source->flow);
             for (const View* source : view->followed)
                 if (source->deriver || !source->table) feeders.insert(source);
+            for (const Queried& source : view->queried)
+                if (source.flow != nullptr && (source.flow->deriver || !source.flow->table))
+                    feeders.insert(source.flow);
         }
         level = std::move(feeders);
     }
@@ -60,6 +65,8 @@ bool Applier::View::depends_on(const View& other) const {
             for (const Stream* source : view->sources())
                 if (source->flow != nullptr) feeders.insert(source->flow);
             feeders.insert(view->followed.begin(), view->followed.end());
+            for (const Queried& source : view->queried)
+                if (source.flow != nullptr) feeders.insert(source.flow);
         }
         if (feeders.contains(&other)) return true;
         level = std::move(feeders);

@@ -104,7 +104,7 @@ Result<bool> Applier::Flows::date_new_columns(const View* old, sql::CreateView& 
 }
 
 Result<FlowPlan> Applier::Flows::plan_again(const View& view) const {
-    return plan_flow(*self_.streams_.at(view.stream)->def, TRY(sql::stored_view(view.statement)), find_by_name());
+    return plan_flow(root_of(view), TRY(sql::stored_view(view.statement)), find_by_name());
 }
 
 // Each aggregate that is not new must find its state, or it would silently begin again.
@@ -222,9 +222,9 @@ Status Applier::Flows::check_renamed_readers(const View& view, const sql::Renami
 }
 
 Status Applier::Flows::move_name(View& view, const std::string& name, const log::RenameView& rename) {
-    if (!view.readers.empty())
-        return make_error(Errc::conflict, view.name, " is read by ", view.readers[0]->name,
-                          view.readers.size() > 1 ? " and others" : "",
+    if (const std::vector<View*> readers = view.readers.empty() ? queriers_of(view.id) : view.readers; !readers.empty())
+        return make_error(Errc::conflict, view.name, " is read by ", readers[0]->name,
+                          readers.size() > 1 ? " and others" : "",
                           ": drop what reads it, and create that again afterwards");
     // The view that it has replaced may still have its catalog entry.
     if (self_.names_.at(view.name).size() > 1) return view_was_changed(view.name);
@@ -248,7 +248,7 @@ Status Applier::Flows::rename(const log::RenameView& rename) {
         return view_was_changed(create.name);
     View& view = *found->second;
     TRY(check_idle(view));
-    FlowPlan plan = TRY(plan_flow(*self_.streams_.at(view.stream)->def, create, find_by_name()));
+    FlowPlan plan = TRY(plan_flow(root_of(view), create, find_by_name()));
     const sql::Renaming renaming = sql::renaming_of(*view.as_table, plan.as_table.schema);
     if (!renaming.columns.empty()) TRY(check_renamed_readers(view, renaming, rename.readers));
     if (create.name != view.name) TRY(move_name(view, create.name, rename));

@@ -1040,8 +1040,8 @@ class Binder {
         if (name == "tumble" || name == "hop" || name == "session")
             typed_.fail(whole.token,
                         table.name +
-                            "() can only be used in CREATE MATERIALIZED VIEW: query the view, or GROUP BY "
-                            "bucket(ts, '1h')",
+                            "() can only be used in CREATE MATERIALIZED VIEW without REFRESH EVERY: "
+                            "query such a view, or GROUP BY bucket(ts, '1h')",
                         Errc::unsupported);
         if (const std::string_view instead = types::instead_of(name); !instead.empty())
             typed_.fail_near(whole, concat("there is no function ", name, "(): write ", instead));

@@ -145,18 +145,6 @@ void list_sources(const syntax::Tree& tree, const syntax::Query& query, std::vec
         walk(*sort.value, list_subquery);
 }
 
-// Its columns and its key, from what the definition stores of them.
-void read_printed_columns(CreateView& view) {
-    for (const Printed& one : view.printed) {
-        if (one.written.starts_with(printed_column))
-            view.items.emplace_back().name = one.written.substr(printed_column.size());
-        if (!one.written.starts_with(printed_key)) continue;
-        const std::size_t shown = number_from<std::size_t>(one.type).value_or(SIZE_MAX);
-        if (shown < view.items.size()) view.items[shown].key = static_cast<int>(view.keys.size());
-        view.keys.emplace_back().name = one.written.substr(printed_key.size());
-    }
-}
-
 Error refuse_view_clause(const Cursor& cursor, const Token& word) {
     return cursor.unsupported(word, place_of(word) +
                                         ": LATENESS, KEEP, EMIT and FROM NOW belong to a view that only groups one "
@@ -729,11 +717,24 @@ class ViewParser {
 
 }  // namespace
 
+void read_printed_columns(CreateView& view) {
+    for (const Printed& one : view.printed) {
+        if (one.written.starts_with(printed_column))
+            view.items.emplace_back().name = one.written.substr(printed_column.size());
+        if (!one.written.starts_with(printed_key)) continue;
+        const std::size_t shown = number_from<std::size_t>(one.type).value_or(SIZE_MAX);
+        if (shown < view.items.size()) view.items[shown].key = static_cast<int>(view.keys.size());
+        view.keys.emplace_back().name = one.written.substr(printed_key.size());
+    }
+}
+
 std::size_t view_query_end(const Cursor& cursor, std::size_t first) {
     return bounds_of(cursor, first).end;
 }
 
 Result<CreateView> parse_create_view(Cursor& cursor, bool or_replace) {
+    if (std::optional<CreateView> refreshed = TRY(parse_refreshed_view(cursor, or_replace)))
+        return std::move(*refreshed);
     if (std::optional<CreateView> foreign = TRY(parse_foreign_view(cursor, or_replace))) return std::move(*foreign);
     const std::size_t first = cursor.at();
     ViewParser parser(cursor, true);

@@ -133,6 +133,11 @@ inline bool is_qualified_name(const Cursor& cursor, TokenSpan span) {
 bool begins_alert(const Cursor& cursor);
 Result<ChangeAlert> parse_alert(Cursor& cursor);
 
+// refresh.cc. Nothing: the statement has no REFRESH EVERY.
+Result<std::optional<CreateView>> parse_refreshed_view(Cursor& cursor, bool or_replace);
+// parse_view.cc. Gives a row view its columns and its key, from what the definition stores of them.
+void read_printed_columns(CreateView& view);
+
 // parse_saved.cc
 bool begins_saved(const Cursor& cursor);
 Result<ChangeSaved> parse_saved(Cursor& cursor);

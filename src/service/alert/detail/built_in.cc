@@ -279,6 +279,8 @@ Findings check_stopped_views(const Health& health, const State&) {
                                 ". It misses all new events: change its definition and create it again."),
                          view.name});
     }
+    for (const auto& [name, why] : health.failed_refreshes)
+        found.push_back({name, concat(name, " keeps its old rows, because its refresh fails: ", foreign(why)), name});
     return found;
 }
 

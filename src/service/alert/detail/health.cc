@@ -1,6 +1,7 @@
 #include "alert/detail/health.h"
 
 #include "apply/connector_state.h"
+#include "apply/refresh.h"
 #include "cluster/shards.h"
 #include "query/groups.h"
 #include "sql/statement.h"
@@ -75,6 +76,16 @@ Status read_waits(store::Reader& reader, const catalog::CatalogSnapshot& present
         {store::Value::of(health.now_ms)}));
     health.waits = std::move(waits);
     return {};
+}
+
+std::map<std::string, std::string> failed_refreshes_in(const apply::Definitions& present) {
+    std::map<std::string, std::string> failures;
+    for (const auto& [name, view] : present.views) {
+        if (!view->is_refreshed) continue;
+        const auto state = apply::RefreshState::of(*present.objects, view->id);
+        if (!state.failure.empty()) failures[view->name] = state.failure;
+    }
+    return failures;
 }
 
 // A member that had several types from the start has not changed.
@@ -259,6 +270,7 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
         TRY(store::Reader::open(parts.own_shard.data_dir() + "/view.db", [] { return std::int64_t{0}; }));
     TRY(reader->begin_snapshot());
     TRY(read_waits(*reader, *parts.statements.catalog.snapshot(), health));
+    health.failed_refreshes = failed_refreshes_in(*parts.statements.catalog.snapshot());
     health.add(TRY(read_counts(*reader)));
     health.limits.add(health.now_ms,
                       TRY(read_flow_limits(*reader, *parts.statements.catalog.snapshot(), copying_mirrors(parts))));

@@ -85,6 +85,7 @@ struct Health {
         bool is_repeated = false;  // the check before has also found it
     };
     std::map<ObjectId, Wait> waits;
+    std::map<std::string, std::string> failed_refreshes;  // why, by view
     std::vector<std::pair<std::string, double>> largest;  // such as "table users", with its bytes; the largest first
 
     // Only on the leader.

@@ -17,6 +17,7 @@
 #include "statement/detail/pipeline.h"
 #include "statement/detail/plain_views.h"
 #include "statement/detail/query_health.h"
+#include "statement/detail/refreshed_views.h"
 #include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
 #include "statement/detail/untyped_columns.h"
@@ -361,10 +362,12 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
 
 Outcome perform(const Run& run, const sql::CreateView& as_written) {
     sql::CreateView create = as_written;
-    if (auto absent = check_sources(run, create.stream, create.joins)) return std::move(*absent);
+    if (auto absent = create.is_refreshed() ? std::nullopt : check_sources(run, create.stream, create.joins))
+        return std::move(*absent);
     if (auto refused = check_new_name(run, create.name, true)) return std::move(*refused);
     if (create.or_replace)
         if (auto refused = check_dependents(run, create.name, "replacing ")) return std::move(*refused);
+    if (create.is_refreshed()) return create_refreshed_view(run, create);
     catalog::Catalog& catalog = run.context.catalog;
     const bool writes = !create.if_not_exists || catalog.snapshot()->views.find(create.name) == nullptr;
     if (writes) TRY(check_disk_space(run.context));
@@ -402,6 +405,8 @@ Outcome perform(const Run& run, const sql::RebuildView& as_written) {
     if (auto absent = check_visible(run, "materialized view", rebuild.name, rebuild.if_exists))
         return std::move(*absent);
     if (auto refused = check_dependents(run, rebuild.name, "rebuilding ")) return std::move(*refused);
+    if (const auto view = run.context.catalog.snapshot()->flow(rebuild.name); view != nullptr && view->is_refreshed)
+        return rebuild_refreshed_view(run, *view, rebuild.sent);
     TRY(check_disk_space(run.context));
     std::vector<std::string> of_sinks = replaced_view_warnings(run, rebuild.name);
     Outcome outcome = changed(run, run.context.catalog.rebuild(rebuild));
@@ -482,6 +487,13 @@ Outcome perform(const Run& run, const sql::DropObject& as_written) {
         return std::move(*absent);
     if (auto refused = check_dependents(run, drop.name)) return std::move(*refused);
     return changed(run, drop_object(run, drop));
+}
+
+Outcome perform(const Run& run, const sql::RefreshView& refresh) {
+    (void)catch_up_with_leader(run.context);
+    std::string name = refresh.name;
+    if (auto absent = check_visible(run, "materialized view", name, false)) return std::move(*absent);
+    return refresh_view(run, name);
 }
 
 Outcome perform(const Run& run, const sql::FlushView& as_written) {

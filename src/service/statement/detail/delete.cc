@@ -129,6 +129,9 @@ class Deletion {
     Status search_target() {
         const std::string name = visible_->declared_name(statement_.name);
         if (const record::StreamPtr relation = visible_->source(name)) {
+            if (const apply::ViewPtr flow = all_->flow(name); flow != nullptr && flow->is_refreshed)
+                return make_error(Errc::conflict, "the next refresh of ", name,
+                                  " would bring its rows back: delete from what it reads, with CASCADE");
             if (follows_only(name))
                 return make_error(Errc::conflict, "the rows of ", name,
                                   " follow from the tables and views that it reads: delete them there");
@@ -352,13 +355,29 @@ class Deletion {
     // Of a flow that the DELETE does not reach. The views that read its rows inherit its health.
     void note_counts_twice(const apply::ViewDefinition& flow) {
         if (!statement_.forgets_ids || parts_[0].doomed.count == 0 || all_->format < Format::v7 ||
-            flow.kind != apply::FlowKind::view || follows_events(flow.name))
+            flow.kind != apply::FlowKind::view || flow.is_refreshed || follows_events(flow.name))
             return;
         for (const ObjectId source : flow.sources) {
             const record::StreamPtr stream = catalog::find_stream(*all_, {}, source);
             if (stream != nullptr && !stream->is_table() && std::ranges::count(reached_, source) > 0)
                 faults_.push_back(catalog::deleted_events_fault(flow.id, source));
         }
+    }
+
+    // Any of its values may come from what is deleted, so it loses all rows.
+    void add_refreshed(const apply::ViewDefinition& view) {
+        add_note(view.name, "view",
+                 statement_.cascade ? "all its rows are erased, and it is refreshed"
+                                    : "not reached: it keeps its rows until its next refresh. Add CASCADE");
+        if (!statement_.cascade) return;
+        refreshed_.push_back(view.id);
+        for (const ConnectorCopies& sink : sinks_of(view.id))
+            add_note(run_.caller.streams.is_limited() ? "" : sink.name, "sink",
+                     "all its dead letters. It passes the deletions on, except to files");
+    }
+
+    std::vector<ConnectorCopies> sinks_of(ObjectId view) const {
+        return run_.context.connectors_of ? run_.context.connectors_of(view) : std::vector<ConnectorCopies>();
     }
 
     // Searches the flows below the target, each after its sources.
@@ -375,6 +394,10 @@ class Deletion {
             if (relation == nullptr) {
                 hidden++;
                 note_counts_twice(*flow);
+                continue;
+            }
+            if (flow->is_refreshed) {
+                add_refreshed(*flow);
                 continue;
             }
             search_.turn_to(flow->id);
@@ -518,6 +541,16 @@ class Deletion {
         return {};
     }
 
+    Status erase_refreshed(ObjectId view) {
+        TRY(log_entry(log::Refresh{view, log::Refresh::Step::erase}));
+        for (const ConnectorCopies& sink : sinks_of(view)) {
+            std::vector<std::int64_t> letters(sink.letters.size());
+            std::ranges::transform(sink.letters, letters.begin(), &ConnectorCopies::Letter::number);
+            TRY(sink.erase(letters, {}, true));
+        }
+        return {};
+    }
+
     // An undo parses this text, so a statement that is too long keeps its name and its clauses.
     std::string logged_text() const {
         std::string text = sql::without_literals(run_.request.text);
@@ -542,6 +575,8 @@ class Deletion {
             TRY(log_keys(part->doomed));
             if (part->erase) TRY(part->erase());
         }
+        for (const ObjectId view : refreshed_)  // after their inputs, so that no run brings the values back
+            TRY(erase_refreshed(view));
         if (trim_) TRY(log_entry(*trim_));
         // No query finds what Kafka's DeleteRecords has hidden, or the staged batches of transactions that have ended.
         for (const Part& part : parts_)
@@ -635,6 +670,7 @@ class Deletion {
     std::vector<log::ObjectPut> faults_;  // logged first, because a second try may find no events
     std::vector<Part> parts_;             // the target's is the first
     std::vector<ObjectId> reached_;       // the target, and the flows below it
+    std::vector<ObjectId> refreshed_;     // the views among those that lose all rows
     std::optional<log::Trim> trim_;       // frees whole files of dead letters, where a rewrite may have no room
     std::vector<std::string> streams_;    // that lose events or dead letters
     std::string mark_;                    // for the next entry

@@ -135,7 +135,7 @@ OriginList view_origins(const sql::CreateView& view, const apply::Definitions& a
         const auto plan = sql::plan_rows(
             view, [&all](std::string_view name) { return all.source(name); },
             [](const record::Schema&, const std::string&) { return Status(); });
-        if (!plan) return {};
+        if (!plan || view.is_refreshed()) return {};
         std::vector<OriginList> steps;
         for (const sql::RowStep& step : plan.value().steps)
             steps.push_back(step_origins(step, steps, known));

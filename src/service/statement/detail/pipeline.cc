@@ -48,6 +48,7 @@ Result<PipelineObject> object_of(sql::Statement statement, std::string text) {
         object.name = view->name;
         object.reads.push_back(relation_key(view->stream));
         add_joined(view->joins, object.reads);
+        if (view->is_refreshed()) add_queried(view->query.sql, object.reads);
     } else if (const auto* plain = object.as<sql::CreatePlainView>()) {
         object.name = plain->name;
         if (!plain->fields_of.empty()) object.reads.push_back(relation_key(plain->fields_of));
@@ -85,9 +86,13 @@ std::vector<PipelineObject> in_order_of_reading(std::vector<PipelineObject> obje
             has_changed = std::exchange(depths[object.key()], depth) != depth || has_changed;
         }
     }
+    // A refreshed view can read plain views, which then stand among the flows.
+    const bool has_refreshed = std::ranges::any_of(objects, [](const PipelineObject& object) {
+        return object.as<sql::CreateView>() != nullptr && object.as<sql::CreateView>()->is_refreshed();
+    });
     std::multimap<std::pair<int, int>, PipelineObject*> places;
     for (PipelineObject& object : objects) {
-        const int rank = rank_in_pipeline(object);
+        const int rank = has_refreshed && object.as<sql::CreatePlainView>() != nullptr ? 2 : rank_in_pipeline(object);
         places.emplace(std::pair(rank, rank == 2 || rank == 3 ? depths[object.key()] : 0), &object);
     }
     std::vector<PipelineObject> sorted;
@@ -205,6 +210,7 @@ const std::string& latest_statement(const catalog::ViewDefinition& view) {
 
 sql::CreateView as_stored(const catalog::CatalogSnapshot& present, const sql::CreateView& stored,
                           sql::CreateView wanted) {
+    if (wanted.is_refreshed()) return wanted;
     if (wanted.is_row_view && !stored.is_row_view) wanted = without_parentheses(std::move(wanted));
     const record::StreamPtr source = present.source(wanted.stream);
     wanted.is_row_view = wanted.is_row_view || (source != nullptr && source->is_table());

@@ -1,6 +1,7 @@
 #include "statement/detail/sql_check.h"
 
 #include "apply/flow_plan.h"
+#include "apply/refresh.h"
 #include "apply/restate.h"
 #include "base/ascii.h"
 #include "base/text.h"
@@ -49,6 +50,16 @@ Status works_as_it_is(SqlCheck& check, sql::BoundSql text, const sql::Renaming& 
     TRY(check.works(text));
     if (restated && restated.value().sql == text.sql) return {};
     return Error{Errc::conflict, "a * now gives a column another name. List the columns to keep their names"};
+}
+
+std::map<std::string, Status> check_refreshed_views(SqlCheck& check) {
+    std::map<std::string, Status> found;
+    for (const auto& [name, view] : check.definitions().views) {
+        if (!view->is_refreshed) continue;
+        if (const auto stored = sql::stored_view(view->statement))
+            found[view->name] = check.works(apply::binding_of_refreshed(stored.value()));
+    }
+    return found;
 }
 
 bool may_name_reader(const Run& run, const apply::StoredSql& object) {
@@ -183,6 +194,7 @@ SqlWatch::SqlWatch(const Run& run, const sql::Statement& statement) : run_(run) 
     const bool is_new = altered_ == nullptr && !apply::find_plain_view(check.objects(), *name);
     std::vector<apply::StoredSql> objects = apply::StoredSql::all(check.objects(), is_new ? *name : "");
     if (!is_new) std::ranges::move(check.objects_elsewhere(), std::back_inserter(objects));
+    if (!is_new) refreshed_ = check_refreshed_views(check);
     SqlCheck present(run.context);
     for (apply::StoredSql& object : objects) {
         complete(present, object);  // the leader may not have come to it yet
@@ -201,7 +213,7 @@ void SqlWatch::complete(SqlCheck& check, apply::StoredSql& object) {
 }
 
 void SqlWatch::finish(Outcome& outcome) {
-    if (watched_.empty() || !outcome.summary || !outcome.has_changed) return;
+    if ((watched_.empty() && refreshed_.empty()) || !outcome.summary || !outcome.has_changed) return;
     SqlCheck present(run_.context), check(run_.context, true);
     const record::StreamPtr now = altered_ != nullptr ? check.definitions().source(altered_->name) : nullptr;
     const sql::Renaming renaming = now != nullptr && now->id == altered_->id
@@ -229,6 +241,13 @@ void SqlWatch::finish(Outcome& outcome) {
             else
                 breaks_hidden = true;
         }
+    }
+    for (const auto& [name, works] : check_refreshed_views(check)) {
+        if (works || !refreshed_.contains(name) || !refreshed_.at(name)) continue;
+        if (catalog::within(run_.context.catalog.snapshot(), run_.caller.streams)->flow(name) != nullptr)
+            broken[works.error().detail].push_back("materialized view " + name);
+        else
+            breaks_hidden = true;
     }
     std::vector<std::string>& warnings = outcome.summary.value().warnings;
     for (auto& [why, titles] : broken) {

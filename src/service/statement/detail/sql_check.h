@@ -71,6 +71,7 @@ class SqlWatch {
     const Run& run_;
     record::StreamPtr altered_;  // as it was; may be null
     std::vector<Watched> watched_;
+    std::map<std::string, Status> refreshed_;  // whether the query of each refreshed view worked
     bool may_store_ = true;
 };
 

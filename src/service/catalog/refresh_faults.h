@@ -1,0 +1,12 @@
+// The health of refreshed views, from the states of their runs (apply/refresh.h).
+#pragma once
+
+#include "catalog/health.h"
+
+#include <vector>
+
+namespace weir::catalog {
+
+void add_refresh_faults(const apply::Definitions& present, std::vector<Fault>& faults);
+
+}  // namespace weir::catalog
