@@ -242,7 +242,7 @@ def test_contract_a_timestamp_stays_one_through_a_view_and_sql():
         assert refused == (400, "sql_error", 27), refused
         for statement in ("WHERE ts = now()", "WHERE ts > ago('1h') OR ts IS NULL"):
             status, _, body = server.sql_answer(f"CREATE MATERIALIZED VIEW w AS SELECT window_start, count(*) AS n FROM TUMBLE(m, 1h) {statement} GROUP BY 1")
-            assert status == 400 and b"Other uses of the clock are for queries" in body, body
+            assert status == 400 and b"can only compare a value with now()" in body, body
         # Pruned or not, the same: a column plus nothing is no column any more.
         for op in ("<", "<=", "=", ">=", ">", "<>"):
             for at in (1704067500000, 1704067800123, 1704067800124, 0):

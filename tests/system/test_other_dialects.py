@@ -43,8 +43,8 @@ def test_other_dialects_are_refused_with_a_way_out() -> None:
                 (earlier.format("ROWS BETWEEN 1 PRECEDING AND 1 FOLLOWING") + " SEMANTICS 5", "leave it out")]:
             assert advice in refusal(server, statement), statement
         ranked = VIEW + " AS SELECT car, {} OVER (ORDER BY seats) AS n FROM cars"
-        assert "in a query" in refusal(server, ranked.format("ntile(2)"))
-        assert "in a query" not in refusal(server, ranked.format("lagInFrame(seats)"))
+        assert "REFRESH EVERY" in refusal(server, ranked.format("ntile(2)"))
+        assert "REFRESH EVERY" not in refusal(server, ranked.format("lagInFrame(seats)"))
         server.sql(pairs + "ON b.car = a.car AND b.ts BETWEEN a.ts - 1h AND a.ts + 1h LATENESS 10m")
         server.sql(earlier.format(""))
         server.sql(VIEW + " AS SELECT window_start, count(*) FROM HOP(trips, 15m, 5m) GROUP BY window_start")

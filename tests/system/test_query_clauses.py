@@ -111,7 +111,7 @@ def test_query_clauses_keep_names_types_parameters_and_places():
             ("SELECT name, cents FROM p GROUP BY ROLLUP (name)", "cents", "neither in an aggregate nor in GROUP BY"),
             ("SELECT grouping(cents) FROM p GROUP BY ROLLUP (name)", "grouping", "terms of GROUP BY"),
             ("SELECT name, cents + count(*) FROM p GROUP BY ALL", "cents", "does not group by it"),
-            ("CREATE MATERIALIZED VIEW v AS SELECT name, count(*) FROM p GROUP BY ALL", "ALL", "only for queries"),
+            ("CREATE MATERIALIZED VIEW v AS SELECT name, count(*) FROM p GROUP BY ALL", "ALL", "list the terms"),
             ("SELECT * FROM p GROUP BY ROLLUP (name)", "*", "name the columns"),
             ("SELECT 1 FROM o ASOF JOIN p ON p.name = o.name", "ASOF", "a comparison of times"),
             ("SELECT 1 FROM o ASOF FULL JOIN p ON since < ts", "ASOF", "LEFT JOIN"),

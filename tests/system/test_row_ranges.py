@@ -122,7 +122,7 @@ def test_row_ranges_refusals_say_where_why_and_what_works():
                 ("SELECT x.id FROM a x ASOF FULL JOIN a y ON x.at < y.at", "ASOF", "LEFT JOIN"),
                 ("SELECT x.id FROM a x ASOF JOIN a y ON x.j ->> 'a' < y.j ->> 'a'", "ASOF", "CAST both"),
                 ("SELECT x.id FROM a x ASOF JOIN a y ON x.at < y.at SEMANTICS 6", "ASOF", "SEMANTICS 7"),
-                ("SELECT count(*) AS n FROM a ASOF JOIN s ON s.at < a.at", "s ON", "CREATE TABLE"),
+                ("SELECT count(*) AS n FROM a ASOF JOIN s ON s.at < a.at", "s ON", "REFRESH EVERY"),
                 (count.format("TUMBLE(a, at, 1mo)"), "TUMBLE", "date_trunc"),
                 (count.format("TUMBLE(a, at, 1h)") + " KEEP 1d", "a, at", "KEEP"),
                 (count.format("TUMBLE(a, 1h)"), "TUMBLE", "TUMBLE(a, ts, 1h)"),

@@ -198,7 +198,7 @@ def test_row_views_refusals_say_where_why_and_what_works():
                 ("SELECT n FROM sales", "SELECT n", "CREATE STREAM"),
                 ("SELECT id FROM items ORDER BY qty SEMANTICS 5", "ORDER BY", "add LIMIT"),
                 ("SELECT id FROM items ORDER BY qty LIMIT 10001", "10001", "1 to 10000"),
-                ("SELECT id, row_number() OVER (ORDER BY qty) AS r FROM sales", "row_number", "rank <= 10"),
+                ("SELECT id, row_number() OVER (ORDER BY qty) AS r FROM sales", "row_number", "REFRESH EVERY"),
                 ("SELECT id FROM items WINDOW w AS (ORDER BY qty) QUALIFY row_number() OVER w = 1 SEMANTICS 5",
                  "row_number", "SEMANTICS 6"),
                 ("SELECT id FROM items WHERE qty > 1 kind = 'a'", "kind", "syntax error"),
@@ -214,7 +214,7 @@ def test_row_views_refusals_say_where_why_and_what_works():
                 ("SELECT kind, qty FROM items GROUP BY kind", "qty", "neither an aggregate"),
                 ("SELECT sum(qty) + n AS x FROM sales", "n AS", "nor in GROUP BY"),
                 ("SELECT percentile_cont(qty) AS x FROM sales", "qty)", "percentile_cont(x, 0.99)"),
-                ("SELECT id FROM items WHERE at = now()", "now", "queries"),
+                ("SELECT id FROM items WHERE at = now()", "now", "REFRESH EVERY"),
                 ("SELECT id, nothing_here FROM items", "nothing_here", "no such column"),
                 ("SELECT * FROM items i JOIN owners o ON o.id = i.owner", "SELECT", "two columns")]:
             detail, rest = refusal(server, "CREATE MATERIALIZED VIEW v AS " + select)

@@ -154,7 +154,7 @@ def test_stream_joins_refusals_give_a_form_that_works():
                                          "SELECT o.sku, c.region FROM o JOIN c ON c.id = o.cust",
                                          "SELECT o.sku FROM o JOIN c FOR SYSTEM_TIME AS OF PROCTIME() ON id = cust"]):
             detail, _ = refusal(server, f"CREATE MATERIALIZED VIEW v{number} AS {select}")
-            server.sql(detail[detail.index("CREATE STREAM"):])
+            server.sql(detail[detail.index("CREATE STREAM"):].split(". To run this query")[0])
         for select, words in [
                 ("SELECT stddev(amt) AS s FROM c JOIN o ON id = cust", "needs each event"),
                 ("SELECT last(amt) AS s FROM c JOIN o ON id = cust", "ORDER BY ts"),
@@ -175,7 +175,7 @@ def test_stream_joins_advised_forms_mean_what_was_refused():
         tags = "SELECT value AS tag, count(*) AS n FROM o, json_each({}) GROUP BY 1"
         for number, (refused, words, advised, meant) in enumerate([
                 (f"SELECT {pairs}", "SELECT DISTINCT", f"SELECT DISTINCT {pairs}", None),
-                ("SELECT id, (SELECT count(*) FROM c d WHERE d.id > c.id) AS n FROM c", "LEFT JOIN its tables",
+                ("SELECT id, (SELECT count(*) FROM c d WHERE d.id > c.id) AS n FROM c", "only by =",
                  "SELECT c.id, count(d.id) AS n FROM c LEFT JOIN c d ON d.id > c.id GROUP BY 1", None),
                 ("SELECT region, max(amt) AS m FROM o, LATERAL (SELECT * FROM c WHERE id = cust) x GROUP BY 1",
                  "JOIN t ON", "SELECT region, max(amt) AS m FROM o JOIN c ON id = cust GROUP BY 1",

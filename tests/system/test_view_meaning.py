@@ -193,7 +193,7 @@ def test_view_meaning_messages_about_the_clock_and_delete_are_true():
         for select, words in [
                 (f"SELECT kind {arrival}", "Leave that out"),
                 (f"SELECT kind, count(*) AS n {arrival} GROUP BY 1", "Leave that out"),
-                ("SELECT count(*) FILTER (WHERE ts >= current_date) AS n FROM s", "one view for each period")]:
+                ("SELECT count(*) FILTER (WHERE ts >= current_date) AS n FROM s", "REFRESH EVERY")]:
             assert words in refusal(server, f"CREATE MATERIALIZED VIEW v AS {select}")[0], select
         assert "no event ever leaves" in warnings_of(
             server, "CREATE MATERIALIZED VIEW due AS SELECT k FROM s WHERE ts < now() - 1h")

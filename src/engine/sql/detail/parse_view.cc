@@ -228,8 +228,7 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     if (!query && has_any_word(cursor, span, {"PROCTIME"}) && traits.reads_clock)
         return cursor.unsupported(cursor.token(first),
                                   "a view that reads the clock cannot have FOR SYSTEM_TIME AS OF PROCTIME(). Leave "
-                                  "that out to join the present table; or join in CREATE STREAM ... AS SELECT, and "
-                                  "compare with the clock in a view over that stream");
+                                  "that out to join the present table");
     if (!query && has_any_word(cursor, span, {"PROCTIME"}) && (is_ungrouped || follows_tables || !traits.is_plain()))
         return cursor.unsupported(
             cursor.token(first),

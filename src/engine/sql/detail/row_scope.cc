@@ -176,7 +176,7 @@ Result<bool> RowScope::visit_outer_name(const syntax::Expr& name, std::vector<Ed
             return cursor_.unsupported(
                 cursor_.token(name.span.first),
                 "a subquery of a view can read only the query right around it, and only in conditions of its WHERE "
-                "that have no subquery: for other uses, JOIN its tables in FROM");
+                "that have no subquery");
         edits.push_back(instead_of(name.span, TRY(outer->write(name, false)).sql));
         return true;
     }
@@ -199,8 +199,7 @@ Status RowScope::check_is_kept(const RowColumn& column, const syntax::Expr& name
         cursor_.token(name.span.first),
         name.path.size() == 1 && !column.table.empty()
             ? concat("here a subquery must name the stream that it reads: write ", column.table, ".", written)
-            : concat("this view groups a stream's events before it joins them, so it cannot read ", written,
-                     " here: join the events in CREATE STREAM ... AS SELECT, and group that stream"));
+            : concat("this view groups a stream's events before it joins them, so it cannot read ", written, " here"));
 }
 
 Status RowScope::visit_name(const syntax::Expr& name, bool sees_aliases, std::vector<Edit>& edits) {

@@ -268,7 +268,7 @@ Result<RowStep> RowViewPlanner::clock_step(RowScope& scope, const Exprs& conditi
         Error misused = refuse(token,
                                "a view can only compare a value with now(), current_date or date_trunc() of now(), "
                                "plus or minus a fixed interval, by <, <=, >, >= or BETWEEN, and joined by AND, as in "
-                               "WHERE ts > now() - INTERVAL '1 hour'. Other uses of the clock are for queries");
+                               "WHERE ts > now() - INTERVAL '1 hour'");
         const std::vector<OrderedPair> pairs = ordered_pairs_of(test->bare());
         if (pairs.empty()) return misused;
         for (const OrderedPair& pair : pairs) {

@@ -380,8 +380,7 @@ Status RowViewPlanner::check_counts_groups(const Expr& call) const {
                                          call.text, "(x ORDER BY ts)"));
     if (known ? kind < AggregateKind::var_samp || kind > AggregateKind::stddev_pop : call.is_distinct) return {};
     return refuse(call.token, concat("this view groups a stream's events before it joins them, and ", call.text,
-                                     "() needs each event: join them in CREATE STREAM ... AS SELECT, and use ",
-                                     call.text, "() in a view over that stream"));
+                                     "() needs each event"));
 }
 
 Status RowViewPlanner::group_events(RowScope& scope, const RowUses& uses, std::span<RowRelation> entries,

@@ -91,9 +91,7 @@ class RowViewPlanner::From {
         rows = TRY(planner_.plan_table(table, with_, std::move(bounds)));
         // Such events would be grouped, and the partner would count as often as its group has events.
         if (table.is_asof && (rows.is_events || !rows.count.empty()))
-            return planner_.refuse(table.span.first,
-                                   "ASOF cannot choose among a stream's events: keep them in a table whose PRIMARY KEY "
-                                   "ends in their time (CREATE TABLE ... AS SELECT), and join that");
+            return planner_.refuse(table.span.first, "ASOF cannot choose among a stream's events");
         return {};
     }
 

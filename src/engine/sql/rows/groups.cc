@@ -30,10 +30,7 @@ bool RowViewPlanner::joins_values(const Expr& call) {
 Status RowViewPlanner::find_aggregates(const Expr& expr, Exprs& found) const {
     if (expr.over == nullptr && (joins_values(expr) || TRY(aggregate_of(cursor_, expr)))) {
         if (reads_clock(&expr))
-            return refuse(expr.token,
-                          "an aggregate of a view cannot read the clock. Move the condition to WHERE, with one view "
-                          "for each period; or also group by the day or hour, and apply the condition when you query "
-                          "the view");
+            return refuse(expr.token, "an aggregate of a view cannot read the clock: move the condition to WHERE");
         found.push_back(&expr);
         return {};
     }

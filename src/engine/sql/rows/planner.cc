@@ -19,10 +19,10 @@ RowViewPlanner::RowViewPlanner(const CreateView& view, std::vector<Token> tokens
 Result<RowPlan> RowViewPlanner::plan(const syntax::Query& query) {
     const RowRelation rows = TRY(plan_query(query, {}, {}));
     if (rows.is_events)
-        return refuse_events(cursor_.error(
-            0,
-            "a view needs an aggregate or GROUP BY, or ORDER BY ... LIMIT, if it reads a stream; "
-            "CREATE STREAM ... AS SELECT filters and reshapes events, with one stream for each subquery"));
+        return refuse_events(
+            cursor_.error(0,
+                          "a view needs an aggregate or GROUP BY, or ORDER BY ... LIMIT, if it reads a stream; "
+                          "CREATE STREAM ... AS SELECT filters and reshapes events"));
     follow_expiry(TRY(plan_rollup()));
     warn_of_costly_joins();
     warn_of_growth();

@@ -6,18 +6,18 @@ namespace weir::sql {
 Status RowViewPlanner::check_clauses(const syntax::Query& query) const {
     const syntax::Select& select = *query.selects[0];
     const std::size_t at = select.span.first;
-    if (plan_.steps.size() > row_steps_max) return refuse(at, "a view has at most 100 steps: split it into several");
+    if (plan_.steps.size() > row_steps_max) return refuse(at, "a view has at most 100 steps");
     if (!select.items.empty() && select.items[0].span.empty())
         return refuse(at, "write this SELECT of a view without its parentheses");
-    if (query.is_recursive) return refuse(query.span.first, "a view cannot be RECURSIVE: use that when you query");
+    if (query.is_recursive) return refuse(query.span.first, "a view cannot be RECURSIVE");
     if (select.from.empty()) return refuse(at, "each SELECT of a view needs FROM");
     if (select.from.size() > joins_max + 1) return refuse(at, "a statement has at most 8 joins");
     if (!select.distinct_on.empty()) TRY(require_seventh(at, "DISTINCT ON in a view"));
     if (select.groups_by_all || select.has_rollup)
         return refuse(select.groups_by_all ? select.where_end + 2 : select.group_end - 1,
-                      "GROUP BY ALL and ROLLUP are only for queries: in a materialized view, list "
+                      "a view cannot have GROUP BY ALL or ROLLUP: list "
                       "the terms or their numbers");
-    if (query.offset != nullptr) return refuse(query.offset->token, "use OFFSET when you query the view");
+    if (query.offset != nullptr) return refuse(query.offset->token, "a view cannot have OFFSET");
     if (query.limit == nullptr && !query.order_by.empty() && expressions_.semantics() < 6)
         return refuse(query.order_by[0].value->span.first - 2,
                       "the rows of a view have no order: add LIMIT to keep the first ones, or sort when you query it");

@@ -26,8 +26,7 @@ std::optional<std::int64_t> upper_bound_of(const syntax::Expr& test,
 }  // namespace
 
 Status RowViewPlanner::add_top(RowStep top, std::int64_t count, std::size_t token, RowRelation& rows) {
-    if (count < 1 || count > top_rows_max)
-        return refuse(token, "a view keeps the first 1 to 10000 rows: for more, sort when you query it");
+    if (count < 1 || count > top_rows_max) return refuse(token, "a view keeps the first 1 to 10000 rows");
     top.kind = RowStep::Kind::top;
     top.count = static_cast<std::size_t>(count);
     if (top.is_ranked || count == 1) {

@@ -16,10 +16,7 @@ Result<ViewWindow> RowViewPlanner::window_of(const syntax::Table& table, std::st
     if (is_json_each(table))
         return refuse(table.span.first,
                       "in a view, json_each follows the table that it reads: FROM t, json_each(t.items) e");
-    if (same_word(name, "generate_series"))
-        return refuse(table.span.first,
-                      "generate_series() is only for queries: join it when you query the view, or store its values in "
-                      "a table");
+    if (same_word(name, "generate_series")) return refuse(table.span.first, "a view cannot read generate_series()");
     if (!same_word(name, "tumble") && !same_word(name, "hop")) {
         return refuse(table.span.first,
                       concat(name, "() cannot stand in such a view: ",

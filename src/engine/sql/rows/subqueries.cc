@@ -96,8 +96,7 @@ Status RowViewPlanner::take_correlation(RowScope& scope, const syntax::Query& qu
         if (!side && condition.whole.reads(rows) && (is_grouped || is_cut))
             return refuse(condition.expr->span.first,
                           "a subquery with an aggregate or LIMIT can compare with the outer query only by =, joined by "
-                          "AND: for other conditions, LEFT JOIN its tables, GROUP BY the outer row, and write "
-                          "count(t.column) for count(*)");
+                          "AND");
         if (side) {
             const Placed& value = condition.sides[*side].text;
             TypedTerm inner = TRY(bind(rows, value));

@@ -79,7 +79,7 @@ Status RowViewPlanner::plan_frame(const Expr& call, const syntax::Window& window
     if (window.unit.empty()) return {};
     Error other = refuse(call.token,
                          "in a view, a frame is ROWS with whole numbers, or RANGE, and has no "
-                         "EXCLUDE: use other frames when you query the view");
+                         "EXCLUDE");
     made.has_peers = same_word(window.unit, "RANGE");
     if (same_word(window.unit, "GROUPS") || (!window.exclude.empty() && !same_word(window.exclude, "NO OTHERS")))
         return other;
@@ -124,7 +124,7 @@ Status RowViewPlanner::plan_distances(RowScope& scope, const Expr& call, const s
         if (!distance)
             return refuse(written->span.first,
                           "in a view, this distance is a number, or a fixed length such as INTERVAL '7 days' for a "
-                          "date or a time: use months and expressions when you query the view");
+                          "date or a time");
         made.distances.at(i) = same_word(window.bounds[i].words, "PRECEDING") ? -*distance : *distance;
     }
     return {};
@@ -135,11 +135,9 @@ Result<std::string> RowViewPlanner::plan_window_aggregate(RowScope& scope, const
     const std::optional<AggregateCall> known = joins_values(call) ? std::nullopt : TRY(aggregate_of(cursor_, call));
     const AggregateKind kind = known ? known->kind : AggregateKind::count;
     if ((!known && !joins_values(call)) || kind == AggregateKind::first || kind == AggregateKind::last) {
-        const types::Function* const function = types::find_function(lower_ascii(call.text), call.args.size());
         return refuse(call.token, concat(call.text,
                                          "() cannot have OVER in a view: use row_number, rank, dense_rank, lag, lead, "
-                                         "first_value, last_value or an aggregate such as sum",
-                                         function != nullptr ? ", or use it in a query" : ""));
+                                         "first_value, last_value or an aggregate such as sum"));
     }
     if (call.is_distinct || (!call.order_by.empty() && !call.is_within_group))
         return refuse(call.token, "an aggregate with OVER cannot have DISTINCT or an ORDER BY of its own");
@@ -154,7 +152,7 @@ Result<std::string> RowViewPlanner::plan_window_aggregate(RowScope& scope, const
 
 Result<std::string> RowViewPlanner::plan_window_call(RowScope& scope, const Expr& call, const syntax::Window& window,
                                                      Mapping& map, RowWindowCall& made) {
-    if (call.ignores_nulls) return refuse(call.nulls_token, "use IGNORE NULLS when you query the view");
+    if (call.ignores_nulls) return refuse(call.nulls_token, "a view cannot have IGNORE NULLS");
     const auto* known = std::ranges::find(row_window_functions, call.text, [](const auto& one) { return one.first; });
     made.function = known == row_window_functions.end() ? WindowFunction::aggregate : known->second;
     if (made.function > WindowFunction::shifted) {
@@ -206,8 +204,7 @@ Status RowViewPlanner::plan_over(RowScope& scope, const std::vector<WindowedCall
     if (rows.is_events) {
         return refuse(calls[0].call->token,
                       "this would keep all events of the stream: group them first, or keep only those with WHERE ts > "
-                      "now() - 1h. A view can also keep the first rows by one row_number() with a bound, as in QUALIFY "
-                      "rank <= 10, and CREATE STREAM ... AS SELECT has lag() and running totals");
+                      "now() - 1h");
     }
     warn_of_cost(window.partition_by.empty() ? what + " has no PARTITION BY, so each change computes all rows again"
                                              : what + " computes a whole partition again for each change in it");
@@ -243,8 +240,7 @@ Status RowViewPlanner::plan_windows(RowScope& scope, const syntax::Select& selec
     TRY(require_sixth(distinct[0]->token, "a window function other than one row_number() with a bound"));
     while (!left.empty()) {
         if (plan_.steps.size() > row_steps_max)
-            return refuse(left[0].call->token,
-                          "a view has at most 100 steps, and each different OVER adds some: split it into several");
+            return refuse(left[0].call->token, "a view has at most 100 steps, and each different OVER adds some");
         const std::string key = order_key_of(scope, left[0].window);
         const auto others = std::stable_partition(
             left.begin(), left.end(), [&](const WindowedCall& one) { return order_key_of(scope, one.window) == key; });
