@@ -10,6 +10,8 @@ export interface Candidate {
   label: string; // its header, or its path as people write it
   path?: string; // none: it is found by its place in a file without a header
   match?: string; // the pattern that takes it out of the text at its path
+  pair?: string; // or the key of its key=value pair in that text
+  log?: string; // its LOG LEVEL or LOG MESSAGE clause, which goes with the proposed type
   zone?: string; // of the abbreviations in its times
   name: string;
   type: string; // of the proposed choice

@@ -11,6 +11,7 @@ interface Described {
   path: string | null;
   type: string;
   sql: string;
+  share?: number | null; // of the events that have it
 }
 
 interface Description {
@@ -30,9 +31,10 @@ const isTime = (token: string) => /^"\d{4}-\d\d-\d\d([T ]\d\d:\d\d[\d:.]*(Z|[+-]
 const isCode = (name: string) => /(^|[_.\s-])([ptug]?id|ppid|code|status|port|year|zip|v|version|no|number|level|priority|severity|thread|partition|offset)$/i.test(name) || /[a-z](Id|ID|Code|Port|Status)$/.test(name);
 const nearTop = (values: number[], share: number) => values.sort((a, b) => a - b)[Math.floor((values.length - 1) * share + 0.5)] ?? 0;
 
-function fieldOf(info: StreamInfo, { name, source, path, type, sql }: Described): Field {
+function fieldOf(info: StreamInfo, { name, source, path, type: sampledType, sql }: Described): Field {
   const { undeclared, dedup_key: key = [], event_time: time } = info.settings;
   const column = source === "column" ? info.columns.find((c) => c.name === name) : undefined;
+  const type = column?.type ?? sampledType;
   const isGiven = column !== undefined && undeclared && givenColumns.includes(name);
   // Members are read fastest from a column that holds the whole event.
   const whole = info.columns.find((c) => c.path === "$" && c.type === "JSON");
@@ -83,6 +85,11 @@ export async function loadSampled(info: StreamInfo, signal?: AbortSignal): Promi
     get<Description>(`${path}/fields`, { signal }),
     get<{ events: ListEvent[] }>(`${path}/events?last=${sampleSize}&limit=${sampleSize}`, { raw: "value", signal }).catch(() => ({ events: [] })),
   ]);
+  const members = events.map((e) => membersOf(e.value));
+  // The members that most events have follow the columns, in the order in which they were sent.
+  const sent = [...new Set(members.flatMap((of) => [...of.keys()]))];
+  const rank = (f: Described) => (f.source === "column" || f.source === "key" ? 0 : (f.path && f.share! >= 0.5 && sent.indexOf(canonical(f.path)) + 1) || sent.length + 1);
+  described.fields.sort((a, b) => rank(a) - rank(b));
   const hasKeyColumn = info.columns.some((c) => c.path === "KEY");
   const all = described.fields.filter((f) => f.path !== "$" && !(f.source === "key" && hasKeyColumn)).map((f) => fieldOf(info, f));
   // The level and the message each take the place of the field that they most often come from.
@@ -96,7 +103,6 @@ export async function loadSampled(info: StreamInfo, signal?: AbortSignal): Promi
   }
   const computed = all.filter((f) => !f.path.startsWith("$")).slice(0, computedMost);
   if (computed.length > 0) await computeValues(eventsName(info), events, computed, signal).catch(() => undefined);
-  const members = events.map((e) => membersOf(e.value));
   const fields = all.filter((field) => {
     const tokenIn = (e: ListEvent, i: number) => e.computed?.get(field.sql) ?? pathsOf(field).map((at) => members[i]!.get(at)).find(Boolean) ?? (field.isDeclared ? tokenOf(e.value, field) : "null");
     const tokens = events.map(tokenIn).filter((token) => token !== "null");

@@ -44,10 +44,10 @@ interface Slice {
 
 // The condition that an event has a value, also in its key or headers. `isWhole`: not inside a longer word.
 // A value such as key:K is also read as a field's term.
-export function findSql(value: string, isWhole: boolean): string {
+export function findSql(value: string, isWhole: boolean, columns: string[] = []): string {
   const edge = (character: string, end: string) => (/[a-z\d]/i.test(character) ? `(${end}|[^a-z0-9])` : "");
   const search = phraseOf(value) + (isWhole ? ` /(${edge(value[0]!, "^")}${plainPattern(value)}${edge(value.at(-1)!, "$")})/` : "");
-  return `search(${quote(/^[a-z_][\w.-]*:[\w.@-]+$/i.test(value) ? `${search} OR ${value}` : search)})`;
+  return `search(${[quote(/^[a-z_][\w.-]*:[\w.@-]+$/i.test(value) ? `${search} OR ${value}` : search), ...columns].join(", ")})`;
 }
 
 const envelopeSql = "_key, CAST(_headers AS TEXT) AS headers";
@@ -107,7 +107,7 @@ export async function find(search: Search, value: string, age: string, isWhole: 
     const from = `FROM ${ident(`${s.name}_dead_letters`)} WHERE ${age === "all" ? "true" : `received_at >= ago('${age}')`}`;
     s.total = (await rows<{ n: number }>(`SELECT count(*) AS n ${from}`, { signal }))[0]!.n;
     const found = await rows<Enveloped<{ id: number; at: string; reason: string; column_name: string | null; message: string; text: string; resent: number; n: number; n_resent: number }>>(
-      `SELECT id, received_at AS at, reason, column_name, message, iif(typeof(raw) = 'text', substr(raw, 1, ${textMost}), '') AS text, ${envelopeSql}, ${isResentSql(s.name)} AS resent, count(*) OVER () AS n, sum(${isResentSql(s.name)}) OVER () AS n_resent ${from} AND ${findSql(value, isWhole)} ORDER BY resent, id DESC LIMIT ${listedMost}`, { signal });
+      `SELECT id, received_at AS at, reason, column_name, message, iif(typeof(raw) = 'text', substr(raw, 1, ${textMost}), '') AS text, ${envelopeSql}, ${isResentSql(s.name)} AS resent, count(*) OVER () AS n, sum(${isResentSql(s.name)}) OVER () AS n_resent ${from} AND ${findSql(value, isWhole, ["raw", "_key", "_headers"])} ORDER BY resent, id DESC LIMIT ${listedMost}`, { signal });
     for (const r of found) search.hits.push({ at: millis(r.at) ?? 0, stream: s.name, text: r.text, envelope: envelopeOf(r), letter: { id: r.id, reason: r.reason, column: r.column_name, message: r.message, isResent: Boolean(r.resent) } });
     s.found = found[0]?.n ?? 0;
     s.resent = found[0]?.n_resent;

@@ -164,7 +164,7 @@ function hear(text: string) {
 }
 
 effect(() => {
-  apiKey.value;
+  void apiKey.value;
   if (visible.value) open();
   else drop();
 });

@@ -9,7 +9,7 @@ import { Field, type Fields, need, Select } from "../ui/form.tsx";
 const valuesShown = 3;
 
 // A field's name has the label in it, so that another header row brings other fields.
-const idOf = (what: string, c: Candidate) => `${what} ${(!c.match && c.path) || c.label}`;
+const idOf = (what: string, c: Candidate) => `${what} ${(!c.match && !c.pair && c.path) || c.label}`;
 export const nameNow = (field: Fields, c: Candidate) => field(idOf("name", c));
 export const typeNow = (field: Fields, c: Candidate) => field(idOf("type", c));
 const choiceNow = (field: Fields, c: Candidate) => c.choices.find((choice) => choice.type === typeNow(field, c));
@@ -63,6 +63,7 @@ export function columnsSql(proposal: Proposal, all: Candidate[], field: Fields):
     // The server gives a header to the column of that name, whatever the column reads.
     need(!all.some((other) => other !== c && other.path && other.label === name), `${name} is the name of another field. Choose another name for ${c.label}.`);
     const zone = typeNow(field, c).startsWith("TIMESTAMP") && (c.zone ?? field("zone"));
-    return [ident(name), choiceNow(field, c)!.sql, zone && `ZONE ${literal(zone)}`, c.path && (c.match || c.path !== `$.${name}`) && `FROM ${literal(c.path)}`, c.match && `MATCH ${literal(c.match)}`].filter(Boolean).join(" ");
+    const part = c.match ? `MATCH ${literal(c.match)}` : c.pair && `PAIR ${literal(c.pair)}`;
+    return [ident(name), choiceNow(field, c)!.sql, zone && `ZONE ${literal(zone)}`, c.path && (part || c.path !== `$.${name}`) && `FROM ${literal(c.path)}`, part, typeNow(field, c) === c.type && c.log].filter(Boolean).join(" ");
   });
 }
