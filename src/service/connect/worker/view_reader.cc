@@ -54,6 +54,16 @@ record::Stream numbered_columns(const sql::CreateView& view) {
     return stream;
 }
 
+std::size_t hash_of_row(const Values& row) {
+    std::size_t hash = 0;
+    for (const Value& value : row) {
+        const std::string head =
+            concat(hash, ' ', static_cast<int>(value.type), ' ', value.integer, ' ', std::hash<double>()(value.real));
+        hash = std::hash<std::string>()(head) ^ std::hash<std::string_view>()(value.text);
+    }
+    return hash;
+}
+
 class ShardViewReader final : public ViewReader {
   public:
     ShardViewReader(Job& job, const target::Traits& traits)
@@ -100,6 +110,7 @@ class ShardViewReader final : public ViewReader {
     Status seek(const target::Position& position) override {
         after_ = from_hex(position.cursor).value_or("");
         first_ = after_;
+        given_.clear();
         return {};
     }
 
@@ -123,9 +134,13 @@ class ShardViewReader final : public ViewReader {
 
     Status read_changed(std::vector<std::string>& keys, std::size_t rows_max, std::size_t bytes_max,
                         Rows& out) override {
-        begin_rows(out);
         // After a migration, the feed may still have keys of the earlier form. The new pass deletes their rows.
         std::erase_if(keys, [this](const std::string& key) { return key <= first_ || !read_key(key); });
+        if (is_refreshed_ && keys.size() < rows_max && TRY(read_difference(keys, rows_max, bytes_max, out))) {
+            keys.clear();
+            return {};
+        }
+        begin_rows(out);
         const std::size_t rest = keys.size() - std::min(keys.size(), rows_max);
         const std::vector<std::string_view> asked(keys.begin() + static_cast<std::ptrdiff_t>(rest), keys.end());
         const LogIndex index = TRY(rows_->rows(shape_, asked, [&](std::string_view key, const Values* values) {
@@ -170,6 +185,26 @@ class ShardViewReader final : public ViewReader {
             }));
         if (!keys_.empty()) after_ = keys_.back();
         return end_rows(index, out);
+    }
+
+    // The view may have been refreshed again since these keys changed. Their rows alone would leave a mix of two
+    // results in the target, so this takes all others that differ too. False: they do not fit into one batch.
+    Result<bool> read_difference(const std::vector<std::string>& keys, std::size_t rows_max, std::size_t bytes_max,
+                                 Rows& out) {
+        begin_rows(out);
+        const auto fits = [&] { return out.rows.size() <= rows_max && out.bytes <= bytes_max; };
+        auto unseen = given_;
+        for (const std::string& key : keys)
+            unseen[key] = 0;
+        const LogIndex index = TRY(rows_->page(shape_, true, "", [&](std::string_view key, const Values* values) {
+            const auto known = unseen.extract(std::string(key));
+            if (!known || known.mapped() != hash_of_row(*values)) add_row(key, values, out);
+            return fits();
+        }));
+        for (auto gone = unseen.begin(); gone != unseen.end() && fits(); ++gone)
+            add_row(gone->first, nullptr, out);
+        TRY(end_rows(index, out));
+        return fits();
     }
 
     // "": there is none, or the sink only mirrors the view.
@@ -227,6 +262,7 @@ class ShardViewReader final : public ViewReader {
         if (const Status fits = has_files ? check_view_for_files(view, replaces_files_) : Status(); !fits)
             return Error{Errc::unsupported, fits.error().detail};
         has_keep_ = view.keep_ms >= 0;
+        is_refreshed_ = view.is_refreshed() && !has_files;
         const auto add_key = [&](std::ptrdiff_t term, const std::string& name, const char* type) {
             const auto item = std::ranges::find_if(view.items, [term](const sql::ViewItem& one) {
                 return !one.is_aggregate && one.computed_sql.empty() && one.key == term;
@@ -347,6 +383,8 @@ class ShardViewReader final : public ViewReader {
             out.bytes += sizeof(Value) + cells[c].text.size();
         out.bytes += row.key->size() + row.json.size();
         keys_.push_back(out.keep(key));
+        if (is_refreshed_ && row.is_deleted) given_.erase(std::string(key));
+        if (is_refreshed_ && !row.is_deleted) given_[std::string(key)] = hash_of_row(*values);
     }
 
     // A key has its values as they are held. A part that the view does not select has no type, but the bytes of a
@@ -375,12 +413,13 @@ class ShardViewReader final : public ViewReader {
     record::StreamPtr table_;  // null: it is a view
     target::Relation relation_;
     std::vector<std::size_t> all_columns_;
-    bool has_windows_ = false, has_keep_ = false, has_bad_key_ = false;
-    std::optional<std::size_t> bucket_part_;  // of a rollup's key; it is to KEEP what a window's start is
-    std::string first_;                       // the sink has only the keys above this one
-    std::string after_;                       // read() goes on above this one; "": from the beginning
-    std::optional<std::string> last_;         // and ends with this one
-    std::vector<std::string_view> keys_;      // of the last read, in its Rows
+    bool has_windows_ = false, has_keep_ = false, has_bad_key_ = false, is_refreshed_ = false;
+    std::optional<std::size_t> bucket_part_;    // of a rollup's key; it is to KEEP what a window's start is
+    std::string first_;                         // the sink has only the keys above this one
+    std::string after_;                         // read() goes on above this one; "": from the beginning
+    std::optional<std::string> last_;           // and ends with this one
+    std::vector<std::string_view> keys_;        // of the last read, in its Rows
+    std::map<std::string, std::size_t> given_;  // of a refreshed view: the hash of each key's row as last read
     Values group_;
     std::vector<std::string> group_texts_;
     std::deque<std::string> table_texts_;

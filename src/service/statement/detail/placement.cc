@@ -2,10 +2,12 @@
 
 #include "apply/tables.h"
 #include "base/ascii.h"
+#include "catalog/health.h"
 #include "query/explain.h"
 #include "sql/reads.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"
+#include "statement/detail/plain_views.h"
 #include "statement/other_shards.h"
 
 #include <algorithm>
@@ -122,7 +124,15 @@ class ChangePlacer {
         return for_new(create.name, {create.shard, create.shard_of});
     }
     Result<ShardId> operator()(const sql::CreateView& create) const {
-        return for_flow(create.name, -1, create.stream, create.joins);
+        if (!create.is_refreshed()) return for_flow(create.name, -1, create.stream, create.joins);
+        const std::optional<ExpandedQuery> expanded = TRY(ExpandedQuery::make(run_, create.query.sql));
+        std::vector<sql::Join> inputs;
+        for (std::string name : table_names(expanded ? expanded->text() : create.query.sql)) {
+            if (!names_.find(name)) name.resize(catalog::relation_of_table(name).size());
+            if (!names_.find(name)) name.resize(name.size() - sql::companion_suffix(name).size());
+            if (names_.find(name)) inputs.emplace_back().name = name;
+        }
+        return inputs.empty() ? for_name(create.name) : for_flow(create.name, -1, inputs.front().name, inputs);
     }
     Result<ShardId> operator()(const sql::CreatePlainView&) const { return cluster::first_shard; }
     Result<ShardId> operator()(const sql::ChangeSaved&) const { return cluster::first_shard; }
