@@ -79,7 +79,7 @@ spark 'SELECT country, count(*), sum(cents), count(coupon) FROM weir.lake.histor
   fail "Spark cannot read the history: $(tail spark.log)"
 expect "Iceberg, read by Spark through the catalog" "$books" totals cat history.csv
 expect "its new column" 100 jq -Rn '[inputs | split(",")[3] | tonumber] | add' history.csv
-fired='[FIRING] checkout_fails: errors='  # an alert whose query fails also fires, but with another text
+fired='[FIRING] checkout_fails: The query returns'  # an alert whose query fails also fires, but with another text
 expect "the webhook has the alert" "$fired" grep -m1 -oF "$fired" webhook.log
 grep -m1 -F "$fired" webhook.log
 expect "no answer has a warning about its health" 0 rows "SELECT count(*) FROM sys.health WHERE health <> 'current'"

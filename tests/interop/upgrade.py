@@ -99,6 +99,8 @@ NEW_STATEMENTS = [
     "CREATE MATERIALIZED VIEW {}refreshed AS SELECT id FROM {}latest EXCEPT SELECT 1 REFRESH EVERY 1h",
     "ALTER MATERIALIZED VIEW {}sums ACCEPT DELETED EVENTS",
     "CREATE MATERIALIZED VIEW {}listed AS SELECT json_agg(id ORDER BY id) AS ids FROM {}latest",
+    "CREATE ALERT {}formed AS SELECT 1 WHERE false FORM '{ }'",
+    '''CREATE DASHBOARD {}formed AS '{"title": "a", "tiles": [{"title": "a", "sql": "SELECT 1", "form": { }}]}' ''',
     "CREATE TABLE {}small (id INTEGER BITS 32 PRIMARY KEY)",
     "ALTER STREAM {}prices ADD COLUMN pieces INTEGER BITS 16",
     "CREATE STREAM {}visits (ts TIMESTAMP, EVENT TIME ts CLOCKS UNTRUSTED)",

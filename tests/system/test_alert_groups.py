@@ -36,7 +36,8 @@ def test_alert_groups_fire_resolve_and_are_silenced_one_by_one() -> None:
         assert warnings(server, create) == ""
         change(server, 1, "a")
         first = hears(chat, "a", "firing")
-        assert (first["text"], first["rows"]) == ("[FIRING] down (a): host=a, n=1", [{"host": "a", "n": 1}])
+        assert (first["message"], first["rows"]) == ("host=a, n=1", [{"host": "a", "n": 1}])
+        assert first["text"] == '[FIRING] down (a): The query returns a row where host is "a" and n is 1.'
         change(server, 1, "b")
         hears(chat, "b", "firing")
         change(server, -1, "a")

@@ -140,7 +140,7 @@ def test_alerts_follow_a_view_and_tell_each_change_once() -> None:
         assert alert_row(server, "high", "state, statement") == ["ok", create]
         send(server, id="a", n=11)
         first = chat.hears("high", "firing")
-        assert (first["text"], first["rows"]) == ("[FIRING] high: id=a, n=11", [{"id": "a", "n": 11}])
+        assert (first["message"], first["rows"]) == ("id=a, n=11", [{"id": "a", "n": 11}])
         assert server.metric('weir_alerts_firing{alert="high"}') == 1
         send(server, id="a", n=1)
         send(server, id="a", n=-12)

@@ -26,7 +26,7 @@ const dashboard = {
   tiles: list(ref("Tile"), undefined, { maxItems: 24 }),
   "range?": text("A duration such as 1h.", { examples: ["1h"] }),
   "time_zone?": text("A zone's name, or viewer. The default is UTC.", { examples: ["Europe/Berlin"] }),
-  "variables?": list(closed({ name: text(undefined, { pattern: "^[a-z0-9_]+$" }), "default?": label, "sql?": label }), undefined, { maxItems: 8 }),
+  "variables?": list(closed({ name: text(undefined, { pattern: "^[a-z0-9_]+$" }), "default?": label, "sql?": label, "multiple?": flag("The viewer can choose several values.") }), undefined, { maxItems: 8 }),
 };
 const group = {
   name: text(),
@@ -257,7 +257,7 @@ export const schemas: Record<string, Part> = {
   }),
   QueryDefinition: closed(savedQuery),
   SavedQuery: object({ name: text(), ...savedQuery, ...stamps, ...bindings }),
-  Tile: closed({ title: label, sql: savedQuery.sql, "width?": count(1, 6), "height?": count(1, 4), "display?": ref("Display") }),
+  Tile: closed({ title: label, sql: savedQuery.sql, "width?": count(1, 6), "height?": count(1, 4), "display?": ref("Display"), "form?": { ...anyObject("The choices that the page made it from."), additionalProperties: text() } }),
   DashboardDefinition: closed(dashboard),
   ListedDashboard: object({ name: text(), ...dashboard, ...stamps }),
   Dashboard: object({ name: text(), ...dashboard, ...stamps, ...bindings, shared: flag("Whether it has a link."), views: list(list(text()), "The views that each tile reads.") }),

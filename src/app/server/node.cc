@@ -79,6 +79,7 @@ alert::Reloadable alert_settings(const Settings& settings, const login::InForce&
     const Settings::Alerts& said = settings.alerts;
     alert::Reloadable now{
         {said.to, said.every_ms, said.lag_ms, said.silent_after_ms}, settings.connections, settings.door.label};
+    now.public_url = said.public_url;
     if (settings.door.tls) now.certificate_expires_ms = settings.door.tls->certificate().valid_until_ms;
     for (const login::Listed& one : keys.listed)
         if (one.origin == "catalog" && one.expires_at_ms != 0)
@@ -309,7 +310,8 @@ void Node::make_pools(const Opening& opening) {
                           history_table(*history_, clock(), last_day)};
     for (query::ServerTable& table : connect::connector_tables(connector_parts()))
         pool.server_tables.push_back(std::move(table));
-    pool.server_tables.push_back(alert::Alerts::table([this]() -> const auto& { return *alerts_; }));
+    for (query::ServerTable& table : alert::Alerts::tables([this]() -> const auto& { return *alerts_; }))
+        pool.server_tables.push_back(std::move(table));
     pool.server_tables.push_back(postgres::sessions_table([this] { return postgres_server(); }));
     pool.server_tables.push_back(
         deletions_table([this] { return catalog_->snapshot()->objects; }, [this] { return cluster_state(); }));

@@ -1,6 +1,7 @@
 // The table of settings: names, bounds, words, and what a good value becomes.
 #include "auth/scram.h"
 #include "base/ascii.h"
+#include "base/encodings.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/text.h"
@@ -67,6 +68,11 @@ bool is_base_path(std::string_view text) {
 
 bool is_issuer(std::string_view text) {
     return text.empty() || (login::is_safe_url(text) && text.find('?') == text.npos);
+}
+
+bool is_public_url(std::string_view text) {
+    const bool has_scheme = text.starts_with("http://") || text.starts_with("https://");
+    return text.empty() || (has_scheme && !text.ends_with("//") && percent_encoded(text, ":/[]%") == text);
 }
 
 bool is_label(std::string_view text) {
@@ -672,6 +678,9 @@ constexpr std::array records{
     text_record<is_label, &Settings::door, &Door::label>(
         "ui", "label", "", "name shown on every screen of the web UI, such as prod or test",
         "up to 40 characters on one line", true),
+    text_record<is_public_url, &Settings::alerts, &Settings::Alerts::public_url>(
+        "ui", "public_url", "", "the address at which people open the web UI, for the links in alerts",
+        "an http or https URL without a query, such as https://weir.example.com", true),
     SettingRecord{"ui", "colour", SettingType::choice, "", "", "none", "colour of the band at the top of the web UI",
                   "none, red, orange, green, blue or violet", apply_colour,
                   [](const Settings& s) { return s.door.colour.empty() ? "none" : s.door.colour; }, true},

@@ -63,6 +63,7 @@ struct Settings {
     struct Alerts {
         std::string to;  // a connection; "": none
         std::int64_t every_ms = 0, lag_ms = 0, silent_after_ms = 0;
+        std::string public_url;  // ui.public_url
     } alerts;
     struct Archive {
         std::string to;  // a connection; "": there is no archive

@@ -58,6 +58,7 @@ Status check_object(const CatalogKind& kind, std::string_view name, const Object
         TRY(require_format_of_parameters(body, in_force));
         TRY(require_format_of_display(body, in_force));
     }
+    if (kind.name == "dashboard") TRY(require_format_of_dashboard(body, in_force));
     return {};
 }
 

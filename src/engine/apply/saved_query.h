@@ -44,6 +44,8 @@ struct DeclaredParameter {
 
 // Reads the member `parameters`, which may be empty. Errors: invalid_argument.
 Result<std::vector<DeclaredParameter>> declared_parameters(std::string_view json);
+// Returns the variables of a valid dashboard, from its member `variables`, which may be empty.
+std::vector<DeclaredParameter> declared_variables(std::string_view json);
 // Returns the value that `text` spells. A DECIMAL is a string. The text of a list is a JSON array.
 // Errors: invalid_argument, which names the parameter.
 Result<Json> parameter_value(const DeclaredParameter& parameter, std::string_view text);

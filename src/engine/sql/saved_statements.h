@@ -20,6 +20,7 @@ struct ChangeAlert {
     std::int64_t for_ms = 0;
     std::string connection;  // empty: not said
     std::string object;      // of SILENCE ... ON; empty: all
+    std::string form;        // the JSON of FORM, which is not validated yet; empty: not said
 };
 
 // CREATE or DROP of a saved query or a dashboard.

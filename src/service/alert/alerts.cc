@@ -3,6 +3,7 @@
 
 #include "alert/detail/watcher.h"
 #include "base/json.h"
+#include "record/time.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -32,6 +33,7 @@ std::vector<AlertStatus> alert_statuses(const Parts& parts, const Watcher& watch
         State& all = states[name.substr(0, name.find('@'))];
         all.instances.merge(one.instances);
         all.outbox.insert(all.outbox.end(), one.outbox.begin(), one.outbox.end());
+        all.past.insert(all.past.end(), one.past.begin(), one.past.end());
         all.delivery_error = std::max(all.delivery_error, one.delivery_error);
         all.resolved_ms = std::max(all.resolved_ms, one.resolved_ms);
     }
@@ -58,6 +60,14 @@ query::OwnedValue time_or_null(std::int64_t ms) {
     return {ms == 0 ? store::ValueType::null : store::ValueType::integer, ms, 0, {}};
 }
 
+std::string clauses_json(const sql::ChangeAlert& said) {
+    return json_text({{"query", said.query},
+                      {"each", said.each},
+                      {"every", record::format_duration(said.every_ms)},
+                      {"for", said.for_ms > 0 ? record::format_duration(said.for_ms) : ""},
+                      {"form", json_or_null(said.form)}});
+}
+
 std::vector<query::OwnedValue> alert_row(const AlertStatus& status, const std::string& object, std::int64_t now_ms) {
     const State& state = status.state;
     const auto at = state.instances.find(object);
@@ -79,7 +89,8 @@ std::vector<query::OwnedValue> alert_row(const AlertStatus& status, const std::s
             text_or_null(status.built_in != nullptr ? status.built_in->about : ""),
             text_or_null(status.definition ? status.definition->key : ""),
             text_or_null(status.definition ? status.definition->statement() : ""),
-            text_or_null(status.definition ? json_text(OrderedJson(status.definition->reads)) : "")};
+            text_or_null(status.definition ? json_text(OrderedJson(status.definition->reads)) : ""),
+            text_or_null(status.definition ? clauses_json(status.definition->said) : "")};
 }
 
 // Leaves only what is about the streams and views that a limited key sees.
@@ -87,22 +98,46 @@ void limit_built_in(AlertStatus& status, const catalog::CatalogSnapshot& visible
     const auto is_hidden = [&visible](const std::string& name) { return !visible.stream(name) && !visible.flow(name); };
     std::erase_if(status.state.instances, [&](const auto& item) { return is_hidden(item.second.finding.relation); });
     std::erase_if(status.silences, [&](const auto& item) { return !item.first.empty() && is_hidden(item.first); });
+    std::erase_if(status.state.past, [&](const PastFiring& one) { return is_hidden(one.relation); });
     status.state.outbox.clear();
     status.state.delivery_error.clear();
     status.state.resolved_ms = 0;
 }
 
-// A row for each object that is pending, firing or silenced, and one for each alert that has no such object.
-query::OwnedRows alert_rows(const Parts& parts, const Watcher& watcher, const sql::StreamScope& scope) {
+std::vector<AlertStatus> visible_statuses(const Parts& parts, const Watcher& watcher, const sql::StreamScope& scope) {
     const auto all = parts.statements.catalog.snapshot(), visible = catalog::within(all, scope);
-    const std::int64_t now_ms = parts.statements.clock.wall_ms();
-    query::OwnedRows rows;
+    std::vector<AlertStatus> statuses;
     for (AlertStatus& status : alert_statuses(parts, watcher, *all->objects)) {
         if (status.definition && !status.definition->is_visible(scope, *visible)) continue;
         if (status.built_in != nullptr && scope.is_limited()) {
             if (status.built_in->subject != Subject::relation) continue;
             limit_built_in(status, *visible);
         }
+        statuses.push_back(std::move(status));
+    }
+    return statuses;
+}
+
+query::OwnedRows firing_rows(const Parts& parts, const Watcher& watcher, const sql::StreamScope& scope) {
+    query::OwnedRows rows;
+    for (const AlertStatus& status : visible_statuses(parts, watcher, scope)) {
+        const auto add = [&](const std::string& object, std::int64_t since_ms, std::int64_t resolved_ms) {
+            rows.push_back({text_or_null(status.state.alert), text_or_null(object), time_or_null(since_ms),
+                            time_or_null(resolved_ms)});
+        };
+        for (const PastFiring& one : status.state.past)
+            add(one.object, one.since_ms, one.resolved_ms);
+        for (const auto& [object, instance] : status.state.instances)
+            if (instance.is_firing) add(object, instance.since_ms, 0);
+    }
+    return rows;
+}
+
+// A row for each object that is pending, firing or silenced, and one for each alert that has no such object.
+query::OwnedRows alert_rows(const Parts& parts, const Watcher& watcher, const sql::StreamScope& scope) {
+    const std::int64_t now_ms = parts.statements.clock.wall_ms();
+    query::OwnedRows rows;
+    for (const AlertStatus& status : visible_statuses(parts, watcher, scope)) {
         std::set<std::string> objects;
         for (const auto& [object, instance] : status.state.instances)
             objects.insert(object);
@@ -154,16 +189,22 @@ void Alerts::stop() {
     watcher_->stop();
 }
 
-query::ServerTable Alerts::table(const std::function<const Alerts&()>& alerts) {
+std::vector<query::ServerTable> Alerts::tables(const std::function<const Alerts&()>& alerts) {
     const auto within = [alerts](const sql::StreamScope& scope) {
         return alert_rows(alerts().parts_, *alerts().watcher_, scope);
     };
-    return {
-        "sys.alerts", query::RowsFrom::every_shard,
-        query::typed_columns(
-            "name TEXT, object TEXT, state TEXT, since TIMESTAMP, message TEXT, connection TEXT, silenced_until "
-            "TIMESTAMP, undelivered INTEGER, delivery_error TEXT, about TEXT, key TEXT, statement TEXT, reads JSON"),
-        [within] { return within({}); }, within};
+    const auto firings = [alerts](const sql::StreamScope& scope) {
+        return firing_rows(alerts().parts_, *alerts().watcher_, scope);
+    };
+    return {{"sys.alerts", query::RowsFrom::every_shard,
+             query::typed_columns(
+                 "name TEXT, object TEXT, state TEXT, since TIMESTAMP, message TEXT, connection TEXT, silenced_until "
+                 "TIMESTAMP, undelivered INTEGER, delivery_error TEXT, about TEXT, key TEXT, statement TEXT, reads "
+                 "JSON, clauses JSON"),
+             [within] { return within({}); }, within},
+            {"sys.alert_firings", query::RowsFrom::every_shard,
+             query::typed_columns("name TEXT, object TEXT, since TIMESTAMP, resolved_at TIMESTAMP"),
+             [firings] { return firings({}); }, firings}};
 }
 
 }  // namespace weir::alert

@@ -51,6 +51,7 @@ struct Reloadable {
     std::string label = {};  // tells installations apart in a message's text
     std::optional<std::int64_t> certificate_expires_ms = std::nullopt;
     std::vector<ExpiringKey> expiring_keys = {};
+    std::string public_url = {};  // of the page; "": messages have no link
 };
 
 // All of them outlive the alerts.
@@ -80,11 +81,11 @@ class Alerts {
   public:
     explicit Alerts(Parts parts);
     ~Alerts();
-    void start();  // only once table() can reach this object, because an alert may read sys.alerts
+    void start();  // only once tables() can reach this object, because an alert may read sys.alerts
     void stop();
 
-    // sys.alerts. `alerts` is called for each query that names it.
-    static query::ServerTable table(const std::function<const Alerts&()>& alerts);
+    // sys.alerts and sys.alert_firings. `alerts` is called for each query that names one.
+    static std::vector<query::ServerTable> tables(const std::function<const Alerts&()>& alerts);
 
     // For an admin. Blocks until the change is applied, or the test message is answered. Errors: invalid_argument,
     // not_found, already_exists, forbidden, conflict, those of the query and those of Catalog::put_object().

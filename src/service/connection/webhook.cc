@@ -148,7 +148,7 @@ Status check_webhook_settings(const Connection& webhook) {
     TRY(check_oauth_client(webhook));
     if (webhook.alert_body.empty()) return {};
     std::map<std::string, std::string> samples{{"object", "null"}, {"rows", "[]"}};
-    for (const char* name : {"text", "id", "alert", "state", "action", "since", "at", "node", "message"})
+    for (const char* name : {"text", "id", "alert", "state", "action", "since", "at", "node", "message", "url"})
         samples[name] = "\"x\"";
     if (record::is_json(TRY(fill_alert_body(webhook, std::move(samples))))) return {};
     return Error{Errc::invalid_argument, "alert_body must be JSON once its placeholders are filled in"};

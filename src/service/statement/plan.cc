@@ -359,7 +359,8 @@ class Planner {
                              sql::is_same_query(stored_alert_query(context_, object.name), alert->query,
                                                 reading_of_queries(*present)) &&
                                  old.each == alert->each && old.every_ms == alert->every_ms &&
-                                 old.for_ms == alert->for_ms && old.connection == alert->connection,
+                                 old.for_ms == alert->for_ms && old.connection == alert->connection &&
+                                 old.form == alert->form,
                              "alter");
         }
         const auto* connector = object.as<sql::ChangeConnector>();

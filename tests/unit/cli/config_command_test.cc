@@ -111,6 +111,7 @@ TEST_CASE("print, whole") {
           "traces.to = \"\"\n"
           "traces.one_in = 100\n"
           "ui.label = \"\"\n"
+          "ui.public_url = \"\"\n"
           "ui.colour = \"none\"\n"
           "ui.read_only = false\n");
 }

@@ -150,6 +150,8 @@ TEST_CASE("every setting can be said in the file and by its variable, and shows 
              {"audit.reads = true", "WEIR_AUDIT_READS", "on", "audit.reads", "true"},
              {"traces.one_in = 0", "WEIR_TRACES_ONE_IN", "0", "traces.one_in", "0"},
              {"ui.label = \"Läden 1\"", "WEIR_UI_LABEL", "Läden 1", "ui.label", "Läden 1"},
+             {"ui.public_url = \"https://a.b/c\"", "WEIR_UI_PUBLIC_URL", "https://a.b/c", "ui.public_url",
+              "https://a.b/c"},
              {"ui.colour = \"red\"", "WEIR_UI_COLOUR", "red", "ui.colour", "red"},
              {"ui.read_only = true", "WEIR_UI_READ_ONLY", "on", "ui.read_only", "true"},
          }) {

@@ -254,7 +254,7 @@ std::string statement_for_test(std::string_view statement) {
     if (!parsed || !sql::same_word(sql::first_word(statement), "CREATE")) return text;
     const std::vector<Token> tokens = test_tokens(statement);
     if (const auto* alert = std::get_if<sql::ChangeAlert>(&parsed.value()); alert && !alert->connection.empty())
-        blank_out(text, tokens[tokens.size() - 2].position, text.size());
+        blank_out(text, tokens[tokens.size() - (alert->form.empty() ? 2 : 4)].position, text.size());
     if (!std::holds_alternative<sql::ChangeSaved>(parsed.value())) return text;
     for (std::size_t t = 0, head = outer_word(tokens, "AS"); t + 2 < head; ++t)
         if (tokens[t].is_word("MAX") && tokens[t + 1].is_word("AGE"))

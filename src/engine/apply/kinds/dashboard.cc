@@ -1,6 +1,7 @@
 // Dashboards, and the links that open one without a key. A link is an object of its own with its dashboard's name, so
 // saving a dashboard cannot bring back a revoked link.
 #include "apply/kinds/kinds.h"
+#include "apply/saved_query.h"
 #include "apply/stored_sql.h"
 #include "base/json.h"
 #include "base/limits.h"
@@ -17,6 +18,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace weir::apply {
 namespace {
@@ -87,8 +89,12 @@ Status check_tile(const Json& tile) {
             TRY(check_cells(name, value, name == "width" ? grid_columns_max : tile_rows_max));
         } else if (name == "display") {
             TRY(check_display_object(value));
+        } else if (name == "form") {
+            TRY(demand_that(value.is_object(), "form must be an object"));
+            for (const Json& choice : value)
+                TRY(demand_that(choice.is_string(), "the members of form must be strings"));
         } else {
-            return unknown_member_of(name, "a tile has title, sql, width, height and display");
+            return unknown_member_of(name, "a tile has title, sql, width, height, display and form");
         }
     }
     return {};
@@ -98,8 +104,12 @@ Status check_variable(const Json& variable, std::set<std::string>& names) {
     TRY(demand_that(variable.is_object() && variable.contains("name"), "a variable needs a name"));
     for (const auto& item : variable.items()) {
         const std::string& name = item.key();
+        if (name == "multiple") {
+            TRY(demand_that(item.value().is_boolean(), "multiple must be true or false"));
+            continue;
+        }
         if (name != "name" && name != "default" && name != "sql")
-            return unknown_member_of(name, "a variable has name, default and sql");
+            return unknown_member_of(name, "a variable has name, default, sql and multiple");
         TRY(check_label(name, item.value()));
         const auto& text = item.value().get_ref<const std::string&>();
         if (const Status reads = name == "sql" ? sql::check_reads(text) : Status{}; !reads)
@@ -120,6 +130,14 @@ Status check_variables(const Json& variables) {
     return {};
 }
 
+// A list that is compared with = would match nothing.
+Status check_use_of_lists(const Json& items, const char* noun, const std::vector<DeclaredParameter>& declared) {
+    for (std::size_t i = 0; i < items.size(); ++i)
+        if (const auto read = with_lists_read(items[i].value("sql", ""), declared); !read)
+            return make_error(Errc::invalid_argument, noun, i + 1, ": ", read.error().detail);
+    return {};
+}
+
 Status check_dashboard(const ObjectBody& body) {
     const std::int64_t range_ms = record::parse_duration_ms(body[3]).value_or(0);
     TRY(demand_that(body[3].empty() || (range_ms >= range_ms_min && range_ms <= range_ms_max),
@@ -133,13 +151,35 @@ Status check_dashboard(const ObjectBody& body) {
         return make_error(Errc::too_large, "a dashboard is limited to ", tiles_max, " tiles; start another one");
     for (std::size_t i = 0; i < tiles.size(); ++i)
         TRY(prefixed(check_tile(tiles[i]), "tile ", i + 1, ": "));
-    return {};
+    const std::vector<DeclaredParameter> declared = declared_variables(body[DashboardMember::variables]);
+    TRY(check_use_of_lists(tiles, "tile ", declared));
+    return check_use_of_lists(json_or_null<Json>(body[DashboardMember::variables]), "variable ", declared);
 }
 
 }  // namespace
 
 Status check_display(const std::string& text) {
     return check_display_object(json_or_discarded<Json>(text));
+}
+
+std::vector<DeclaredParameter> declared_variables(std::string_view json) {
+    std::vector<DeclaredParameter> all;
+    for (const Json& variable : json_or_null<Json>(json)) {
+        DeclaredParameter one{variable.value("name", ""), ParameterType::text, true};
+        one.is_list = variable.value("multiple", false);
+        if (const std::string value = variable.value("default", ""); !value.empty())
+            one.default_text = one.is_list ? json_text(Json::array({value})) : value;
+        all.push_back(std::move(one));
+    }
+    return all;
+}
+
+Status require_format_of_dashboard(const ObjectBody& body, Format in_force) {
+    for (const Json& tile : json_or_null<Json>(body[DashboardMember::tiles]))
+        if (tile.contains("form")) TRY(require_format(in_force, Format::v7, "a tile with form"));
+    for (const Json& variable : json_or_null<Json>(body[DashboardMember::variables]))
+        if (variable.contains("multiple")) TRY(require_format(in_force, Format::v7, "a variable with multiple"));
+    return {};
 }
 
 CatalogKinds dashboard_kinds() {

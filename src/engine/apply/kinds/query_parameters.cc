@@ -155,7 +155,8 @@ Result<Json> parameter_value(const DeclaredParameter& parameter, std::string_vie
 Result<std::string> with_lists_read(std::string_view query, const std::vector<DeclaredParameter>& declared) {
     std::vector<sql::ListParameter> lists;
     for (const DeclaredParameter& one : declared)
-        if (one.is_list) lists.push_back({':' + one.name, enum_name(one.type)});
+        if (one.is_list && query.find(':' + one.name) != query.npos)
+            lists.push_back({':' + one.name, enum_name(one.type)});
     return sql::with_list_subqueries(query, lists);
 }
 

@@ -16,6 +16,7 @@ bool ends_alert_query(const Cursor& cursor, std::size_t ahead) {
     const Token& token = cursor.peek(ahead);
     const Token& next = cursor.peek(ahead + 1);
     if (token.kind == TokenKind::end || token.is(";") || token.is_word("TO")) return true;
+    if (token.is_word("FORM") && next.kind == TokenKind::string) return token_value(next).starts_with('{');
     const bool is_amount =
         next.kind == TokenKind::duration || next.kind == TokenKind::string || next.kind == TokenKind::number;
     return is_amount && token.is_one_of({"EVERY", "FOR"});
@@ -42,6 +43,15 @@ Status parse_each(Cursor& cursor, ChangeAlert& alert) {
     return {};
 }
 
+// Behind FORM.
+Result<std::string> parse_alert_form(Cursor& cursor) {
+    std::string text = cursor.peek().kind == TokenKind::string ? token_value(cursor.peek()) : "";
+    if (!text.starts_with('{') || text.size() > alert_query_bytes_max)
+        return cursor.error_near("FORM takes a JSON object of up to 16 KiB, in single quotes");
+    cursor.next();
+    return text;
+}
+
 Status parse_alert_definition(Cursor& cursor, ChangeAlert& alert) {
     std::tie(alert.name, alert.is_optional) = TRY(parse_new_name(cursor, "ALERT", alert.or_replace));
     TRY(cursor.expect({"AS"}));
@@ -60,8 +70,9 @@ Status parse_alert_definition(Cursor& cursor, ChangeAlert& alert) {
     if (alert.every_ms < alert_every_ms_min) return cursor.error(every, "EVERY of an alert must be at least 100ms");
     if (cursor.accept({"FOR"})) alert.for_ms = TRY(cursor.duration("FOR"));
     if (cursor.accept({"TO"})) alert.connection = TRY(cursor.name("the name of a connection after TO"));
-    if (cursor.sees_any({"EACH", "EVERY", "FOR"}))
-        return cursor.error_near("the order of the clauses is EACH, EVERY, FOR, TO");
+    if (cursor.accept({"FORM"})) alert.form = TRY(parse_alert_form(cursor));
+    if (cursor.sees_any({"EACH", "EVERY", "FOR", "TO"}))
+        return cursor.error_near("the order of the clauses is EACH, EVERY, FOR, TO, FORM");
     return {};
 }
 

@@ -347,6 +347,7 @@ inline constexpr auto routes = std::to_array<Route>({
     open_route(RouteId::shell, "shell", "/queries"),
     open_route(RouteId::shell, "shell", "/connectors"),
     open_route(RouteId::shell, "shell", "/alerts"),
+    open_route(RouteId::shell, "shell", "/alerts/*"),
     open_route(RouteId::shell, "shell", "/query-log"),
     open_route(RouteId::shell, "shell", "/activity"),
     open_route(RouteId::shell, "shell", "/keys"),

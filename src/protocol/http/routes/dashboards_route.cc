@@ -1,6 +1,7 @@
 // What /v1/dashboards has beyond other catalog objects (objects_route.cc): the views that tiles read, and the links
 // that open a dashboard without a key.
 #include "apply/archive_objects.h"
+#include "apply/saved_query.h"
 #include "apply/stored_sql.h"
 #include "base/json.h"
 #include "cluster/shard_calls.h"
@@ -117,15 +118,17 @@ Answer dashboard_changed(const RouteContext& context, const Call& call, const ca
 }
 
 // The body for /v1/sql that runs a tile. A link has the stored range and defaults: other values could show other rows.
-Result<std::string> tile_request(const StoredDashboard& stored, const std::string& text, std::int64_t now_ms,
+Result<std::string> tile_request(const StoredDashboard& stored, const std::string& tile_sql, std::int64_t now_ms,
                                  std::string_view viewer_zone) {
     constexpr std::int64_t usual_range_ms = 3'600'000;
     Json values = Json::object();
     values[":from"] =
         record::format_rfc3339(now_ms - record::parse_duration_ms(stored.range()).value_or(usual_range_ms));
     values[":to"] = record::format_rfc3339(now_ms);
-    for (const Json& variable : stored.variables())
-        values[":" + variable.value("name", "")] = variable.value("default", Json());
+    const auto variables = apply::declared_variables(stored.object->body[apply::DashboardMember::variables]);
+    for (const apply::DeclaredParameter& variable : variables)
+        values[":" + variable.name] = variable.default_text ? Json(*variable.default_text) : Json();
+    const std::string text = TRY(apply::with_lists_read(tile_sql, variables));
     std::string query = concat(query::QueryLog::page_mark, ' ');
     Json params = Json::array();
     std::size_t copied = 0;
@@ -143,7 +146,7 @@ Result<std::string> tile_request(const StoredDashboard& stored, const std::strin
     }
     Json request = Json::object();
     request["query"] = query + text.substr(copied);
-    request["binding"] = stored.texts().binding_of(text);
+    request["binding"] = stored.texts().binding_of(tile_sql);
     request["params"] = std::move(params);
     const std::string zone(stored.time_zone() == apply::zone_of_viewer ? viewer_zone : stored.time_zone());
     if (!zone.empty()) request["time_zone"] = zone;

@@ -26,10 +26,8 @@ std::vector<apply::DeclaredParameter> dashboard_parameters(const apply::CatalogO
     std::vector<apply::DeclaredParameter> all{
         {"from", apply::ParameterType::timestamp, true, record::format_rfc3339(now_ms - range_ms)},
         {"to", apply::ParameterType::timestamp, true, record::format_rfc3339(now_ms)}};
-    for (const Json& variable : dashboard_list(dashboard, DashboardMember::variables)) {
-        all.push_back({variable.value("name", ""), apply::ParameterType::text, true});
-        if (variable.contains("default")) all.back().default_text = variable.value("default", "");
-    }
+    for (apply::DeclaredParameter& variable : apply::declared_variables(dashboard.body[DashboardMember::variables]))
+        all.push_back(std::move(variable));
     return all;
 }
 
@@ -50,6 +48,7 @@ Status hide_sql(const auth::Grant& grant, OrderedJson& item) {
     for (const apply::DeclaredParameter& one : endpoint.parameters)
         if (grant.fixed_value(one.name) == nullptr) names.push_back(one.name);
     item.erase("sql");
+    item.erase("form");  // it says as much as the SQL
     item["parameters"] = std::move(names);
     return {};
 }

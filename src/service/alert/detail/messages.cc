@@ -1,5 +1,7 @@
 #include "alert/detail/messages.h"
 
+#include "alert/detail/result_rows.h"
+#include "base/encodings.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "connection/webhook.h"
@@ -26,13 +28,38 @@ std::string for_chat(std::string_view text) {
     return escaped;
 }
 
-// `state` as the body has it, and `heading` as the text has it.
+// `host is "a", errors is 3 and total is 9`
+std::string row_in_words(const OrderedJson& row) {
+    std::string words;
+    std::size_t left = row.size();
+    for (const auto& column : row.items()) {
+        --left;
+        append_all(words, column.key(), " is ", json_text(column.value()), left > 1 ? ", " : left == 1 ? " and " : "");
+    }
+    return printable(words);
+}
+
+// A finding without rows, such as a failure, is a sentence already.
+std::string finding_in_words(const Finding& finding, const std::string& sentence) {
+    std::vector<std::string> rows;
+    for (const OrderedJson& row : json_or_null(finding.rows))
+        rows.push_back(row_in_words(row));
+    if (rows.empty()) return finding.text;
+    const bool has_more = std::ranges::count(finding.text, '\n') >= std::ssize(rows);  // it has a line for each row
+    const std::string start = !sentence.empty()  ? shortened(sentence, text_bytes_max) + " Now "
+                              : rows.size() == 1 ? "The query returns a row where "
+                                                 : "The query returns rows where ";
+    return concat(start, shortened(join_with(rows, "; "), text_bytes_max), has_more ? ". There are more rows." : ".");
+}
+
+// `state` as the body has it, and `heading` as the text has it. The text has `words`, or else the finding's text.
 Message make_message(const std::string& alert, const char* state, const char* heading, const Instance& instance,
-                     const Moment& moment) {
+                     const Moment& moment, const std::string& words = {}) {
     const Finding& finding = instance.finding;
     const std::string id = "alert_" + catalog::random_id();
-    const std::string text = concat(heading, ' ', moment.label.empty() ? "" : moment.label + ": ", alert,
-                                    finding.object.empty() ? "" : " (" + finding.object + ")", ": ", finding.text);
+    const std::string text =
+        concat(heading, ' ', moment.label.empty() ? "" : moment.label + ": ", alert,
+               finding.object.empty() ? "" : " (" + finding.object + ")", ": ", words.empty() ? finding.text : words);
     return {id,
             json_text({{"text", for_chat(text)},
                        {"id", id},
@@ -59,8 +86,9 @@ std::string names_sentence(const char* heading, const Summary::Changes& changes)
 
 }  // namespace
 
-Message firing_message(const std::string& alert, const Instance& instance, const Moment& moment) {
-    return make_message(alert, "firing", "[FIRING]", instance, moment);
+Message firing_message(const std::string& alert, const Instance& instance, const Moment& moment,
+                       const std::string& sentence) {
+    return make_message(alert, "firing", "[FIRING]", instance, moment, finding_in_words(instance.finding, sentence));
 }
 
 Message resolved_message(const std::string& alert, const Instance& instance, const Moment& moment) {
@@ -79,7 +107,7 @@ Message summary_message(const std::string& alert, const Summary& summary, std::s
     const OrderedJson rows = OrderedJson::array({row("firing", summary.fired), row("resolved", summary.resolved)});
     const Instance instance{{summary_object, text, "", json_text(rows)}, summary.since_ms};
     return firing == 0 && summary.is_announced ? make_message(alert, "resolved", "[RESOLVED]", instance, moment)
-                                               : firing_message(alert, instance, moment);
+                                               : make_message(alert, "firing", "[FIRING]", instance, moment);
 }
 
 Message test_message(const Moment& moment) {
@@ -87,10 +115,23 @@ Message test_message(const Moment& moment) {
                         moment);
 }
 
+Message with_link(Message message, const std::string& public_url) {
+    OrderedJson body = json_or_null(message.body);
+    if (public_url.empty() || !body.is_object()) return message;
+    std::string url = concat(public_url, public_url.ends_with('/') ? "" : "/", "alerts");
+    if (body["state"] != "test") append_all(url, "/", percent_encoded(body.value("alert", "")));
+    if (body["object"].is_string() && body["object"] != summary_object)
+        append_all(url, "?object=", percent_encoded(body.value("object", "")));
+    body["text"] = concat(body.value("text", ""), ' ', url);
+    body["url"] = url;
+    message.body = json_text(body);
+    return message;
+}
+
 std::string body_for(const connection::Connection& webhook, const Message& message) {
     if (webhook.alert_body.empty()) return message.body;
     const OrderedJson members = json_or_null(message.body);
-    std::map<std::string, std::string> values;
+    std::map<std::string, std::string> values{{"url", "null"}};
     for (const auto& member : members.items())
         values[member.key()] = json_text(member.value());
     values["action"] = values["state"] == R"("resolved")" ? R"("resolve")" : R"("trigger")";

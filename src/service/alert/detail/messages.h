@@ -16,12 +16,17 @@ struct Moment {
     std::string node, label;
 };
 
-Message firing_message(const std::string& alert, const Instance& instance, const Moment& moment);
+// `sentence`: the alert's condition in words, or "".
+Message firing_message(const std::string& alert, const Instance& instance, const Moment& moment,
+                       const std::string& sentence);
 Message resolved_message(const std::string& alert, const Instance& instance, const Moment& moment);
 // Lists what has changed since the last one. It resolves the summary if `firing`, the number of its groups, is 0 and
 // the webhook knows the summary.
 Message summary_message(const std::string& alert, const Summary& summary, std::size_t firing, const Moment& moment);
 Message test_message(const Moment& moment);
+
+// Adds the address of the alert's screen, unless `public_url` is empty. The log has no links, which keeps it small.
+Message with_link(Message message, const std::string& public_url);
 
 // What `webhook` gets. Its template is applied only now, because the log must not have its token.
 std::string body_for(const connection::Connection& webhook, const Message& message);

@@ -1,5 +1,6 @@
 #include "alert/detail/model.h"
 
+#include "base/crc32c.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -101,7 +102,19 @@ std::string Definition::statement() const {
     if (!each.empty()) text += " EACH (" + join_with(each, ", ") + ")";
     text += " EVERY " + record::format_duration(said.every_ms);
     if (said.for_ms > 0) text += " FOR " + record::format_duration(said.for_ms);
-    return said.connection.empty() ? text : text + " TO " + sql::quoted_if_needed(said.connection);
+    if (!said.connection.empty()) text += " TO " + sql::quoted_if_needed(said.connection);
+    return said.form.empty() ? text : text + " FORM " + sql::quote_string(said.form);
+}
+
+// The page computes the same checksum (web-ui/src/sql/form.ts). Each run of white space counts as one space.
+std::string Definition::sentence() const {
+    std::string spaced;
+    for (const char c : said.query) {
+        const bool is_blank = c == ' ' || c == '\t' || c == '\r' || c == '\n';
+        if (!is_blank || !spaced.ends_with(' ')) spaced += is_blank ? ' ' : c;
+    }
+    const OrderedJson form = json_or_null(said.form);
+    return text_in(form, "checksum") == std::to_string(crc32c(0, spaced)) ? text_in(form, "sentence") : "";
 }
 
 bool Definition::is_visible(const sql::StreamScope& asker, const catalog::CatalogSnapshot& visible) const {
@@ -118,6 +131,7 @@ std::string encode_definition(const Definition& definition) {
                       {"every_ms", said.every_ms},
                       {"for_ms", said.for_ms},
                       {"connection", said.connection},
+                      {"form", said.form},
                       {"id", definition.id},
                       {"silence_id", definition.silence_id},
                       {"key", definition.key},
@@ -134,6 +148,7 @@ Definition decode_definition(const Revised& stored) {
     definition.said.every_ms = integer_in(json, "every_ms");
     definition.said.for_ms = integer_in(json, "for_ms");
     definition.said.connection = text_in(json, "connection");
+    definition.said.form = text_in(json, "form");
     definition.id = text_in(json, "id");
     definition.silence_id = json.contains("silence_id") ? text_in(json, "silence_id") : definition.id;
     definition.key = text_in(json, "key");
@@ -184,10 +199,17 @@ std::string encode_state(const State& state, bool with_pending) {
     if (instances.empty() && state.resolved_ms == 0) return {};  // it never fired
     for (const Message& message : state.outbox)
         outbox.push_back({{"id", message.id}, {"body", message.body}, {"at_ms", message.at_ms}});
+    OrderedJson past = OrderedJson::array();
+    for (const PastFiring& one : state.past)
+        past.push_back({{"object", one.object},
+                        {"relation", one.relation},
+                        {"since_ms", one.since_ms},
+                        {"resolved_ms", one.resolved_ms}});
     return json_text({{"alert", state.alert},
                       {"connection", state.connection},
                       {"instances", instances},
                       {"outbox", outbox},
+                      {"past", past},
                       {"delivery_error", state.delivery_error},
                       {"resolved_ms", state.resolved_ms},
                       {"refreshed_ms", instances.empty() ? 0 : state.refreshed_ms},
@@ -217,6 +239,9 @@ State decode_state(std::string_view text) {
         state.instances[text_in(one, "object")] = instance_of(one);
     for (const OrderedJson& one : member_of(json, "outbox"))
         state.outbox.push_back({text_in(one, "id"), text_in(one, "body"), integer_in(one, "at_ms")});
+    for (const OrderedJson& one : member_of(json, "past"))
+        state.past.push_back({text_in(one, "object"), text_in(one, "relation"), integer_in(one, "since_ms"),
+                              integer_in(one, "resolved_ms")});
     return state;
 }
 

@@ -48,6 +48,8 @@ struct Definition {
     std::string binding = {};  // of its query (apply/stored_sql.h); set only for a check
 
     std::string statement() const;
+    // Returns the condition in words, from its FORM. Empty: it has none, or its query has changed since.
+    std::string sentence() const;
     // `visible`: what a key with `asker` sees of the catalog.
     bool is_visible(const sql::StreamScope& asker, const catalog::CatalogSnapshot& visible) const;
 };
@@ -108,6 +110,12 @@ struct Message {
     std::int64_t at_ms = 0;
 };
 
+// An instance that has fired and resolved.
+struct PastFiring {
+    std::string object, relation;  // as in its Finding
+    std::int64_t since_ms = 0, resolved_ms = 0;
+};
+
 struct State {
     std::string alert, connection;              // they outlast the definition, for its last message
     std::map<std::string, Instance> instances;  // by object
@@ -118,6 +126,8 @@ struct State {
     bool has_groups = false;        // its definition has EACH. The log does not keep this
     Summary summary;
     std::int64_t groups_full_at_ms = 0, repeats_full_at_ms = 0;  // of the rates of messages (transitions.cc)
+    std::vector<PastFiring> past;                                // in the order in which they resolved
+    std::string sentence;                                        // of its definition. The log does not keep this
 };
 // With many instances, only the first ones keep their rows and their whole text, so that the result stays below 1 MiB.
 std::string encode_state(const State& state, bool with_pending);

@@ -8,9 +8,11 @@
 #include "apply/tables.h"
 #include "base/ascii.h"
 #include "base/format.h"
+#include "base/json.h"
 #include "sql/rewrite.h"
 #include "statement/stored_sql.h"
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <chrono>
@@ -57,6 +59,13 @@ std::vector<std::string> relations_read(const catalog::CatalogSnapshot& present,
     return {names.begin(), names.end()};
 }
 
+Status check_alert_form(const std::string& text, Format in_force) {
+    const Json form = json_or_null<Json>(text);
+    if (!form.is_object() || !std::all_of(form.begin(), form.end(), [](const Json& one) { return one.is_string(); }))
+        return Error{Errc::invalid_argument, "FORM must be a JSON object whose members are strings"};
+    return require_format(in_force, Format::v7, "an alert with FORM");
+}
+
 // `visible`: the alert of that name, if the caller sees it.
 Changed create_alert(const Parts& parts, const sql::ChangeAlert& said, const auth::Caller& caller,
                      const Revised& present, const std::optional<Definition>& visible) {
@@ -68,6 +77,7 @@ Changed create_alert(const Parts& parts, const sql::ChangeAlert& said, const aut
         return make_error(Errc::already_exists, "alert ", said.name, " already exists");
     if (!said.each.empty())
         TRY(require_format(parts.statements.catalog.snapshot()->format, Format::v6, "an alert with EACH"));
+    if (!said.form.empty()) TRY(check_alert_form(said.form, parts.statements.catalog.snapshot()->format));
     if (!said.connection.empty()) TRY(find_webhook(*parts.reloadable().connections, said.connection));
     Definition definition{said, catalog::random_id(), caller.name, caller.streams, {}};
     TRY(compile_query(parts, definition));
@@ -108,7 +118,7 @@ Changed send_test(const Parts& parts, const std::string& connection, const std::
     const Moment moment{parts.statements.clock.wall_ms(), parts.node, now.label};
     const connection::Connection webhook = TRY(find_webhook(*now.connections, connection));
     os::Bell bell;
-    Delivery delivery(webhook, test_message(moment), bell);
+    Delivery delivery(webhook, with_link(test_message(moment), now.public_url), bell);
     while (delivery.result() == nullptr) {
         if (is_stopping) return Error{Errc::shutting_down, "this node is stopping"};
         bell.wait_for(std::chrono::milliseconds(100));

@@ -65,10 +65,18 @@ class Advancer {
                 left_out.push_back(&finding);
         }
         if (state_.has_groups && !is_incomplete) report_left_out(left_out);
+        trim_past();
         return std::move(advanced_);
     }
 
   private:
+    void trim_past() {
+        std::vector<PastFiring>& past = state_.past;
+        if (std::ssize(past) > past_firings_max) past.erase(past.begin(), past.end() - past_firings_max);
+        std::erase_if(past,
+                      [this](const PastFiring& one) { return now_ms_ - one.resolved_ms > past_firing_age_ms_max; });
+    }
+
     // With groups, the alert's own instance does not count.
     bool has_room_for(const std::string& object) const {
         if (object.empty() || state_.instances.contains(object)) return true;
@@ -93,6 +101,7 @@ class Advancer {
         if (!gone.is_firing) return true;
         advanced_.transitions.push_back({false, gone.finding.object});
         state_.resolved_ms = now_ms_;
+        state_.past.push_back({gone.finding.object, gone.finding.relation, gone.since_ms, now_ms_});
         return true;
     }
 
@@ -244,7 +253,7 @@ bool announce(State& state, const Silences& silences, const Moment& moment) {
     for (Instance* instance : due) {
         instance->told = is_storm && !instance->finding.object.empty() ? Told::in_summary : Told::alone;
         if (instance->told == Told::alone)
-            state.outbox.push_back(firing_message(state.alert, *instance, moment));
+            state.outbox.push_back(firing_message(state.alert, *instance, moment, state.sentence));
         else
             note_change(state.summary.fired, instance->finding.object);
     }

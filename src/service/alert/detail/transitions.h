@@ -24,6 +24,8 @@ inline constexpr std::size_t groups_alone_max = 50;  // the outbox has room for 
 inline constexpr std::int64_t refresh_every_ms = 60'000;
 inline constexpr std::size_t outbox_bytes_max = 64 << 10;
 inline constexpr std::int64_t message_age_ms_max = 86'400'000;
+inline constexpr std::ptrdiff_t past_firings_max = 50;
+inline constexpr std::int64_t past_firing_age_ms_max = 30 * 86'400'000LL;
 
 struct Transition {
     bool fires = false;  // otherwise it resolves

@@ -285,6 +285,7 @@ void Watcher::finish_check() {
     alert.is_current = is_current;
     const bool is_catching_up = now_us_ < alert.resolve_at_us;
     if (is_catching_up) alert.check_at_us = std::min(alert.check_at_us, alert.resolve_at_us);
+    alert.state.sentence = check.definition.sentence();
     take(alert, *findings, check.definition.said.for_ms, is_current && !is_catching_up);
 }
 
@@ -350,7 +351,7 @@ void Watcher::begin_deliveries() {
     for (const auto& [at_us, name] : due) {
         Tracked& alert = tracked_.at(name);
         if (sending_.contains(alert.state.connection) || paused_until_us_.contains(alert.state.connection)) continue;
-        const Message message = alert.state.outbox.front();
+        const Message message = with_link(alert.state.outbox.front(), reloadable_.public_url);
         const auto webhook = find_webhook(*reloadable_.connections, alert.state.connection);
         if (!webhook) {
             note_delivery(alert, message.id, webhook.error(), false);
