@@ -164,7 +164,7 @@ test("a file proposes its stream's name", async () => {
 });
 
 test("a filter is written into a simple SELECT without changing what its other conditions mean", async () => {
-  const { bucketedTime, filtersOf, outlineOf, trendSql, withCondition } = await load("dashboard/outline.ts");
+  const { bucketedTime, filtersOf, outlineOf, trendSql, withCondition } = await load("sql/outline.ts");
   const f = (sql, want) => assert.equal(withCondition(sql, "X").replace(/\s+/g, " "), want);
   f("SELECT count(*) FROM s;", "SELECT count(*) FROM s WHERE X;");
   f("select a from s where a = 'x'or b group by 1", "select a from s where (a = 'x'or b) AND X group by 1");

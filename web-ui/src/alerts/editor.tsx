@@ -1,17 +1,19 @@
-// The form for a new alert: what it watches, the rule for that kind of source, and whom it notifies.
+// The form of an alert: what it watches, the rule for that kind of source, and whom it notifies.
 import { useComputed, useSignal } from "@preact/signals";
 import * as f from "../base/format.ts";
 import { go, sqlPath } from "../base/router.tsx";
-import { get, ident, rows, sql, useResource } from "../server/api.ts";
+import { get, ident, quote, rows, sql, useResource } from "../server/api.ts";
+import { hasFormat } from "../server/cluster.ts";
 import { loadViews } from "../server/views.ts";
+import { formFor } from "../sql/form.ts";
 import { AddConnection } from "../ui/add-connection.tsx";
 import { Field, need, Select, SqlDialog, staysOpen, useFields } from "../ui/form.tsx";
 import { Status } from "../ui/values.tsx";
+import type { Alert } from "./model.ts";
 import { useRowsRule } from "./on-rows.tsx";
 import { useStreamRule } from "./on-stream.tsx";
 import type { Origin } from "./rule.ts";
 
-// What the screen that opens the form is showing. `words` is the filter as it was typed, or "".
 const waits = [["", "any time"] as const, ...["1m", "5m", "15m", "1h"].map((span) => [span, f.period(f.durationMs(span)!)] as const)];
 
 async function loadSources(signal: AbortSignal): Promise<{ label: string; stream?: string; from?: string }[]> {
@@ -27,20 +29,25 @@ async function loadSources(signal: AbortSignal): Promise<{ label: string; stream
   ];
 }
 
-export function AlertDialog({ from, done, close }: { from?: Origin; done: () => void; close: () => void }) {
+// `edited` has a valid form.
+export function AlertDialog({ from, edited, done, close }: { from?: Origin; edited?: Alert; done: () => void; close: () => void }) {
+  const clauses = edited?.clauses, saved = clauses?.form ?? undefined;
   const field = useFields();
   const sources = useResource(loadSources);
   const webhooks = useResource((signal) => rows<{ name: string }>("SELECT name FROM sys.connections WHERE kind = 'webhook' ORDER BY name", { signal }), 2_000).data.value?.map((c) => c.name);
   const source = useComputed(() => sources.data.value?.find((s) => s.label === field("source")));
-  const ofStream = useStreamRule(field, () => source.value?.stream ?? "", from);
-  const ofRows = useRowsRule(field, () => source.value?.from ?? "");
+  const ofStream = useStreamRule(field, () => source.value?.stream ?? "", from, saved);
+  const ofRows = useRowsRule(field, () => source.value?.from ?? "", saved);
   const rule = source.value?.from ? ofRows : ofStream;
   const tested = useSignal("");
   const write = () => {
     need(source.value, sources.error.value?.detail ?? (sources.data.value ? "There is no stream to watch yet." : "Reading the streams …"));
-    const query = rule.write();
-    need(field("name"), "Enter a name.");
-    return [`CREATE ALERT ${ident(field("name"))} AS\n${query}${field("for") && ` FOR ${field("for")}`}${field("to") && ` TO ${ident(field("to"))}`}`];
+    const { query, each, every, sentence, choices } = rule.write(), name = edited?.name ?? field("name");
+    need(name, "Enter a name.");
+    const isEveryTyped = clauses && clauses.every !== saved?.["every"]; // the form has no field for it
+    const timing = `${each && `EACH (${each}) `}EVERY ${isEveryTyped ? clauses.every : every}${field("for") && ` FOR ${field("for")}`}`;
+    const form = hasFormat(7) ? `\nFORM ${quote(JSON.stringify(formFor(query, { source: field("source"), ...choices, every, sentence })))}` : "";
+    return [`CREATE ${edited ? "OR REPLACE " : ""}ALERT ${ident(name)} AS\n${query}\n${timing}${field("to") && ` TO ${ident(field("to"))}`}${form}`];
   };
   const sendTest = async () => {
     tested.value = "";
@@ -50,13 +57,13 @@ export function AlertDialog({ from, done, close }: { from?: Origin; done: () => 
     return staysOpen;
   };
   return (
-    <SqlDialog title="New alert" verb="Create the alert" fields={field} write={write} more={[["Send a test", sendTest], ["Open as SQL", async () => go(sqlPath(write()[0]!))]]} done={done} close={close}>
-      <Select label="Watch" name="source" value={from && `stream ${from.stream}`} of={sources.data.value?.map((s) => s.label) ?? []} />
+    <SqlDialog title={edited ? `Edit ${edited.name}` : "New alert"} verb={edited ? "Save the alert" : "Create the alert"} fields={field} write={write} more={[["Send a test", sendTest], ["Open as SQL", async () => go(sqlPath(write()[0]!))]]} done={done} close={close}>
+      <Select label="Watch" name="source" value={saved?.["source"] ?? (from && `stream ${from.stream}`)} of={sources.data.value?.map((s) => s.label) ?? []} />
       {source.value && rule.inputs}
       <div class="fields">
-        <Select label="For" name="for" value={rule === ofRows ? "1m" : ""} of={waits} />
-        <Select label="Notify" name="to" value={webhooks?.[0]} of={[...(webhooks ?? []), ["", "only this page"]]} />
-        <Field label="Name" name="name" value={source.value ? rule.name : ""} />
+        <Select label="For" name="for" value={clauses?.for ?? (rule === ofRows ? "1m" : "")} of={waits} />
+        <Select label="Notify" name="to" value={edited ? edited.connection ?? "" : webhooks?.[0]} of={[...(webhooks ?? []), ["", "only this page"]]} />
+        {!edited && <Field label="Name" name="name" value={source.value ? rule.name : ""} />}
       </div>
       {webhooks?.length === 0 && <AddConnection name="chat" about="your chat's webhook" />}
       {tested.value && <p role="status"><Status tone="ok">{tested.value}</Status></p>}

@@ -4,6 +4,7 @@ import { useMemo } from "preact/hooks";
 import * as f from "../base/format.ts";
 import { ident, quote, sql, useResource } from "../server/api.ts";
 import { serverNow } from "../server/views.ts";
+import type { Form } from "../sql/form.ts";
 import { Chart } from "../ui/chart.tsx";
 import type { Options } from "../ui/choice.tsx";
 import { type Fields, need } from "../ui/form.tsx";
@@ -28,14 +29,15 @@ function Pick<T extends string>({ name, of, now, set }: { name: string; of: Opti
 }
 
 // `source` reads a signal. It returns what follows FROM, or "" while the form is about a stream.
-export function useRowsRule(field: Fields, source: () => string): Rule {
-  const column = useSignal("");
-  const each = useSignal("");
+export function useRowsRule(field: Fields, source: () => string, edited: Form | undefined): Rule {
+  const saved = edited?.["from"] ? edited : {};
+  const column = useSignal(saved["column"] ?? "");
+  const each = useSignal(saved["each"] ?? "");
   const previewed = useSignal("");
-  const combine = useSignal<Sentence["combine"]>("sum");
-  const test = useSignal<Sentence["test"]>("above");
-  const limit = useSignal("");
-  const empty = useSignal("quiet");
+  const combine = useSignal<Sentence["combine"]>(combines.find(([id]) => id === saved["combine"])?.[0] ?? "sum");
+  const test = useSignal<Sentence["test"]>(tests.find(([id]) => id === saved["test"])?.[0] ?? "above");
+  const limit = useSignal(saved["limit"] ?? "");
+  const empty = useSignal(saved["empty"] ?? "quiet");
 
   // Only these ask the server again. The limit and the wait are applied here.
   const isUnusual = useComputed(() => test.value === "unusual");
@@ -56,7 +58,7 @@ export function useRowsRule(field: Fields, source: () => string): Rule {
     const group = groups.includes(wantedGroup) ? wantedGroup : groups[0];
     const shown = group === undefined ? base.source : `(SELECT * FROM ${base.source} WHERE ${asText} = ${quote(group)})`;
     const all = await load(base.source, 0);
-    return { base, numbers, keys, groups, group, stepMs: stepOf(all), points: group === undefined ? all : await load(shown, 0), lastWeek: withLastWeek ? await load(shown, weekMs) : [], nowMs: serverNow() };
+    return { base, numbers, keys, groups, group, stepMs: all.length < 2 && saved["from"] === base.source ? Number(saved["step_ms"]) : stepOf(all), points: group === undefined ? all : await load(shown, 0), lastWeek: withLastWeek ? await load(shown, weekMs) : [], nowMs: serverNow() };
   });
   const loaded = data.data.value;
   const hasLimit = limit.value.trim() !== "" && Number.isFinite(Number(limit.value));
@@ -65,7 +67,13 @@ export function useRowsRule(field: Fields, source: () => string): Rule {
   const lacks = !sentence || data.loading.value || data.error.value ? "Reading the source …" : !sentence.column ? "This source has no column of numbers." : isUnusual.value && !sentence.time ? "A comparison with last week needs a time column." : !hasLimit ? "Enter a limit." : undefined;
   const write = () => {
     need(lacks === undefined && loaded && sentence, lacks ?? "");
-    return `${querySql(sentence, loaded.stepMs)}\n${sentence.each && `EACH (${groupColumn(sentence)}) `}EVERY 10s`;
+    const { source: from, time, column: measured, each: group } = sentence;
+    const subject = `${combines.find(([id]) => id === combine.value)![1].replace("the", "The")} ${measured} in the ${field("source")}`;
+    return {
+      query: querySql(sentence, loaded.stepMs), each: group && groupColumn(sentence), every: "10s",
+      sentence: `${subject} ${isUnusual.value ? `differs from last week by more than ${sentence.limit}%` : `is ${test.value} ${sentence.limit}`}${sentence.emptyFires ? ", or is missing" : ""}.`,
+      choices: { from, time, column: measured, each: group, combine: combine.value, test: test.value, limit: String(sentence.limit), empty: empty.value, step_ms: String(loaded.stepMs) },
+    };
   };
   const inputs = (
     <div class="alert-form">

@@ -6,11 +6,14 @@ import { loadFields } from "../events/load-fields.ts";
 import { filterSql } from "../events/search.ts";
 import { get, ident, quote, sql, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
+import type { Form } from "../sql/form.ts";
 import { Field, type Fields, need, Select } from "../ui/form.tsx";
 import type { Origin, Rule } from "./rule.ts";
 
 const comparisons = [[">=", "is at least"], ["=", "is"], ["IS NOT", "is not"], ["<", "is less than"], ["contains", "contains"]] as const;
 const periods = (all: string[]) => all.map((span) => [span, f.period(f.durationMs(span)!)] as const);
+const choices = ["column", "comparison", "value", "words", "condition", "measure", "test", "limit", "window", "least", "among", "each"];
+const keyOf = (column: Column) => `$.${column.name}`; // no other choice of the list begins so
 const isNumber = (text: string) => /^-?\d+(\.\d+)?$/.test(text);
 
 async function loadColumns(stream: string, signal: AbortSignal): Promise<Column[]> {
@@ -23,7 +26,7 @@ function conditionOf(field: Fields, columns: Column[]): string | undefined {
   if (field("column") === "") return "";
   if (field("column") === "search") return field("words") ? filterSql(field("words"), columns) : undefined;
   if (field("column") === "sql") return field("condition") || undefined;
-  const column = columns.find((c) => c.path === field("column")), value = field("value");
+  const column = columns.find((c) => keyOf(c) === field("column")), value = field("value");
   if (!column || !value) return undefined;
   if (field("comparison") === "contains") return `instr(${column.sql}, ${quote(value)}) > 0`;
   const isBare = column.type === "BOOLEAN" ? /^(true|false)$/i.test(value) : isNumber(value) && (column.kind === "number" || /^[<>]/.test(field("comparison")));
@@ -55,8 +58,18 @@ function queryOf(field: Fields, stream: string, condition: string, each: Column 
   };
 }
 
+function sentenceOf(field: Fields, stream: string): string {
+  const compared = `${field("column").slice(2)} ${comparisons.find(([id]) => id === field("comparison"))?.[1]} ${field("value")}`;
+  const which = { "": "", search: ` that match ${field("words")}`, sql: ` where ${field("condition")}` }[field("column")] ?? ` whose ${compared}`;
+  const [measure, unit] = field("measure") === "percent" ? ["share", "%"] : ["number", ""];
+  const limit = `${field("test") === ">" ? "above" : "below"} ${field("limit")}${unit}`;
+  return `In ${stream}${field("among") && ` (${field("among")})`}, the ${measure} of events${which} is ${limit} within ${f.period(f.durationMs(field("window")) ?? 0)}.`;
+}
+
 // `stream` reads a signal, and returns "" while the form is about something else.
-export function useStreamRule(field: Fields, stream: () => string, origin: Origin | undefined): Rule {
+export function useStreamRule(field: Fields, stream: () => string, origin: Origin | undefined, edited: Form | undefined): Rule {
+  const saved = edited?.["source"] === `stream ${stream()}` ? edited : undefined;
+  const choice = (name: string, proposal?: string | number) => ({ name, value: saved ? saved[name] ?? "" : proposal });
   const loaded = useResource((signal) => (stream() ? loadColumns(stream(), signal) : undefined));
   const columns = loaded.data.value ?? [];
   const usual = columns.find((c) => /(^|[._])status(_?code)?$/i.test(c.name) && c.kind === "number");
@@ -64,12 +77,12 @@ export function useStreamRule(field: Fields, stream: () => string, origin: Origi
   const from = origin?.stream === stream() && origin.filter ? origin : undefined;
   const words = from ? from.words : columns.some((c) => c.isLevel) ? "level:>=error" : "";
   const isSearch = Boolean(from || words);
-  const column = columns.find((c) => c.path === field("column"));
+  const column = columns.find((c) => keyOf(c) === field("column"));
   const isShare = field("measure") === "percent";
 
   const query = useComputed(() => {
     const condition = conditionOf(field, loaded.data.value ?? []);
-    const each = loaded.data.value?.find((c) => c.path === field("each"));
+    const each = loaded.data.value?.find((c) => keyOf(c) === field("each"));
     return condition === undefined || loaded.loading.value || !stream() || !isNumber(field("limit")) || !/^\d*$/.test(field("least")) ? undefined : queryOf(field, stream(), condition, each, loaded.data.value?.find((c) => c.isMessage));
   });
   const pastSql = useComputed(() => {
@@ -87,30 +100,31 @@ export function useStreamRule(field: Fields, stream: () => string, origin: Origi
   const write = () => {
     need(!loaded.loading.value, "Reading the stream …");
     need(conditionOf(field, columns) !== undefined, "Say which events match.");
+    need(!field("each") || columns.some((c) => keyOf(c) === field("each")), `Recent events have no field ${field("each").slice(2)}. Choose another one.`);
     need(query.value, "Enter the limit as a number.");
     const { items, from, only, having, each, findsSilence } = query.value;
     const select = each ? `SELECT ${each.sql === each.name ? each.sql : `${each.sql} AS ${each.name}`}, ${items}\n${from(findsSilence ? "24h" : field("window"))}${only}\nGROUP BY 1` : `SELECT ${items}\n${from(field("window"))}${only}`;
-    return `${select}\nHAVING ${having}\n${each ? `EACH (${each.name}) ` : ""}EVERY ${findsSilence ? "1m" : "10s"}`;
+    return { query: `${select}\nHAVING ${having}`, each: each?.name ?? "", every: findsSilence ? "1m" : "10s", sentence: sentenceOf(field, stream()), choices: Object.fromEntries(choices.map((name) => [name, field(name)])) };
   };
   const inputs = (
     <>
       <div class="fields">
-        <Select label="An event matches if" name="column" value={words ? "search" : from ? "sql" : usual?.path} of={[["", "it arrives"], ["search", "a search finds it"], ["sql", "a SQL condition holds"], ...columns.map((c) => [c.path, c.name] as const)]} />
-        {column && <Select label="Comparison" name="comparison" value={column.kind === "number" ? ">=" : "="} of={comparisons} />}
-        {column && <Field label="Value" name="value" value={column === usual ? 500 : ""} />}
-        {field("column") === "search" && <Field label="Search for" name="words" value={words} placeholder="timeout level:error" />}
-        {field("column") === "sql" && <Field label="Condition" name="condition" value={from?.filter} placeholder="status >= 500" />}
+        <Select label="An event matches if" {...choice("column", words ? "search" : from ? "sql" : usual && keyOf(usual))} of={[["", "it arrives"], ["search", "a search finds it"], ["sql", "a SQL condition holds"], ...columns.map((c) => [keyOf(c), c.name] as const)]} />
+        {column && <Select label="Comparison" {...choice("comparison", column.kind === "number" ? ">=" : "=")} of={comparisons} />}
+        {column && <Field label="Value" {...choice("value", column === usual ? 500 : "")} />}
+        {field("column") === "search" && <Field label="Search for" {...choice("words", words)} placeholder="timeout level:error" />}
+        {field("column") === "sql" && <Field label="Condition" {...choice("condition", from?.filter)} placeholder="status >= 500" />}
       </div>
       <div class="fields">
-        <Select label="Fire if" name="measure" value={isSearch ? "count" : undefined} of={[...(field("column") ? [["percent", "their share"] as const] : []), ["count", "their number"]]} />
-        <Select label="Is" name="test" of={[[">", "above"], ["<", "below"]]} />
-        <Field label={isShare ? "Limit in %" : "Limit"} name="limit" value={isSearch && !isShare ? 0 : ""} />
-        <Select label="Within the last" name="window" value="5m" of={periods(["1m", "5m", "15m", "1h"])} />
+        <Select label="Fire if" {...choice("measure", isSearch ? "count" : undefined)} of={[...(field("column") ? [["percent", "their share"] as const] : []), ["count", "their number"]]} />
+        <Select label="Is" {...choice("test")} of={[[">", "above"], ["<", "below"]]} />
+        <Field label={isShare ? "Limit in %" : "Limit"} {...choice("limit", isSearch && !isShare ? 0 : "")} />
+        <Select label="Within the last" {...choice("window", "5m")} of={periods(["1m", "5m", "15m", "1h"])} />
       </div>
       <div class="fields">
-        {isShare && <Field label="Of at least (events)" name="least" value={10} />}
-        <Field label="Only events where" name="among" placeholder="all, or path = '/cart'" />
-        <Select label="One alert for each" name="each" of={[["", "stream, as a whole"], ...columns.map((c) => [c.path, c.name] as const)]} />
+        {isShare && <Field label="Of at least (events)" {...choice("least", 10)} />}
+        <Field label="Only events where" {...choice("among")} placeholder="all, or path = '/cart'" />
+        <Select label="One alert for each" {...choice("each")} of={[["", "stream, as a whole"], ...columns.map((c) => [keyOf(c), c.name] as const)]} />
       </div>
       <p role="status" class="dim">
         {past.error.value ? `The last 24 hours could not be checked: ${past.error.value.detail}`

@@ -22,19 +22,19 @@ const significant = (exact: number) => {
   return value.toFixed(size === 0 || Number.isInteger(value) || size >= 100 ? 0 : size >= 10 ? 1 : size >= 1 ? 2 : 3);
 };
 
-// 12.4 k, 3.20 M
+// 2,040, 12.4k, 3.20M
 export function count(value: Num): string {
   if (value === null || value === undefined) return "–";
   const n = Number(value);
   if (!Number.isFinite(n)) return "–";
-  if (Number.isInteger(n) && Math.abs(n) < 10_000) return thin(String(n));
+  if ((Number.isInteger(n) || Math.abs(n) >= 100) && Math.abs(n) < 10_000) return thin(String(Math.round(n)));
   for (const [unit, letter] of [
     [1e12, "T"],
     [1e9, "G"],
     [1e6, "M"],
     [1e3, "k"],
   ] as const)
-    if (Math.abs(Number(n.toPrecision(3))) >= unit) return `${significant(n / unit)} ${letter}`; // 999,999 is 1 M
+    if (Math.abs(Number(n.toPrecision(3))) >= unit) return `${significant(n / unit)}${letter}`; // 999,999 is 1M
   return significant(n);
 }
 
@@ -68,7 +68,13 @@ export function seconds(value: Num): string {
   return days < 100 ? `${days} d ${two((s % 86_400) / 3600)} h` : `${thin(String(days))} d`;
 }
 
-export const percent = (part: number, whole: number) => (whole > 0 ? `${significant((100 * part) / whole)} %` : "–");
+// 0.99, 12.5, 99.97: a percentage near 0 or 100 keeps two digits of its distance from there.
+function percentage(n: number): string {
+  const distance = Math.min(Math.abs(n), Math.abs(100 - n));
+  if (n !== 0 && Math.abs(n) < 0.0005) return n.toExponential(1);
+  return full(Number(n.toFixed(distance < 1 ? Math.min(5, 1 - Math.floor(Math.log10(distance))) : Math.abs(n) > 100 ? 0 : 1)));
+}
+export const percent = (part: number, whole: number) => (whole > 0 ? `${percentage((100 * part) / whole)}%` : "–");
 
 const isCurrency = (unit: string) => /^\p{Sc}$/u.test(unit);
 
@@ -78,6 +84,7 @@ export function withUnit(value: Num, unit: string): string {
   if (unit === "bytes") return bytes(value);
   if (unit === "bytes/s") return `${bytes(value)}/s`;
   if (unit === "seconds") return seconds(value);
+  if (unit === "%") return percent(Number(value), 100);
   if (isCurrency(unit)) return `${unit} ${count(value)}`;
   return `${count(value)} ${unit === "events/s" ? "ev/s" : noun(value, unit)}`;
 }
@@ -87,20 +94,22 @@ export function withUnit(value: Num, unit: string): string {
 export function axisLabels(ticks: number[], unit: string): string[] {
   if (/^(bytes|seconds)/.test(unit)) return ticks.map((t) => withUnit(t, unit));
   const most = Math.max(...ticks.map(Math.abs));
-  const [size, letter] = most < 10_000 ? [1, ""] : ([[1e12, " T"], [1e9, " G"], [1e6, " M"]] as const).find(([size]) => most >= size) ?? [1e3, " k"];
+  const [size, letter] = most < 10_000 ? [1, ""] : ([[1e12, "T"], [1e9, "G"], [1e6, "M"]] as const).find(([size]) => most >= size) ?? [1e3, "k"];
   const decimals = [0, 1, 2, 3, 4, 5, 6].find((n) => ticks.every((t) => Math.abs(Number((t / size).toFixed(n)) - t / size) <= (1e-9 * most) / size));
   return ticks.map((t, i) => {
     const number = t === 0 ? "0" : decimals === undefined ? t.toExponential(1) : full((t / size).toFixed(decimals)) + letter;
+    if (unit === "%") return `${number}%`;
     if (i < ticks.length - 1 || unit === "") return number;
     const name = unit === "events/s" ? "ev/s" : noun(t, unit);
     return isCurrency(unit) ? `${unit} ${number}` : `${number}${name.length > 1 ? "\n" : " "}${name}`;
   });
 }
 
-// A user's value and its unit, to be shown side by side: ["€ 65,324", ""], ["1.20", "%"], ["3.10", "MiB"].
+// A user's value and its unit, to be shown side by side: ["€ 65,324", ""], ["1.2%", ""], ["3.10", "MiB"].
 export function amount(value: Num | string, unit = ""): [string, string] {
   if (value === null || value === undefined) return ["–", ""];
   const n = Number(value);
+  if (unit === "%") return [percent(n, 100), ""];
   if (unit === "bytes" || unit === "seconds") {
     const text = withUnit(n, unit);
     return [text.slice(0, text.lastIndexOf(" ")), text.slice(text.lastIndexOf(" ") + 1)];

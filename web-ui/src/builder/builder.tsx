@@ -8,18 +8,21 @@ import { AddToDashboard } from "../dashboard/add.tsx";
 import { autoMark, bucketFor, buckets } from "../dashboard/buckets.ts";
 import { showEvents } from "../dashboard/events.ts";
 import { ranges } from "../dashboard/model.ts";
+import { formOfAddress, SaveTile } from "../dashboard/rebuild.tsx";
 import { answerIn } from "../dashboard/tile.tsx";
 import { hasEventDays } from "../events/cells.ts";
 import { type Field, literal, measuresOf } from "../events/fields.ts";
 import { memberFields } from "../events/load-fields.ts";
-import { ageNow, eventsName, eventTimeSql, filterOf, isNarrowed, narrow, rangeSql, timeLiteral, timeNow, whereOf } from "../events/scope.ts";
+import { ageNow, chips, eventsName, eventTimeSql, filterOf, isNarrowed, narrow, rangeSql, timeLiteral, timeNow, whereOf, words } from "../events/scope.ts";
+import { filterSql } from "../events/search.ts";
 import { timeSql } from "../events/statements.ts";
 import { answerTo, ident, sql, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { serverNow } from "../server/views.ts";
 import { type Display, displayPath } from "../sql/display.ts";
-import { draw, rolesOf } from "../sql/drawing.ts";
+import { type Asked, draw, rolesOf } from "../sql/drawing.ts";
 import { Figure } from "../sql/figure.tsx";
+import { formFor } from "../sql/form.ts";
 import { Choice } from "../ui/choice.tsx";
 import { Copy } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
@@ -82,6 +85,7 @@ function Pick({ label, name = label, of, now, set }: { label: string; name?: str
     </label>
   );
 }
+const measureText = ({ how, of }: Measure) => (of ? `${how}:${of.name}` : how);
 const named = (fields: Field[]) => fields.map(({ name }) => [name, name] as const);
 
 function Built({ info, fields, found }: Props & { found: Found }) {
@@ -111,7 +115,7 @@ function Built({ info, fields, found }: Props & { found: Found }) {
     const how = text.split(":")[0]!;
     return { how, of: takenBy(how).find((field) => `${how}:${field.name}` === text) ?? takenBy(how)[0] };
   });
-  const setMeasures = (next: Measure[]) => setQuery({ measure: next.map(({ how, of }) => (of ? `${how}:${of.name}` : how)) });
+  const setMeasures = (next: Measure[]) => setQuery({ measure: next.map(measureText) });
   const changed = (at: number, next: Measure) => setMeasures(measures.map((m, i) => (i === at ? next : m)));
   const unused = ["p95", "p50", "p99", ...offered].find((how) => offered.includes(how) && !measures.some((m) => m.how === how));
   const addsUp = measures.length === 1 && ways[measures[0]!.how]!.addsUp;
@@ -125,8 +129,13 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   const isOverTime = chart === "line" || chart === "columns";
   const zone = isOverTime && !hasDays && f.durationMs(size ?? fitting)! >= 3_600_000 && shownZone() !== "UTC" ? shownZone() : undefined;
   const time = timeOf({ info, fields });
+  const status = fields.find((field) => /(^|[._])status(_?code)?$/i.test(field.name) && field.kind === "number");
+  const hasShare = measures.some((m) => m.how === "share");
+  const part = asked("share") || (status ? `${status.name}:>=500` : fields.some((field) => field.isLevel) ? "level:>=error" : "");
+  const filter = [words(), ...chips().map((chip) => fields.reduce((text, field) => text.replaceAll(field.sql, () => field.name), chip))].filter(Boolean).join(", ");
   const planOf = (age: string | undefined): Plan => ({
-    stream: eventsName(info), time, metric, measures, by,
+    stream: eventsName(info), time, metric, measures, by, filter,
+    share: { words: part, sql: part ? filterSql(part, fields) : "true" },
     conditions: [...(age ? [`${time} >= ago('${age}')`] : rangeSql(info, time)), ...(metric ? pointsOf(metric) : []), ...filterOf(searched)],
     since: age ? `ago('${age}')` : timeLiteral(timeNow("from_ms") ?? 0),
     bucket: !isOverTime ? undefined : size ? `'${size}'` : `'${fitting}' ${autoMark(least)}`,
@@ -135,7 +144,12 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   const plan = planOf(age), statement = statementOf(plan), title = titleOf(plan);
   const display: Display = { chart, unit: unitOf(plan), ...(by ? { [isOverTime ? "by" : "x"]: splitName(by) } : isOverTime && { by: "-" }) };
   // A dashboard's range ends now, so the tile gets the shortest one that has these events.
-  const tile = () => ({ title, display, width: chart === "number" ? 1 : 2, sql: statementOf(planOf(age ?? ranges.find((range) => serverNow() - found.from <= f.durationMs(range)!))) });
+  const tile = (tileAge = age ?? ranges.find((range) => serverNow() - found.from <= f.durationMs(range)!)) => {
+    const sql = statementOf(planOf(tileAge));
+    const form = formOfAddress(info.name, { measure: measures.map(measureText), share: hasShare ? [part] : [], by: by ? [by.name] : [], metric: metric ? [metric.name] : [] });
+    return { title, display, width: chart === "number" ? 1 : 2, sql, form: formFor(sql, { ...form, title }) };
+  };
+  const span = (): Asked["span"] => (age ? [serverNow() - f.durationMs(age)!, serverNow()] : isNarrowed() ? [found.from, Math.min(found.to + 1, serverNow())] : undefined);
 
   return (
     <>
@@ -147,6 +161,12 @@ function Built({ info, fields, found }: Props & { found: Found }) {
             <div class="builder-measure" key={i}>
               <Pick label={i === 0 ? "Measure" : "and"} name={`Measure ${i + 1}`} of={offered.map((how) => [how, ways[how]!.label])} now={m.how} set={(how) => changed(i, { ...m, how })} />
               {m.of && <Pick label="of" name={`Field of measure ${i + 1}`} of={named(takenBy(m.how))} now={m.of.name} set={(name) => changed(i, { ...m, of: fields.find((field) => field.name === name) })} />}
+              {m.how === "share" && (
+                <label>
+                  <span class="dim">of events that match</span>
+                  <input type="text" class="mono" defaultValue={part} placeholder="status:>=500" spellcheck={false} onChange={(e) => setQuery({ share: e.currentTarget.value.trim() })} />
+                </label>
+              )}
               {measures.length > 1 && <button type="button" class="button quiet square" aria-label={`Remove measure ${i + 1}`} onClick={() => setMeasures(measures.filter((other) => other !== m))}><Icon name="cross" size={12} /></button>}
             </div>
           ))}
@@ -158,9 +178,9 @@ function Built({ info, fields, found }: Props & { found: Found }) {
         <div class="panel-head">
           <Choice name="Chart type" of={types} now={chart} off={off} set={(id) => setQuery({ chart: id })} />
           <span class="spring" />
-          <AddToDashboard tile={tile} zone={zone} />
+          {asked("dashboard") ? <SaveTile dashboard={asked("dashboard")} build={tile} /> : <AddToDashboard tile={tile} zone={zone} isMain />}
         </div>
-        <Preview key={`${statement} ${chart} ${zone}`} statement={statement} display={display} title={title} zone={zone} />
+        <Preview key={`${statement} ${chart} ${zone}`} statement={statement} display={display} title={title} zone={zone} span={span} />
       </section>
       <section class="panel builder-sql" aria-label="SQL of the chart">
         <div class="panel-head">
@@ -175,11 +195,11 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   );
 }
 
-function Preview({ statement, display, title, zone }: { statement: string; display: Display; title: string; zone: string | undefined }) {
+function Preview({ statement, display, title, zone, span }: { statement: string; display: Display; title: string; zone: string | undefined; span: () => Asked["span"] }) {
   const result = useResource(async (signal) => {
     const { columns, rows, truncated } = answerIn(await answerTo(statement, { zone, signal }));
     const roles = rolesOf(columns, rows, display);
-    return { truncated, count: rows.length, drawn: roles.y.length > 0 ? draw(columns, rows, roles, display, 12) : undefined };
+    return { truncated, count: rows.length, drawn: roles.y.length > 0 ? draw(columns, rows, roles, display, 12, { sql: statement, truncated, span: span() }) : undefined };
   }, 30_000);
   return (
     <div class="builder-chart">
@@ -187,8 +207,9 @@ function Preview({ statement, display, title, zone }: { statement: string; displ
         {({ drawn, truncated, count }) => !drawn ? <Empty title="There is nothing to chart" icon="metrics"><p>Choose a longer time range, or change the filter.</p></Empty> : (
           <>
             {(drawn.kind === "bars" || drawn.kind === "number") && <h2 class="chart-title">{title}</h2>}
-            <Figure drawn={drawn} display={display} title={title} height={300} zoom={(from, to) => narrow(from, to)} pick={(picked) => showEvents(statement, new Map(), picked)} />
+            <Figure drawn={drawn} display={display} title={title} height={300} span={span()} zoom={(from, to) => narrow(from, to)} pick={(picked) => showEvents(statement, new Map(), picked)} />
             {truncated ? <p class="status warn pad">The chart has only the first {f.full(count, "rows")}. Choose a larger bucket, or a split with fewer values.</p>
+              : drawn.kind === "bars" ? drawn.left > 0 && <p class="dim pad">{f.full(drawn.left)} more</p>
               : drawn.kind === "series" && <p class="dim pad">{drawn.left > 0 && "These are the 8 largest series. "}Drag to zoom in, or click to see the events.</p>}
           </>
         )}

@@ -39,6 +39,7 @@ const mean: Way = { label: "Mean", sql: (delta) => `total(${delta} ->> 'sum') / 
 const ways: Record<Metric["kind"] | "events", Record<string, Way>> = {
   events: {
     events: { label: "Count", sql: () => "count(*)", addsUp: true },
+    share: { label: "Share", sql: (condition) => `100.0 * count(*) FILTER (WHERE ${condition}) / count(*)` },
     sum: { ...simple("Sum", "sum", "number"), addsUp: true },
     mean: simple("Mean", "avg", "number"),
     ...percentiles((of, share) => `percentile_cont(${of}, ${share})`, "number"),
@@ -65,6 +66,8 @@ export interface Plan {
   since: string; // the start of the time range, as SQL
   metric?: Metric;
   measures: Measure[];
+  filter: string; // in words
+  share: { words: string; sql: string }; // the events whose share is measured
   by?: Field;
   bucket?: string; // bucket()'s size, as SQL; without it the chart is not over time
 }
@@ -76,9 +79,9 @@ export function measureName({ how, of }: Measure, all: Measure[]) {
 }
 export const splitName = (by: Field) => (by.isDeclared ? by.name : columnName(by.name));
 
-export function statementOf({ stream, time, conditions, since, metric, measures, by, bucket }: Plan): string {
+export function statementOf({ stream, time, conditions, since, metric, measures, share, by, bucket }: Plan): string {
   const isDelta = metric !== undefined && metric.kind !== "gauge";
-  const argument = ({ how, of }: Measure) => (isDelta ? "delta" : !of ? "_value ->> 'value'" : how === "distinct" ? of.sql : numberSql(of));
+  const argument = ({ how, of }: Measure) => (isDelta ? "delta" : how === "share" ? share.sql : !of ? "_value ->> 'value'" : how === "distinct" ? of.sql : numberSql(of));
   const keys = [...(bucket ? [`bucket(${isDelta ? "point_time" : time}, ${bucket}) AS time`] : []), ...(by ? [isDelta ? ident(splitName(by)) : fieldItem(by)] : [])];
   const values = measures.map((m) => `${waysOf(metric)[m.how]!.sql(argument(m))} AS ${measureName(m, measures)}`);
   const events = `FROM ${ident(stream)}${whereOf(conditions).replace(" WHERE", isDelta ? "\n  WHERE" : "\nWHERE")}`;
@@ -88,14 +91,14 @@ export function statementOf({ stream, time, conditions, since, metric, measures,
     otel_delta(${point}, lag(${point}) OVER (PARTITION BY otel_series(_value) ORDER BY ${time}), ${since}) AS delta
   ${events}
 )`;
-  const tail = bucket ? `\nGROUP BY ${by ? "1, 2" : "1"} ORDER BY 1` : by ? "\nGROUP BY 1 ORDER BY 2 DESC LIMIT 40" : "";
+  const tail = bucket ? `\nGROUP BY ${by ? "1, 2" : "1"} ORDER BY 1` : by ? "\nGROUP BY 1 ORDER BY 2 DESC" : "";
   return `SELECT ${[...keys, ...values].join(",\n  ")}\n${from}${tail}`;
 }
 
-export function titleOf({ stream, metric, measures, by }: Plan): string {
+export function titleOf({ stream, metric, measures, filter, share, by }: Plan): string {
   const of = new Set(measures.map((m) => m.of));
-  const names = measures.map((m, i) => (m.how === "events" ? stream : `${m.how}${m.of && (of.size > 1 || i === measures.length - 1) ? ` of ${m.of.name}` : ""}`)).join(", ");
-  const title = `${names}${metric ? ` of ${metric.name}` : ""}${by ? ` by ${by.name.replace(/^(attributes|resource)\./, "")}` : ""}`;
+  const names = measures.map((m, i) => (m.how === "events" ? stream : m.how === "share" ? `share of ${share.words || "all events"}` : `${m.how}${m.of && (of.size > 1 || i === measures.length - 1) ? ` of ${m.of.name}` : ""}`)).join(", ");
+  const title = `${names}${metric ? ` of ${metric.name}` : ""}${filter && ` with ${filter}`}${by ? ` by ${by.name.replace(/^(attributes|resource)\./, "")}` : ""}`;
   return title.replace(/^(?!p\d)./, (first) => first.toUpperCase()).slice(0, 200);
 }
 
@@ -103,6 +106,6 @@ export function titleOf({ stream, metric, measures, by }: Plan): string {
 export function unitOf({ metric, measures }: Plan): string | undefined {
   const given = metric && ({ s: "seconds", By: "bytes" }[metric.unit] ?? metric.unit.replace(/^(1|\{.*\})$/, ""));
   const units = new Set(measures.map(({ how, of }) =>
-    how === "rate" ? (given === "bytes" && metric?.kind === "counter" ? "bytes/s" : "/s") : given ?? (of && how !== "distinct" ? /(ms|seconds|bytes)$/i.exec(of.name.replace(/^.*[a-z]ms$/, ""))?.[1]!.toLowerCase() : "")));
+    how === "share" ? "%" : how === "rate" ? (given === "bytes" && metric?.kind === "counter" ? "bytes/s" : "/s") : given ?? (of && how !== "distinct" ? /(ms|seconds|bytes)$/i.exec(of.name.replace(/^.*[a-z]ms$/, ""))?.[1]!.toLowerCase() : "")));
   return (units.size === 1 && [...units][0]) || undefined;
 }

@@ -10,18 +10,18 @@ import { Icon } from "../ui/icons.tsx";
 import { Shown } from "../ui/states.tsx";
 import { withFittingBuckets } from "./buckets.ts";
 import { filterableIn, lackedBy, withVariables } from "./filters.ts";
-import { change, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, type Tile, usualRange, zoneOf } from "./model.ts";
+import { change, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, type Tile, usualRange, withSql, zoneOf } from "./model.ts";
 
 // The dashboard that was open last in this tab: new tiles go there by default.
 export const recent = { name: "" };
 
 // `zone`: in which the statement has run, if not in UTC.
-export function AddToDashboard({ tile, label, zone }: { tile: () => Tile; label?: string; zone?: string }) {
+export function AddToDashboard({ tile, label, zone, isMain }: { tile: () => Tile; label?: string; zone?: string; isMain?: boolean }) {
   const adding = useSignal<Tile | undefined>(undefined);
   if (!may("save")) return null;
   return (
     <>
-      <button type="button" class="button small" aria-label={label} onClick={() => (adding.value = tile())}><Icon name="dashboard" /> Add to dashboard</button>
+      <button type="button" class={`button small ${isMain ? "primary" : ""}`} aria-label={label} onClick={() => (adding.value = tile())}><Icon name="dashboard" /> Add to dashboard</button>
       {adding.value && <AddDialog tile={adding.value} zone={zone} close={() => (adding.value = undefined)} />}
     </>
   );
@@ -49,7 +49,7 @@ export function AddDialog({ tile, zone, close }: { tile: Tile; zone: string | un
     const { fields, variables } = filters ?? (await loadFilters(target));
     const sql = withVariables(follows?.sql ?? tile.sql, fields, !filters || field("variables") ? variables : []);
     // A shared link and an embedded dashboard use the stored bucket, so it must fit the default range.
-    const added = (range = usualRange) => ({ ...tile, sql: follows ? withFittingBuckets(sql, durationMs(range)!) : sql, title: field("title"), display: { ...tile.display, unit: field("unit") || undefined } });
+    const added = (range = usualRange) => ({ ...withSql(tile, follows ? withFittingBuckets(sql, durationMs(range)!) : sql), title: field("title"), display: { ...tile.display, unit: field("unit") || undefined } });
     if (target) await change(target, (now) => ({ ...now, tiles: [...now.tiles, added(now.range)] }));
     go(dashboardPath(target || (await create(field("dashboard"), [added(follows?.span)], all, follows?.span, zone))));
   };

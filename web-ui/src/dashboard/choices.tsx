@@ -7,12 +7,13 @@ import { serverNow } from "../server/views.ts";
 import { namesIn, usesRange, type Values } from "../sql/parameters.ts";
 import { Icon } from "../ui/icons.tsx";
 import { type Dashboard, ranges, usualRange, type Variable, zoneOf } from "./model.ts";
+import { SeveralValues } from "./several.tsx";
 
 const choicesMost = 200;
 
 export interface Chosen {
   range: string | [fromMs: number, toMs: number];
-  variables: [name: string, value: string][]; // "": all, which is NULL in SQL
+  variables: [name: string, value: string | string[]][]; // "": all, which is NULL in SQL
 }
 
 export function chosenOf(d: Dashboard, address: URLSearchParams): Chosen {
@@ -20,7 +21,10 @@ export function chosenOf(d: Dashboard, address: URLSearchParams): Chosen {
   const asked = address.get("range") ?? "";
   return {
     range: from !== undefined && to !== undefined ? [from, to] : /^[1-9]\d{0,3}[smhdw]$/.test(asked) ? asked : (d.range ?? usualRange),
-    variables: (d.variables ?? []).map((v) => [v.name, address.get(`v.${v.name}`) ?? v.default ?? ""]),
+    variables: (d.variables ?? []).map((v) => {
+      const values = (address.has(`v.${v.name}`) ? address.getAll(`v.${v.name}`) : [v.default ?? ""]).filter(Boolean);
+      return [v.name, v.multiple && values.length > 0 ? values : values[0] ?? ""];
+    }),
   };
 }
 
@@ -31,15 +35,15 @@ export const spanMsOf = ({ range }: Chosen) => (typeof range === "string" ? f.du
 export function valuesOf({ range, variables }: Chosen): Values {
   // The page knows the server's clock only to a second or two, and a live tile must not miss the newest event.
   const [from, to] = boundsOf(range).map((ms, i) => new Date(ms + (i === 1 && typeof range === "string" ? 2000 : 0)).toISOString());
-  return new Map([["from", from!], ["to", to!], ...variables.map(([name, value]) => [name, value || null] as const)]);
+  return new Map<string, string | string[] | null>([["from", from!], ["to", to!], ...variables.map(([name, value]) => [name, value || null] as const)]);
 }
 
 // Changes when the tile has to start anew.
 export const keyOf = (sql: string, { range, variables }: Chosen) => JSON.stringify([usesRange(sql) && range, variables.filter(([name]) => namesIn(sql).includes(name))]);
 
 // What the viewer has chosen and this statement does not read.
-export const ignoredBy = (sql: string, of: Dashboard, { range, variables }: Chosen) => [
-  ...(range !== (of.range ?? usualRange) && !usesRange(sql) && hasRange(of) ? ["the time range"] : []),
+export const ignoredBy = (sql: string, of: Dashboard, { variables }: Chosen) => [
+  ...(!usesRange(sql) && hasRange(of) ? ["the time range"] : []),
   ...variables.filter(([name, value]) => value && !namesIn(sql).includes(name)).map(([name]) => name),
 ];
 
@@ -52,7 +56,7 @@ const hasRange = (d: Dashboard) => d.tiles.some((tile) => usesRange(tile.sql));
 // For a wall, where nobody chooses.
 export function ChosenText({ of, chosen: { range, variables } }: { of: Dashboard; chosen: Chosen }) {
   const span = typeof range === "string" ? rangeLabel(range) : `${range.map((ms) => minuteOf(ms).replace("T", " ")).join(" to ")} ${f.zoneName()}`;
-  return <span class="dim">{[...(hasRange(of) ? [span] : []), ...variables.filter(([, value]) => value).map(([name, value]) => `${name}: ${value}`)].join(" · ")}</span>;
+  return <span class="dim">{[...(hasRange(of) ? [span] : []), ...variables.filter(([, value]) => value).map(([name, value]) => `${name}: ${[value].flat().join(", ")}`)].join(" · ")}</span>;
 }
 
 // `list` runs the query of a variable's choices, and gives the text of its response.
@@ -94,12 +98,13 @@ function Range({ range, usual }: { range: Chosen["range"]; usual: string }) {
   );
 }
 
-function VariableChoice({ of, value, list }: { of: Variable; value: string; list: ListChoices }) {
+function VariableChoice({ of, value, list }: { of: Variable; value: string | string[]; list: ListChoices }) {
   const { name, sql, default: usual = "" } = of;
   const listed = useResource((signal) => (sql ? list(of, signal).then(tokensIn) : undefined), 60_000);
   const found = listed.data.value?.rows.filter(([first]) => first !== "null").map(([first]) => plain(first!)) ?? [];
   // An empty value has to stand in the address too, if the default is another.
-  const set = (next: string) => setQuery({ [`v.${name}`]: next === usual ? undefined : [next] }, { replace: false });
+  const set = (first = "", ...more: string[]) => setQuery({ [`v.${name}`]: first === usual && more.length === 0 ? undefined : [first, ...more] }, { replace: false });
+  if (of.multiple || typeof value !== "string") return <SeveralValues name={name} chosen={[value].flat().filter(Boolean)} offered={found.filter(Boolean)} failure={listed.error.value?.detail} set={(next) => set(...next)} />;
   return (
     <label class="row tight"><span class="dim">{name}</span>
       {sql && !listed.error.value && found.length <= choicesMost ? (

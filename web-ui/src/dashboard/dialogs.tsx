@@ -5,13 +5,15 @@ import { parse } from "../base/json.ts";
 import { places } from "../base/prefs.ts";
 import { link } from "../base/router.tsx";
 import { text, useResource } from "../server/api.ts";
+import { hasFormat } from "../server/cluster.ts";
 import { charts, type Display, refreshes } from "../sql/display.ts";
+import { validForm } from "../sql/form.ts";
 import { Copy } from "../ui/copy.tsx";
 import { Dialog } from "../ui/dialog.tsx";
-import { Field, FormDialog, Select, useFields } from "../ui/form.tsx";
+import { Check, Field, FormDialog, Select, useFields } from "../ui/form.tsx";
 import { Shown } from "../ui/states.tsx";
 import { rangeLabel } from "./choices.tsx";
-import { filterableIn, lackedBy, withFilter } from "./filters.ts";
+import { conditionFor, filterableIn, lackedBy, withFilter } from "./filters.ts";
 import { type Dashboard, dashboardApi, dashboardPath, ranges, usualRange, variablesMost, withTileMoved, withTiles } from "./model.ts";
 
 const upTo = (n: number) => Array.from({ length: n }, (_, i) => String(i + 1));
@@ -27,7 +29,7 @@ export function TileDialog({ of, at, apply, close }: Editing & { at: number }) {
   const save = async (field: (name: string) => string) => {
     const limit = field("warn_above");
     const display: Display = { ...tile.display, chart: (field("chart") || undefined) as Display["chart"], unit: field("unit") || undefined, refresh: field("refresh"), warn_above: limit ? Number(limit) : undefined };
-    apply(withTiles(of, at, { title: field("title"), sql: field("sql"), width: Number(field("width")), height: Number(field("height")), display }));
+    apply(withTiles(of, at, { title: field("title"), sql: field("sql"), width: Number(field("width")), height: Number(field("height")), display, form: validForm(field("sql"), tile.form) }));
   };
   const move = (by: number) => async () => apply(withTileMoved(of, at, at + by));
   return (
@@ -46,7 +48,7 @@ export function TileDialog({ of, at, apply, close }: Editing & { at: number }) {
         <Field label="Number: warn above" name="warn_above" value={tile.display?.warn_above} pattern="-?[0-9]+([.][0-9]+)?" />
       </div>
       <label>SQL<textarea name="sql" rows={5} required spellcheck={false} defaultValue={tile.sql} /></label>
-      <p class="dim">For the time range, write <code>ts BETWEEN :from AND :to</code>.{of.variables?.slice(0, 1).map(({ name: v }) => <> For a variable, write <code>(:{v} IS NULL OR {v} = :{v})</code>.</>)}</p>
+      <p class="dim">For the time range, write <code>ts BETWEEN :from AND :to</code>.{of.variables?.slice(0, 1).map((v) => <> For a variable, write <code>{conditionFor(v, v.name)}</code>.</>)}{validForm(tile.sql, tile.form) && " If you change the SQL, the tile no longer opens in the chart builder."}</p>
     </FormDialog>
   );
 }
@@ -57,12 +59,13 @@ export function FilterDialog({ of, apply, close }: Editing) {
   const tilesOf = (name: string) => of.tiles.filter((tile, i) => lackedBy(tile.sql, fields[i]!, [{ name }]).length > 0).length;
   const names = [...new Set(fields.flatMap((some) => [...some.keys()]))].filter((name) => tilesOf(name) > 0 && (variables.length < variablesMost || variables.some((v) => v.name === name)));
   return (
-    <FormDialog title="Add a filter" verb="Apply" isReady={names.length > 0} submit={async (field) => apply(withFilter(of, fields, field("field")))} close={close}>
+    <FormDialog title="Add a filter" verb="Apply" isReady={names.length > 0} submit={async (field) => apply(withFilter(of, fields, field("field"), field("multiple") !== ""))} close={close}>
       <Shown of={found} what="The list of fields" rows={1}>
         {() => names.length === 0 ? <p>There is no further field to filter by. You can define a variable under <b>Settings</b>, and use it in a tile's SQL.</p>
           : <Select label="Field" name="field" of={names.map((name) => [name, `${name} (${tilesOf(name)} of ${of.tiles.length} tiles)`])} />}
       </Shown>
-      <p class="dim">Viewers choose a value above the tiles. It applies to every tile whose stream or view has this field.</p>
+      {hasFormat(7) && <Check label="Allow several values" name="multiple" isOn />}
+      <p class="dim">Viewers choose above the tiles. The filter applies to every tile whose stream or view has this field.</p>
     </FormDialog>
   );
 }
@@ -71,7 +74,7 @@ export function SettingsDialog({ of, apply, close }: Editing) {
   const field = useFields();
   const slots = Array.from({ length: variablesMost }, (_, i) => i);
   const named = slots.filter((i) => field(`name ${i}`));
-  const variables = named.map((i) => ({ name: field(`name ${i}`), default: field(`default ${i}`) || undefined, sql: field(`sql ${i}`) || undefined }));
+  const variables = named.map((i) => ({ name: field(`name ${i}`), default: field(`default ${i}`) || undefined, sql: field(`sql ${i}`) || undefined, multiple: of.variables?.[i]?.multiple }));
   const save = async () => apply({ ...of, title: field("title"), columns: Number(field("columns")) || undefined, range: field("range"), time_zone: field("zone") || undefined, variables });
   const range = of.range ?? usualRange;
   return (

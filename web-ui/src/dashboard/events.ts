@@ -4,10 +4,12 @@ import { go, streamPath } from "../base/router.tsx";
 import { say } from "../base/say.ts";
 import { literal } from "../events/fields.ts";
 import { eventTimeSql, timeLiteral } from "../events/scope.ts";
+import { filterSql } from "../events/search.ts";
+import type { StreamInfo } from "../server/stream-info.ts";
 import type { Picked } from "../sql/drawing.ts";
+import { bare, bucketedTime, expressionOf, filtersOf, outlineOf, rangedTime } from "../sql/outline.ts";
 import type { Values } from "../sql/parameters.ts";
 import { streamInfo } from "./filters.ts";
-import { bucketedTime, expressionOf, filtersOf, outlineOf, rangedTime } from "./outline.ts";
 
 // Whether a point stands for events: a chart over time needs to know which time its axis rounds.
 export function leadsToEvents(sql: string, timeColumn?: string): boolean {
@@ -25,12 +27,20 @@ export async function showEvents(sql: string, values: Values, { time, value }: P
     const left = expressionOf(outline, value.column);
     where.push(`${/^[\w"]+$|^[\w"]+ ->> '[^']*'$/.test(left) ? left : `(${left})`} ${value.token === "null" ? "IS NULL" : `= ${value.token.startsWith('"') ? literal(plain(value.token)) : value.token}`}`);
   }
-  const spans: [string, number, number][] = ranged ? [[ranged, Date.parse(values.get("from")!), Date.parse(values.get("to")!)]] : [];
+  const spans: [string, number, number][] = ranged ? [[ranged, Date.parse(String(values.get("from"))), Date.parse(String(values.get("to")))]] : [];
   if (time) spans.push([bucketedTime(outline, time.column)!, time.from, time.to - 1]);
+  go(eventsPath(info, where, spans));
+}
+
+// The stream's screen with these conditions and ranges of time. A search goes back into the search box.
+export function eventsPath(info: StreamInfo, conditions: string[], spans: [time: string, from: number, to: number][]): string {
+  const wordsIn = (condition: string) => /^search\('((?:''|[^'])*)'\)$/.exec(bare(condition))?.[1]!.replaceAll("''", "'") ?? "";
+  const search = conditions.find((c) => wordsIn(c) && filterSql(wordsIn(c), []) === bare(c)), where = conditions.filter((c) => c !== search);
   // The stream's own range is one of event time. Any other time becomes a condition.
   const own = spans.filter(([of]) => of === eventTimeSql(info));
   for (const [of, from, to] of spans) if (of !== eventTimeSql(info)) where.push(`${of} BETWEEN ${timeLiteral(from)} AND ${timeLiteral(to)}`);
   const address = new URLSearchParams(own.length > 0 ? { from_ms: String(Math.max(...own.map((s) => s[1]))), to_ms: String(Math.min(...own.map((s) => s[2]))) } : { range: "all" });
   for (const condition of where) address.append("where", condition);
-  go(`${streamPath(info.name)}?${address}`);
+  if (search) address.set("q", wordsIn(search));
+  return `${streamPath(info.name)}?${address}`;
 }

@@ -1,25 +1,28 @@
 // What a viewer with a key gets beyond a tile's rows: a number's history, zooming, the events, and the tile's menu.
 import { untracked } from "@preact/signals";
-import { full } from "../base/format.ts";
+import { durationMs, full, millis } from "../base/format.ts";
+import { plain } from "../base/json.ts";
 import { Link } from "../base/router.tsx";
 import { tokens } from "../server/api.ts";
+import { serverNow } from "../server/views.ts";
 import { displayPath } from "../sql/display.ts";
 import type { Picked } from "../sql/drawing.ts";
 import { download } from "../sql/export.ts";
+import { isCountOrSum, outlineOf, trendSql } from "../sql/outline.ts";
 import { bound, usesRange, withLiterals } from "../sql/parameters.ts";
 import { Dropdown } from "../ui/dropdown.tsx";
 import { Icon } from "../ui/icons.tsx";
+import { linesOf, timesOf, withMissingTimes } from "../ui/lines.ts";
 import { bucketFor, withFittingBuckets } from "./buckets.ts";
 import { boundsOf, type Chosen, spanMsOf, valuesOf, zoomTo } from "./choices.tsx";
 import { leadsToEvents, showEvents } from "./events.ts";
 import type { Tile } from "./model.ts";
-import { trendSql } from "./outline.ts";
 import type { Exploring } from "./tile.tsx";
 
 const numberIn = (token = "null") => (Number.isFinite(Number(token)) ? Number(token) : null);
 
-// `readsEvents`: its source is not a view or a table. `isStill`: nothing reacts to the pointer.
-export function exploringOf(tile: Tile, chosen: Chosen, zone: string | undefined, { readsEvents, isStill }: { readsEvents: boolean; isStill: boolean }): Exploring {
+// `readsEvents`: its source is not a view or a table. `isStill`: nothing reacts to the pointer. `editPath`: of its form.
+export function exploringOf(tile: Tile, chosen: Chosen, zone: string | undefined, { readsEvents, isStill, editPath }: { readsEvents: boolean; isStill: boolean; editPath?: string }): Exploring {
   const periodMs = spanMsOf(chosen), sql = withFittingBuckets(tile.sql, periodMs), hasRange = usesRange(sql);
   const rowsIn = async (statement: string | undefined, range: Chosen["range"], signal: AbortSignal) => {
     if (!statement) return [];
@@ -27,10 +30,13 @@ export function exploringOf(tile: Tile, chosen: Chosen, zone: string | undefined
     return (await tokens(query, { params, zone, signal })).rows;
   };
   const history: Exploring["history"] = (column, signal) => untracked(async () => {
-    const [from] = boundsOf(chosen.range);
-    const [before, trend] = await Promise.all([rowsIn(sql, [from - periodMs, from - 1], signal), rowsIn(trendSql(sql, bucketFor(periodMs, "1s", 40)), chosen.range, signal)]);
+    const [from, to] = boundsOf(chosen.range), bucket = bucketFor(periodMs, "1s", 40), stepMs = durationMs(bucket)!;
+    const [before, trend] = await Promise.all([rowsIn(sql, [from - periodMs, from - 1], signal), rowsIn(trendSql(sql, bucket), chosen.range, signal)]);
+    const points = trend.map((row) => ({ at: millis(plain(row[0]!))!, label: "", value: numberIn(row[column + 1]) }));
     // The first and the last bucket are incomplete, and a count would seem to drop there.
-    return { periodMs, before: numberIn(before[0]?.[column]), trend: trend.slice(1, -1).map((row) => numberIn(row[column + 1])) };
+    const times = withMissingTimes(timesOf(points), stepMs, [from, Math.min(to, serverNow())]).filter((at) => at >= from && at + stepMs <= to);
+    const [line] = linesOf(points, times, () => isCountOrSum(outlineOf(sql)?.items[column]?.sql ?? "")).lines;
+    return { periodMs, before: numberIn(before[0]?.[column]), trend: line?.values ?? [] };
   });
   if (isStill) return { history: hasRange ? history : undefined };
   const show = (picked: Picked) => showEvents(sql, valuesOf(chosen), picked);
@@ -39,6 +45,7 @@ export function exploringOf(tile: Tile, chosen: Chosen, zone: string | undefined
     <Dropdown label={`Actions of ${tile.title}`} icon="dots" class="board-menu">
       {() => (
         <>
+          {editPath && <Link class="menu-item" to={editPath}><Icon name="metrics" /> Edit</Link>}
           {pick(undefined) && <button type="button" class="menu-item" onClick={() => show({})}><Icon name="streams" /> Show events</button>}
           {answer && <button type="button" class="menu-item" onClick={() => download(answer, "csv", tile.title)}><Icon name="save" /> Download {answer.truncated ? `the first ${full(answer.rows.length, "rows")}` : "CSV"}</button>}
           <Link class="menu-item" to={displayPath(withLiterals(sql, valuesOf(chosen)), tile.display ?? {}) + (zone ? `&zone=${encodeURIComponent(zone)}` : "")}><Icon name="sql" /> Open in SQL</Link>

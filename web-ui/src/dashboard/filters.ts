@@ -3,9 +3,9 @@ import { loadFields } from "../events/load-fields.ts";
 import { columnName } from "../events/statements.ts";
 import { get, ident, type Problem, sql } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
+import { outlineOf, rangedTime, withCondition } from "../sql/outline.ts";
 import { namesIn } from "../sql/parameters.ts";
-import type { Dashboard, Tile, Variable } from "./model.ts";
-import { outlineOf, rangedTime, withCondition } from "./outline.ts";
+import { type Dashboard, type Variable, withSql } from "./model.ts";
 
 // By a variable's name, the SQL that reads the field as text.
 export type Filterable = Map<string, string>;
@@ -30,15 +30,17 @@ export async function filterableIn(statement: string): Promise<Filterable> {
 export const lackedBy = (statement: string, fields: Filterable, variables: Variable[]) =>
   variables.map((v) => v.name).filter((name) => fields.has(name) && !namesIn(statement).includes(name));
 
+export const conditionFor = ({ name, multiple }: Variable, field: string) => `(:${name} IS NULL OR ${field} ${multiple ? `IN (:${name})` : `= :${name}`})`;
+
 export const withVariables = (statement: string, fields: Filterable, variables: Variable[]) =>
-  lackedBy(statement, fields, variables).reduce((text, name) => withCondition(text, `(:${name} IS NULL OR ${fields.get(name)} = :${name})`), statement);
+  lackedBy(statement, fields, variables).reduce((text, name) => withCondition(text, conditionFor(variables.find((v) => v.name === name)!, fields.get(name)!)), statement);
 
 // `fields`: of each tile. A new variable lists the values of the first tile that has the field.
-export function withFilter(board: Dashboard, fields: Filterable[], name: string): Dashboard {
+export function withFilter(board: Dashboard, fields: Filterable[], name: string, multiple: boolean): Dashboard {
   const first = fields.findIndex((some) => some.has(name));
   const outline = outlineOf(board.tiles[first]!.sql)!, time = rangedTime(outline);
-  const variable = { name, sql: `SELECT DISTINCT ${fields[first]!.get(name)} FROM ${ident(outline.source)}${time ? ` WHERE ${time} BETWEEN :from AND :to` : ""} ORDER BY 1 LIMIT 201` };
+  const variable = board.variables?.find((v) => v.name === name) ?? { name, ...(multiple && { multiple }), sql: `SELECT DISTINCT ${fields[first]!.get(name)} FROM ${ident(outline.source)}${time ? ` WHERE ${time} BETWEEN :from AND :to` : ""} ORDER BY 1 LIMIT 201` };
   const variables = board.variables ?? [];
-  const tiles = board.tiles.map((tile, i): Tile => ({ ...tile, sql: withVariables(tile.sql, fields[i]!, [variable]) }));
+  const tiles = board.tiles.map((tile, i) => withSql(tile, withVariables(tile.sql, fields[i]!, [variable])));
   return { ...board, tiles, variables: variables.some((v) => v.name === name) ? variables : [...variables, variable] };
 }

@@ -1,7 +1,9 @@
 // Dashboards as the API has them.
 import { shownZone } from "../base/calendar.ts";
 import { get, text } from "../server/api.ts";
+import { hasFormat } from "../server/cluster.ts";
 import type { Display } from "../sql/display.ts";
+import { type Form, formFor, validForm } from "../sql/form.ts";
 
 export interface Tile {
   title: string;
@@ -9,11 +11,13 @@ export interface Tile {
   width?: number; // in columns and rows of the grid; 1 by default
   height?: number;
   display?: Display;
+  form?: Form;
 }
 export interface Variable {
   name: string;
   default?: string;
   sql?: string; // lists the choices
+  multiple?: boolean; // its value is a list
 }
 export interface Dashboard {
   title: string;
@@ -59,6 +63,12 @@ export async function create(title: string, tiles: Tile[], taken: Listed[], rang
   for (let n = 2; taken.some((d) => d.name.toLowerCase() === name); n++) name = `${stem}_${n}`;
   await save(name, { title, columns: tiles[0]?.width ? 4 : undefined, range, time_zone: zone, tiles });
   return name;
+}
+
+// For the page's own changes of a tile's SQL, such as a filter. Its form stays valid.
+export function withSql(tile: Tile, sql: string): Tile {
+  const form = hasFormat(7) ? validForm(tile.sql, tile.form) : undefined;
+  return { ...tile, sql, form: form && formFor(sql, form) };
 }
 
 // `by` takes the place of the tile at `at`.

@@ -1,7 +1,7 @@
 // One tile: its query, when it runs again, and what it shows when the data is missing, old or cannot be read.
 import { type Signal, useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { useEffect, useMemo, useRef } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { labelIn, wallLabel } from "../base/calendar.ts";
 import * as f from "../base/format.ts";
 import { plain } from "../base/json.ts";
@@ -11,11 +11,12 @@ import { node, type Resource, useResource } from "../server/api.ts";
 import { listen, socketBlocked, type Subscription } from "../server/live.ts";
 import { serverNow } from "../server/views.ts";
 import { AnswerReader, apart, cells, isNumber } from "../sql/answer.ts";
-import { draw, type Picked, rolesOf } from "../sql/drawing.ts";
+import { draw, isAtLimit, type Picked, quietAfterMs, rolesOf } from "../sql/drawing.ts";
 import { Figure, type History } from "../sql/figure.tsx";
 import { calendarsOf } from "../sql/shape.ts";
 import { Icon } from "../ui/icons.tsx";
 import { Time } from "../ui/values.tsx";
+import { fillGrid } from "./grid.ts";
 import type { Tile } from "./model.ts";
 
 export interface Answer {
@@ -80,6 +81,17 @@ export function useNow() {
   return now;
 }
 
+export function Board({ columns, isEditing, children }: { columns: number; isEditing?: boolean; children: ComponentChildren }) {
+  const board = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    const fill = () => fillGrid(board.current!);
+    fill();
+    addEventListener("resize", fill);
+    return () => removeEventListener("resize", fill);
+  });
+  return <div ref={board} class={`board ${isEditing ? "editing" : ""}`} style={{ "--columns": columns }}>{children}</div>;
+}
+
 // `run` gives the text of the query's response. `views`: those that the query reads. `polls`: there is no WebSocket to
 // tell of their changes. `now` ticks, so that a tile turns stale by itself.
 export function TileBox({ tile, run, views, polls, columns, now, isPast, span, ignored, exploring = {}, tools }: {
@@ -111,7 +123,8 @@ export function TileBox({ tile, run, views, polls, columns, now, isPast, span, i
   const [drawn, column] = useMemo(() => {
     if (!answer || display.chart === "table") return [];
     const roles = rolesOf(answer.columns, answer.rows, display);
-    return roles.y.length === 0 ? [] : [draw(answer.columns, answer.rows, roles, display, (exploring.pick ? 7 : 8) * (tile.height ?? 1)), roles.y[0]] as const;
+    const asked = { sql: tile.sql, truncated: answer.truncated, span: answer.unhealthy ? undefined : span?.().map((ms) => Math.min(ms, serverNow())) as [number, number] | undefined };
+    return roles.y.length === 0 ? [] : [draw(answer.columns, answer.rows, roles, display, (exploring.pick ? 7 : 8) * (tile.height ?? 1), asked), roles.y[0]] as const;
   }, [answer]);
   const numberAt = useSignal<number | undefined>(undefined);
   numberAt.value = drawn?.kind === "number" ? column : undefined;
@@ -121,24 +134,25 @@ export function TileBox({ tile, run, views, polls, columns, now, isPast, span, i
   const isOffline = error?.status === 0 || node.value.state === "down";
   const isOverdue = now.value - result.at.value > 2 * refreshMs + 15_000;
   // A series is stale when three of its steps have passed without a row.
-  const end = drawn?.kind === "series" && drawn.times.length > 2 ? drawn.times.at(-1)! + drawn.stepMs : undefined;
-  const hasEnded = !isPast && drawn?.kind === "series" && end !== undefined && serverNow() - end > Math.max(3 * drawn.stepMs, 60_000) + refreshMs;
+  const end = drawn?.kind === "series" && drawn.times.length > 2 ? drawn.lastRowAt + drawn.stepMs : undefined;
+  const hasEnded = !isPast && drawn?.kind === "series" && end !== undefined && serverNow() - end > quietAfterMs(drawn.stepMs) + refreshMs;
   const [state, note] =
     error && !isOffline ? ["failed", answer ? `Failed; showing the result of ${since(result.at.value)}: ${error.detail}` : `Failed: ${error.detail}`]
     : !answer ? ["loading", isOffline ? "The server is not responding." : ""]
     : isOffline || isOverdue ? ["old", `Not updated since ${since(result.at.value)}`]
     : answer.unhealthy ? ["old", answer.unhealthy]
-    // A series of days is a record, such as an uploaded file, and is not expected to be live.
-    : hasEnded ? [drawn.stepMs < 86_400_000 ? "old" : "fresh", `No new data since ${drawn.calendar ? wallLabel(drawn.times.at(-1)!, drawn.calendar.unit) : since(end)}`]
+    : hasEnded ? ["quiet", `No new data since ${drawn.calendar ? wallLabel(drawn.lastRowAt, drawn.calendar.unit) : since(end)}`]
     : ["fresh", ""];
   const left = drawn?.kind === "bars" || (drawn?.kind === "series" && display.chart !== "columns") ? drawn.left : drawn ? 0 : (answer?.rows.length ?? 0) - tableRowsMax;
   // The size of an automatic bucket changes with the range, and so does what a column counts.
   const bucket = drawn?.kind === "series" && drawn.addsUp && tile.sql.includes("/* auto") && drawn.stepMs < 28 * 86_400_000 && drawn.stepMs;
+  const box = useRef<HTMLElement>(null);
+  useLayoutEffect(() => fillGrid(box.current!.parentElement!), [isCompact, state === "failed"]); // both change its size
   return (
-    <section class={`board-tile ${isCompact ? "compact" : ""}`} data-state={state} aria-label={tile.title} style={{ "--width": Math.min(tile.width ?? 1, columns), "--height": (tile.height ?? 1) * (isCompact ? 1 : 2) }}>
+    <section ref={box} class={`board-tile ${isCompact ? "compact" : ""}`} data-state={state} aria-label={tile.title} style={{ "--width": Math.min(tile.width ?? 1, columns), "--height": (tile.height ?? 1) * (isCompact ? 1 : 2) }}>
       <header>
         <h2 title={tile.title}>{tile.title}</h2>
-        {answer?.truncated ? <span class="dim">first {f.full(answer.rows.length, "rows")}</span> : left > 0 && <span class="dim">{f.full(left)} more</span>}
+        {answer?.truncated ? <span class="dim">first {f.full(answer.rows.length, "rows")}</span> : left > 0 && <span class="dim">{isAtLimit(tile.sql, answer?.rows.length ?? 0) && "at least "}{f.full(left)} more</span>}
         {bucket && <span class="dim">per {f.period(bucket).replace(/^1 /, "")}</span>}
         {tools || exploring.menu?.(answer)}
       </header>
@@ -153,7 +167,7 @@ export function TileBox({ tile, run, views, polls, columns, now, isPast, span, i
   );
 }
 
-function Table({ answer: { columns, rows }, name }: { answer: Answer; name: string }) {
+export function Table({ answer: { columns, rows }, name }: { answer: Answer; name: string }) {
   const read = rows.slice(0, tableRowsMax).map(cells);
   const calendars = calendarsOf(columns, read);
   const side = (c: number) => (read.some((row) => isNumber(row[c]!)) ? "right num" : "");

@@ -13,7 +13,8 @@ import { draftOf } from "../dashboard/draft.ts";
 import { exploringOf } from "../dashboard/exploring.tsx";
 import { Handle } from "../dashboard/handle.tsx";
 import { columnsOf, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, sharedApi, type Tile, withTileMoved, zoneOf } from "../dashboard/model.ts";
-import { TileBox, useNow } from "../dashboard/tile.tsx";
+import { builderPath } from "../dashboard/rebuild.tsx";
+import { Board, TileBox, useNow } from "../dashboard/tile.tsx";
 import { answerTo, get, node, text, useResource } from "../server/api.ts";
 import { may } from "../server/me.ts";
 import { loadViews } from "../server/views.ts";
@@ -40,7 +41,7 @@ function All() {
       <div class="page-head">
         <h1>Dashboards</h1>
         <span class="spring" />
-        {may("save") && <button type="button" class="button small" onClick={() => (creating.value = true)}><Icon name="plus" /> New dashboard</button>}
+        {may("save") && <button type="button" class="button small primary" onClick={() => (creating.value = true)}><Icon name="plus" /> New dashboard</button>}
         <CopyAs forms={() => ({ curl: curlOf("/v1/dashboards"), cli: cliOf("dashboard ls"), sql: "SELECT * FROM sys.dashboards" })} />
       </div>
       <Shown of={list} what="The list of dashboards">
@@ -136,9 +137,10 @@ function One({ name, link }: { name: string; link: string | null }) {
     draft.push(withTileMoved(d, from, to));
     say(`${d.tiles[from]!.title} is tile ${to + 1} of ${d.tiles.length}`, false);
   };
-  const tools = (tile: Tile, at: number) => (
+  const tools = (tile: Tile, at: number, form = builderPath(name, tile, at)) => (
     <>
-      <button type="button" class="button quiet small" aria-label={`Edit ${tile.title}`} onClick={() => (open.value = at)}>Edit</button>
+      <button type="button" class="button quiet small" aria-label={`Edit ${tile.title}`} onClick={() => (form ? go(form) : (open.value = at))}>Edit</button>
+      {form && <button type="button" class="button quiet small" title="Title, size and SQL" aria-label={`Settings of ${tile.title}`} onClick={() => (open.value = at)}><Icon name="settings" /></button>}
       {d.tiles.length > 1 && <Handle title={tile.title} at={at} count={d.tiles.length} move={(to) => move(at, to)} />}
     </>
   );
@@ -165,7 +167,7 @@ function One({ name, link }: { name: string; link: string | null }) {
           </>
         ) : (
           <>
-            {may("save") && <button key="mode" type="button" class="button small" onClick={() => draft.push(stored)}>Edit</button>}
+            {may("save") && <button key="mode" type="button" class="button small primary" onClick={() => draft.push(stored)}>Edit</button>}
             {may("operate") && button("share", "Share")}
             <Link to={onWall} class="button small"><Icon name="wall" /> Wall mode</Link>
             <CopyAs forms={() => ({ curl: curlOf(dashboardApi(name)), cli: cliOf(`dashboard export ${shell(name)}`) })} />
@@ -184,14 +186,14 @@ function One({ name, link }: { name: string; link: string | null }) {
       )}
       {!wall && <Choices of={d} chosen={chosen} list={(variable, signal) => runSql(variable.sql!, signal)} />}
       {d.tiles.length === 0 ? <Empty title="This dashboard has no tiles yet" icon="dashboard">{!wall && <Sources />}</Empty> : (
-        <div class={`board ${isEditing ? "editing" : ""}`} style={{ "--columns": columns }}>
+        <Board columns={columns} isEditing={isEditing}>
           {d.tiles.map((tile, i) => (
             <TileBox key={`${link ? i : texts.slice(0, i).filter((t) => t === texts[i]).length} ${texts[i]} ${keyOf(tile.sql, chosen)} ${zone}`} tile={tile} views={viewsOf(tile).slice(0, 2)}
               polls={link !== null} columns={columns} now={now} run={(signal) => run(tile, i, signal)} isPast={typeof chosen.range !== "string" && usesRange(tile.sql)}
               span={usesRange(tile.sql) ? () => boundsOf(chosen.range) : undefined} ignored={ignoredBy(tile.sql, d, chosen)} tools={isEditing && tools(tile, i)}
-              exploring={link ? undefined : exploringOf(tile, chosen, zone, { readsEvents: viewsOf(tile).length === 0, isStill: wall || isEditing })} />
+              exploring={link ? undefined : exploringOf(tile, chosen, zone, { readsEvents: viewsOf(tile).length === 0, isStill: wall || isEditing, editPath: may("save") ? builderPath(name, tile, i) : undefined })} />
           ))}
-        </div>
+        </Board>
       )}
       {typeof open.value === "number" && <TileDialog {...editing} at={open.value} />}
       {open.value === "add" && <Dialog title="Add a tile" onClose={close}><div class="form"><Sources /></div></Dialog>}

@@ -2,9 +2,9 @@
 // opens, and never sees SQL.
 import { untracked } from "@preact/signals";
 import { query } from "../base/router.tsx";
-import { Choices, chosenOf, ignoredBy, keyOf, valuesOf } from "../dashboard/choices.tsx";
+import { boundsOf, Choices, chosenOf, ignoredBy, keyOf, valuesOf } from "../dashboard/choices.tsx";
 import { columnsOf, type Dashboard, dashboardApi, type Tile, type Variable, zoneOf } from "../dashboard/model.ts";
-import { TileBox, useNow } from "../dashboard/tile.tsx";
+import { Board, TileBox, useNow } from "../dashboard/tile.tsx";
 import { apiKey, get, text, useResource } from "../server/api.ts";
 import { namesIn, usesRange } from "../sql/parameters.ts";
 import type { PageProps } from "../ui/pages.ts";
@@ -37,19 +37,19 @@ export default function Embed({ rest: [name] }: PageProps) {
   const run = (what: Record<string, string>, sql: string, signal: AbortSignal) => {
     const values = untracked(() => valuesOf(chosen));
     const url = new URLSearchParams({ ...what, ...(zone && { time_zone: zone }) });
-    for (const parameter of namesIn(sql)) url.set(`v.${parameter}`, values.get(parameter) ?? "");
+    for (const parameter of new Set(namesIn(sql))) for (const value of [values.get(parameter) ?? ""].flat()) url.append(`v.${parameter}`, value);
     return text(`${api}?${url}`, { signal });
   };
   return (
     <main class="embed main">
       <h1 class="offscreen">{d.title}</h1>
       <Choices of={d} chosen={chosen} list={(variable, signal) => run({ choices: variable.name }, variable.sql!, signal)} />
-      <div class="board" style={{ "--columns": columns }}>
+      <Board columns={columns}>
         {d.tiles.map((tile, i) => (
           <TileBox key={`${i} ${JSON.stringify(tile)} ${keyOf(tile.sql, chosen)} ${zone}`} tile={tile} views={[]} polls columns={columns} now={now} ignored={ignoredBy(tile.sql, d, chosen)}
-            run={(signal) => run({ tile: String(i) }, tile.sql, signal)} isPast={typeof chosen.range !== "string" && usesRange(tile.sql)} />
+            run={(signal) => run({ tile: String(i) }, tile.sql, signal)} span={usesRange(tile.sql) ? () => boundsOf(chosen.range) : undefined} isPast={typeof chosen.range !== "string" && usesRange(tile.sql)} />
         ))}
-      </div>
+      </Board>
     </main>
   );
 }

@@ -259,7 +259,7 @@ function Answer({ now, located }: { now: Result; located: boolean }) {
       {isPlan ? (
         <pre class="sql-plan" tabIndex={0}>{now.rows.map((r) => `${plain(cells(r)[0]!)}\n`).join("")}</pre>
       ) : now.rows.length > 0 ? (
-        asChart ? <Drawn columns={now.columns} rows={now.rows} /> : <Grid columns={now.columns} rows={now.rows} />
+        asChart ? <Drawn statement={now.statement} truncated={now.truncated} columns={now.columns} rows={now.rows} /> : <Grid columns={now.columns} rows={now.rows} />
       ) : (
         now.state === "done" && now.columns.length > 0 && <p class="dim pad">No rows. The columns would be {now.columns.map((c) => c.name).join(", ")}.</p>
       )}
@@ -267,7 +267,7 @@ function Answer({ now, located }: { now: Result; located: boolean }) {
   );
 }
 
-function Drawn(of: Pick<Result, "columns" | "rows">) {
+function Drawn(of: Pick<Result, "columns" | "rows" | "statement" | "truncated">) {
   const part = usePart(() => import("../sql/picture.tsx"));
   return <Shown of={part} what="The chart">{({ Picture }) => <Picture {...of} />}</Shown>;
 }

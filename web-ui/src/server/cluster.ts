@@ -38,6 +38,7 @@ export interface Cluster {
   waiting?: string[]; // for `weir node add`
   elections: { time: string; term: number; leader: string; reason: string }[]; // newest first
   shards: Shard[];
+  format: number; // the data format in force
   label?: string; // the [ui] settings
   colour?: string;
   page_reads_only?: boolean;
@@ -45,6 +46,8 @@ export interface Cluster {
 
 // The last answer, whoever asked.
 export const cluster = signal<Cluster | undefined>(undefined);
+// During an upgrade, the page leaves out what the older format cannot store.
+export const hasFormat = (format: number) => (cluster.value?.format ?? format) >= format;
 export const loadCluster = async (abort: AbortSignal) => (cluster.value = await get<Cluster>("/v1/cluster", { signal: abort }));
 
 // Nothing for a single node, and for a cluster in which any one node can fail. What follows from it is the server's `outlook`.

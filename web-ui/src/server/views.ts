@@ -23,7 +23,7 @@ export interface ViewInfo {
   windows?: string | null; // tumble, hop or session; null: it has no window
   replacement_progress?: f.Num; // 0 to 1 while CREATE OR REPLACE builds the new definition
 }
-export const limitShare = (v: ViewInfo) => (Number(v.limit_used) < 0.001 ? "< 0.1 %" : f.percent(Number(v.limit_used), 1));
+export const limitShare = (v: ViewInfo) => (Number(v.limit_used) < 0.001 ? "< 0.1%" : f.percent(Number(v.limit_used), 1));
 export const kindOf = (v: Pick<ViewInfo, "kind">) => (v.kind === "stream" ? "derived stream" : (v.kind ?? "view"));
 // Windows that all groups share. A session belongs to one group.
 export const hasFixedWindows = (v: ViewInfo) => v.windows !== null && v.windows !== "session";

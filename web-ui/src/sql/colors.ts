@@ -44,3 +44,10 @@ export function byLabel(column: string) {
   const rank = (label: string) => (/level|severity/i.test(column) ? levels.indexOf(levelOf(label)!) : 0);
   return (a: { label: string }, b: { label: string }) => rank(b.label) - rank(a.label) || a.label.localeCompare(b.label, "en", { numeric: true });
 }
+
+// By a chart's title, which has its filter. A negated term does not count.
+export function isAboutErrors(title: string): boolean {
+  const words = title.replace(/(^|\s)-\S+/g, "");
+  return isError(words.replace(/(status\w*|code)\s*(:|:?>=?|=)\s*5[\dx*]+/i, "5xx"));
+}
+export const isBetterLow = (title: string, unit = "") => isAboutErrors(title) || /^(ms|s|seconds)$/.test(unit) || /\b(latency|duration|lag|p9\d)/i.test(title);

@@ -5,10 +5,11 @@ import { plain } from "../base/json.ts";
 import type { Column } from "../base/schema.ts";
 import type { Bar } from "../ui/bars.tsx";
 import type { Line } from "../ui/chart.tsx";
-import { largestEight, linesOf, type Point } from "../ui/lines.ts";
+import { largestEight, linesOf, type Point, timesOf, withGuessedTimes, withMissingTimes } from "../ui/lines.ts";
 import { cells } from "./answer.ts";
 import { byLabel, colorsOf } from "./colors.ts";
 import type { Display } from "./display.ts";
+import { clauseOf, expressionOf, isCountOrSum, outlineOf } from "./outline.ts";
 import { calendarsOf, type Shape, shapeOf } from "./shape.ts";
 
 const rowsMax = 20_000;
@@ -53,12 +54,39 @@ export interface Picked {
 
 export type Drawn =
   // `left` series have no line of their own. With a `calendar`, the times are those of its zone's clock.
-  | { kind: "series"; times: number[]; stepMs: number; lines: (Line & Pick<Picked, "value">)[]; left: number; addsUp: boolean; calendar?: Calendar; timeColumn: string }
+  | { kind: "series"; times: number[]; stepMs: number; lines: (Line & Pick<Picked, "value">)[]; left: number; addsUp: boolean; calendar?: Calendar; timeColumn: string; lastRowAt: number }
   | { kind: "bars"; bars: (Bar & { of: Picked["value"] })[]; measures: string[]; left: number } // `left` rows have no bar
   | { kind: "number"; value: number }
   | { kind: "none"; why: string };
 
-export function draw(columns: Column[], rows: string[], { x, y, split, overTime }: Roles, display: Display, barsMax: number): Drawn {
+// What is known about a result beyond its rows.
+export interface Asked {
+  sql?: string;
+  span?: [from: number, to: number]; // the times that it covers, up to the present
+  truncated?: boolean;
+}
+
+// Whether a column is zero in a bucket without a row. Without the SQL, only the names that the builder gives say so.
+export function isZeroWithoutRows(column: string, { sql = "", truncated }: Asked, rowCount: number): boolean {
+  if (truncated || rowCount > rowsMax || clauseOf(sql, "having") || isAtLimit(sql, rowCount)) return false;
+  const outline = outlineOf(sql);
+  return outline ? isCountOrSum(expressionOf(outline, column)) : isCountOrSum(column) || /^(events|increase|(sum|distinct)_\w+)$/.test(column);
+}
+export const isAtLimit = (sql: string, rowCount: number) => parseInt(clauseOf(sql, "limit")) <= rowCount;
+
+// The newest rows may be on their way. Only after this time does their absence mean that there are none.
+export const quietAfterMs = (stepMs: number) => Math.max(3 * stepMs, 60_000);
+
+// The axis, with the buckets that have no row.
+function axisOf(own: number[], { bucket }: Column, calendar: Calendar | undefined, span: Asked["span"]) {
+  const last = own.at(-1) ?? 0;
+  const stepMs = calendar && own.length > 0 ? bucketEnds(calendar, own).at(-1)! - last : durationMs(bucket ?? "") ?? (own.length > 1 ? Math.min(...own.slice(1).map((t, i) => t - own[i]!)) : 60_000);
+  const [from = Infinity, to = -Infinity] = span?.map((ms) => wallOf(ms, calendar?.zone ?? "UTC")) ?? [];
+  const times = bucket ? withMissingTimes(own, stepMs, [from, to - last - stepMs > quietAfterMs(stepMs) ? to : last], calendar?.months) : withGuessedTimes(own);
+  return { times, stepMs, lastRowAt: last };
+}
+
+export function draw(columns: Column[], rows: string[], { x, y, split, overTime }: Roles, display: Display, barsMax: number, asked: Asked = {}): Drawn {
   const first = y[0];
   if (first === undefined) return { kind: "none", why: "There is no numeric column to draw." };
   const read = rows.slice(0, rowsMax).map(cells);
@@ -84,15 +112,16 @@ export function draw(columns: Column[], rows: string[], { x, y, split, overTime 
     for (const column of split >= 0 ? [first] : y)
       points.push({ at: calendar ? wallOf(at, calendar.zone) : at, label: split >= 0 ? plain(r[split]!) : columns[column]!.name, value: r[column] === "null" ? null : Number(r[column]) });
   }
-  const { times, lines, twice } = linesOf(points);
+  const axis = axisOf(timesOf(points), columns[x]!, calendar, asked.span);
+  const zeros = y.map((c) => columns[c]!.name).filter((name) => isZeroWithoutRows(name, asked, rows.length));
+  const { lines, twice } = linesOf(points, axis.times, (label) => zeros.includes(split >= 0 ? columns[first]!.name : label));
   if (twice) return { kind: "none", why: "Several rows have the same time. Group by time, or split by a column that distinguishes them." };
   // Nothing says whether the series can be added up: means and percentiles cannot.
   if (display.chart === "number" && lines.length > 1) return { kind: "none", why: "A number shows one series, and this result has several. Group by time only, or choose another chart." };
-  const stepMs = calendar && times.length > 0 ? bucketEnds(calendar, times).at(-1)! - times.at(-1)! : durationMs(columns[x]!.bucket ?? "") ?? (times.length > 1 ? Math.min(...times.slice(1).map((t, i) => t - times[i]!)) : 60_000);
   const addsUp = y.every((column) => /^(sum_\w+|events|increase|count\(\*\))$/i.test(columns[column]!.name)); // over time
   const column = columns[split]?.name ?? "";
   const kept: Line[] = split >= 0 ? largestEight(lines, display.chart === "columns") : lines;
   const own = kept.slice(0, 8).sort(split >= 0 ? byLabel(column) : () => 0), colors = colorsOf(own.map((line) => line.label), column);
   const colored = own.map((line, i) => ({ ...line, color: colors[i], ...(split >= 0 && { isNamed: true, value: { column, token: tokens.get(line.label)! } }) }));
-  return { kind: "series", times, stepMs, addsUp, ...(calendar && { calendar }), timeColumn: columns[x]!.name, lines: [...colored, ...kept.slice(8)], left: Math.max(0, lines.length - 8) };
+  return { kind: "series", ...axis, addsUp, ...(calendar && { calendar }), timeColumn: columns[x]!.name, lines: [...colored, ...kept.slice(8)], left: Math.max(0, lines.length - 8) };
 }

@@ -1,5 +1,5 @@
 // The parameters of a tile's SQL: :from and :to for the dashboard's time range, and :name for each variable.
-export type Values = Map<string, string | null>;
+export type Values = Map<string, string | string[] | null>;
 
 // Comments, strings, quoted names and casts are matched first, so that a colon in them is left alone.
 export const skipped = /--[^\n]*|\/\*[^]*?\*\/|'(?:''|[^'])*'|"(?:""|[^"])*"|`[^`]*`|::/.source;
@@ -17,19 +17,26 @@ export const usesRange = (sql: string) => namesIn(sql).some((name) => name === "
 // The range is sent as text. Without the cast, greatest(:from, ago('7d')) or :to - :from would not read it as a time.
 const typed = (name: string, value: string) => (name === "from" || name === "to" ? `CAST(${value} AS TIMESTAMP)` : value);
 
+// A list stands for its values in IN (:name), and for their JSON array anywhere else.
+const withValues = (sql: string, values: Values, write: (value: string | null) => string, unknown: (name: string) => string) =>
+  replaced(sql, /(\bIN\s*\(\s*:\w+|:\w+)/, (found) => {
+    const [before = "", name = ""] = found.split(":"), value = values.get(name);
+    if (value === undefined) return before + unknown(name);
+    return before + (!Array.isArray(value) ? typed(name, write(value)) : before ? value.map(write).join(", ") : write(JSON.stringify(value)));
+  });
+
 // The values travel beside the statement, so they never become SQL.
 export function bound(sql: string, values: Values) {
   const params: (string | null)[] = [];
-  const query = eachName(sql, (name) => {
-    if (!values.has(name)) throw new Error(`this dashboard has no variable ${name}; add it under Edit, Settings`);
-    return typed(name, `?${params.push(values.get(name)!)}`);
+  const query = withValues(sql, values, (value) => `?${params.push(value)}`, (name) => {
+    throw new Error(`this dashboard has no variable ${name}; add it under Edit, Settings`);
   });
   return { query, params };
 }
 
 // For the SQL screen, which has no parameters.
 export const withLiterals = (sql: string, values: Values) =>
-  eachName(sql, (name) => (!values.has(name) ? `:${name}` : values.get(name) === null ? "NULL" : typed(name, `'${values.get(name)!.replaceAll("'", "''")}'`)));
+  withValues(sql, values, (value) => (value === null ? "NULL" : `'${value.replaceAll("'", "''")}'`), (name) => `:${name}`);
 
 // The statement with the dashboard's range in place of its own `>= ago('1h')`. One with several different spans compares them, and stays as it is.
 export function followingRange(sql: string): { sql: string; span: string } | undefined {

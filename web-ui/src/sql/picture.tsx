@@ -11,14 +11,14 @@ import { titleOf } from "./shape.ts";
 
 const barsMax = 40;
 
-export function Picture({ columns: given, rows }: { columns: Column[]; rows: string[] }) {
+export function Picture({ columns: given, rows, statement, truncated }: { columns: Column[]; rows: string[]; statement: string; truncated: boolean }) {
   const display = displayOf(query.value);
   const { columns, roles, usual, drawn } = useMemo(() => {
     const columns = apart(given);
     const roles = rolesOf(columns, rows, display);
     const without = (key: string) => rolesOf(columns, rows, { ...display, [key]: undefined });
     const usualY = without("y").y;
-    return { columns, roles, usual: { x: without("x").x, y: usualY.length === 1 ? usualY[0]! : -1, by: without("by").split }, drawn: draw(columns, rows, roles, display, barsMax) };
+    return { columns, roles, usual: { x: without("x").x, y: usualY.length === 1 ? usualY[0]! : -1, by: without("by").split }, drawn: draw(columns, rows, roles, display, barsMax, { sql: statement, truncated }) };
   }, [given, rows, query.value]);
   const { shape, x, y, split, overTime } = roles;
   const choice = (name: string, key: keyof typeof usual, now: number, options: number[], none?: string) => (

@@ -30,6 +30,7 @@ interface Props {
   windows?: { ends: number[]; filling: number | undefined; stacked: boolean };
   calendar?: Calendar; // `times` stand for days, months or years, and are those of its zone's clock
   span?: [from: number, to: number]; // the axis shows at least these times
+  shaded?: [from: number, to: number][]; // times of trouble
   zoom?: (from: number, to: number) => void; // after a drag
   pick?: (index: number, line: number | undefined) => void; // after a click or Enter; no line: all of them
 }
@@ -111,8 +112,8 @@ function xRange({ times, windows, span }: Props, low: number, high: number): [nu
 const alone: uPlot.Series.Points.Filter = (u, series) => {
   const values = u.data[series]!;
   const found: number[] = [];
-  // Not the first of several: half of its dot would lie on the numbers of the axis.
-  for (let i = 0; i < values.length; i++) if (values[i] != null && values[i - 1] == null && values[i + 1] == null && (i > 0 || values.length === 1)) found.push(i);
+  // Not a zero at the start: its dot would lie on the numbers of the axis.
+  for (let i = 0; i < values.length; i++) if (values[i] != null && values[i - 1] == null && values[i + 1] == null && (i > 0 || values[i] !== 0 || values.length === 1)) found.push(i);
   return found;
 };
 // The part of a stack that has this height, or the line that is within `near` of it.
@@ -192,6 +193,20 @@ export function Chart(props: Props) {
         const p = latest.current;
         if (p.windows) drawWindows(u, { ...p.windows, times: p.times, lines: p.lines.map((l, i) => ({ values: l.values, color: colors[i]! })), isFilling: (i) => isFilling(p, i) });
       };
+      const tint = now.shaded && faint(token("err"), 0.14);
+      const shade = (u: uPlot) => {
+        const { ctx, bbox } = u, least = 4 * devicePixelRatio;
+        if (!tint) return;
+        ctx.save();
+        ctx.beginPath();
+        for (const span of latest.current.shaded ?? []) {
+          const [left, right] = span.map((ms) => Math.min(Math.max(u.valToPos(ms / 1000, "x", true), bbox.left), bbox.left + bbox.width)) as [number, number];
+          if (right > bbox.left) ctx.rect(right, bbox.top, -Math.max(right - left, least), bbox.height);
+        }
+        ctx.fillStyle = tint;
+        ctx.fill();
+        ctx.restore();
+      };
       const yRange: uPlot.Range.Function = (_u, least, most) => {
         const [low, high] = latest.current.windows?.stacked ? stackRange(latest.current.lines) : [least ?? 0, most ?? 0];
         return [Math.min(0, low), Math.max(high > 0 ? high * 1.1 : 1, steps === whole ? 1 : 0)];
@@ -224,7 +239,7 @@ export function Chart(props: Props) {
                 ? { label: line.label, paths: () => null, points: { show: false } }
                 : { label: line.label, stroke: colors[i], width: 1.5 * scale, dash: dashes[dashOf(line, i)], points: { size: 4, show: true, filter: alone }, fill: area && i === 0 ? faint(colors[0]!, 0.12) : undefined }),
           ],
-          hooks: { draw: [bars], setSelect: [selected], setCursor: [(u) => (at.value = u.cursor.idx ?? undefined)] },
+          hooks: { draw: [bars, shade], setSelect: [selected], setCursor: [(u) => (at.value = u.cursor.idx ?? undefined)] },
         },
         data(now),
         box.current,

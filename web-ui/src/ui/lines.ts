@@ -5,22 +5,47 @@ export interface Point {
   value: number | null;
 }
 
-// Lines in the order of their first points; `twice`: a line had two values at one time.
-export function linesOf(points: Point[]) {
-  const times = [...new Set(points.map((p) => p.at))].sort((a, b) => a - b);
-  const place = new Map(times.map((t, i) => [t, i]));
-  const lines = new Map<string, { label: string; values: (number | null)[]; sum: number }>();
+const missingMost = 2_000; // beyond it, only the ends of each gap get a time
+
+// Adds the starts of the buckets that have no row: between `times`, and those around them that lie wholly in `span`.
+// Buckets of `months` have no fixed length, and `stepMs` is then that of any one.
+export function withMissingTimes(times: number[], stepMs: number, [from, to] = [Infinity, -Infinity], months = 0): number[] {
+  if (times.length === 0) return times;
+  const moved = (at: number, steps: number) => (months > 0 ? new Date(at).setUTCMonth(new Date(at).getUTCMonth() + steps * months) : at + steps * stepMs);
+  const meanMs = months > 0 ? months * 30.437 * 86_400_000 : stepMs;
+  const isLong = (Math.max(to, times.at(-1)!) - Math.min(from, times[0]!)) / meanMs > missingMost;
+  const steps = (count: number) => (isLong && count > 2 ? [1, count] : Array.from({ length: Math.max(0, count) }, (_, i) => i + 1));
+  const before = steps(Math.floor((times[0]! - from) / meanMs)).map((n) => moved(times[0]!, -n)).reverse();
+  // Rounded, because a change of the clock makes one bucket longer.
+  const missingAfter = (at: number, next: number | undefined) => (next === undefined ? Math.floor((to - at) / meanMs) : Math.round((next - at) / meanMs - 0.01)) - 1;
+  return [...before, ...times.flatMap((at, i) => [at, ...steps(missingAfter(at, times[i + 1])).map((n) => moved(at, n))])];
+}
+
+// The same for times whose buckets are unknown. Irregular ones get one more time in each gap that is unusually long.
+export function withGuessedTimes(times: number[]): number[] {
+  const gaps = times.slice(1).map((at, i) => at - times[i]!).sort((a, b) => a - b), usual = gaps[(gaps.length - 1) >> 1];
+  if (usual === undefined) return times;
+  if (gaps.every((gap) => gap % usual === 0)) return withMissingTimes(times, usual);
+  return times.flatMap((at, i) => ((times[i + 1] ?? at) - at > 5 * usual ? [at, at + usual] : [at]));
+}
+
+export const timesOf = (points: Point[]) => [...new Set(points.map((p) => p.at))].sort((a, b) => a - b);
+
+// Lines in the order of their first points; `twice`: a line had two values at one time. Where a line has no point, it is
+// zero if `isZero` says so, and otherwise has a break.
+export function linesOf(points: Point[], times = timesOf(points), isZero?: (label: string) => boolean) {
+  const values = new Map<string, Map<number, number | null>>();
   let twice = false;
   for (const { at, label, value } of points) {
-    if (value === null) continue;
-    const line = lines.get(label) ?? { label, values: times.map(() => null), sum: 0 };
-    lines.set(label, line);
-    const i = place.get(at)!;
-    twice ||= line.values[i] !== null;
-    line.values[i] = value;
-    line.sum += Math.abs(value);
+    const own = values.get(label) ?? new Map<number, number | null>(), before = own.get(at) ?? null;
+    twice ||= before !== null && value !== null;
+    values.set(label, own.set(at, value ?? before));
   }
-  return { times, lines: [...lines.values()], twice };
+  const lines = [...values].filter(([, own]) => [...own.values()].some((value) => value !== null)).map(([label, own]) => {
+    const missing = isZero?.(label) ? 0 : null;
+    return { label, values: times.map((at) => (own.has(at) ? own.get(at) ?? null : missing)), sum: [...own.values()].reduce<number>((sum, value) => sum + Math.abs(value ?? 0), 0) };
+  });
+  return { times, lines, twice };
 }
 type Lines = ReturnType<typeof linesOf>["lines"];
 

@@ -41,7 +41,7 @@ export const pages: Page[] = [
   { id: "connectors", title: "Connectors", path: "/connectors", rail: "send", group: "Pipeline", key: "n", about: "sinks and sources, with their lag and errors", manual: "connectors" },
   { id: "consumers", title: "Consumers", path: "/consumers/", tabOf: "connectors", key: "u", about: "Kafka consumer groups and their lag", manual: "kafka#consumer-groups" },
   { id: "dead-letters", title: "Dead letters", path: "/dead-letters", rail: "dead", group: "Pipeline", key: "d", about: "rejected events, by reason", manual: "exploring#fix-dead-letters" },
-  { id: "alerts", title: "Alerts", path: "/alerts", rail: "bell", group: "Operations", key: "t", about: "what fires now, and who is notified", manual: "alerts" },
+  { id: "alerts", title: "Alerts", path: "/alerts/", rail: "bell", group: "Operations", key: "t", about: "what fires now, and who is notified", manual: "alerts" },
   { id: "cluster", title: "Cluster", path: "/cluster", rail: "cluster", group: "Operations", entry: "Server", key: "c", about: "nodes and shards", manual: "cluster" },
   { id: "boards", title: "Metrics", path: "/boards", tabOf: "cluster", key: "m", about: "the server's own metrics", manual: "monitoring" },
   { id: "settings", title: "Settings", path: "/settings", tabOf: "cluster", key: "e", about: "every setting and where it came from", manual: "configuration" },

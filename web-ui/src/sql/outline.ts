@@ -1,7 +1,7 @@
 // The parts of a SELECT over one stream or view, so that the page can filter it, add a trend, and link to its events.
 // Joins, unions and WITH have no outline.
 import { ident } from "../base/ident.ts";
-import { skipped, type Values, withLiterals } from "../sql/parameters.ts";
+import { skipped, type Values, withLiterals } from "./parameters.ts";
 
 export interface Outline {
   source: string;
@@ -25,7 +25,7 @@ function topLevel(sql: string): string {
 }
 
 // Cuts at the top level, and drops the comments around each part.
-function cut(sql: string, at: RegExp): string[] {
+export function cut(sql: string, at: RegExp): string[] {
   const flat = topLevel(sql).replace(/\b(between\b[^]*?)\band\b/gi, "$1___");
   let start = 0;
   return flat.split(at).flatMap((part, i) => {
@@ -33,8 +33,23 @@ function cut(sql: string, at: RegExp): string[] {
     return i % 2 ? [] : [sql.slice(from + part.length - part.trimStart().length, from + part.trimEnd().length)];
   });
 }
-const unquoted = (name: string) => name.replace(/^"([^]*)"$/, "$1").replaceAll('""', '"');
+export const unquoted = (name: string) => name.replace(/^"([^]*)"$/, "$1").replaceAll('""', '"');
 const hasOr = (sql: string) => /\bor\b/i.test(topLevel(sql));
+
+export const conjunctsOf = (sql: string) => (!sql ? [] : hasOr(sql) ? [sql] : cut(sql, /(\band\b)/i));
+
+// The text of a clause of the outermost SELECT, or "".
+export function clauseOf(sql: string, name: "group by" | "having" | "limit"): string {
+  const rest = cut(sql, new RegExp(`(\\b${name.replace(" ", "\\s+")}\\b)`, "i"))[1];
+  return rest ? cut(rest, /(\b(?:having|order\s+by|limit)\b|;)/i)[0]! : "";
+}
+
+// Whether an expression only counts or sums, so that it is zero where there are no rows.
+export function isCountOrSum(sql: string): boolean {
+  const flat = topLevel(sql);
+  if (/^round\(_*\)$/i.test(flat)) return isCountOrSum(cut(sql.slice(6, -1), /(,)/)[0]!);
+  return /^(count|count_if|approx_count_distinct|sum|total)\s*\(_*\)(\s*filter\s*\(_*\))?(\s*[*/]\s*[\d.]+)*$/i.test(flat);
+}
 
 export function outlineOf(sql: string): Outline | undefined {
   const flat = topLevel(sql).replace(/[\s;]+$/, "");
@@ -48,7 +63,7 @@ export function outlineOf(sql: string): Outline | undefined {
   });
   const own = { items, hasTail: tail !== undefined, itemsAt: [select.length] };
   const [source, where] = [sql.slice(fromAt, fromAt + from.length), sql.slice(whereAt, whereAt + filter.length)];
-  if (!source.startsWith("(")) return { ...own, source: unquoted(source), conditions: !where ? [] : hasOr(where) ? [where] : cut(where, /(\band\b)/i), where: [whereAt, whereAt + where.length] };
+  if (!source.startsWith("(")) return { ...own, source: unquoted(source), conditions: conjunctsOf(where), where: [whereAt, whereAt + where.length] };
   const inner = outlineOf(source.slice(1, -1)), shift = (at: number) => at + fromAt + 1;
   if (!inner || inner.hasTail || inner.itemsAt.length > 1 || where) return undefined;
   return { ...inner, ...own, items: [...items, ...inner.items], itemsAt: [select.length, shift(inner.itemsAt[0]!)], where: [shift(inner.where[0]), shift(inner.where[1])] };
@@ -60,7 +75,7 @@ export function withCondition(sql: string, condition: string): string {
   return `${sql.slice(0, start)}${!before ? "\nWHERE" : `${hasOr(before) ? `(${before})` : before}\n  AND`} ${condition}${sql.slice(end)}`;
 }
 
-const bare = (sql: string): string => (/^\(_*\)$/.test(topLevel(sql)) ? bare(sql.slice(1, -1).trim()) : sql);
+export const bare = (sql: string): string => (/^\(_*\)$/.test(topLevel(sql)) ? bare(sql.slice(1, -1).trim()) : sql);
 const rangedIn = (condition: string) => /^([^]+?)\s+BETWEEN :from AND :to$/i.exec(bare(condition))?.[1];
 // The time that the dashboard's range applies to.
 export const rangedTime = ({ conditions }: Outline) => conditions.map(rangedIn).find(Boolean);

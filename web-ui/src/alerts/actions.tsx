@@ -1,0 +1,58 @@
+// Silence, edit and drop, in the list of alerts and on an alert's screen.
+import { useSignal } from "@preact/signals";
+import * as f from "../base/format.ts";
+import { go, Link, sqlPath } from "../base/router.tsx";
+import { say } from "../base/say.ts";
+import { ident, quote, sql } from "../server/api.ts";
+import { may } from "../server/me.ts";
+import { validForm } from "../sql/form.ts";
+import { Danger } from "../ui/danger.tsx";
+import { Opener } from "../ui/form.tsx";
+import { AlertDialog } from "./editor.tsx";
+import { type Alert, titleOf } from "./model.ts";
+
+const silences = (prefix: string) => ["1h", "1d", "7d", "365d"].map((span) => <option key={span} value={prefix + span}>for {f.period(f.durationMs(span)!)}</option>);
+
+// `isMain`: editing is the main action of the screen.
+export function AlertActions({ of: a, isMain, reload }: { of: Alert; isMain?: boolean; reload: () => void }) {
+  const refusal = useSignal("");
+  if (!may("admin")) return null;
+  const run = async (statement: string) => {
+    await sql(statement);
+    say(`${statement}: done`);
+    reload();
+  };
+  // `choice` is a duration, with "all " before it for the whole alert.
+  const silence = (choice: string) => {
+    const span = choice.replace("all ", "");
+    refusal.value = "";
+    run(`SILENCE ALERT ${ident(a.name)}${a.object === null || span !== choice ? "" : ` ON ${quote(a.object)}`} FOR ${span}`).catch((e: Error) => (refusal.value = `Nothing was changed: ${e.message}`));
+  };
+  const form = a.clauses && validForm(a.clauses.query, a.clauses.form), look = isMain ? "small primary" : "small";
+  const drop = `DROP ALERT ${ident(a.name)}`;
+  return (
+    <div class="row alert-actions">
+      {a.silenced_until !== null ? <button type="button" class="button small" aria-label={`End silence of ${titleOf(a)}`} onClick={() => silence("0")}>End silence</button> : (
+        <select aria-label={`Silence ${titleOf(a)}`} value="" onChange={(e) => silence(e.currentTarget.value)}>
+          <option value="" disabled>Silence</option>
+          {silences("")}
+          {a.object !== null && <optgroup label="The whole alert">{silences("all ")}</optgroup>}
+        </select>
+      )}
+      {a.statement !== null && (
+        <>
+          {form ? <Opener label="Edit" name={`Edit ${a.name}`} class={look}>{(close) => <AlertDialog edited={a} done={reload} close={close} />}</Opener>
+            : <Link to={sqlPath(a.statement.replace("CREATE", "CREATE OR REPLACE"))} class={`button ${look}`} aria-label={`Edit ${a.name}`}>Edit</Link>}
+          <Opener label="Drop" name={`Drop ${a.name}`} class="small quiet">
+            {(close) => (
+              <Danger title={`Drop ${a.name}`} text={drop} name={a.name} verb="Drop" close={close} run={() => run(drop).then(() => go("/alerts", { replace: true }))}>
+                <p>If it is firing, its webhook is told that it has resolved.</p>
+              </Danger>
+            )}
+          </Opener>
+        </>
+      )}
+      {refusal.value && <p class="status err" role="alert">{refusal.value}</p>}
+    </div>
+  );
+}

@@ -1,0 +1,35 @@
+// Alerts as sys.alerts and sys.alert_firings have them.
+import type { Form } from "../sql/form.ts";
+import type { Tone } from "../ui/values.tsx";
+
+export interface Alert {
+  name: string;
+  object: string | null;
+  state: "ok" | "pending" | "firing";
+  since: string | null;
+  message: string | null;
+  connection: string | null;
+  silenced_until: string | null;
+  undelivered: number;
+  delivery_error: string | null;
+  about: string | null; // of a built-in alert, which has no statement
+  statement: string | null;
+  clauses: Clauses | null;
+  warnings?: string | null;
+}
+export interface Clauses {
+  query: string;
+  each: string[];
+  every: string;
+  for: string;
+  form: Form | null;
+}
+export interface Firing {
+  object: string | null;
+  from: number;
+  to: number | null; // null: it still fires
+}
+
+export const tones: Record<Alert["state"], Tone> = { ok: "ok", pending: "warn", firing: "err" };
+export const titleOf = (a: Alert) => (a.object === null ? a.name : `${a.name} ${a.object}`);
+export const alertPath = (name: string, object: string | null = null) => `/alerts/${encodeURIComponent(name)}${object === null ? "" : `?object=${encodeURIComponent(object)}`}`;

@@ -1,0 +1,71 @@
+// From a tile back to the chart builder, and from there into its dashboard again.
+import { useSignal } from "@preact/signals";
+import { durationMs } from "../base/format.ts";
+import { go, Link, query, streamPath } from "../base/router.tsx";
+import { get } from "../server/api.ts";
+import { checksumOf, type Form, validForm } from "../sql/form.ts";
+import { followingRange, namesIn, usesRange } from "../sql/parameters.ts";
+import { withFittingBuckets } from "./buckets.ts";
+import { draftOf } from "./draft.ts";
+import { filterableIn, withVariables } from "./filters.ts";
+import { change, type Dashboard, dashboardApi, dashboardPath, type Tile, usualRange, withSql, withTiles } from "./model.ts";
+
+// The builder's choices, by their names in its address. In a form, the second `measure` is `measure.2`.
+const choices = ["q", "where", "range", "from_ms", "to_ms", "metric", "kind", "measure", "share", "by", "bucket", "chart"];
+
+// `made`: choices that the address does not have, because they are defaults.
+export function formOfAddress(stream: string, made: Record<string, string[]>): Form {
+  const named = choices.flatMap((name) => (made[name] ?? query.value.getAll(name)).map((value, i) => [i === 0 ? name : `${name}.${i + 1}`, value] as const));
+  return { stream, ...Object.fromEntries(named) };
+}
+
+// Nothing: the tile was not made in the builder, or its SQL has changed since.
+export function builderPath(dashboard: string, tile: Tile, at: number): string | undefined {
+  const form = validForm(tile.sql, tile.form);
+  if (!form?.["stream"]) return undefined;
+  const chosen = Object.entries(form).map(([name, value]) => [name.split(".")[0]!, value]).filter(([name]) => choices.includes(name!));
+  return `${streamPath(form["stream"], "chart")}?${new URLSearchParams([...chosen, ["dashboard", dashboard], ["tile", `${at}.${form["checksum"]}`], ["back", String(query.value)]])}`;
+}
+
+// Gives the chart as a tile. With `age`, it covers that time instead of the chosen one.
+type Build = (age?: string) => Tile;
+
+// The tile keeps its size, its filters, and a title or a unit that somebody has typed.
+async function rebuilt(old: Tile, board: Dashboard, build: Build): Promise<Tile> {
+  const range = board.range ?? usualRange, next = build(usesRange(old.sql) ? usualRange : undefined);
+  const ranged = usesRange(old.sql) ? withFittingBuckets(followingRange(next.sql)?.sql ?? next.sql, durationMs(range)!) : next.sql;
+  const variables = board.variables?.filter((v) => namesIn(old.sql).includes(v.name)) ?? [];
+  const sql = withVariables(ranged, await filterableIn(ranged), variables);
+  const lost = variables.find((v) => !namesIn(sql).includes(v.name));
+  if (lost) throw new Error(`The tile would lose its filter ${lost.name}, because recent events lack that field. Edit its SQL instead.`);
+  const { unit, refresh, warn_above } = old.display ?? {};
+  const isSameValue = ["metric", "measure"].every((name) => old.form?.[name] === next.form?.[name]);
+  const display = { ...next.display, refresh, ...(isSameValue && { unit, warn_above }) };
+  return withSql({ ...next, title: old.title === old.form?.["title"] ? next.title : old.title, width: old.width, height: old.height, display }, sql);
+}
+
+// Takes the place of "Add to dashboard" while the address names a tile.
+export function SaveTile({ dashboard, build }: { dashboard: string; build: Build }) {
+  const failed = useSignal("");
+  const draft = draftOf(dashboard), choicesThere = query.value.get("back");
+  const back = dashboardPath(dashboard) + (choicesThere ? `?${choicesThere}` : "");
+  const [at = 0, checksum] = (query.value.get("tile") ?? "").split(".").map(Number);
+  const tileIn = ({ tiles }: Dashboard) => {
+    if (tiles[at] && Number(checksumOf(tiles[at].sql)) === checksum) return tiles[at];
+    throw new Error("This tile was changed or moved while you edited it. Cancel, and open it again.");
+  };
+  const save = async () => {
+    const board = draft.board ?? (await get<Dashboard>(dashboardApi(dashboard)));
+    const tile = await rebuilt(tileIn(board), board, build);
+    if (draft.board) draft.push(withTiles(board, at, tile));
+    else await change(dashboard, (now) => tileIn(now) && withTiles(now, at, tile));
+    go(back);
+  };
+  return (
+    <>
+      {failed.value ? <span class="status err" role="alert">{failed.value}</span> : <span class="dim">A tile of the dashboard {dashboard}</span>}
+      <Link class="button small" to={back}>Cancel</Link>
+      <button type="button" class="button small primary" onClick={() => save().catch((e: Error) => (failed.value = e.message))}>{draft.board ? "Apply to the tile" : "Save the tile"}</button>
+    </>
+  );
+}
