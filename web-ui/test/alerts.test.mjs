@@ -41,7 +41,7 @@ test("an alert is made from a sentence and its history; it fires, is silenced an
     await page.getByLabel("For", { exact: true }).selectOption("any time");
     await page.getByLabel("Name", { exact: true }).fill(name);
     await page.getByRole("button", { name: "Create the alert" }).click();
-    await until(() => texts.some((text) => text.startsWith(`[FIRING] ${name}: value=`)), `${name} fires`);
+    await until(() => texts.some((text) => text.startsWith(`[FIRING] ${name}: The sum of errors in the view errors_1m `)), `${name} fires`);
   };
   await watch(page, "view errors_1m");
   await page.getByLabel("Limit", { exact: true }).fill("5");
@@ -58,7 +58,7 @@ test("an alert is made from a sentence and its history; it fires, is silenced an
   await page.getByText("It would have fired once in the last 24 hours").waitFor();
   await looks(page, "alerts");
   await create("unusual");
-  assert.match(texts.at(-1), /last_week=1\.0$/);
+  assert.match(texts.at(-1), /last_week is 1\.0\.$/);
 
   await page.setViewportSize(narrow);
   const drop = await page.getByRole("button", { name: "Drop high" }).boundingBox();

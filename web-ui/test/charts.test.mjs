@@ -53,7 +53,9 @@ test("requests by status and their 95th percentile go on a dashboard with a filt
   await page.getByLabel("Filter it by the dashboard's region").uncheck();
   await click("Add");
 
-  await choose("region", "eu");
+  await click("region: All");
+  await page.getByLabel("eu", { exact: true }).check();
+  await page.keyboard.press("Escape");
   await reading(page, /^Web by status.*500 .*total 40/);
   await reading(page, /^p95 of duration_ms/);
   const count = page.getByRole("region", { name: "Web", exact: true });
@@ -87,7 +89,7 @@ test("requests by status and their 95th percentile go on a dashboard with a filt
   await page.mouse.click(xOf(box, spike + 15_000, from, to), box.y + box.height / 2);
   await page.locator(".tail-row:visible").first().waitFor();
   const address = new URL(page.url()).searchParams;
-  assert.deepEqual(address.getAll("where"), ["CAST(payload ->> '$.region' AS TEXT) = 'eu'", "payload ->> '$.status' = 500"]);
+  assert.deepEqual(address.getAll("where"), ["CAST(payload ->> '$.region' AS TEXT) IN ('eu')", "payload ->> '$.status' = 500"]);
   assert.equal(Number(address.get("to_ms")) - Number(address.get("from_ms")), 9_999);
   for (const row of await page.locator(".tail-row:visible").allTextContents()) assert.match(row, /500.*eu.*900/);
 
@@ -111,7 +113,7 @@ test("a number shows its change from the period before; edits can be undone, can
     for (const name of names) await page.getByRole("button", { name, exact: true }).click();
   };
   const shows = (count) => page.waitForFunction((n) => document.querySelectorAll(".board-tile").length === n, count);
-  await page.getByText(/▲ 50(\.0)? % vs\. previous.hour/).waitFor();
+  await page.getByText(/▲ 50% vs\. previous.hour/).waitFor();
   await click("Edit", "Edit One", "Remove");
   await shows(1);
   await looks(page, "dashboard-editing");
@@ -155,6 +157,7 @@ test("the builder charts the rate of an OTLP counter and a percentile of an OTLP
   await page.getByRole("dialog").getByRole("combobox").selectOption("New dashboard");
   for (const name of ["Add", "Edit", "Add filter"]) await page.getByRole("button", { name, exact: true }).click();
   await choose("Field", "http_route");
+  await page.getByLabel("Allow several values").uncheck();
   for (const name of ["Apply", "Save"]) await page.getByRole("button", { name, exact: true }).click();
   await choose("http_route", "/b");
   await reading(page, /^Rate of http.requests by http.route, [^:]*: \/b 2 \/s to 2 \/s/);

@@ -89,8 +89,9 @@ test("times are in the chosen zone, in summer and in winter", () => {
 
 test("units", () => {
   const f = (name, cases) => cases.forEach(([value, want]) => assert.equal(format[name](value), want, `${name}(${value})`));
-  f("count", [[0, "0"], [9999, "9,999"], [12_400, "12.4 k"], [3_200_000, "3.20 M"], [0.25, "0.250"], [null, "–"], [1e15, "1000 T"]]);
-  f("count", [[0.9994, "0.999"], [0.9999, "1.00"], [-0.9999, "-1.00"], [1, "1"], [1.001, "1.00"], [9.994, "9.99"], [9.999, "10.0"], [99.94, "99.9"], [99.97, "100"], [0.00049999, "5.0e-4"], [999_400, "999 k"], [999_999, "1 M"], [999.7, "1.00 k"]]);
+  f("count", [[0, "0"], [9999, "9,999"], [12_400, "12.4k"], [3_200_000, "3.20M"], [0.25, "0.250"], [null, "–"], [1e15, "1000T"]]);
+  f("count", [[0.9994, "0.999"], [0.9999, "1.00"], [-0.9999, "-1.00"], [1, "1"], [1.001, "1.00"], [9.994, "9.99"], [9.999, "10.0"], [99.94, "99.9"], [99.97, "100"], [0.00049999, "5.0e-4"], [999_400, "999k"], [999_999, "1M"], [999.7, "1,000"], [2040.3, "2,040"]]);
+  assert.deepEqual([0, 0.0123, 0.987, 12.54, 99.97, 100].map((n) => format.percent(n, 100)), ["0%", "0.012%", "0.99%", "12.5%", "99.97%", "100%"]);
   f("bytes", [[0, "0 B"], [1023, "1023 B"], [1024, "1 KiB"], [13_002_342, "12.4 MiB"], [undefined, "–"]]);
   f("seconds", [[0.00085, "850 µs"], [0.0125, "12.5 ms"], [1.2, "1.20 s"], [61, "1 m 01 s"], [11_040, "3 h 04 m"], [90_000, "1 d 01 h"], [99 * 86_400 + 82_800, "99 d 23 h"], [365_500_000, "4,230 d"]]);
   f("full", [[1234567, "1,234,567"], [new json.Exact("9223372036854775807"), "9,223,372,036,854,775,807"]]);
@@ -105,14 +106,32 @@ test("one of a thing is said in the singular, a rate is not a thing", () => {
   for (const [value, want] of [[0, "row changes"], [1, "row change"], ["1", "row change"], [1000, "row changes"]]) assert.equal(format.noun(value, "row changes"), want);
 });
 
+test("an axis gets the buckets that have no row", async () => {
+  const { linesOf, withGuessedTimes, withMissingTimes } = await load("ui/lines.ts");
+  assert.deepEqual(withMissingTimes([20, 50], 10, [5, 75]), [10, 20, 30, 40, 50, 60]);
+  assert.deepEqual(withMissingTimes([0, 4, 7], 3), [0, 4, 7], "a change of the clock is no gap");
+  assert.deepEqual(withMissingTimes([0, 1e9], 1), [0, 1, 1e9 - 1, 1e9]);
+  assert.deepEqual(withMissingTimes([Date.UTC(2026, 0), Date.UTC(2026, 3)], 0, undefined, 1), [0, 1, 2, 3].map((month) => Date.UTC(2026, month)));
+  assert.deepEqual(withGuessedTimes([0, 9, 20, 30, 500]), [0, 9, 20, 30, 40, 500]);
+  assert.deepEqual(linesOf([{ at: 0, label: "a", value: 1 }, { at: 2, label: "a", value: null }], [0, 1, 2], () => true).lines[0].values, [1, 0, null]);
+  const { isCountOrSum } = await load("sql/outline.ts");
+  assert.deepEqual(["count(*) FILTER (WHERE a)", "round(sum(a) / 60.0, 2)", "sum(a) / count(*)", "sum(count(*)) OVER ()", "avg(a)"].map(isCountOrSum), [true, true, false, false, false]);
+});
+
+test("tiles grow into the holes of their grid", async () => {
+  const { packed } = await load("dashboard/grid.ts");
+  assert.deepEqual(packed([[1, 1], [2, 2], [2, 2]], 4), [[0, 0, 2, 1], [0, 1, 2, 4], [2, 0, 4, 4]]);
+  assert.deepEqual(packed([[1, 1], [6, 2], [1, 1]], 2), [[0, 0, 1, 1], [1, 0, 3, 2], [0, 1, 1, 2]]);
+});
+
 test("an axis has one scale, and its currency in front", () => {
   for (const [ticks, unit, want] of [
-    [[0, 5000, 10_000, 15_000], "Sales", "0|5 k|10 k|15 k\nSales"],
+    [[0, 5000, 10_000, 15_000], "Sales", "0|5k|10k|15k\nSales"],
     [[0, 2500, 5000], "€", "0|2,500|€ 5,000"],
-    [[-500_000, 0, 500_000, 1_000_000], "$", "-0.5 M|0|0.5 M|$ 1.0 M"],
-    [[0, 0.25, 0.5], "%", "0|0.25|0.50 %"],
+    [[-500_000, 0, 500_000, 1_000_000], "$", "-0.5M|0|0.5M|$ 1.0M"],
+    [[0, 0.25, 0.5], "%", "0%|0.25%|0.50%"],
   ]) assert.equal(format.axisLabels(ticks, unit).join("|"), want);
-  assert.equal(format.withUnit(15_000, "€"), "€ 15 k");
+  assert.equal(format.withUnit(15_000, "€"), "€ 15k");
 });
 
 test("only a tile's own parameters are bound, and only a plain range follows the dashboard", async () => {

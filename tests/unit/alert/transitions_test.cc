@@ -26,6 +26,19 @@ bool says(const Message& message, const std::string& part) {
     return message.body.find(part) != std::string::npos;
 }
 
+TEST_CASE("an alert keeps its newest firings for 30 days") {
+    State state;
+    for (std::int64_t at_ms = 10'000; at_ms <= 600'000; at_ms += 10'000) {
+        check_at(state, at_ms, {{"", "n=1"}});
+        check_at(state, at_ms + 1000, {{"", "n=1"}});
+        check_at(state, at_ms + 2000, {});
+    }
+    CHECK(std::ssize(state.past) == past_firings_max);
+    check_at(state, 602'000 + past_firing_age_ms_max, {});
+    REQUIRE(state.past.size() == 1);
+    CHECK(state.past[0].since_ms == 600'000);
+}
+
 TEST_CASE("an alert fires when it was found without a break for FOR, and says so once") {
     State state;
     check_at(state, 1000, {{"", "n=1"}});

@@ -8,12 +8,13 @@ import { AddToDashboard } from "../dashboard/add.tsx";
 import { autoMark, bucketFor, buckets } from "../dashboard/buckets.ts";
 import { showEvents } from "../dashboard/events.ts";
 import { ranges } from "../dashboard/model.ts";
-import { formOfAddress, SaveTile } from "../dashboard/rebuild.tsx";
+import { filterText, formOfAddress } from "../dashboard/origin.ts";
+import { SaveTile } from "../dashboard/rebuild.tsx";
 import { answerIn } from "../dashboard/tile.tsx";
 import { hasEventDays } from "../events/cells.ts";
 import { type Field, literal, measuresOf } from "../events/fields.ts";
 import { memberFields } from "../events/load-fields.ts";
-import { ageNow, chips, eventsName, eventTimeSql, filterOf, isNarrowed, narrow, rangeSql, timeLiteral, timeNow, whereOf, words } from "../events/scope.ts";
+import { ageNow, eventsName, eventTimeSql, filterOf, isNarrowed, narrow, rangeSql, timeLiteral, timeNow, whereOf } from "../events/scope.ts";
 import { filterSql } from "../events/search.ts";
 import { timeSql } from "../events/statements.ts";
 import { answerTo, ident, sql, useResource } from "../server/api.ts";
@@ -132,9 +133,8 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   const status = fields.find((field) => /(^|[._])status(_?code)?$/i.test(field.name) && field.kind === "number");
   const hasShare = measures.some((m) => m.how === "share");
   const part = asked("share") || (status ? `${status.name}:>=500` : fields.some((field) => field.isLevel) ? "level:>=error" : "");
-  const filter = [words(), ...chips().map((chip) => fields.reduce((text, field) => text.replaceAll(field.sql, () => field.name), chip))].filter(Boolean).join(", ");
   const planOf = (age: string | undefined): Plan => ({
-    stream: eventsName(info), time, metric, measures, by, filter,
+    stream: eventsName(info), time, metric, measures, by, filter: filterText(fields),
     share: { words: part, sql: part ? filterSql(part, fields) : "true" },
     conditions: [...(age ? [`${time} >= ago('${age}')`] : rangeSql(info, time)), ...(metric ? pointsOf(metric) : []), ...filterOf(searched)],
     since: age ? `ago('${age}')` : timeLiteral(timeNow("from_ms") ?? 0),

@@ -1,31 +1,14 @@
-// From a tile back to the chart builder, and from there into its dashboard again.
+// Saves what the chart builder shows into the tile that it was opened from.
 import { useSignal } from "@preact/signals";
 import { durationMs } from "../base/format.ts";
-import { go, Link, query, streamPath } from "../base/router.tsx";
+import { go, Link, query } from "../base/router.tsx";
 import { get } from "../server/api.ts";
-import { checksumOf, type Form, validForm } from "../sql/form.ts";
+import { checksumOf } from "../sql/form.ts";
 import { followingRange, namesIn, usesRange } from "../sql/parameters.ts";
 import { withFittingBuckets } from "./buckets.ts";
 import { draftOf } from "./draft.ts";
 import { filterableIn, withVariables } from "./filters.ts";
 import { change, type Dashboard, dashboardApi, dashboardPath, type Tile, usualRange, withSql, withTiles } from "./model.ts";
-
-// The builder's choices, by their names in its address. In a form, the second `measure` is `measure.2`.
-const choices = ["q", "where", "range", "from_ms", "to_ms", "metric", "kind", "measure", "share", "by", "bucket", "chart"];
-
-// `made`: choices that the address does not have, because they are defaults.
-export function formOfAddress(stream: string, made: Record<string, string[]>): Form {
-  const named = choices.flatMap((name) => (made[name] ?? query.value.getAll(name)).map((value, i) => [i === 0 ? name : `${name}.${i + 1}`, value] as const));
-  return { stream, ...Object.fromEntries(named) };
-}
-
-// Nothing: the tile was not made in the builder, or its SQL has changed since.
-export function builderPath(dashboard: string, tile: Tile, at: number): string | undefined {
-  const form = validForm(tile.sql, tile.form);
-  if (!form?.["stream"]) return undefined;
-  const chosen = Object.entries(form).map(([name, value]) => [name.split(".")[0]!, value]).filter(([name]) => choices.includes(name!));
-  return `${streamPath(form["stream"], "chart")}?${new URLSearchParams([...chosen, ["dashboard", dashboard], ["tile", `${at}.${form["checksum"]}`], ["back", String(query.value)]])}`;
-}
 
 // Gives the chart as a tile. With `age`, it covers that time instead of the chosen one.
 type Build = (age?: string) => Tile;

@@ -13,7 +13,7 @@ import { draftOf } from "../dashboard/draft.ts";
 import { exploringOf } from "../dashboard/exploring.tsx";
 import { Handle } from "../dashboard/handle.tsx";
 import { columnsOf, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, sharedApi, type Tile, withTileMoved, zoneOf } from "../dashboard/model.ts";
-import { builderPath } from "../dashboard/rebuild.tsx";
+import { builderPath } from "../dashboard/origin.ts";
 import { Board, TileBox, useNow } from "../dashboard/tile.tsx";
 import { answerTo, get, node, text, useResource } from "../server/api.ts";
 import { may } from "../server/me.ts";

@@ -231,8 +231,8 @@ export function useResource<T>(load: (signal: AbortSignal) => Promise<T> | undef
   const loading = useSignal(false);
   const again = useSignal(0);
   useEffectAtOnce(() => {
-    again.value;
-    apiKey.value;
+    void again.value;
+    void apiKey.value;
     const abort = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
     let failures = 0;

@@ -4,6 +4,7 @@ import { shownZone } from "../base/calendar.ts";
 import { durationMs } from "../base/format.ts";
 import { go, query, sqlPath } from "../base/router.tsx";
 import { ranges } from "../dashboard/model.ts";
+import { filterText, formOfAddress } from "../dashboard/origin.ts";
 import type { Field } from "../events/fields.ts";
 import { ageNow, allOf, chips, eventsName, eventTimeSql, filterOf, isNarrowed, rangeSql, shownOf, sortOf, whereOf, words } from "../events/scope.ts";
 import { chartSql, events, fieldItem } from "../events/statements.ts";
@@ -12,6 +13,7 @@ import { ident } from "../server/api.ts";
 import { may } from "../server/me.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { serverNow } from "../server/views.ts";
+import { formFor } from "../sql/form.ts";
 import { Dropdown } from "../ui/dropdown.tsx";
 import { Icon, type IconName } from "../ui/icons.tsx";
 import type { Counts } from "./histogram.tsx";
@@ -33,7 +35,8 @@ function tileOf(info: StreamInfo, fields: Field[], counts: Counts | undefined) {
   const spanMs = age ? durationMs(age)! : counts ? counts.to - counts.from : Infinity;
   const by = level && { ...level, name: "level" };
   const sql = chartSql(eventsName(info), where, time, Math.max(spanMs, 10_000), by, events, counts?.hasDays ? undefined : shownZone());
-  return { title: `${info.name}${words() && `: ${words()}`}`.slice(0, 200), sql, width: 2, display: { chart: "columns" as const } };
+  const title = `${info.name}${filterText(fields) && `: ${filterText(fields)}`}`.slice(0, 200);
+  return { title, sql, form: formFor(sql, { ...formOfAddress(info.name, { measure: ["events"], by: by ? [by.name] : [] }), title }), width: 2, display: { chart: "columns" as const } };
 }
 
 export function Actions({ info, fields, counts }: { info: StreamInfo; fields: Field[]; counts: Counts | undefined }) {

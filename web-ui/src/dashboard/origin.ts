@@ -1,0 +1,26 @@
+// A tile's form is the address of the chart that it was made from.
+import { query, streamPath } from "../base/router.tsx";
+import type { Field } from "../events/fields.ts";
+import { chips, words } from "../events/scope.ts";
+import { type Form, validForm } from "../sql/form.ts";
+import type { Tile } from "./model.ts";
+
+// The builder's choices, by their names in its address. In a form, the second `measure` is `measure.2`.
+const choices = ["q", "where", "range", "from_ms", "to_ms", "metric", "kind", "measure", "share", "by", "bucket", "chart"];
+
+// `made`: choices that the address does not have, because they are defaults.
+export function formOfAddress(stream: string, made: Record<string, string[]>): Form {
+  const named = choices.flatMap((name) => (made[name] ?? query.value.getAll(name)).map((value, i) => [i === 0 ? name : `${name}.${i + 1}`, value] as const));
+  return { stream, ...Object.fromEntries(named) };
+}
+
+// Nothing: the tile was not made in the builder, or its SQL has changed since.
+export function builderPath(dashboard: string, tile: Tile, at: number): string | undefined {
+  const form = validForm(tile.sql, tile.form);
+  if (!form?.["stream"]) return undefined;
+  const chosen = Object.entries(form).map(([name, value]) => [name.split(".")[0]!, value]).filter(([name]) => choices.includes(name!));
+  return `${streamPath(form["stream"], "chart")}?${new URLSearchParams([...chosen, ["dashboard", dashboard], ["tile", `${at}.${form["checksum"]}`], ["back", String(query.value)]])}`;
+}
+
+// The filter of the address, for a title.
+export const filterText = (fields: Field[]) => [words(), ...chips().map((chip) => fields.reduce((text, field) => text.replaceAll(field.sql, () => field.name), chip))].filter(Boolean).join(", ");
