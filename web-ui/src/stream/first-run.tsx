@@ -15,7 +15,7 @@ import { Later } from "./later.tsx";
 export function useFirstRun(all: { name: string }[] | undefined) {
   const waits = useRef(false);
   const left = useSignal(0);
-  left.value;
+  void left.value;
   if (all?.length === 0) waits.current = true;
   const leave = () => {
     waits.current = false;
