@@ -255,7 +255,9 @@ Status CatalogReader::explain_rows(ObjectId id, const sql::CreateView& view, std
     lines.push_back(key.empty() ? "at most one row" : "one row for each (" + key + ")");
     for (const OwnedRow& row :
          TRY(select_rows(reader_, "SELECT row_count, open_groups FROM main._views WHERE view = ?1", {id_value(id)})))
-        lines.push_back(concat("rows: ", row[0].integer, "; its steps keep ", row[1].integer, " rows and values"));
+        lines.push_back(
+            concat("rows: ", row[0].integer,
+                   view.is_refreshed() ? "" : concat("; its steps keep ", row[1].integer, " rows and values")));
     for (const OwnedRow& row :
          TRY(select_rows(reader_, "SELECT changes, rows FROM main._costs WHERE view = ?1", {id_value(id)})))
         lines.push_back(

@@ -15,6 +15,7 @@
 #include "statement/detail/path_changes.h"
 #include "statement/detail/pipeline.h"
 #include "statement/detail/placement.h"
+#include "statement/detail/refreshed_views.h"
 #include "statement/detail/retyping.h"
 #include "statement/detail/run.h"
 #include "statement/detail/saved.h"
@@ -268,6 +269,8 @@ class Planner {
         }
         fate = TRY(row_fate(*context_.catalog.snapshot(), past_of_, parsed));
         Outcome outcome = std::visit([&run](const auto& one) { return perform(run, one); }, parsed);
+        if (!outcome.summary && std::holds_alternative<sql::CreateView>(parsed))
+            return with_refresh_advice(context_, caller_, proposal.statement, outcome.summary.error());
         // The trial has no events or rows to count.
         if (outcome.summary && outcome.has_changed)
             warn_of_wait({running_, caller_, request, none}, *context_.catalog.snapshot(), parsed,
@@ -519,11 +522,21 @@ class Planner {
     std::vector<PlanStep> steps_, undroppable_;
 };
 
+Result<std::vector<PipelineObject>> listed_with_advice(const Context& context, const auth::Caller& caller,
+                                                       std::string_view script) {
+    auto listed = listed_objects(script);
+    if (listed) return listed;
+    for (const sql::ScriptStatement& one : sql::statements_of(script))
+        if (std::cmp_less_equal(one.position, listed.error().position) && !sql::parse_whole(std::string(one.text)))
+            return with_refresh_advice(context, caller, one.text, listed.error());
+    return listed;
+}
+
 }  // namespace
 
 Result<std::vector<PlanStep>> make_plan(const Context& context, const auth::Caller& caller,
                                         const PlanRequest& request) {
-    std::vector<PipelineObject> listed = TRY(listed_objects(request.script));
+    std::vector<PipelineObject> listed = TRY(listed_with_advice(context, caller, request.script));
     const std::vector<PipelineObject> saved = take_saved(listed);
     TRY(check_ready(context));
     TRY(check_disk_space(context));

@@ -96,6 +96,16 @@ function Numbers({ s }: { s: Standing }) {
   const v = s.view;
   const is = standing(v);
   const mark = f.millis(s.holder?.watermark);
+  const refreshed = f.millis(v.refreshed_at);
+  if (refreshed !== undefined) {
+    return (
+      <div class="tiles many">
+        <Tile name="State" value={is.word} note="refreshed on a schedule" tone={is.tone === "ok" ? "" : is.tone} />
+        <Tile name="Rows" value={f.count(v.rows)} note="of the last refresh" />
+        <Tile name="Last refresh" value={f.ago(refreshed, serverNow())} note={`took ${f.seconds(Number(v.refresh_ms) / 1000)}`} />
+      </div>
+    );
+  }
   const silent = s.marks.some((m) => m.watermark !== null) ? s.marks.filter((m) => m.watermark === null).length : 0;
   return (
     <div class="tiles many">

@@ -18,6 +18,8 @@ export interface ViewInfo {
   overflows?: f.Num; // DECIMAL results that became NULL
   expensive_changes?: f.Num; // that visited more than 1,000 rows each
   expensive_rows?: f.Num;
+  refreshed_at?: string | null; // with REFRESH EVERY: when the run began whose rows it has
+  refresh_ms?: f.Num;
   limit_used?: number | null; // 0 to 1; null: it keeps no state
   nearest_limit?: string | null; // such as "10,000,000 keys"
   windows?: string | null; // tumble, hop or session; null: it has no window

@@ -14,17 +14,17 @@ namespace {
 constexpr std::size_t named_max = 8;
 
 constexpr auto keywords = std::to_array<std::string_view>(
-    {"ADD",       "ALL",     "ALTER",   "AND",          "AS",         "ASC",     "BETWEEN",    "BY",       "CASCADE",
-     "CASE",      "CAST",    "CHANGES", "CHECK",        "COLUMN",     "COUNT",   "CREATE",     "CROSS",    "DEAD",
-     "DEDUP",     "DEFAULT", "DELAY",   "DESC",         "DISTINCT",   "DROP",    "EACH",       "ELSE",     "EMIT",
-     "END",       "ERROR",   "EVENT",   "EVERY",        "EXCEPT",     "EXISTS",  "EXPLAIN",    "FILTER",   "FINAL",
-     "FLUSH",     "FROM",    "FUTURE",  "GROUP",        "HAVING",     "HEALTH",  "HOP",        "IDLE",     "IF",
-     "IN",        "INNER",   "INTEGER", "INTERSECT",    "IS",         "JOIN",    "KEY",        "LATENESS", "LEFT",
-     "LETTER",    "LIKE",    "LIMIT",   "MATERIALIZED", "MAX",        "NONE",    "NOT",        "NOW",      "NULL",
-     "OFFSET",    "ON",      "OR",      "ORDER",        "PARTITIONS", "REAL",    "REJECT",     "REPLACE",  "RETAIN",
-     "SELECT",    "SESSION", "SET",     "SHOW",         "STREAM",     "STREAMS", "TEXT",       "THEN",     "TIME",
-     "TIMESTAMP", "TUMBLE",  "UNION",   "USING",        "VIEW",       "VIEWS",   "WATERMARKS", "WHEN",     "WHERE",
-     "WITH",      "WITHIN",  "ZONE"});
+    {"ADD",    "ALL",       "ALTER",   "AND",          "AS",         "ASC",    "BETWEEN", "BY",         "CASCADE",
+     "CASE",   "CAST",      "CHANGES", "CHECK",        "COLUMN",     "COUNT",  "CREATE",  "CROSS",      "DEAD",
+     "DEDUP",  "DEFAULT",   "DELAY",   "DESC",         "DISTINCT",   "DROP",   "EACH",    "ELSE",       "EMIT",
+     "END",    "ERROR",     "EVENT",   "EVERY",        "EXCEPT",     "EXISTS", "EXPLAIN", "FILTER",     "FINAL",
+     "FLUSH",  "FROM",      "FUTURE",  "GROUP",        "HAVING",     "HEALTH", "HOP",     "IDLE",       "IF",
+     "IN",     "INNER",     "INTEGER", "INTERSECT",    "IS",         "JOIN",   "KEY",     "LATENESS",   "LEFT",
+     "LETTER", "LIKE",      "LIMIT",   "MATERIALIZED", "MAX",        "NONE",   "NOT",     "NOW",        "NULL",
+     "OFFSET", "ON",        "OR",      "ORDER",        "PARTITIONS", "REAL",   "REFRESH", "REJECT",     "REPLACE",
+     "RETAIN", "SELECT",    "SESSION", "SET",          "SHOW",       "STREAM", "STREAMS", "TEXT",       "THEN",
+     "TIME",   "TIMESTAMP", "TUMBLE",  "UNION",        "USING",      "VIEW",   "VIEWS",   "WATERMARKS", "WHEN",
+     "WHERE",  "WITH",      "WITHIN",  "ZONE"});
 constexpr auto hidden_columns =
     std::to_array<std::string_view>({"_append_time", "_headers", "_key", "_offset", "_partition", "_value"});
 // Behind these stands a table.

@@ -273,9 +273,15 @@ class DeleteUndo {
             undo_.risks.push_back(concat("these flows will count the events a second time: ", join_with(twice, ", ")));
     }
 
+    static bool is_refreshed(const LiveShard::Object& flow) {
+        if (flow.type != NameType::view) return false;
+        const auto view = sql::stored_view(flow.statement);
+        return view && view.value().is_refreshed();
+    }
+
     bool still_counts(const LiveShard::Object& flow, bool has_source_twice) const {
         if (undo_.reached && undo_.reached->contains(flow.id)) return false;
-        if (undo_.past.loses_deleted_events(flow.id)) return has_source_twice;
+        if (is_refreshed(flow) || undo_.past.loses_deleted_events(flow.id)) return has_source_twice;
         // A view that was built after the DELETE has never seen them.
         const auto later =
             std::ranges::upper_bound(undo_.live.deletions, undo_.past.moment(), {}, &LiveShard::Deletion::index);
@@ -286,6 +292,7 @@ class DeleteUndo {
 
     std::string note_of(const LiveShard::Object& flow, bool is_twice) const {
         if (flow.type == NameType::table) return "it applies these events again";
+        if (is_refreshed(flow)) return "its next refresh reads these events";
         if (!is_twice) return "it takes these events as new ones, so closed windows do not get them";
         const char* const unless = undo_.reached ? "" : ", unless a DELETE with CASCADE had reached it";
         if (flow.type == NameType::stream) return concat("it gets these events a second time", unless);
