@@ -1,7 +1,7 @@
 // Silence, edit and drop, in the list of alerts and on an alert's screen.
 import { useSignal } from "@preact/signals";
 import * as f from "../base/format.ts";
-import { go, Link, sqlPath } from "../base/router.tsx";
+import { go, Link, query, setQuery, sqlPath } from "../base/router.tsx";
 import { say } from "../base/say.ts";
 import { ident, quote, sql } from "../server/api.ts";
 import { may } from "../server/me.ts";
@@ -9,11 +9,11 @@ import { validForm } from "../sql/form.ts";
 import { Danger } from "../ui/danger.tsx";
 import { Opener } from "../ui/form.tsx";
 import { AlertDialog } from "./editor.tsx";
-import { type Alert, titleOf } from "./model.ts";
+import { type Alert, alertPath, titleOf } from "./model.ts";
 
 const silences = (prefix: string) => ["1h", "1d", "7d", "365d"].map((span) => <option key={span} value={prefix + span}>for {f.period(f.durationMs(span)!)}</option>);
 
-// `isMain`: editing is the main action of the screen.
+// `isMain`: this is the alert's own screen. Only that has the form, because a row of the list goes when it resolves.
 export function AlertActions({ of: a, isMain, reload }: { of: Alert; isMain?: boolean; reload: () => void }) {
   const refusal = useSignal("");
   if (!may("admin")) return null;
@@ -28,7 +28,7 @@ export function AlertActions({ of: a, isMain, reload }: { of: Alert; isMain?: bo
     refusal.value = "";
     run(`SILENCE ALERT ${ident(a.name)}${a.object === null || span !== choice ? "" : ` ON ${quote(a.object)}`} FOR ${span}`).catch((e: Error) => (refusal.value = `Nothing was changed: ${e.message}`));
   };
-  const form = a.clauses && validForm(a.clauses.query, a.clauses.form), look = isMain ? "small primary" : "small";
+  const form = a.clauses && validForm(a.clauses.query, a.clauses.form);
   const drop = `DROP ALERT ${ident(a.name)}`;
   return (
     <div class="row alert-actions">
@@ -41,8 +41,8 @@ export function AlertActions({ of: a, isMain, reload }: { of: Alert; isMain?: bo
       )}
       {a.statement !== null && (
         <>
-          {form ? <Opener label="Edit" name={`Edit ${a.name}`} class={look}>{(close) => <AlertDialog edited={a} done={reload} close={close} />}</Opener>
-            : <Link to={sqlPath(a.statement.replace("CREATE", "CREATE OR REPLACE"))} class={`button ${look}`} aria-label={`Edit ${a.name}`}>Edit</Link>}
+          <Link to={form ? alertPath(a.name, a.object, { edit: "1" }) : sqlPath(a.statement.replace("CREATE", "CREATE OR REPLACE"))} class={`button small ${isMain ? "primary" : ""}`} aria-label={`Edit ${a.name}`}>Edit</Link>
+          {form && isMain && query.value.has("edit") && <AlertDialog edited={a} done={reload} close={() => setQuery({ edit: undefined })} />}
           <Opener label="Drop" name={`Drop ${a.name}`} class="small quiet">
             {(close) => (
               <Danger title={`Drop ${a.name}`} text={drop} name={a.name} verb="Drop" close={close} run={() => run(drop).then(() => go("/alerts", { replace: true }))}>

@@ -32,4 +32,7 @@ export interface Firing {
 
 export const tones: Record<Alert["state"], Tone> = { ok: "ok", pending: "warn", firing: "err" };
 export const titleOf = (a: Alert) => (a.object === null ? a.name : `${a.name} ${a.object}`);
-export const alertPath = (name: string, object: string | null = null) => `/alerts/${encodeURIComponent(name)}${object === null ? "" : `?object=${encodeURIComponent(object)}`}`;
+export function alertPath(name: string, object: string | null = null, more: Record<string, string> = {}): string {
+  const search = String(new URLSearchParams({ ...(object !== null && { object }), ...more }));
+  return `/alerts/${encodeURIComponent(name)}${search && `?${search}`}`;
+}

@@ -148,7 +148,7 @@ function Causes({ of: w, object, firing }: { of: Watched; object: string | null;
 
 function Firings({ name, firings, leadsToEvents }: { name: string; firings: Firing[]; leadsToEvents: boolean }) {
   const hasObjects = firings.some((one) => one.object !== null);
-  const pathOf = ({ object, from }: Firing) => `${alertPath(name, object)}${object === null ? "?" : "&"}fired=${from}`;
+  const pathOf = ({ object, from }: Firing) => alertPath(name, object, { fired: String(from) });
   return (
     <section class="panel" aria-label="When it fired">
       <div class="panel-head"><h2>When it fired</h2>{firings.length > firingsShown && <span class="dim">{f.full(firings.length - firingsShown)} more</span>}</div>

@@ -197,12 +197,13 @@ function Built({ info, fields, found }: Props & { found: Found }) {
 
 function Preview({ statement, display, title, zone, span }: { statement: string; display: Display; title: string; zone: string | undefined; span: () => Asked["span"] }) {
   const result = useResource(async (signal) => {
-    const { columns, rows, truncated } = answerIn(await answerTo(statement, { zone, signal }));
+    const { columns, rows, truncated, warnings } = answerIn(await answerTo(statement, { zone, signal }));
     const roles = rolesOf(columns, rows, display);
-    return { truncated, count: rows.length, drawn: roles.y.length > 0 ? draw(columns, rows, roles, display, 12, { sql: statement, truncated, span: span() }) : undefined };
+    return { truncated, warnings, count: rows.length, drawn: roles.y.length > 0 ? draw(columns, rows, roles, display, 12, { sql: statement, truncated, span: span() }) : undefined };
   }, 30_000);
   return (
     <div class="builder-chart">
+      {result.data.value?.warnings?.map((warning) => <p key={warning} class="status warn pad">{warning}</p>)}
       <Shown of={result} what="The chart">
         {({ drawn, truncated, count }) => !drawn ? <Empty title="There is nothing to chart" icon="metrics"><p>Choose a longer time range, or change the filter.</p></Empty> : (
           <>

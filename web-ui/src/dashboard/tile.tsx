@@ -24,6 +24,7 @@ export interface Answer {
   rows: string[];
   truncated: boolean;
   unhealthy?: string | undefined; // why the rows are not current
+  warnings?: string[];
   tookMs: number;
 }
 
@@ -31,7 +32,7 @@ export function answerIn(response: string): Answer {
   const answer: Answer = { columns: [], rows: [], truncated: false, tookMs: 0 };
   const reader = new AnswerReader(answer.rows, (head) => (answer.columns = apart(head)));
   reader.take(response, true);
-  return { ...answer, truncated: reader.end?.truncated ?? false, unhealthy: reader.end?.health && reader.end.warnings?.[0] };
+  return { ...answer, truncated: reader.end?.truncated ?? false, warnings: reader.end?.warnings, unhealthy: reader.end?.health && reader.end.warnings?.[0] };
 }
 
 // What needs the tile's SQL and a key. A shared link and an embedded dashboard have none of it.
