@@ -14,10 +14,11 @@
 namespace weir::query {
 namespace {
 
-// Whether equal arguments give equal results throughout a query. With two arguments, min() and max() do.
+// Whether equal arguments give equal results throughout a query. With two arguments, min() and max() do. subtype()
+// and match() do not depend on values alone.
 bool is_stable_scalar(std::string_view name) {
     const types::Function* function = types::find_function(name, 2);
-    return function != nullptr && function->kind == types::Kind::scalar && function->flows != types::Flows::never &&
+    return function != nullptr && function->kind == types::Kind::scalar && name != "subtype" && name != "match" &&
            function->flows != types::Flows::chance;
 }
 

@@ -9,6 +9,7 @@
 #include "sql/detail/scan_terms.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
+#include "types/functions.h"
 #include "types/words.h"
 
 #include <algorithm>
@@ -24,6 +25,65 @@ namespace {
 constexpr std::size_t pushed_scans_max = 16;
 constexpr std::size_t pushed_tokens_max = 4'000;  // planning takes quadratic time in places
 constexpr std::size_t pushed_outputs_max = 200;
+
+// SQLite marks the result of a JSON function, and a function that builds JSON quotes the arguments without that mark.
+// A column of a scan cannot carry it.
+const types::Function* function_called_by(const syntax::Expr& node) {
+    return node.kind == syntax::Kind::call ? types::find_function(node.text, node.args.size()) : nullptr;
+}
+
+bool reads_json_mark(const syntax::Expr& node, std::size_t argument) {
+    const types::Function* function = function_called_by(node);
+    return function != nullptr &&
+           (function->parameters.at(argument) == types::Takes::json_value || node.text == "subtype");
+}
+
+bool makes_json_mark(const syntax::Expr& node) {
+    const types::Function* function = function_called_by(node);
+    return function != nullptr && function->kind == types::Kind::scalar && function->gives.type == types::Type::json;
+}
+
+// `is_marked` judges columns and subqueries.
+bool may_have_json_mark(const syntax::Expr& value, const std::function<bool(const syntax::Expr&)>& is_marked) {
+    bool may_have = false;
+    walk(value, [&](const syntax::Expr& part) {
+        const types::Function* function = function_called_by(part);
+        const types::Type type = function == nullptr ? types::Type::any : function->gives.type;
+        may_have = may_have || type == types::Type::json || part.is(syntax::Op::member) ||
+                   part.is_call("json_extract") || part.is_call("weir_json_value") ||
+                   ((part.kind == syntax::Kind::column || part.query != nullptr) && is_marked(part));
+        return type == types::Type::any && !part.is(syntax::Op::member_value);
+    });
+    return may_have;
+}
+
+// Whether every mark that is read comes straight from a call, which ScanPlanner::rewrite_inside() leaves in its place.
+bool keeps_json_marks(const syntax::Tree& tree, const syntax::Query& root) {
+    const auto may_be_marked_item = [&](const syntax::Expr& name) {
+        for (const syntax::Select& select : tree.selects) {
+            const bool is_around = select.span.first <= name.token && name.token < select.span.last;
+            if (!is_around && std::ranges::count(root.selects, &select) > 0 &&
+                name.token < root.selects.back()->span.last)
+                continue;
+            for (const syntax::Item& item : select.items) {
+                const bool is_named = item.alias && !name.path.empty() && same_word(*item.alias, name.path.back().text);
+                if (item.value != nullptr && (is_named || !is_around) &&
+                    may_have_json_mark(*item.value, [](const syntax::Expr&) { return false; }))
+                    return true;
+            }
+        }
+        return false;
+    };
+    for (const syntax::Expr& call : tree.exprs) {
+        for (std::size_t i = 0; i < call.args.size(); ++i) {
+            // A scan passes the values of json_group_object() through a subquery.
+            const bool stays = makes_json_mark(call.args[i]->bare()) && !call.is_call("json_group_object");
+            if (reads_json_mark(call, i) && !stays && may_have_json_mark(*call.args[i], may_be_marked_item))
+                return false;
+        }
+    }
+    return true;
+}
 
 // A join finds a stream's rows by an expression if that is a column of its table. So `own = other` gets `AND other =
 // key` behind it. The key is NUMERIC, so it equals whatever the expression equals, and more; the original decides.
@@ -428,8 +488,12 @@ class ScanPlanner {
         return rewrite_inside(node);
     }
     bool rewrite_inside(ScanNode node) {
-        return std::ranges::all_of(operands_of(node), [this](ScanNode child) { return rewrite(child); }) &&
-               (node->filter == nullptr || rewrite(scan_node(node->filter)));
+        const std::vector<ScanNode> sides = operands_of(node);
+        for (std::size_t i = 0; i < sides.size(); ++i) {
+            const bool stays = reads_json_mark(*node, i) && makes_json_mark(*sides[i]);
+            if (!(stays ? rewrite_inside(sides[i]) : rewrite(sides[i]))) return false;
+        }
+        return node->filter == nullptr || rewrite(scan_node(node->filter));
     }
 
     bool rewrite_aggregate(ScanNode node) {
@@ -600,17 +664,12 @@ void drop_unread_stars(const syntax::Tree& tree, std::vector<Edit>& edits) {
 }
 
 bool allows_pushdown(const std::vector<Token>& tokens) {
-    // Functions that build JSON ask whether an argument came from a JSON function, which a column cannot tell them.
-    constexpr std::string_view json_readers = "json_extract json_type json_valid json_array_length json_each";
-    std::size_t makers = 0, sources = 0;
     for (const Token& token : tokens) {
         const std::string name = token.is_name() ? lower_ascii(token_value(token)) : "";
         if (token.is_word("indexed") || token.is_word("explain") || name.starts_with(pushed_prefix)) return false;
         if (name == "rowid" || name == "_rowid_" || name == "oid") return false;
-        if (name.starts_with("json") && !types::has_word(json_readers, name)) ++makers;
-        if (token.is("->") || name == "json_extract") ++sources;
     }
-    return tokens.size() <= pushed_tokens_max && (makers == 0 || makers + sources == 1);
+    return tokens.size() <= pushed_tokens_max;
 }
 
 }  // namespace
@@ -623,6 +682,7 @@ std::optional<Pushdown> push_down(const std::string& sql, const PushdownCatalog&
         keep_names(tree, numbers);
         return push_down(apply_edits(sql, 0, sql.size(), numbers).sql, catalog);  // once: all have numbers then
     }
+    if (!keeps_json_marks(tree, *parsed.value().root)) return std::nullopt;
     const QueryNames names(tree, *parsed.value().root, catalog.find);
     PushedStatement statement{sql, tree, *parsed.value().root, catalog, names};
     SubqueryPlanner subqueries(statement);
