@@ -319,7 +319,9 @@ void Node::make_pools(const Opening& opening) {
                                                [this] { return cluster_state(); }, opening.identity.shard));
     pool.server_tables.push_back(list_table(pool.server_tables));
     pool.on_damaged_column_file = [this] { compactor_->check_column_files(); };
-    pool.on_scan = [this](ObjectId stream) { compactor_->want_column_files(stream); };
+    pool.on_scan = [this](ObjectId stream, bool searches_text) {
+        compactor_->want_column_files(stream, searches_text);
+    };
     pool.on_damage = [this](const Error& error) { disk_->report_damage(error); };
     queries_ = query::Pool::make(pool);
     pool.workers_max = 1;

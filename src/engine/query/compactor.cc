@@ -46,6 +46,11 @@ bool is_rarely_scanned(const record::Stream& stream) {
            });
 }
 
+struct Scanned {
+    ObjectId stream;
+    bool searches_text = false;
+};
+
 class ShardCompactor final : public Compactor {
   public:
     ShardCompactor(CompactorOptions options, os::Disk& disk, Clock& clock)
@@ -69,7 +74,9 @@ class ShardCompactor final : public Compactor {
         if (thread_.joinable()) thread_.join();
     }
     void check_column_files() override { wants_check_ = true; }
-    void want_column_files(ObjectId stream) override { (void)scanned_.post(ObjectId(stream), sizeof stream); }
+    void want_column_files(ObjectId stream, bool searches_text) override {
+        (void)scanned_.post(Scanned{stream, searches_text}, sizeof(Scanned));
+    }
     const Counters& counters() const override { return counters_; }
 
     Result<bool> step() override {
@@ -80,11 +87,14 @@ class ShardCompactor final : public Compactor {
         const bool checks = wants_check_.exchange(false), revisits = checks || now_us >= revisit_us_;
         if (revisits) revisit_us_ = now_us + revisit_after_us;
         if (revisits || shard_.visible != listed_at_) TRY(list_streams(revisits));
-        std::vector<ObjectId> scanned;
+        std::vector<Scanned> scanned;
         scanned_.drain(scanned);
-        for (const ObjectId id : scanned)
-            if (const auto at = streams_.find(id); at != streams_.end() && !std::exchange(at->second.is_scanned, true))
-                at->second.is_due = true;
+        for (const Scanned& scan : scanned) {
+            const auto at = streams_.find(scan.stream);
+            if (at == streams_.end()) continue;
+            if (!std::exchange(at->second.is_scanned, true)) at->second.is_due = true;
+            if (scan.searches_text && !std::exchange(at->second.is_searched, true)) at->second.is_due = true;
+        }
         bool has_more = false;
         Status all;
         for (auto& [id, stream] : streams_) {
@@ -110,13 +120,14 @@ class ShardCompactor final : public Compactor {
     struct Stream {
         std::string name;
         std::string state;  // changes with its definition and its bounds
-        bool is_due = true, has_failed = false, wants_check = false, is_scanned = false;
+        bool is_due = true, has_failed = false, wants_check = false, is_scanned = false, is_searched = false;
         // By partition, the segments below these are sealed: as of `sealed_at`, and in a durable checkpoint.
         std::map<PartitionNo, std::int64_t> sealed, durable;
         LogIndex sealed_at;
         std::map<std::string, std::int64_t> sizes;  // of its files on the disk, by path
         std::int64_t plain_bytes = 0;               // of its segments, as of those sizes
         std::set<std::string> left_plain;           // paths of segments that are not worth compressing
+        std::set<std::string> indexed;              // paths of column files that are known to have a word index
         // Column files that cannot be written because a batch is damaged: their partition, and where they would end.
         std::set<std::pair<PartitionNo, std::int64_t>> damaged;
     };
@@ -129,7 +140,7 @@ class ShardCompactor final : public Compactor {
         bool is_due = false;
         Status status = {};
         std::map<std::string, std::int64_t> sizes = {};
-        std::set<std::string> left_plain = {};
+        std::set<std::string> left_plain = {}, indexed = {};
     };
 
     // Ends early during a burst, to see when that is over, and once a checkpoint lets segments be compressed.
@@ -225,6 +236,7 @@ class ShardCompactor final : public Compactor {
         if (parts.is_mostly_gaps()) {
             TRY(disk_.remove_tree(columns));
         } else if (stream.is_scanned || !is_rarely_scanned(*parts.stream) || TRY(disk_.exists(columns))) {
+            if (stream.sizes.empty() && was_searched(parts)) stream.is_searched = true;
             for (const PartitionBound& of : parts.partitions)
                 tasks.push_back({stream, [&](Task& task) { return update_column_files(task, parts, of); }});
         }
@@ -241,6 +253,20 @@ class ShardCompactor final : public Compactor {
         return {};
     }
 
+    bool has_word_index(const std::string& dir, const ColumnFileName& name) const {
+        const auto file = ColumnFile::open(disk_, dir, name);
+        return file && file.value().has_word_index();
+    }
+
+    // After a start, only the files tell. The oldest ones get their index first.
+    bool was_searched(const StreamTableParts& parts) const {
+        return std::ranges::any_of(parts.partitions, [&](const PartitionBound& of) {
+            const std::string dir = columns_dir(options_.shard_dir, parts.stream->id, of.partition);
+            const std::vector<ColumnFileName> files = list_column_files(disk_, dir);
+            return !files.empty() && has_word_index(dir, files.front());
+        });
+    }
+
     // Runs the tasks side by side, and gives the stream what they have found.
     Status run_all(std::vector<Task>& tasks, Stream& stream) {
         std::latch open(std::ssize(tasks));
@@ -254,11 +280,12 @@ class ShardCompactor final : public Compactor {
         open.wait();
         Status all;
         std::map<std::string, std::int64_t> sizes;
-        std::set<std::string> left_plain;
+        std::set<std::string> left_plain, indexed;
         for (Task& task : tasks) {
             stream.damaged.merge(task.damaged);
             sizes.merge(task.sizes);
             left_plain.merge(task.left_plain);
+            indexed.merge(task.indexed);
             if (!task.status) all = task.status;
         }
         TRY(std::move(all));
@@ -266,6 +293,7 @@ class ShardCompactor final : public Compactor {
         stream.is_due = std::ranges::any_of(tasks, &Task::is_due);
         stream.sizes = std::move(sizes);
         stream.left_plain = std::move(left_plain);
+        stream.indexed = std::move(indexed);
         return {};
     }
 
@@ -285,6 +313,12 @@ class ShardCompactor final : public Compactor {
         if (task.stream.wants_check) TRY(remove_damaged(dir, files));
         const std::int64_t end = of.bound.end_offset;
         const std::size_t columns = columns_in_name(parts.stream->schema);
+        // The bytes of Avro and Protobuf are not the text that a search reads.
+        const bool indexes_words = task.stream.is_searched && !parts.stream->schema.registered;
+        const auto lacks_index = [&](const ColumnFileName& file) {
+            return indexes_words && !task.stream.indexed.contains(dir + "/" + file.text()) &&
+                   !has_word_index(dir, file);
+        };
         std::vector<ColumnFileName> kept;
         std::size_t written = 0;
         auto next = files.begin();
@@ -294,7 +328,7 @@ class ShardCompactor final : public Compactor {
             const bool is_tail = boundary > end;
             next = std::find_if(next, files.end(), [at](const ColumnFileName& file) { return file.from >= at; });
             const bool serves = next != files.end() && next->from == at && next->to <= end &&
-                                next->columns == columns && (is_tail || !next->is_tail);
+                                next->columns == columns && (is_tail || !next->is_tail) && !lacks_index(*next);
             if (!serves && is_tail && end - at < options_.tail_events_min) break;
             if (!serves && task.damaged.contains({of.partition, boundary})) {
                 at = boundary;
@@ -304,15 +338,16 @@ class ShardCompactor final : public Compactor {
                 task.is_due = true;
                 break;
             }
-            Result<ColumnFileName> made =
-                serves ? Result<ColumnFileName>(*next)
-                       : write_column_file(parts, {of.partition, at, std::min(boundary, end)}, is_tail, task.scratch);
+            Result<ColumnFileName> made = serves ? Result<ColumnFileName>(*next)
+                                                 : write_column_file(parts, {of.partition, at, std::min(boundary, end)},
+                                                                     is_tail, indexes_words, task.scratch);
             if (!made && made.error().code == Errc::corrupt) {
                 task.damaged.emplace(of.partition, boundary);
                 report(made.error());
                 continue;
             }
             kept.push_back(TRY(std::move(made)));
+            if (indexes_words) task.indexed.insert(dir + "/" + kept.back().text());
             at = kept.back().to;
         }
         std::set<std::string> names;
@@ -347,10 +382,11 @@ class ShardCompactor final : public Compactor {
     }
 
     Result<ColumnFileName> write_column_file(const StreamTableParts& parts, const LogRange& range, bool is_tail,
-                                             const std::string& scratch) {
+                                             bool indexes_words, const std::string& scratch) {
         TRY(may_write());
         const std::vector<log::SegmentName> before = TRY(list_rewritten(parts, range.partition));
-        const BuiltColumnFile built = TRY(build_column_file(parts, range, [this] { return go_on(); }));
+        const BuiltColumnFile built = TRY(build_column_file(
+            parts, range, [this] { return go_on(); }, true, indexes_words));
         const ColumnFileName name{range.from, built.to, columns_in_name(parts.stream->schema), is_tail,
                                   stamp_of(before, range.from, built.to)};
         const std::string path = columns_dir(options_.shard_dir, parts.stream->id, range.partition) + "/" + name.text();
@@ -425,12 +461,13 @@ class ShardCompactor final : public Compactor {
         return {};
     }
 
-    // Of a file that does not change any more.
+    // Of a file that changes only when it gets its word index.
     Status note_size(Task& task, const std::string& path) {
         const auto known = task.stream.sizes.find(path);
-        task.sizes[path] = known != task.stream.sizes.end()
-                               ? known->second
-                               : static_cast<std::int64_t>(TRY(TRY(disk_.open(path, os::OpenMode::read))->size()));
+        task.sizes[path] =
+            known != task.stream.sizes.end() && task.indexed.contains(path) == task.stream.indexed.contains(path)
+                ? known->second
+                : static_cast<std::int64_t>(TRY(TRY(disk_.open(path, os::OpenMode::read))->size()));
         return {};
     }
 
@@ -467,7 +504,7 @@ class ShardCompactor final : public Compactor {
     std::string written_differences_;
     Counters counters_;
     std::atomic<bool> wants_check_{false}, is_stopping_{false};
-    os::Inbox<ObjectId> scanned_{limits::mib};
+    os::Inbox<Scanned> scanned_{limits::mib};
     os::Bell bell_;
     // They begin with their first task, and inherit the low priority of the thread that posts it.
     os::TaskPool threads_{"weir-compact", {.threads = options_.threads, .starts_on_demand = true}};

@@ -50,8 +50,9 @@ class Compactor {
     // A query met a damaged column file: all are checked, and the damaged ones written again. Any thread.
     virtual void check_column_files() = 0;
     // A query scans it. A table's changes, and a topic without declared members, get column files only after that:
-    // most are never queried, and the files would cost several times as much as storing the records. Any thread.
-    virtual void want_column_files(ObjectId stream) = 0;
+    // most are never queried, and the files would cost several times as much as storing the records. With
+    // `searches_text`, its files get a word index from then on, and the present ones are written again. Any thread.
+    virtual void want_column_files(ObjectId stream, bool searches_text) = 0;
     virtual const Counters& counters() const = 0;
 };
 

@@ -348,9 +348,10 @@ class WorkerPool final : public Pool {
                     if (!sink.part(TRY(parts.next(frame->body, columns.size())))) return cancelled();
                     break;
                 case FrameType::scan:
-                    if (frame->body.size() != sizeof(std::uint64_t)) return unexpected();
+                    if (frame->body.size() != sizeof(std::uint64_t) + 1) return unexpected();
                     only_scanned = columns.empty();
-                    if (options_.on_scan) options_.on_scan(ObjectId::from_packed(WireReader(frame->body).u64()));
+                    if (options_.on_scan)
+                        options_.on_scan(ObjectId::from_packed(WireReader(frame->body).u64()), frame->body.back() != 0);
                     break;
                 case FrameType::spill:
                     if (!worker.spill) return unexpected();

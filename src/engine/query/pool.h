@@ -100,8 +100,8 @@ struct PoolOptions {
     std::int64_t grace_ms = 300;         // between the worker's own deadline, which it sees itself, and SIGKILL
     std::vector<ServerTable> server_tables;
     std::function<void()> on_damaged_column_file;  // on the thread of the query that met one; may be empty
-    std::function<void(ObjectId stream)> on_scan;  // the same when it begins to scan a stream
-    std::function<void(const Error&)> on_damage;   // the same for any other damaged file
+    std::function<void(ObjectId stream, bool searches_text)> on_scan;  // the same when it begins to scan a stream
+    std::function<void(const Error&)> on_damage;                       // the same for any other damaged file
 };
 
 class Pool {

@@ -21,6 +21,10 @@ using PushedOrder = sql::PushedScan::Condition;
 constexpr std::int64_t top_rows_max = 20'000;
 constexpr std::size_t top_text_bytes_max = 1'024;
 
+bool has_literals(const Filter& filter) {
+    return !filter.literals.is_empty();
+}
+
 // The rows that pass the filters.
 class PassedRows final : public store::Scan {
   public:
@@ -56,7 +60,9 @@ class TopSearch {
                                        const std::vector<Filter>& filters) {
         const sql::PushedScan::Term& term = evaluator->scan().terms[top_.term];
         FilteredBlocks blocks(evaluator, filters, {top_.term},
-                              {.is_reversed = top_.is_descending, .reads_ahead = false});
+                              {.is_streamed = std::ranges::any_of(filters, has_literals),
+                               .is_reversed = top_.is_descending,
+                               .reads_ahead = false});
         std::optional<Bound> bound;
         while (TRY(blocks.next(bound ? &*bound : nullptr))) {
             if (!add(blocks.values(top_.term), blocks.block().rows)) return std::optional<Filter>();
@@ -168,7 +174,13 @@ class PushedTable final : public store::TableSource {
         if (scan_.mode != PushedMode::rows)
             return open_group_rows(evaluator_, std::move(filters), TRY(shares()), TRY(top_rows()),
                                    scan_.is_joined ? &kept_ : nullptr);
-        if (auto top = TRY(top_filter(filters))) filters.push_back(std::move(*top));
+        if (auto top = TRY(top_filter(filters))) {
+            // A column is compared before any text is searched. An expression might fail in the rows that it then
+            // meets.
+            const bool is_cheap =
+                !top->narrows && scan_.terms[top->condition.term].kind == sql::PushedScan::Term::Kind::input;
+            filters.insert(is_cheap ? std::ranges::find_if(filters, has_literals) : filters.end(), std::move(*top));
+        }
         return std::unique_ptr<store::Scan>(
             std::make_unique<PassedRows>(evaluator_, std::move(filters), terms_of(used), !scan_.top));
     }
@@ -181,13 +193,18 @@ class PushedTable final : public store::TableSource {
         const auto reader = evaluator_->reader(filters.value(), terms_of(used));
         std::string words = describe_log(*reader, filters.value());
         if (reader->needed().empty()) return words;
-        std::size_t files = 0, events = 0;
+        std::size_t files = 0, events = 0, indexed = 0;
         for (const Stretch& stretch : reader->stretches()) {
             files += stretch.file ? 1 : 0;
             events += stretch.file ? stretch.rows() : 0;
+            if (!stretch.file || !reader->can_use_word_index()) continue;
+            const auto file = reader->open_file(stretch.partition, *stretch.file);
+            indexed += file && file.value().has_word_index() ? stretch.rows() : 0;
         }
         if (files > 0)
             append_all(words, "; ", events, " of the events are in ", files, " column file", files == 1 ? "" : "s");
+        if (reader->can_use_word_index()) append_all(words, "; the word index covers ", indexed, " events");
+        if (reader->searches_text()) words += "; skips events without the searched text";
         if (!scan_.conditions.empty()) words += "; filters them as it reads";
         for (const std::string& source : key_sources_)
             append_all(words, &source == key_sources_.data() ? "; may skip the rows without a partner in " : ", ",

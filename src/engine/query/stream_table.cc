@@ -217,7 +217,7 @@ class StreamScan final : public store::Scan {
                 reader_.reset();
                 break;
             }
-            add(record);
+            if (!parts_->keeps || TRY(parts_->keeps(record))) add(record);
         }
         block_rows_ = std::min(block_rows_ * 2, block_rows_max);
         return rows_ > 0;

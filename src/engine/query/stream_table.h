@@ -12,11 +12,13 @@
 #include "log/journal.h"
 #include "log/partition.h"
 #include "os/disk.h"
+#include "record/batch.h"
 #include "record/fingerprint.h"
 #include "record/stream.h"
 #include "store/table_source.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -47,6 +49,8 @@ struct StreamTableParts {
     record::FingerprintKey fingerprint_key;
     bool aside = false;                      // leaves the page cache as it is
     std::shared_ptr<ScanCounters> counters;  // may be null
+    // If set, a scan that reads records skips those for which it is false, before it copies or decodes them.
+    std::function<Result<bool>(const record::Record&)> keeps = {};
 
     std::int64_t events() const;  // too many after a trim within a rewritten segment
     // Blocks and column files have a row for each offset, so they are of no use then.

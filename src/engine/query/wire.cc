@@ -229,8 +229,11 @@ Result<std::vector<QueryColumn>> read_columns(std::string_view body) {
     return columns;
 }
 
-std::string scan_frame(ObjectId stream) {
-    return frame_of(FrameType::scan, [&](MessageWriter& out) { out.u64(stream.packed()); });
+std::string scan_frame(ObjectId stream, bool searches_text) {
+    return frame_of(FrameType::scan, [&](MessageWriter& out) {
+        out.u64(stream.packed());
+        out.flags(searches_text);
+    });
 }
 
 std::string done_frame(LogIndex applied, bool truncated, const std::vector<std::string>& warnings,

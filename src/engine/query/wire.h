@@ -2,14 +2,14 @@
 //
 //   frame: length u32 (of type and body) | type u8 | body         all little-endian, base/wire.h
 //   parent to worker   hello: memory bytes u64, fingerprint seed u64, threads u32   once, first
-//                      scan: 0 u64                                 before a query that SQLite alone is to run
+//                      scan: 0 u64 | 0 u8                          before a query that SQLite alone is to run
 //                      query: sql, timeout ms i64, rows max i64, now ms i64, append ms i64, leader, is admin u8,
 //                             count u32 of the scope's patterns (0: all streams), patterns,
 //                             parameter count u32, values, table count u32,
 //                             {name, column count u32, {name, type}, row count u32, values row by row}
 //                      spill: the file's new size u64; or error          answers the worker's spill
 //   worker to parent   spill: 0 u64                                asks for a larger spill file, and waits
-//                      scan: stream id u64                         before a query that would use its column files
+//                      scan: stream id u64 | searches text u8      before a query that would use its column files
 //                      columns: count u32, {name, type}            once a query
 //                      rows: count u32, values row by row
 //                      part: column u32, flags u8, value           of a row that is too large for them (RowPart)
@@ -109,7 +109,7 @@ std::string columns_frame(const std::vector<QueryColumn>& columns);
 Result<std::vector<QueryColumn>> read_columns(std::string_view body);
 std::string done_frame(LogIndex applied, bool truncated, const std::vector<std::string>& warnings = {},
                        bool met_damaged_column_file = false);
-std::string scan_frame(ObjectId stream);
+std::string scan_frame(ObjectId stream, bool searches_text = false);
 std::string spill_frame(std::uint64_t bytes);  // 0: the question
 struct Done {
     LogIndex applied;

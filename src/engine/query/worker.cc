@@ -270,6 +270,10 @@ std::vector<sql::Argument> arguments_of(const std::vector<OwnedValue>& parameter
     return arguments;
 }
 
+bool searches_text(const sql::PushedScan& scan) {
+    return !std::ranges::all_of(scan.conditions, &sql::TextSearch::is_empty, &sql::PushedScan::Condition::search);
+}
+
 class QueryWorker {
   public:
     QueryWorker(int fd, std::string shard_dir)
@@ -499,7 +503,7 @@ class QueryWorker {
         // Before it runs, because without the files it may run out of time.
         for (std::size_t i = 0; pushed && !explain && i < pushed->scans.size(); ++i)
             if (const record::StreamPtr stream = catalog_->stream_named(pushed->scans[i].stream))
-                channel_.send(scan_frame(stream->id));
+                channel_.send(scan_frame(stream->id, searches_text(pushed->scans[i])));
         const std::string& first_sql = pushed ? pushed->sql : by_members ? *by_members : query.sql;
         const bool is_changed = by_members || pushed;
         std::vector<store::Value> first_parameters = parameters;

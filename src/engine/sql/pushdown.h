@@ -34,6 +34,24 @@
 
 namespace weir::sql {
 
+// The searches for text that a row must pass for a condition to hold. A scan can rule events out by their literals.
+struct TextSearch {
+    enum class Kind : std::uint8_t {
+        all_of,  // `parts`, as the next one
+        any_of,
+        pattern,  // `constant` is a regular expression that matches in one of `columns`, in some letter case
+        value,    // it is a plain text
+    };
+    Kind kind = Kind::all_of;
+    bool decodes = false;       // the columns are read as JSON
+    bool is_in_field = false;   // it is sought in a field that is taken out of them
+    std::string constant = {};  // SQL
+    std::vector<std::size_t> columns = {};
+    std::vector<TextSearch> parts = {};
+
+    bool is_empty() const { return columns.empty() && parts.empty(); }
+};
+
 // A scan's inputs are numbered: the stream's columns, hidden ones included, and then its members.
 struct PushedScan {
     static constexpr std::size_t none = SIZE_MAX;
@@ -104,6 +122,7 @@ struct PushedScan {
         std::string constant = {};  // SQL
         // A term that is not NULL where the condition holds, for values that need a conversion first.
         std::size_t general = none;
+        TextSearch search = {};
     };
     struct Output {
         enum class Kind : std::uint8_t {

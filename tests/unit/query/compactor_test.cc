@@ -116,6 +116,35 @@ TEST_CASE("compactor: what a file lacks is read from the log") {
     CHECK(s.log_records("SELECT sum(payload->>'m299') FROM s") == 20);
 }
 
+TEST_CASE("compactor: of a column with some long texts, only those are read from the log") {
+    SmallShard shard;
+    const auto stream = shard.add_stream(5, "CREATE STREAM s (n INTEGER, message TEXT) PARTITIONS 1");
+    std::vector<TestEvent> events;
+    for (int n = 0; n < 30; ++n) {
+        const std::string text = n % 10 == 0 ? std::string(5'000, 'z') : "short";
+        events.push_back({1, concat(R"({"n":)", n, R"(,"message":")", text, R"(","mixed":)",
+                                    n % 2 == 0 ? concat('"', text, n, '"') : "true", "}")});
+    }
+    shard.entry(*stream, 1, {{0, events}});
+    shard.commit();
+    SteppedCompactor{shard}.catch_up();
+    const auto reads = [&shard](const std::string& text, std::uint64_t records) {
+        INFO(text);
+        const BothPaths::Answers answers = BothPaths(shard).run(text);
+        CHECK(answers.pushed == answers.plain);
+        CHECK(answers.log_records == records);
+    };
+    reads("SELECT message, count(*) FROM s GROUP BY 1", 3);
+    reads("SELECT _value->>'message', count(*) FROM s GROUP BY 1", 3);
+    reads("SELECT _value->>'mixed', count(*) FROM s GROUP BY 1", 3);
+    reads("SELECT n FROM s WHERE message > 'x'", 3);
+    reads("SELECT n FROM s WHERE message IS NULL", 3);
+    reads("SELECT message FROM s WHERE n > 20", 0);
+    shard.retain(*stream, 0, 5);
+    shard.commit();
+    reads("SELECT n, message FROM s WHERE n < 15", 1);
+}
+
 TEST_CASE("compactor: a member keeps its own values once they differ from its column's") {
     for (const std::string other :
          {R"({"n":"7"})", R"({"n":7.0})", R"({"n":[7]})", R"({"n":{"in":7}})", R"({"n":"x"})", "{}", R"({"m":7})"}) {
@@ -145,7 +174,7 @@ TEST_CASE("compactor: a plain topic gets column files for all partitions once a 
     send();
     files.catch_up();
     CHECK(log_records() == 60);
-    files.compactor->want_column_files(topic->id);
+    files.compactor->want_column_files(topic->id, false);
     files.catch_up();
     CHECK(log_records() == 0);
     send();

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <numeric>
 #include <utility>
 
@@ -69,12 +70,14 @@ std::size_t Block::memory_bytes() const {
 
 BlockReader::BlockReader(StreamTableParts parts, std::vector<store::SourceColumn> columns,
                          std::vector<sql::PushedScan::Member> members, std::vector<std::size_t> needed,
-                         std::vector<Bound> bounds)
+                         std::vector<Bound> bounds, Literals literals)
     : parts_(std::move(parts)),
       columns_(std::move(columns)),
       members_(std::move(members)),
       needed_(std::move(needed)),
       bounds_(std::move(bounds)),
+      literals_(std::move(literals)),
+      index_search_(literals_),
       partition_(static_cast<std::size_t>(column_named(columns_, "_partition"))),
       offset_(static_cast<std::size_t>(column_named(columns_, "_offset"))),
       append_time_(static_cast<std::size_t>(column_named(columns_, "_append_time"))) {
@@ -128,10 +131,17 @@ std::deque<Stretch> BlockReader::stretches() const {
     return all;
 }
 
+bool BlockReader::has_bound(std::size_t input) const {
+    return std::ranges::count(bounds_, input, &Bound::input) > 0;
+}
+
+Result<ColumnFile> BlockReader::open_file(PartitionNo partition, const ColumnFileName& name) const {
+    return ColumnFile::open(*parts_.disk, columns_dir(parts_.shard_dir, parts_.stream->id, partition), name);
+}
+
 bool BlockReader::may_read_log(const Stretch& stretch) const {
     if (!stretch.file) return true;
-    const auto file = ColumnFile::open(
-        *parts_.disk, columns_dir(parts_.shard_dir, parts_.stream->id, stretch.partition), *stretch.file);
+    const auto file = open_file(stretch.partition, *stretch.file);
     return !file || !std::ranges::all_of(needed_, [&](std::size_t input) {
         return is_position(input) || file.value().has(keys_[input]);
     });
@@ -141,8 +151,7 @@ Status BlockReader::open(Block& block) const {
     const Stretch& stretch = block.stretch;
     block.inputs.resize(keys_.size());
     if (stretch.file) {
-        auto file = ColumnFile::open(*parts_.disk, columns_dir(parts_.shard_dir, parts_.stream->id, stretch.partition),
-                                     *stretch.file);
+        auto file = open_file(stretch.partition, *stretch.file);
         if (file)
             block.file = std::move(file).value();
         else
@@ -169,12 +178,23 @@ bool BlockReader::may_pass(const Block& block, const Bound& bound) const {
     std::optional<ColumnFile::Bounds> known = block.file ? block.file->bounds(keys_[bound.input]) : std::nullopt;
     const store::Value partition = store::Value::of(std::int64_t{block.stretch.partition});
     if (bound.input == partition_) known = {{{partition, partition}}, false};
+    if (bound.input == append_time_ && !bound.lets_nulls_pass)
+        known = {{{store::Value::of(block.stretch.append_ms_min), store::Value::of(block.stretch.append_ms_max)}},
+                 false};
     if (!known || (bound.lets_nulls_pass && known->has_nulls)) return true;
     return std::ranges::any_of(known->ranges, [&](const auto& range) {
         const unsigned least = order_bit(store::order_of(range.first, bound.constant));
         const unsigned greatest = order_bit(store::order_of(range.second, bound.constant));
         return (bound.orders & (greatest * 2 - least)) != 0;  // the bits from the one to the other
     });
+}
+
+void BlockReader::ask_word_index(Block& block) const {
+    if (!can_use_word_index() || block.rows.empty() || !block.file || !block.stretch.file ||
+        std::exchange(block.has_asked_index, true) || !block.file->has_word_index())
+        return;
+    const auto first_row = static_cast<std::size_t>(block.stretch.from - block.stretch.file->from);
+    if (!index_search_.narrow(*block.file, first_row, block.rows)) block.met_damage = true;
 }
 
 Vector BlockReader::positions(const Block& block, std::size_t input) const {
@@ -187,20 +207,43 @@ Vector BlockReader::positions(const Block& block, std::size_t input) const {
     return out;
 }
 
-bool BlockReader::load_from_file(Block& block, std::size_t input) const {
+Result<bool> BlockReader::load_from_file(Block& block, std::size_t input) const {
     if (!block.file || !block.stretch.file || !block.file->has(keys_[input])) return false;
     auto read = block.file->read(keys_[input]);
-    if (!read) {
+    const bool has_long_texts = block.file->has_long_texts(keys_[input]);
+    const auto marks = has_long_texts ? block.file->read_marked(concat(keys_[input].text, long_mark))
+                                      : Result<parquet::Chunk>(parquet::Chunk());
+    if (!read || !marks) {
         block.met_damage = true;
         block.file.reset();
         return false;
     }
     // A file can begin before the start of the log, and end after the query's snapshot.
     std::vector<Code>& codes = read.value().codes;
-    codes.erase(codes.begin(), codes.begin() + (block.stretch.from - block.stretch.file->from));
+    const std::int64_t first_row = block.stretch.from - block.stretch.file->from;
+    codes.erase(codes.begin(), codes.begin() + first_row);
     codes.resize(block.stretch.rows());
+    if (has_long_texts)
+        TRY(add_long_texts(block, input, std::span(marks.value().codes).subspan(static_cast<std::size_t>(first_row)),
+                           read.value()));
     block.inputs[input] = std::move(read).value();
     return true;
+}
+
+Status BlockReader::add_long_texts(Block& block, std::size_t input, std::span<const Code> marks, Vector& values) const {
+    Block marked{.stretch = block.stretch,
+                 .text_bytes = block.text_bytes,
+                 .go_on = block.go_on,
+                 .text_bytes_max = block.text_bytes_max};
+    marked.inputs.resize(keys_.size());
+    std::ranges::copy_if(block.rows, std::back_inserter(marked.rows), [marks](Code row) { return marks[row] != 0; });
+    TRY(read_log(marked, {&input, 1}));
+    block.text_bytes = marked.text_bytes;
+    if (const std::optional<Vector>& texts = marked.inputs[input])
+        for (const Code row : marked.rows)
+            values.codes[row] = values.append(texts->at(row));
+    std::erase_if(block.rows, [&](Code row) { return marks[row] != 0 && values.codes[row] == 0; });
+    return {};
 }
 
 Status BlockReader::load(Block& block, std::span<const std::size_t> inputs) const {
@@ -208,7 +251,7 @@ Status BlockReader::load(Block& block, std::span<const std::size_t> inputs) cons
         if (block.inputs[input] || input == append_time_ || is_looked_up(input) || block.rows.empty()) continue;
         if (is_position(input))
             block.inputs[input] = positions(block, input);
-        else if (!load_from_file(block, input))
+        else if (!TRY(load_from_file(block, input)))
             TRY(load_from_log(block));
     }
     return {};
@@ -216,10 +259,17 @@ Status BlockReader::load(Block& block, std::span<const std::size_t> inputs) cons
 
 // All that will have to come from the log, so that it is read once.
 Status BlockReader::load_from_log(Block& block) const {
+    std::vector<std::size_t> inputs;
+    for (const std::size_t input : needed_)
+        if (!block.inputs[input] && !is_position(input) && !(block.file && block.file->has(keys_[input])))
+            inputs.push_back(input);
+    return read_log(block, inputs);
+}
+
+Status BlockReader::read_log(Block& block, std::span<const std::size_t> inputs) const {
     std::vector<bool> used(columns_.size());
     std::vector<std::pair<Vector*, MemberReader>> targets;
-    for (const std::size_t input : needed_) {
-        if (block.inputs[input] || is_position(input) || (block.file && block.file->has(keys_[input]))) continue;
+    for (const std::size_t input : inputs) {
         MemberReader reader{input, std::nullopt};
         if (input >= columns_.size())
             reader = {members_[input - columns_.size()].column, look_up_of(members_[input - columns_.size()].path),
@@ -248,9 +298,21 @@ Status BlockReader::load_from_log(Block& block) const {
         }
         return block.count_text(0);
     };
-    const auto table = make_stream_table(parts_);
     const Selection& rows = block.rows;
     const std::int64_t from = block.stretch.from;
+    SearchedText searched;
+    std::size_t wanted = 0, walked = 0;
+    StreamTableParts sifted = parts_;
+    sifted.keeps = [&](const record::Record& record) -> Result<bool> {
+        if (++walked % 256 == 0) TRY(block.go_on());
+        while (from + rows[wanted] < record.offset)
+            ++wanted;
+        if (from + rows[wanted] != record.offset) return false;
+        if (!searches_text()) return true;
+        const std::string_view text = searched.of(record);
+        return literals_.are_found_by([text](const std::string& literal) { return has_literal(text, literal); });
+    };
+    const auto table = make_stream_table(std::move(sifted));
     for (std::size_t next = 0, end = 1; next < rows.size(); next = end++) {
         while (end < rows.size() && rows[end] - rows[end - 1] < skipped_rows_min)
             ++end;
@@ -278,10 +340,9 @@ BlockQueue::BlockQueue(std::shared_ptr<const BlockReader> reader, Options option
       work_(std::move(work)),
       stretches_(reader_->stretches()),
       rows_max_(options.is_streamed ? streamed_rows_first : parquet::group_rows_max),
-      // The journal can only be read forwards.
-      is_reversed_(options.is_reversed && std::ranges::count(reader_->needed(), reader_->append_time()) == 0) {
-    if (is_reversed_) std::ranges::reverse(stretches_);
-}
+      // The journal can only be read forwards. Opening it for each block only pays if that saves searching.
+      is_reversed_(options.is_reversed &&
+                   (reader_->searches_text() || std::ranges::count(reader_->needed(), reader_->append_time()) == 0)) {}
 
 // The blocks that were ahead are to come again.
 void BlockQueue::cancel() {
@@ -356,6 +417,10 @@ Status BlockQueue::wait_for_first() {
 
 Result<bool> BlockQueue::next(Block& block) {
     TRY(go_on_());
+    if (!std::exchange(has_begun_, true)) {
+        TRY(bound_append_times());
+        if (is_reversed_) std::ranges::reverse(stretches_);
+    }
     if (block.text_bytes < block_text_bytes_max / 4)
         rows_max_ = std::min(std::max(rows_max_, block.stretch.rows() * 2), parquet::group_rows_max);
     largest_bytes_ = std::max(largest_bytes_, block.peak_bytes);
@@ -389,13 +454,32 @@ Status BlockQueue::load(Block& block, std::span<const std::size_t> inputs) {
     return reader_->load(block, inputs);
 }
 
-Status BlockQueue::load_append_times(Block& block) {
-    const Stretch& stretch = block.stretch;
+Status BlockQueue::seek_append_times(const Stretch& stretch) {
     const StreamTableParts& parts = reader_->parts();
     if (!append_times_ || appended_.partition != stretch.partition || appended_.to > stretch.from)
         append_times_ = TRY(AppendTimes::open(*parts.disk, journal_dir(parts.shard_dir, parts.stream->id),
                                               parts.journal, stretch.partition, stretch.from));
     appended_ = stretch;
+    return {};
+}
+
+// Lets a search skip blocks by their append times, as statistics do for event times. Append times never fall.
+Status BlockQueue::bound_append_times() {
+    const std::size_t input = reader_->append_time();
+    const bool is_sorted = is_reversed_ && std::ranges::count(reader_->needed(), input) > 0;
+    if (!reader_->searches_text() || !(is_sorted || reader_->has_bound(input))) return {};
+    for (Stretch& stretch : stretches_) {
+        TRY(go_on_());
+        TRY(seek_append_times(stretch));
+        stretch.append_ms_min = TRY(append_times_->at(stretch.from)).value_or(INT64_MIN);
+        stretch.append_ms_max = TRY(append_times_->at(stretch.to - 1)).value_or(INT64_MAX);
+    }
+    return {};
+}
+
+Status BlockQueue::load_append_times(Block& block) {
+    const Stretch& stretch = block.stretch;
+    TRY(seek_append_times(stretch));
     Vector& out = block.inputs[reader_->append_time()].emplace();
     out.codes.resize(stretch.rows());
     for (const Code row : block.rows) {

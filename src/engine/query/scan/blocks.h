@@ -8,6 +8,7 @@
 #include "query/append_times.h"
 #include "query/scan/column_file.h"
 #include "query/scan/vector.h"
+#include "query/scan/word_index.h"
 #include "query/scan_range.h"
 #include "query/stream_table.h"
 #include "sql/pushdown.h"
@@ -35,6 +36,7 @@ struct Stretch {
     PartitionNo partition = 0;
     std::int64_t from = 0, to = 0;
     std::optional<ColumnFileName> file = std::nullopt;
+    std::int64_t append_ms_min = INT64_MIN, append_ms_max = INT64_MAX;  // bounds of its rows, if they are known
     std::size_t rows() const { return static_cast<std::size_t>(to - from); }
     std::int64_t row_id(Code row) const { return std::int64_t{partition} << 48 | (from + row); }
 };
@@ -53,7 +55,7 @@ struct Block {
     std::vector<std::optional<Vector>> inputs = {};  // a vector is valid in the rows that were left when it was read
     std::vector<std::optional<Vector>> terms = {};   // likewise
     std::size_t text_bytes = 0;                      // from the log, and of terms
-    bool met_damage = false;
+    bool met_damage = false, has_asked_index = false;
     std::vector<std::vector<std::uint32_t>> partners = {};  // by lookup, as LookupTable::find() gave them
     std::map<std::size_t, std::pair<Vector, Selection>> from_sqlite = {};  // by term, with the rows that it is valid in
     std::size_t filters_passed = 0;
@@ -87,14 +89,18 @@ inline unsigned order_bit(int order) {
 class BlockReader {
   public:
     // `needed`: all inputs that the pass may read. Rows outside of `bounds` may be left out, or read as NULLs. The
-    // bounds' texts outlive this object.
+    // bounds' texts outlive this object. Events without the `literals` may be left out.
     BlockReader(StreamTableParts parts, std::vector<store::SourceColumn> columns,
                 std::vector<sql::PushedScan::Member> members, std::vector<std::size_t> needed,
-                std::vector<Bound> bounds);
+                std::vector<Bound> bounds, Literals literals);
 
     const StreamTableParts& parts() const { return parts_; }
     const std::vector<std::size_t>& needed() const { return needed_; }
     std::size_t append_time() const { return append_time_; }
+    bool searches_text() const { return !literals_.is_empty(); }
+    bool can_use_word_index() const { return index_search_.can_skip(); }
+    bool has_bound(std::size_t input) const;
+    Result<ColumnFile> open_file(PartitionNo partition, const ColumnFileName& name) const;
     std::deque<Stretch> stretches() const;            // all rows of the snapshot, in order
     bool may_read_log(const Stretch& stretch) const;  // false: its file has all inputs
 
@@ -102,6 +108,7 @@ class BlockReader {
     // load().
     Status open(Block& block) const;
     bool may_pass(const Block& block, const Bound& bound) const;
+    void ask_word_index(Block& block) const;  // leaves the rows that may have the literals
     // Reads those of `inputs` that it lacks, except _append_time and lookups. Errors: overloaded; unsupported (JSON is
     // malformed); those of the log and of its `go_on`. Rows that the log lacks leave the selection.
     Status load(Block& block, std::span<const std::size_t> inputs) const;
@@ -114,7 +121,9 @@ class BlockReader {
         return input >= columns_.size() && members_[input - columns_.size()].lookup != sql::PushedScan::none;
     }
     Vector positions(const Block& block, std::size_t input) const;
-    bool load_from_file(Block& block, std::size_t input) const;
+    Result<bool> load_from_file(Block& block, std::size_t input) const;
+    Status add_long_texts(Block& block, std::size_t input, std::span<const Code> marks, Vector& values) const;
+    Status read_log(Block& block, std::span<const std::size_t> inputs) const;
     Status load_from_log(Block& block) const;
 
     StreamTableParts parts_;
@@ -122,6 +131,8 @@ class BlockReader {
     std::vector<sql::PushedScan::Member> members_;
     std::vector<std::size_t> needed_;
     std::vector<Bound> bounds_;
+    Literals literals_;
+    WordIndexSearch index_search_;
     std::vector<InputKey> keys_;  // by input
     std::size_t partition_, offset_, append_time_;
     IntegerRange times_;
@@ -163,6 +174,8 @@ class BlockQueue {
     void work_ahead(Ahead& ahead, std::size_t thread, std::function<Status()> go_on) const;
     Status wait_for_first();
     void cancel();
+    Status seek_append_times(const Stretch& stretch);
+    Status bound_append_times();
     Status load_append_times(Block& block);
 
     std::shared_ptr<const BlockReader> reader_;
@@ -176,6 +189,7 @@ class BlockQueue {
     std::size_t ahead_max_ = 2, largest_bytes_ = 0;
     bool cuts_files_ = false;  // after a block was too large
     const bool is_reversed_;
+    bool has_begun_ = false;
     std::optional<AppendTimes> append_times_;
     Stretch appended_;  // what append_times_ was last asked for
 };

@@ -9,6 +9,7 @@
 #include "query/column_value.h"
 #include "query/partition_reads.h"
 #include "query/scan/column_file.h"
+#include "query/scan/word_index.h"
 #include "record/event_shapes.h"
 #include "record/member_scanner.h"
 #include "store/native_functions.h"
@@ -24,15 +25,15 @@ namespace weir::query {
 namespace {
 
 constexpr std::size_t column_file_bytes_max = 24 * limits::mib;  // in memory
-constexpr std::size_t stored_text_bytes_max = 4 * limits::kib;   // one longer value leaves its column in the log
-constexpr std::size_t stored_array_bytes_max = 256;              // the same for an array
+constexpr std::size_t stored_text_bytes_max = 4 * limits::kib;   // a longer value is read from the log
+constexpr std::size_t stored_array_bytes_max = 256;              // one longer array leaves its column in the log
 constexpr std::size_t watched_members_max = 256, stored_members_max = 100;
 
 // A column, or a member of a JSON column or of another member.
 struct BuiltInput {
     std::size_t column = 0;
     std::vector<std::string> path;
-    std::array<parquet::ChunkBuilder, 3> by_type;  // integers, reals, texts
+    std::array<parquet::ChunkBuilder, 4> by_type;  // integers, reals, texts, and marks for long texts
     parquet::ChunkBuilder truths;                  // of a member: where it is true or false
     bool is_stored = true, has_only_arrays = true;
     std::size_t last_row = SIZE_MAX;
@@ -42,6 +43,7 @@ struct BuiltInput {
     std::string unescaped;       // its text, if the column is untyped
 
     std::size_t values() const { return by_type[0].values() + by_type[1].values() + by_type[2].values(); }
+    std::size_t long_texts() const { return by_type[3].values(); }
     // Of a member, before the column has the present row.
     void leave_twin() {
         if (twin == nullptr) return;
@@ -55,8 +57,9 @@ struct BuiltInput {
         truths = {};
     }
     void add(std::size_t row, const store::Value& value) {
-        if (value.type == store::ValueType::blob || value.text.size() > stored_text_bytes_max) leave_in_log();
+        if (value.type == store::ValueType::blob) leave_in_log();
         if (!is_stored) return;
+        if (value.text.size() > stored_text_bytes_max) return by_type[3].add_text(row, long_mark);
         if (value.type == store::ValueType::integer) by_type[0].add_number(row, value.integer);
         if (value.type == store::ValueType::real) by_type[1].add_number(row, std::bit_cast<std::int64_t>(value.real));
         if (value.type == store::ValueType::text) by_type[2].add_text(row, value.text);
@@ -91,13 +94,15 @@ bool is_same_value(const store::Value& a, const store::Value& b) {
 
 class ColumnFileBuilder {
   public:
-    ColumnFileBuilder(const record::Schema& schema, const std::vector<store::SourceColumn>& columns, bool uses_shapes)
+    ColumnFileBuilder(const record::Schema& schema, const std::vector<store::SourceColumn>& columns, bool uses_shapes,
+                      bool indexes_words)
         : schema_(schema),
           columns_(columns),
           value_(static_cast<std::size_t>(column_named(columns, "_value"))),
           used_(schema.columns.size()),
           unshaped_(schema.columns.size()) {
         if (uses_shapes) shapes_.emplace(schema);
+        if (indexes_words) words_.emplace();
         for (std::size_t c = 0; c < schema.columns.size(); ++c) {
             const bool is_json = columns[c].sql_type == "JSON";
             if (columns[c].sql_type == "BLOB") continue;
@@ -115,7 +120,9 @@ class ColumnFileBuilder {
     void skip_to(std::size_t row) { rows_ = row; }  // over a gap
 
     // False: the file is full.
-    bool add_row(const record::StoredEvent& event) {
+    bool add_row(const record::Record& stored, PartitionNo partition) {
+        const record::StoredEvent event = record::stored_event(stored, partition);
+        if (words_) words_->add(rows_, stored);
         if (const auto shape = shapes_ ? shapes_->match(event) : std::nullopt)
             read_by_shape(event, *shape);
         else
@@ -125,11 +132,11 @@ class ColumnFileBuilder {
                 input.twin->leave_twin();
             input.add(rows_, input.present);
         }
-        unmeasured_bytes_ += event.bytes.size() + 64;
+        unmeasured_bytes_ += event.bytes.size() + stored.key.size() + stored.headers.size() + 64;
         events_.push_back(static_cast<Code>(rows_++));
         if (unmeasured_bytes_ < 64 * limits::kib) return true;
         unmeasured_bytes_ = 0;
-        std::size_t bytes = 0;
+        std::size_t bytes = words_ ? words_->memory_bytes() : 0;
         for (const auto* inputs : {&plain_, &members_})
             for (const BuiltInput& input : *inputs)
                 for (const parquet::ChunkBuilder& chunk :
@@ -152,9 +159,14 @@ class ColumnFileBuilder {
         fields_.push_back({"_offset", parquet::Type::int64});
         chunks_.push_back(std::move(offsets));
         for (BuiltInput& input : plain_)
-            metadata_.emplace_back(InputKey(columns_[input.column].name, {}).text, store_values(input));
+            store_input(input, {columns_[input.column].name});
         store_members();
         metadata_.emplace_back(truth_mark, "");
+        if (words_) {
+            auto [words, ids] = words_->finish(rows_);
+            metadata_.emplace_back(words_mark, store_chunk(words_mark, parquet::Type::blob, std::move(words)));
+            metadata_.emplace_back(ids_mark, store_chunk(ids_mark, parquet::Type::blob, std::move(ids)));
+        }
         parquet::Writer writer(std::move(fields_), parquet::Layout::checked);
         writer.set_metadata(std::string(column_file_kind), std::string(column_file_version));
         for (auto& [key, value] : metadata_)
@@ -272,7 +284,7 @@ class ColumnFileBuilder {
 
     void add_to_member(BuiltInput& member, const store::Value& value) {
         const auto is_empty = [](const BuiltInput& input) {
-            return !input.twin && input.is_stored && input.values() == 0;
+            return !input.twin && input.is_stored && input.values() + input.long_texts() == 0;
         };
         if (value.type != store::ValueType::null && is_empty(member)) {
             const auto column = std::ranges::find_if(plain_, [&](const BuiltInput& input) {
@@ -296,17 +308,15 @@ class ColumnFileBuilder {
         for (JsonRoot& root : roots_) {
             if (!root.is_json) continue;
             root.arrays.column = root.column;
-            if (root.arrays.is_stored)
-                metadata_.emplace_back(InputKey(columns_[root.column].name, {}).text, store_values(root.arrays));
+            if (root.arrays.is_stored) store_input(root.arrays, {columns_[root.column].name});
             std::vector<std::string> names = {columns_[root.column].name};
             if (root.column == whole_event_) names.push_back(columns_[value_].name);
             for (BuiltInput& member : members_) {
                 if (member.column != root.column) continue;
-                const std::string place = store_values(member);
+                store_input(member, names);
                 const std::string truths = store_truths(member);
                 for (const std::string& name : names) {
                     const InputKey key(name, member.path);
-                    metadata_.emplace_back(key.text, place);
                     if (!truths.empty()) metadata_.emplace_back(concat(key.text, truth_mark), truths);
                     if (member.is_stored && member.has_only_arrays)
                         metadata_.emplace_back(concat(key.text, json_mark), "");
@@ -320,9 +330,30 @@ class ColumnFileBuilder {
     // Returns the number of the column. Empty: the member is never true or false, or it is not stored.
     std::string store_truths(BuiltInput& member) {
         if (!member.is_stored || member.truths.values() == 0) return {};
-        fields_.push_back({concat("truths:", chunks_.size()), parquet::Type::text});
-        chunks_.push_back(member.truths.take(rows_));
+        return store_chunk("truths", parquet::Type::text, member.truths.take(rows_));
+    }
+
+    // Returns the number of the column.
+    std::string store_chunk(std::string_view kind, parquet::Type type, parquet::Chunk chunk) {
+        fields_.push_back({concat(kind, ":", chunks_.size()), type});
+        chunks_.push_back(std::move(chunk));
         return std::to_string(chunks_.size() - 1);
+    }
+
+    // `names`: of the columns that have it.
+    void store_input(BuiltInput& input, const std::vector<std::string>& names) {
+        // A scan reads the log once for each input with long texts, but only once for all inputs that are not stored.
+        if (input.long_texts() > rows_ / 2) input.leave_in_log();
+        const std::string place = store_values(input);
+        const std::string marks =
+            input.long_texts() == 0 ? "" : store_chunk("long", parquet::Type::text, input.by_type[3].take(rows_));
+        for (const std::string& name : names) {
+            const std::string key = InputKey(name, input.path).text;
+            metadata_.emplace_back(key, marks.empty() ? std::string_view(place) : input_in_log);
+            if (marks.empty()) continue;
+            metadata_.emplace_back(concat(key, short_mark), place);
+            metadata_.emplace_back(concat(key, long_mark), marks);
+        }
     }
 
     // Returns the input's value in the metadata.
@@ -361,6 +392,7 @@ class ColumnFileBuilder {
     std::size_t whole_event_ = SIZE_MAX;                 // a JSON column that has been equal to _value so far
     std::deque<BuiltInput> plain_, members_;
     std::deque<JsonRoot> roots_;
+    std::optional<WordIndexBuilder> words_;
     std::size_t rows_ = 0, unmeasured_bytes_ = 0, shaped_events_ = 0;
     Selection events_;  // the rows that are no gaps
     std::string padded_, scratch_;
@@ -373,11 +405,11 @@ class ColumnFileBuilder {
 }  // namespace
 
 Result<BuiltColumnFile> build_column_file(const StreamTableParts& parts, const LogRange& range,
-                                          const std::function<Status()>& go_on, bool uses_shapes) {
+                                          const std::function<Status()>& go_on, bool uses_shapes, bool indexes_words) {
     const auto partition = std::ranges::find(parts.partitions, range.partition, &PartitionBound::partition);
     CHECK(partition != parts.partitions.end());
     const auto table = make_stream_table(parts);
-    ColumnFileBuilder builder(parts.stream->schema, table->columns(), uses_shapes);
+    ColumnFileBuilder builder(parts.stream->schema, table->columns(), uses_shapes, indexes_words);
     const std::string dir = apply::partition_dir(parts.shard_dir, parts.stream->id, range.partition);
     auto records = TRY(PartitionRecords::open(
         *parts.disk, dir, partition->bound, {.from_offset = range.from, .to_offset = range.to, .aside = parts.aside}));
@@ -388,7 +420,7 @@ Result<BuiltColumnFile> build_column_file(const StreamTableParts& parts, const L
         if (one == nullptr) break;
         next = one->offset + 1;
         builder.skip_to(static_cast<std::size_t>(one->offset - range.from));
-        has_room = builder.add_row(record::stored_event(*one, range.partition));
+        has_room = builder.add_row(*one, range.partition);
     }
     if (has_room) builder.skip_to(static_cast<std::size_t>(range.to - range.from));
     return BuiltColumnFile{builder.finish(range.from), range.from + static_cast<std::int64_t>(builder.rows()),

@@ -106,7 +106,8 @@ std::optional<std::vector<std::size_t>> ColumnFile::columns_of(const InputKey& k
     if (key.is_json && entry != footer_.metadata.end() && find(concat(key.text, json_mark)) == footer_.metadata.end())
         return std::nullopt;
     if (entry == footer_.metadata.end()) entry = find(key.others);
-    if (entry == footer_.metadata.end() || entry->second == input_in_log) return std::nullopt;
+    if (entry != footer_.metadata.end() && entry->second == input_in_log) entry = find(concat(key.text, short_mark));
+    if (entry == footer_.metadata.end()) return std::nullopt;
     std::vector<std::size_t> columns;
     for (std::string_view rest = entry->second; !rest.empty();) {
         columns.push_back(take_leading<std::size_t>(rest));
@@ -144,6 +145,20 @@ Result<Vector> ColumnFile::read(const InputKey& key) const {
     return all;
 }
 
+std::optional<std::size_t> ColumnFile::marked(std::string_view mark) const {
+    const auto entry = std::ranges::find(footer_.metadata, mark, &std::pair<std::string, std::string>::first);
+    if (entry == footer_.metadata.end()) return std::nullopt;
+    std::string_view number = entry->second;
+    return take_leading<std::size_t>(number);
+}
+
+Result<parquet::Chunk> ColumnFile::read_marked(std::string_view mark) const {
+    const std::size_t column = marked(mark).value_or(SIZE_MAX);
+    if (column >= footer_.columns.size() || footer_.columns[column].type != parquet::Physical::bytes)
+        return make_error(Errc::corrupt, "a column file lacks its column ", mark);
+    return parquet::read_chunk(source_, footer_, 0, column);
+}
+
 Status ColumnFile::verify() const {
     for (std::size_t column = 0; column < footer_.columns.size(); ++column)
         TRY(parquet::read_chunk(source_, footer_, 0, column));
@@ -152,7 +167,7 @@ Status ColumnFile::verify() const {
 
 std::optional<ColumnFile::Bounds> ColumnFile::bounds(const InputKey& key) const {
     const auto columns = columns_of(key);
-    if (!columns) return std::nullopt;
+    if (!columns || has_long_texts(key)) return std::nullopt;
     Bounds out;
     std::int64_t values = 0;
     for (const std::size_t column : *columns) {

@@ -16,7 +16,7 @@
 //   "status"                  4      the number of the Parquet column; inputs with the same values share one
 //   "payload"."price"         5,6    a member has a column for each type of value that it has
 //   "payload"."coupon"               NULL in every row
-//   "payload"."items"         log    not stored: an object, a long array or text, or too rare
+//   "payload"."items"         log    not stored: an object, a long array, or too rare
 //   "payload".*                      every member of "payload" that is not listed is NULL in every row
 //
 // A member's true and false are stored as 1 and 0. What tells them from numbers is an input of its own:
@@ -27,6 +27,13 @@
 // Short arrays are stored as their JSON text, like other text. So is a JSON column that has nothing else.
 //
 //   "payload"."tags"[]               the member is an array wherever it is present, so -> gives what ->> does
+//
+// A long text stays in the log. Its input is marked `log`, because version 0.5 does not know these two keys:
+//
+//   "message"~                8      the other values
+//   "message"!                9      not NULL in the rows whose value is in the log
+//
+// The keys `words` and `ids` give the columns of the word index (word_index.h), if the file has one.
 #pragma once
 
 #include "apply/tables.h"
@@ -51,6 +58,7 @@ namespace weir::query {
 
 inline constexpr std::string_view column_file_kind = "weirhouse columns", column_file_version = "1";  // in the metadata
 inline constexpr std::string_view input_in_log = "log", truth_mark = "?", json_mark = "[]";
+inline constexpr std::string_view short_mark = "~", long_mark = "!", words_mark = "words", ids_mark = "ids";
 
 struct ColumnFileName {
     std::int64_t from = 0, to = 0;
@@ -89,8 +97,11 @@ class ColumnFile {
     static Result<ColumnFile> open(os::Disk& disk, const std::string& dir, const ColumnFileName& name);
 
     bool has(const InputKey& key) const { return columns_of(key).has_value(); }
-    Result<Vector> read(const InputKey& key) const;  // one that it has
+    Result<Vector> read(const InputKey& key) const;  // one that it has; long texts are NULL
     Status verify() const;                           // reads everything
+    bool has_long_texts(const InputKey& key) const { return !key.is_truth && marked(concat(key.text, long_mark)); }
+    bool has_word_index() const { return marked(words_mark).has_value(); }
+    Result<parquet::Chunk> read_marked(std::string_view mark) const;  // the column with this key in the metadata
     bool has_gaps() const { return footer_.row_groups[0].chunks[0].statistics.nulls > 0; }
     Result<parquet::Chunk> read_offsets() const { return parquet::read_chunk(source_, footer_, 0, 0); }
 
@@ -103,6 +114,7 @@ class ColumnFile {
 
   private:
     ColumnFile() = default;
+    std::optional<std::size_t> marked(std::string_view mark) const;
     std::optional<std::vector<std::size_t>> columns_of(const InputKey& key) const;
 
     parquet::Source source_;
@@ -128,6 +140,7 @@ struct BuiltColumnFile {
 // Takes about 1.5 us an event, and at most 64 MiB. Without `uses_shapes` it walks each event, and writes the same file.
 // Errors: those of reading the log, and of `go_on`.
 Result<BuiltColumnFile> build_column_file(const StreamTableParts& parts, const LogRange& range,
-                                          const std::function<Status()>& go_on, bool uses_shapes = true);
+                                          const std::function<Status()>& go_on, bool uses_shapes = true,
+                                          bool indexes_words = false);
 
 }  // namespace weir::query

@@ -194,6 +194,8 @@ std::size_t TermEvaluator::lookup_of(std::size_t input) const {
 
 Result<Filter> TermEvaluator::filter_of(const sql::PushedScan::Condition& condition) const {
     Filter filter{condition};
+    filter.literals = TRY(literals_of(condition.search, parts_.stream->schema, inputs_,
+                                      [this](const std::string& sql) { return constant(sql); }));
     if (condition.kind == FilterKind::is_present) return filter;
     filter.constant = TRY(constant(condition.constant));
     const store::ValueType type = filter.constant.type;
@@ -288,7 +290,9 @@ std::shared_ptr<const BlockReader> TermEvaluator::reader(const std::vector<Filte
                                                          const std::vector<std::size_t>& terms) const {
     std::vector<std::size_t> needed;
     std::vector<Bound> bounds;
+    Literals literals;
     for (const Filter& filter : filters) {
+        literals.require(filter.literals);
         add_needed(filter.condition.term, needed);
         if (filter.condition.kind != FilterKind::compares) continue;
         if (const ScanTerm& term = scan_.terms[filter.condition.term]; term.kind == ScanTerm::Kind::input)
@@ -301,7 +305,7 @@ std::shared_ptr<const BlockReader> TermEvaluator::reader(const std::vector<Filte
     std::erase_if(needed, is_looked_up);
     std::erase_if(bounds, [&](const Bound& bound) { return is_looked_up(bound.input); });
     return std::make_shared<BlockReader>(parts_, log_table_->columns(), scan_.members, std::move(needed),
-                                         std::move(bounds));
+                                         std::move(bounds), std::move(literals));
 }
 
 Result<const Vector*> TermEvaluator::evaluate(std::size_t term, Block& block, BlockQueue& blocks) const {
@@ -508,6 +512,12 @@ Result<bool> FilteredBlocks::next(const Bound* also) {
 Result<bool> FilteredBlocks::read_block(const Bound* also) {
     if (!TRY(blocks_.next(block_))) return false;
     if (also != nullptr && !reader_->may_pass(block_, *also)) block_.rows.clear();
+    reader_->ask_word_index(block_);
+    // Comparing costs far less than searching.
+    if (also != nullptr && reader_->searches_text() && !block_.rows.empty() && !block_.is_complete)
+        TRY(evaluator_->apply(
+            {{FilterKind::compares, terms_[0], false, also->orders}, own(also->constant), also->lets_nulls_pass},
+            block_, blocks_));
     if (!block_.is_complete) TRY(complete(block_));
     return true;
 }
@@ -532,6 +542,7 @@ Status FilteredBlocks::complete(Block& block) {
 }
 
 Status FilteredBlocks::work_ahead(Block& block) {
+    reader_->ask_word_index(block);
     Status done = complete(block);
     // The main thread will evaluate the rest, but need not also decode it.
     if (!done && done.error().code == Errc::cancelled && block.rows.size() > block.stretch.rows() / 8 && block.go_on())

@@ -36,6 +36,7 @@ struct Filter {
     // If set, it chooses the rows in the condition's place, on several threads at once.
     std::function<Status(Block&, BlockQueue&)> narrows = {};
     bool only_skips_blocks = false;  // its rows may pass or not
+    Literals literals = {};          // that the event of each passing row has
 };
 
 // What the keys of other tables leave of a stream (passed_keys.h).
@@ -136,7 +137,7 @@ class FilteredBlocks {
     FilteredBlocks(std::shared_ptr<const TermEvaluator> evaluator, std::vector<Filter> filters,
                    std::vector<std::size_t> terms, Options options);
 
-    // False: there are no more. Blocks that cannot pass `also` may be left out.
+    // False: there are no more. Rows that cannot pass `also`, a bound of the first term, may be left out.
     Result<bool> next(const Bound* also = nullptr);
     const Block& block() const { return block_; }
     const Vector& values(std::size_t term) const { return *block_.values[term]; }  // of one that was asked for

@@ -630,7 +630,7 @@ void ScanTerms::add_condition(ScanNode node) {
             {ScanCondition::Kind::is_like, term(sides[0]), node->is_negated, 0, text(sides[1]), truth_term(node)});
     if (has_operand && node->is(NodeOp::is) && sides[1]->kind == NodeKind::null)
         return scan_.conditions.push_back({ScanCondition::Kind::is_present, term(sides[0]), !node->is_negated});
-    scan_.conditions.push_back({ScanCondition::Kind::is_present, truth_term(node)});
+    scan_.conditions.push_back({.term = truth_term(node), .search = text_search_of(*this, node)});
 }
 
 std::vector<std::vector<ScanNode>> ScanTerms::own_branches(ScanNode node) const {

@@ -153,6 +153,9 @@ class ScanTerms {
     bool has_other_names_ = false, has_unknown_calls_ = false;
 };
 
+// text_search.cc. `node` is a condition that follows from a row of the table alone.
+TextSearch text_search_of(ScanTerms& terms, ScanNode node);
+
 // Its nodes are those of the SELECT.
 struct FirstRows {
     std::vector<ScanNode> partition;
