@@ -85,6 +85,53 @@ def test_scans_leave_an_aggregate_without_its_argument_to_sqlite() -> None:
             assert status == 400 and b"wrong number of arguments to function sum()" in answer, (call, answer)
 
 
+def test_scans_keep_json_that_is_built_from_json() -> None:
+    pushed = ["SELECT json_object('n', n), json_array(n, t), count(*) FROM {} GROUP BY 1, 2",
+              "SELECT json_object('in', json_array(n), 'count', count(*)) FROM {} GROUP BY n",
+              "SELECT json_array(json_array(n), count(*)) FROM {} GROUP BY json_array(n)",
+              "SELECT json_group_array(json_object('t', t)) FROM {} WHERE n = 1",
+              "SELECT * FROM (SELECT json_array(n), json_array(t), doc->'a' FROM {} WHERE n = 1)",
+              "SELECT log_pattern(t), count(*) FROM {} WHERE search('one word') GROUP BY 1",
+              "SELECT mask_hash(t), count(*) FROM {} WHERE json_regexp_like(doc, '1') GROUP BY 1"]
+    others = [form.replace("X", value)
+              for form in ("SELECT json_array(X) FROM {} WHERE n = 1",
+                           "SELECT json_array(X, count(*)) FROM {} GROUP BY X",
+                           "SELECT json_array(x) FROM (SELECT X AS x FROM {} WHERE n = 1)",
+                           "SELECT json_group_object(t, X) FROM {} WHERE n = 1")
+              for value in ("doc->'a'", "json_extract(doc, '$.a')", "iif(n, json_array(n), t)", "json_group_array(n)")
+              if "group" not in value or "GROUP" not in form.upper()]
+    with Server() as server:
+        server.sql("CREATE STREAM s (n INTEGER, t TEXT, doc JSON) PARTITIONS 1")
+        server.post("s", "\n".join(json.dumps({"n": n % 3, "t": "one word", "doc": {"a": [n % 2]}})
+                                   for n in range(2_001)))
+        for query in pushed:
+            assert "as it reads" in str(server.sql("EXPLAIN " + query.format("s"))), query
+        for query in pushed + others:
+            assert server.sql(query.format("s")) == server.sql(query.format("s NOT INDEXED")), query
+
+
+def test_scans_for_a_word_ask_for_an_index_that_forgets_deleted_events() -> None:
+    search = "SELECT n FROM s WHERE search('zeppelin')"
+    with tempfile.TemporaryDirectory(prefix="weir-scans-") as folder, Server(folder) as server:
+        def indexed_words() -> set[str]:
+            wait_for(lambda: "word index covers 2100 events" in str(server.sql("EXPLAIN " + search)), "the index", 60)
+            (path,) = files(folder, "columns/*/p0/*")
+            with open(path, "rb") as file:
+                first_row = read_parquet(file.read())["rows"][0]
+            return {word for name, value in first_row.items() if name.startswith("words") for word in value.split()}
+
+        server.sql("CREATE STREAM s (n INTEGER) PARTITIONS 1")
+        server.post("s", "\n".join(json.dumps({"n": n, "text": "Zeppelins" if n == 7 else "kept"})
+                                   for n in range(2_100)))
+        assert "word index covers 0 events" in str(server.sql("EXPLAIN " + search))
+        assert server.sql(search) == [[7]]
+        assert indexed_words() == {"text", "kept", "zeppelins"}
+        assert server.sql(search) == [[7]]
+        server.sql("DELETE FROM s WHERE n = 7")
+        wait_for(lambda: server.sql(search) == [], "the event is erased", 60)
+        assert indexed_words() == {"text", "kept"}
+
+
 def read_parquet(file: bytes) -> Any:
     """With an implementation that shares no code with ours."""
     folder = os.path.join(ROOT, "tests", "system", "parquet")
