@@ -139,15 +139,12 @@ class Restater {
     const sql::FindStream before_, after_;
 };
 
-// Whether the text reads a column that this statement drops, and whose name goes to another column of its binding.
+// Whether the text reads a column that this statement drops, and whose name goes to another column.
 bool reads_displaced_column(const sql::BoundSql& text, Relations& relations, const sql::Renaming& renaming) {
     const auto is_displaced = [&](const sql::ColumnRead& read) {
-        const auto* table = sql::find_named(text.tables, read.table, &sql::BoundSql::Table::name);
-        if (table == nullptr || renaming.new_name(read) != nullptr) return false;
-        return std::ranges::any_of(table->columns, [&](const std::string& other) {
-            const std::string* name = renaming.new_name({read.table, {}, other});
-            return name != nullptr && sql::same_word(*name, read.column);
-        });
+        const auto* taker = sql::find_named(renaming.columns, read.column, &sql::Renaming::Column::to);
+        return taker != nullptr && renaming.new_name(read) == nullptr &&
+               renaming.new_name({read.table, {}, taker->from}) != nullptr;
     };
     const auto reads = sql::query_reads(sql::respelled_statement(text.sql).value_or(text.sql),
                                         [&relations](std::string_view name) { return relations.find(name); });
@@ -237,11 +234,17 @@ void restate_stored_sql(const Definitions& present, const sql::Renaming& renamin
 
 sql::FindShape query_shapes(const Definitions& present, sql::TableShape& shape) {
     return [&present, &shape](std::string_view name) -> const sql::TableShape* {
-        if (const record::StreamPtr source = present.source(name)) return &(shape = sql::source_shape(*source));
+        const auto identified = [&](const record::Stream& source, sql::TableShape columns) {
+            shape = std::move(columns);
+            if (present.format >= Format::v5) shape.identities = sql::column_identities(source);
+            return &shape;
+        };
+        if (const record::StreamPtr source = present.source(name))
+            return identified(*source, sql::source_shape(*source));
         if (!lower_ascii(name).ends_with(changes_suffix)) return nullptr;
         const record::StreamPtr table = present.source(name.substr(0, name.size() - changes_suffix.size()));
         if (table == nullptr || table->primary_key.empty() || table->view) return nullptr;
-        return &(shape = sql::stream_shape(concat(table->name, changes_suffix), table->schema));
+        return identified(*table, sql::stream_shape(concat(table->name, changes_suffix), table->schema));
     };
 }
 

@@ -80,6 +80,8 @@ sql::BoundSql binding_from(const Json& json) {
         for (const Json& column : binding_field(one, "renamed"))
             table.renamed.push_back(binding_string(column));
         if (!table.renamed.empty()) table.renamed.resize(table.columns.size());
+        for (const Json& identity : binding_field(one, "identities"))
+            if (table.identities.size() < table.columns.size()) table.identities.push_back(binding_string(identity));
         if (const Json& hidden = binding_field(one, "hidden"); hidden.is_number_unsigned())
             table.hidden = std::min(hidden.get<std::size_t>(), table.columns.size());
         table.has_members = binding_field(one, "has_members") == true;
@@ -96,6 +98,7 @@ Json binding_json(const sql::BoundSql& bound) {
         if (table.hidden > 0) one["hidden"] = table.hidden;
         if (table.has_members) one["has_members"] = true;
         if (!table.renamed.empty()) one["renamed"] = table.renamed;
+        if (!table.identities.empty()) one["identities"] = table.identities;
         json["tables"].push_back(std::move(one));
     }
     return json;

@@ -12,6 +12,7 @@
 #include "query/stored_tables.h"
 #include "query/stream_table.h"
 #include "query/view_db.h"
+#include "sql/bound_sql.h"
 #include "sql/joined_row.h"
 #include "sql/row_plan.h"
 #include "sql/stream_statements.h"
@@ -100,7 +101,9 @@ bool CatalogReader::is_view(std::string_view name) {
 Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_view name) {
     // These come first: a system table that was brought has the rows of all shards.
     for (const TableRows& server : server_tables_)
-        if (sql::same_word(server.name, name)) return std::optional(Table{Kind::server, {server.name, server.columns}});
+        if (sql::same_word(server.name, name))
+            return std::optional(
+                Table{Kind::server, {.name = server.name, .columns = server.columns, .identities = server.identities}});
     if (const StoredTable* system = find_stored_table(name))
         return std::optional(Table{Kind::system, {system->name, system->columns}});
     // Streams and views; then the tables that come with them.
@@ -122,6 +125,7 @@ Result<std::optional<CatalogReader::Table>> CatalogReader::look_up(std::string_v
         if (table.kind == Kind::stream) return std::optional<Table>();
         table.kind = Kind::stream;
         table.shape = sql::stream_shape(concat(table.object.name, apply::changes_suffix), table.stream->schema);
+        table.shape.identities = sql::column_identities(*table.stream);
         return std::optional<Table>(std::move(table));
     }
     if (const std::string_view of = stem(name, apply::keys_suffix); !of.empty()) return look_up_with_keys(of);
@@ -216,6 +220,7 @@ Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
     if (!object.is_view) {
         table.stream = TRY(stream_of(object));
         table.shape = sql::stream_shape(object.name, table.stream->schema);
+        table.shape.identities = sql::column_identities(*table.stream);
         if (table.stream->is_table()) {  // its rows, not its changes
             table.kind = Kind::view;
             table.shape.columns.resize(table.stream->schema.columns.size() - 1);
@@ -238,6 +243,7 @@ Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
             const auto create = sql::stored_view(object.statement);
             if (!create) return unreadable();
             known = {table.stream, object.statement, TRY(shape_of_view(create.value(), *table.stream))};
+            known.shape.identities = sql::column_identities(sql::view_as_table(create.value(), known.shape));
             known.shape.buckets = buckets_of_view(create.value(), *table.stream);
         }
         table.shape = known.shape;

@@ -362,7 +362,8 @@ class WorkerPool final : public Pool {
                     if (columns.empty()) return unexpected();
                     if (done.met_damaged_column_file && options_.on_damaged_column_file)
                         options_.on_damaged_column_file();
-                    return Exchange{QuerySummary{done.applied, done.truncated, rows, done.warnings}, true};
+                    return Exchange{QuerySummary{done.applied, done.truncated, rows, done.warnings, done.identities},
+                                    true};
                 }
                 case FrameType::error: {
                     const Error error = decode_error(frame->body);

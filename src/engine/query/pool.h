@@ -47,6 +47,9 @@ struct QueryRequest {
         std::string encoded;
     };
     std::vector<Binding> bindings = {};
+    // Another shard can read these two from format 7 on.
+    bool has_exact_parameters = false;  // see sql::Argument
+    bool wants_identities = false;      // in the summary
 };
 
 struct QueryColumn {
@@ -60,7 +63,8 @@ struct QuerySummary {
     LogIndex applied_index;  // the index that was read
     bool truncated = false;
     std::int64_t rows = 0;
-    std::vector<std::string> warnings = {};  // where the answer may not be what the query's author meant
+    std::vector<std::string> warnings = {};    // where the answer may not be what the query's author meant
+    std::vector<std::string> identities = {};  // as in sql::TableShape, if it reads or describes one table
 };
 
 // A value of a row above 1 MiB, or a slice of one: nobody here holds such a row whole. Each column's come in order. A

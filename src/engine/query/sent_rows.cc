@@ -39,7 +39,7 @@ class BytesSink final : public ResultSink {
         std::string bytes;
         WireWriter out(bytes);
         out.bytes(columns_frame(columns_));
-        out.bytes(done_frame(summary.applied_index, summary.truncated, summary.warnings));
+        out.bytes(done_frame(summary.applied_index, summary.truncated, summary.warnings, false, summary.identities));
         out.u32(rows_);
         out.raw(values_);
         return bytes;
@@ -109,7 +109,7 @@ Result<QuerySummary> replay_rows(std::string_view bytes, ResultSink& sink) {
     WireReader in(bytes);
     const std::vector<QueryColumn> columns = TRY(read_columns(frame_body(in.bytes())));
     Done done = TRY(read_done(frame_body(in.bytes())));
-    QuerySummary summary{done.applied, done.truncated, 0, std::move(done.warnings)};
+    QuerySummary summary{done.applied, done.truncated, 0, std::move(done.warnings), std::move(done.identities)};
     RowsReader rows(in.take(in.left()), columns.size());
     std::vector<store::Value> values;
     for (bool is_wanted = sink.columns(columns); is_wanted; is_wanted = sink.row(values)) {
@@ -122,6 +122,7 @@ Result<QuerySummary> replay_rows(std::string_view bytes, ResultSink& sink) {
 Status append_rows(std::string_view bytes, TableRows& table) {
     TableSink sink(table);
     const Result<QuerySummary> read = replay_rows(bytes, sink);
+    if (read) table.identities = read.value().identities;
     if (read) return {};
     if (read.error().code != Errc::cancelled) return read.error();
     return make_error(Errc::conflict, table.name,

@@ -110,6 +110,14 @@ class ViewPages final : public ShortReads {
     // A worker also reads a parameter as the literal that spells it. That changes nothing for these types.
     static bool bind_as_they_are(const PageStatement& page, const std::vector<OwnedValue>& parameters,
                                  const sql::TableShape& shape) {
+        // A worker decides which texts equal a number. Only an integer and a TEXT need no conversion.
+        const bool has_real = std::ranges::count(parameters, store::ValueType::real, &OwnedValue::type) > 0;
+        for (const auto& [name, type] : shape.columns) {
+            const bool is_json =
+                type == "JSON" || type == "ANY" || type == sql::some_json || type == sql::some_document;
+            const bool converts = is_json || (has_real && (type == "TEXT" || type == sql::some_text));
+            if (converts && !parameters.empty() && sql::find_named(page.compared, name)) return false;
+        }
         if (std::ranges::all_of(parameters, &std::string::empty, &OwnedValue::text)) return true;
         return std::ranges::all_of(shape.columns, [&page](const auto& column) {
             const std::string& type = column.second;

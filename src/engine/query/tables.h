@@ -59,6 +59,7 @@ struct TableRows {
     std::string name;
     TableColumns columns;
     std::vector<std::vector<OwnedValue>> rows;
+    std::vector<std::string> identities = {};  // as in sql::TableShape; only a query with bindings needs them
 };
 
 // The tables that `sql` mentions, with their rows of now. Text that does not tokenize mentions none: the worker says

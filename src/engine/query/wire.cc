@@ -81,6 +81,21 @@ void bucket_fields(auto& wire, auto& columns) {
         wire(column.bucket.size, column.bucket.zone);
 }
 
+void identity_fields(auto& wire, auto& identities) {
+    wire.list(identities, [&](auto& identity) { wire(identity); });
+}
+
+bool has_binding_fields(const QueryRequest& request) {
+    return !request.bindings.empty() || request.has_exact_parameters || request.wants_identities;
+}
+
+void binding_fields(auto& wire, auto& request) {
+    wire.list(request.bindings, [&](auto& one) { wire(one.view, one.encoded); });
+    wire.flags(request.has_exact_parameters, request.wants_identities);
+    for (auto& table : request.tables)
+        identity_fields(wire, table.identities);
+}
+
 }  // namespace
 
 char* FrameBuffer::room(std::size_t bytes) {
@@ -178,11 +193,11 @@ Result<Hello> read_hello(std::string_view body) {
 std::string query_frame(const QueryRequest& request) {
     return frame_of(FrameType::query, [&](MessageWriter& out) {
         query_fields(out, request);
-        const bool needs_format7 = request.series_rows_max > 0 || !request.bindings.empty();
+        const bool needs_format7 = request.series_rows_max > 0 || has_binding_fields(request);
         if (request.wants_buckets || !request.time_zone.empty() || needs_format7)
             out(request.time_zone, request.wants_buckets);
         if (needs_format7) out(request.series_rows_max);
-        if (!request.bindings.empty()) out.list(request.bindings, [&](const auto& one) { out(one.view, one.encoded); });
+        if (has_binding_fields(request)) binding_fields(out, request);
     });
 }
 
@@ -199,8 +214,8 @@ Result<QueryRequest> read_query(std::string_view body) {
         in.require(request.series_rows_max > 0 || (request.series_rows_max == 0 && in.goes_on()));
     }
     if (in.goes_on()) {
-        in.list(request.bindings, [&](auto& one) { in(one.view, one.encoded); });
-        in.require(!request.bindings.empty());
+        binding_fields(in, request);
+        in.require(has_binding_fields(request));
     }
     for (const TableRows& table : request.tables)
         in.require(!table.columns.empty());
@@ -237,10 +252,12 @@ std::string scan_frame(ObjectId stream, bool searches_text) {
 }
 
 std::string done_frame(LogIndex applied, bool truncated, const std::vector<std::string>& warnings,
-                       bool met_damaged_column_file) {
+                       bool met_damaged_column_file, const std::vector<std::string>& identities) {
     return frame_of(FrameType::done, [&](MessageWriter& out) {
         out(applied);
-        out.flags(truncated, met_damaged_column_file);
+        const bool has_identities = !identities.empty();
+        out.flags(truncated, met_damaged_column_file, has_identities);
+        if (has_identities) identity_fields(out, identities);
         for (const std::string& warning : warnings)
             out(warning);
     });
@@ -250,7 +267,10 @@ Result<Done> read_done(std::string_view body) {
     MessageReader in(body);
     Done done;
     in(done.applied);
-    in.flags(done.truncated, done.met_damaged_column_file);
+    bool has_identities = false;
+    in.flags(done.truncated, done.met_damaged_column_file, has_identities);
+    if (has_identities) identity_fields(in, done.identities);
+    in.require(has_identities != done.identities.empty());
     constexpr std::size_t count_max = 32, bytes_max = 512;
     while (in.goes_on() && done.warnings.size() < count_max)
         done.warnings.emplace_back(in.bytes().substr(0, bytes_max));

@@ -108,7 +108,7 @@ Result<QueryRequest> read_query(std::string_view body);
 std::string columns_frame(const std::vector<QueryColumn>& columns);
 Result<std::vector<QueryColumn>> read_columns(std::string_view body);
 std::string done_frame(LogIndex applied, bool truncated, const std::vector<std::string>& warnings = {},
-                       bool met_damaged_column_file = false);
+                       bool met_damaged_column_file = false, const std::vector<std::string>& identities = {});
 std::string scan_frame(ObjectId stream, bool searches_text = false);
 std::string spill_frame(std::uint64_t bytes);  // 0: the question
 struct Done {
@@ -116,6 +116,7 @@ struct Done {
     bool truncated = false;
     std::vector<std::string> warnings = {};
     bool met_damaged_column_file = false;
+    std::vector<std::string> identities = {};
 };
 Result<Done> read_done(std::string_view body);
 std::string error_frame(const Error& error);

@@ -258,10 +258,11 @@ class ChannelSink final : public store::RowSink {
     std::string fault_;
 };
 
-std::vector<sql::Argument> arguments_of(const std::vector<OwnedValue>& parameters) {
+std::vector<sql::Argument> arguments_of(const QueryRequest& request) {
     std::vector<sql::Argument> arguments;
-    for (const OwnedValue& value : parameters) {
+    for (const OwnedValue& value : request.parameters) {
         sql::Argument& argument = arguments.emplace_back();
+        argument.is_exact = request.has_exact_parameters;
         argument.is_text = value.type == store::ValueType::text;
         if (value.type != store::ValueType::blob) argument.text = value.text;
         if (value.type == store::ValueType::integer) append_integer(argument.text, value.integer);
@@ -303,7 +304,7 @@ class QueryWorker {
             spill_.forget_disk();  // the parent empties it
             if (done) {
                 channel_.send(done_frame(done.value().applied, done.value().truncated, done.value().warnings,
-                                         catalog_->met_damaged_column_file()));
+                                         catalog_->met_damaged_column_file(), identities_));
             } else {
                 channel_.send(error_frame(done.error()));
                 // What is open cannot be opened again. The parent sends nothing more to this process.
@@ -462,19 +463,29 @@ class QueryWorker {
         return error;
     }
 
+    void identify(const QueryRequest& request, std::string_view table) {
+        if (const sql::TableShape* shape = request.wants_identities ? catalog_->find(table) : nullptr)
+            identities_ = shape->identities;
+    }
+
     Result<Done> run_in_snapshot(const QueryRequest& request, std::int64_t deadline_us) {
         TRY(catalog_->begin(request));
+        identities_.clear();
         TRY(check_bindings(*catalog_, request));
         const auto explain = read_explain(request.sql);
         if (explain && explain->is_view) return answer_lines(TRY(catalog_->explain_view(explain->text)));
-        if (explain && explain->is_describe) return describe(explain->text);
+        if (explain && explain->is_describe) {
+            identify(request, explain->text);
+            return describe(explain->text);
+        }
         std::vector<std::string> notes;
         if (explain) catalog_->explain_into(&notes);
         auto rewritten = sql::rewrite_query(
             explain ? explain->text : request.sql, [this](std::string_view name) { return catalog_->find(name); },
-            arguments_of(request.parameters), request.time_zone);
+            arguments_of(request), request.time_zone);
         TRY(Status(catalog_->status()));
         const sql::RewrittenQuery query = TRY(std::move(rewritten));
+        if (query.tables.size() == 1) identify(request, query.tables[0]);
         TRY(catalog_->add_tables(query.tables));
         std::vector<store::Value> parameters;
         for (const OwnedValue& value : request.parameters)
@@ -566,6 +577,7 @@ class QueryWorker {
     os::RealClock clock_;
     std::unique_ptr<os::Disk> disk_;
     std::optional<os::TaskPool> scan_threads_;
+    std::vector<std::string> identities_;     // for the summary of the last query
     std::unique_ptr<HandedFile> spill_file_;  // may be null
     store::SpillSpace spill_{nullptr, 0};
     std::unique_ptr<store::Reader> reader_;

@@ -1,5 +1,6 @@
 #include "sql/bound_sql.h"
 
+#include "base/ascii.h"
 #include "base/reason.h"
 #include "sql/binder/binder.h"
 #include "sql/binder/type_set.h"
@@ -17,12 +18,16 @@ namespace {
 
 using binder::Meaning;
 
+constexpr std::string_view dropped_mark = " (now dropped)";
+
 BoundSql::Table bound_table(const std::string& name, const TableShape& shape) {
     BoundSql::Table table{same_word(name, shape.name) ? shape.name : name, {}, shape.hidden};
     for (const auto& [column, type] : shape.columns) {
         table.columns.push_back(column);
         if (same_word(column, "payload")) table.has_members = binder::set_named(type).is(binder::of::json);
     }
+    table.identities = shape.identities;
+    table.identities.resize(std::min(shape.identities.size(), shape.columns.size()));
     return table;
 }
 
@@ -57,15 +62,52 @@ binder::Meanings meanings_in(std::string_view query, const BoundSql& bound) {
     return binder::query_meanings(parsed.value().tree, *parsed.value().root, finder_in(bound));
 }
 
+// Empty: it is not known.
+std::string_view identity_in(const BoundSql::Table& table, std::string_view name) {
+    const std::string* column = find_named(table.columns, name);
+    const std::size_t place = column == nullptr ? SIZE_MAX : static_cast<std::size_t>(column - table.columns.data());
+    return place < table.identities.size() ? std::string_view(table.identities[place]) : std::string_view();
+}
+
+// Whether the column that has this name now was in the table when it was saved, under any name.
+bool is_saved_column(const BoundSql::Table& saved, const BoundSql::Table& present, std::string_view name) {
+    return std::ranges::count(saved.identities, identity_in(present, name)) > 0;
+}
+
+// Returns what the saved columns are called now. Only a newer column can take the place of one that is gone.
+std::vector<std::string> present_names(const BoundSql::Table& saved, const BoundSql::Table& present) {
+    std::vector<std::string> names = saved.renamed.empty() ? saved.columns : saved.renamed;
+    for (std::size_t c = 0; c < saved.identities.size() && saved != present; ++c) {
+        const auto same = std::ranges::find(present.identities, saved.identities[c]);
+        if (same != present.identities.end())
+            names[c] = present.columns[static_cast<std::size_t>(same - present.identities.begin())];
+        else if (is_saved_column(saved, present, names[c]))
+            names[c] += dropped_mark;
+    }
+    return names;
+}
+
+// USING and NATURAL list only names, so a name counts that has moved to another column in any of the tables.
+Meaning with_present_join(Meaning join, const BoundSql& saved, const BoundSql& present) {
+    const std::string list = lower_ascii(concat(", ", join.column, ", "));
+    for (std::size_t t = 0; t < saved.tables.size(); ++t) {
+        const BoundSql::Table& table = saved.tables[t];
+        for (std::size_t c = 0; c < table.columns.size(); ++c) {
+            const std::string& name = table.columns[c];
+            if (!same_word(name, table.renamed[c]) && find_named(present.tables[t].columns, name) &&
+                list.find(lower_ascii(concat(", ", name, ", "))) != list.npos)
+                join.column = concat(table.name, '.', table.renamed[c]);
+        }
+    }
+    return join;
+}
+
 Meaning with_present_name(Meaning meaning, const BoundSql& bound) {
     const BoundSql::Table* table = find_named(bound.tables, meaning.table, &BoundSql::Table::name);
     if (table == nullptr || table->renamed.empty()) return meaning;
     const std::string* column = find_named(table->columns, meaning.column);
     if (column == nullptr) return meaning;
     meaning.column = table->renamed[static_cast<std::size_t>(column - table->columns.data())];
-    // Another column can only have taken its name if it was dropped.
-    const auto has_its_name = [column](const std::string& name) { return same_word(name, *column); };
-    if (std::ranges::count_if(table->renamed, has_its_name) > 1) meaning.column += " (now dropped)";
     return meaning;
 }
 
@@ -144,6 +186,14 @@ Result<std::string> qualified_for(const std::string& query, const BoundSql& boun
 
 }  // namespace
 
+std::vector<std::string> column_identities(const record::Stream& source) {
+    if (source.view) return source.view->first_names;  // they outlast a replacement, which has another id
+    std::vector<std::string> identities;
+    for (const record::Column& column : source.schema.columns)
+        if (column.number != 0) identities.push_back(concat(source.id.packed(), '.', column.number));
+    return identities;
+}
+
 BoundSql BoundSql::bound_to(const FindShape& find) const {
     BoundSql next{sql, columns, tables};
     for (const std::string& query : tables.empty() ? queries_in(*this) : std::vector<std::string>()) {
@@ -161,16 +211,25 @@ std::optional<Drift> BoundSql::drift(const FindShape& find, const HasOtherPath& 
     const BoundSql present = bound_to(find);
     if (present.tables == tables) return std::nullopt;
     BoundSql saved = *this;
-    for (std::size_t t = 0; t < tables.size(); ++t)
+    for (std::size_t t = 0; t < tables.size(); ++t) {
         if (tables[t].columns.empty()) saved.tables[t] = present.tables[t];
+        saved.tables[t].renamed = present_names(saved.tables[t], present.tables[t]);
+    }
+    const HasOtherPath is_no_member = [&](const std::string& name, const std::string& column) {
+        const Table* table = find_named(tables, name, &Table::name);
+        return has_other_path(name, column) ||
+               (table != nullptr && is_saved_column(*table, *find_named(present.tables, name, &Table::name), column));
+    };
     std::optional<Drift> found;
     for (const std::string& query : queries_in(*this)) {
         const binder::Meanings all_now = meanings_in(query, present);
         for (const auto& [place, meant] : meanings_in(query, saved)) {
             const auto at = all_now.find(place);
             if (at == all_now.end()) continue;  // a star may lose columns
-            const Meaning before = with_present_name(meant, saved), &now = at->second;
-            if (keeps_meaning(before, now, has_other_path)) continue;
+            const Meaning before = meant.kind == Meaning::Kind::join ? with_present_join(meant, saved, present)
+                                                                     : with_present_name(meant, saved);
+            const Meaning& now = at->second;
+            if (keeps_meaning(before, now, is_no_member)) continue;
             found = {drift_error(place.second, before, now),
                      now.kind == Meaning::Kind::column && !now.is_ambiguous && is_of_same_table(before, now)};
             if (!found->is_within_table) return found;
@@ -192,8 +251,14 @@ Result<BoundSql> BoundSql::restated(const Renaming& renaming) const {
     BoundSql next = *this;
     next.note(renaming);
     if (next.tables == tables) return next;
-    for (Table& table : next.tables)
+    for (Table& table : next.tables) {
+        // A column can only lose its name to another if the same statement drops it.
+        for (std::size_t c = 0; c < table.renamed.size(); ++c)
+            if (table.renamed[c] == table.columns[c] &&
+                find_named(renaming.columns, table.columns[c], &Renaming::Column::to))
+                table.renamed[c] += dropped_mark;
         if (!table.renamed.empty()) table.columns = std::exchange(table.renamed, {});
+    }
     const auto rename = [&](const std::string& query) -> Result<std::string> {
         std::string text = TRY(renamed_in_query(query, finder_in(*this), renaming));
         if (ambiguous_names(text, next) <= ambiguous_names(query, *this)) return text;
@@ -214,6 +279,16 @@ Result<BoundSql> BoundSql::restated(const Renaming& renaming) const {
     }
     next.sql = apply_edits(sql, 0, sql.size(), edits).sql;
     return next;
+}
+
+bool BoundSql::has_replaced_column(const BoundSql& present) const {
+    for (std::size_t t = 0; t < tables.size(); ++t) {
+        for (const std::string& name : tables[t].columns) {
+            const std::string_view now = identity_in(present.tables[t], name);
+            if (!now.empty() && now != identity_in(tables[t], name)) return true;
+        }
+    }
+    return false;
 }
 
 std::string BoundSql::meanings() const {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "record/stream.h"
 #include "sql/reads.h"
 #include "sql/rewrite.h"
 
@@ -16,6 +17,9 @@
 #include <vector>
 
 namespace weir::sql {
+
+// Returns a text for each column that stays the same through renames, and that no other column of the source has.
+std::vector<std::string> column_identities(const record::Stream& source);
 
 // A name that no longer means what it did.
 struct Drift {
@@ -34,6 +38,8 @@ struct BoundSql {
         bool has_members = false;               // its `payload` is JSON
         // What its columns are called now, after renames that the text has not followed. Empty: there was none.
         std::vector<std::string> renamed = {};
+        // Of the first columns, as in TableShape. They show a rename that nobody has noted, as in another shard.
+        std::vector<std::string> identities = {};
         bool operator==(const Table&) const = default;
     };
 
@@ -50,7 +56,8 @@ struct BoundSql {
     Result<BoundSql> restated(const Renaming& renaming) const;
     void note(const Renaming& renaming);  // that the text does not follow
 
-    std::string meanings() const;               // of all its names, only to be compared
+    bool has_replaced_column(const BoundSql& present) const;  // in bound_to(), a name has another identity
+    std::string meanings() const;                             // of all its names, only to be compared
     std::vector<std::string> warnings() const;  // of subqueries that select a column of the query around them
     // Returns the columns of its result. Nothing: a table is unknown, or it is no query.
     std::optional<TableShape> result_shape(const FindShape& find) const;

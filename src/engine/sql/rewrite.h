@@ -60,9 +60,10 @@ struct TableShape {
     std::vector<std::pair<std::string, std::string>> columns;  // name, type; hidden ones too
     std::size_t hidden = 0;       // so many of the last: found by their names, but neither by `*` nor by NATURAL JOIN
     std::string event_time = {};  // of a stream: the column of its EVENT TIME, if it has one
-    std::vector<std::string> key = {};     // of a table: the columns of its PRIMARY KEY
-    std::string event_clock = {};          // the TIME column, if `event_time` has only the day
-    std::vector<TimeBucket> buckets = {};  // of a view that a query reads: by column, or empty
+    std::vector<std::string> key = {};         // of a table: the columns of its PRIMARY KEY
+    std::string event_clock = {};              // the TIME column, if `event_time` has only the day
+    std::vector<TimeBucket> buckets = {};      // of a view that a query reads: by column, or empty
+    std::vector<std::string> identities = {};  // column_identities() of bound_sql.h, if they are known
     bool operator==(const TableShape&) const = default;
 };
 
@@ -108,6 +109,7 @@ struct RewrittenQuery {
 struct Argument {
     std::string text = {};  // a string without quotes, or a number with all its digits; empty for NULL and BLOBs
     bool is_text = false;
+    bool is_exact = false;  // it may name a customer (binder/equality.h)
 };
 
 // Looks a name up in the catalog (exact, then case-insensitive). What it returns must stay until it is called again.

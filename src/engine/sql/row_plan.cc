@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "sql/alter_view.h"
 #include "sql/rows/planner.h"
 #include "sql/stream_statements.h"
 #include "syntax/parser.h"
@@ -108,6 +109,8 @@ record::Stream view_as_table(const CreateView& view, const TableShape& shape) {
         table.schema.columns.push_back(column_of_type(name, type));
         table.schema.columns.back().number = ++table.schema.last_number;
         rows.types.push_back(type);
+        const std::string first_name = history_of(view, name).first_name;
+        rows.first_names.push_back(first_name.empty() ? name : first_name);
     }
     table.schema.columns.push_back(member_column(std::string(deleted_column), record::ColumnType::boolean));
     const auto add_part = [&](std::ptrdiff_t term, const std::string& name) {

@@ -50,8 +50,9 @@ struct Request {
     std::int64_t rows_max = limits::sql_rows_default;
     // Of gap filling and generate_series(); 0: no limit.
     std::int64_t series_rows_max = 0;
-    std::int64_t arrived_us = 0;  // monotonic; the timeout runs from here
-    LogIndex committed = {};      // of the home shard, at arrival
+    bool has_exact_parameters = false;  // as in query::QueryRequest
+    std::int64_t arrived_us = 0;        // monotonic; the timeout runs from here
+    LogIndex committed = {};            // of the home shard, at arrival
     // Called before a read's first column. From `deadline_us` on, the sink must not wait for its client any more.
     std::function<void(const Freshness&, std::int64_t deadline_us)> on_read = {};
     query::Pool* pool =

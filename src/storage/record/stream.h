@@ -33,6 +33,8 @@ struct ViewColumns {
     // Only a planned view has these two.
     std::vector<Expiry> expiries = {};  // by its own KEEP, or by that of a view which it reads
     int bucket_part = -1;               // of a rollup's key
+
+    std::vector<std::string> first_names = {};  // of its columns, before any rename
 };
 
 struct Stream {

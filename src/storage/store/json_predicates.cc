@@ -3,11 +3,14 @@
 //   weir_json_has(j, name)     j ? name: an object has that member, or an array that string
 //   weir_json_contains(a, b)   a @> b, by PostgreSQL's rules
 //   weir_json_as(x, text)      `text` if it says the number x, where 'true' and 'false' say 1 and 0; else x
+//   weir_spelling(x)           a number as its shortest text without an exponent, so 7.0 is '7'; else x
 #include "base/reason.h"
 #include "schemas/json_tree.h"
 #include "store/detail/function_table.h"
 #include "store/native_functions.h"
 
+#include <array>
+#include <charconv>
 #include <cstddef>
 #include <string_view>
 
@@ -87,12 +90,24 @@ void json_as_text(sqlite3_context* context, int, sqlite3_value** arguments) {
     sqlite3_result_value(context, arguments[says_it ? 1 : 0]);
 }
 
+void spell_number(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value value = value_of(arguments[0]);
+    if (!value.is_number()) return sqlite3_result_value(context, arguments[0]);
+    std::array<char, 400> digits{};  // a REAL has at most 324 places
+    char *const begin = digits.data(), *const end = begin + digits.size();
+    const std::to_chars_result written = value.type == ValueType::integer
+                                             ? std::to_chars(begin, end, value.integer)
+                                             : std::to_chars(begin, end, value.real + 0.0, std::chars_format::fixed);
+    give_string(context, std::string_view(begin, written.ptr));
+}
+
 }  // namespace
 
 Status register_json_predicates(sqlite3* db) {
     constexpr ScalarFunction functions[] = {{"weir_json_as", 2, json_as_text},
                                             {"weir_json_contains", 2, contains_json},
-                                            {"weir_json_has", 2, has_json_member}};
+                                            {"weir_json_has", 2, has_json_member},
+                                            {"weir_spelling", 1, spell_number}};
     return register_scalars(db, functions);
 }
 

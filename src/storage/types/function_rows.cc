@@ -367,6 +367,7 @@ constexpr Function all[] = {
     {"weir_span_months", of(value), to_integer, never},
     {"weir_span_rest", of(value), to_integer, never},
     {"weir_span_text", of(value), to_text, never},
+    {"weir_spelling", of(text), to_text, never},
     {"weir_strftime", of(value, value), to_text, since_3},
     {"weir_sum", of(value), to_numeric, never, "", "", aggregate},
     {"weir_time", of(value), to_first},

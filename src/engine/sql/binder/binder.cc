@@ -414,13 +414,17 @@ class Binder {
 
     void convert(Node& node, const Scope& scope) {
         if (!converts_) return;
+        TypeSet given;  // conversions do not keep this mark
         if (typed_.semantics() >= 3) {
             make_plain(typed_, node);
             apply_time_zone(typed_, node);
             convert_times_of_day(typed_, node);
+            compare_exact_parameters(typed_, node);
+            given = node.type & of::given;
             convert_operands(typed_, node, scope.event_order());
         }
         convert_comparisons(typed_, node);
+        node.type.bits |= given.bits;
     }
 
     // `expr` gets a hole in `owner`.

@@ -1,9 +1,12 @@
 #include "sql/binder/equality.h"
 
 #include "base/ascii.h"
+#include "record/exact_number.h"
 #include "record/subtypes.h"
+#include "sql/binder/inference.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace weir::sql::binder {
 namespace {
@@ -15,7 +18,68 @@ bool spells_document(const TypedTree& typed, const Node& side) {
     return text.find_first_of("{[\"") == 0;
 }
 
+// 'true', a UUID and a document keep their own rules.
+bool is_plain_argument(const TypedTree& typed, const Node& side, TypeSet all) {
+    const Argument* given = typed.argument_of(side);
+    if (given == nullptr || !given->is_text) return given != nullptr;
+    return all.has(of::any) && !all.has(of::json | of::uuid) && !spells_document(typed, side) &&
+           !same_text(given->text, "true") && !same_text(given->text, "false");
+}
+
+// Empty: it is text already.
+std::string spelling_form(TypeSet type) {
+    if (type.is(of::text | of::literal)) return {};
+    return type.is(of::json) ? "weir_spelling($1 ->> '$')" : "weir_spelling($1)";
+}
+
+void compare_spellings(TypedTree& typed, const Nodes& operands, bool is_set) {
+    const ComparedColumns columns = compared_columns(operands, is_set);
+    const TypeSet spelled = of::text | of::computed;
+    const auto is_given_number = [](TypeSet type) { return type.has(of::given) && type.is(of::number | of::decimal); };
+    for (std::size_t c = 0; c < columns.types.size(); ++c) {
+        const TypeSet all = columns.types[c];
+        if (!all.has(of::text | of::json | of::any) || all.is_time() || all.has(of::microseconds)) continue;
+        const auto is_exact = [&](Node* side) {
+            return is_plain_argument(typed, bare(*side), all) || is_given_number(side->type);
+        };
+        const auto is_exact_query = [&](const Node* query) {
+            return c < query->columns.size() && is_given_number(query->columns[c]);
+        };
+        if (std::ranges::none_of(columns.parts[c], is_exact) && std::ranges::none_of(columns.queries, is_exact_query))
+            continue;
+        for (Node* side : columns.parts[c])
+            if (const std::string form = spelling_form(side->type); !form.empty())
+                typed.apply(bare(*side), form, spelled);
+        for (Node* query : columns.queries) {
+            if (c >= query->columns.size()) continue;
+            const TypeSet type = std::exchange(query->columns[c], spelled);
+            const std::string form =
+                type.has(of::decimal)
+                    ? concat("weir_exact_text($1, ", record::DecimalType{0, type.scale}.shown_places(), ")")
+                    : spelling_form(type);
+            std::vector<std::string_view> forms(query->columns.size());
+            forms[c] = form;
+            typed.convert_columns(*query, forms);
+        }
+    }
+}
+
 }  // namespace
+
+void compare_exact_parameters(TypedTree& typed, Node& root) {
+    if (!typed.has_exact_parameters()) return;
+    walk_typed(typed, root, [&typed](Node& node) {
+        if (node.kind == Kind::in_query) return compare_spellings(typed, {node.args[0], &node}, true);
+        if (node.kind == Kind::in_list || node.is(Op::is) ||
+            (is_comparison(node) && binding_of(node) == Binding::equality))
+            return compare_spellings(typed, node.args, false);
+        if (node.kind != Kind::choice || !node.has_subject) return;
+        Nodes tests{node.args[0]};
+        for (std::size_t i = 1; i + 1 < node.args.size(); i += 2)
+            tests.push_back(node.args[i]);
+        compare_spellings(typed, tests, false);
+    });
+}
 
 void group_by_value(TypedTree& typed, Node& value) {
     if (typed.semantics() >= 5 && value.type.is(of::json) && !value.calls({"json_canonical"}))

@@ -15,4 +15,9 @@ bool compare_documents(TypedTree& typed, const Nodes& sides);
 // Converts the other sides of a comparison with a UUID.
 void compare_uuids(TypedTree& typed, const Nodes& sides);
 
+// The parameters of a served query may name a customer, and '007' is another customer than 7. So an equality of such a
+// parameter with text or JSON compares texts, in which a number has its shortest spelling. It runs before
+// convert_operands(), which would read the text as a number.
+void compare_exact_parameters(TypedTree& typed, Node& root);
+
 }  // namespace weir::sql::binder

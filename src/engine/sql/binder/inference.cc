@@ -241,6 +241,8 @@ TypeSet infer(const TypedTree& typed, Node& node) {
     TypeSet marks = below & (node.calls({"weir_utc", "weir_timestamp"}) ? of::spelled : of::spelled | of::local);
     if (node.is(Op::member_value) || (!typed.is_early() && below.has(of::any | of::boolean)))
         marks = marks | of::spelled;
+    if (below.has(of::given) || (node.kind == Kind::parameter && typed.has_exact_parameters()))
+        marks = marks | of::given;
     if (typed.is_early()) return early::type_of(typed, node) | marks;
     if (node.kind == Kind::collate || node.is(Op::unary_plus)) return node.args[0]->type;
     TypeSet type = present_type(typed, node);

@@ -120,6 +120,7 @@ class TypedTree {
     const Argument* argument_of(const Node& node) const;  // null: it is no parameter whose value is known
     // Puts the literal that spells its value in the place of such a parameter.
     void spell_parameter(Node& parameter);
+    bool has_exact_parameters() const { return std::ranges::any_of(arguments_, &Argument::is_exact); }
     bool has_spelled_parameters() const { return has_spelled_parameters_; }
 
     // Binding goes on after an error, so that it finds all tables. The first one counts.

@@ -89,6 +89,8 @@ class Gatherer {
             TRY(require_format(format, Format::v6, "a time zone in a query of another shard"));
         asked.wants_buckets = asked.wants_buckets && format >= Format::v6;
         if (format < Format::v7) asked.series_rows_max = 0;
+        asked.has_exact_parameters = asked.has_exact_parameters && format >= Format::v7;
+        asked.wants_identities = !is_system && format >= Format::v7;
         rows_call_fields(out, is_system, wants_faults, run_.request.min_index);
         out.raw(query::encode_query(asked));
         std::vector<std::pair<ShardId, std::string>> calls;

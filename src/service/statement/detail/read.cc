@@ -67,6 +67,7 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     query.timeout_ms = std::max<std::int64_t>(1, left_ms - (clock.monotonic_us() - began_us) / 1000);
     query.rows_max = run.request.rows_max;
     query.series_rows_max = run.request.series_rows_max;
+    query.has_exact_parameters = run.request.has_exact_parameters;
     query.now_ms = clock.wall_ms();
     query.append_ms = context.catalog.home().append_clock_ms();
     query.scope = run.caller.streams;

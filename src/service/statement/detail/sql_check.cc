@@ -40,7 +40,10 @@ Result<sql::TableShape> shape_of_replacement(const catalog::CatalogSnapshot& pre
     const record::StreamPtr root = present.root_stream(next.stream);
     if (root == nullptr) return Error{Errc::not_found, "its stream is being dropped"};
     const sql::FindStream find = [&present](std::string_view name) { return present.source(name); };
-    return sql::source_shape(TRY(apply::plan_flow(*root, next, find)).as_table);
+    const record::Stream table = TRY(apply::plan_flow(*root, next, find)).as_table;
+    sql::TableShape shape = sql::source_shape(table);
+    shape.identities = sql::column_identities(table);
+    return shape;
 }
 
 // For a text that a rename has not reached, because it is in another shard or has no binding.
@@ -113,6 +116,7 @@ const sql::TableShape* SqlCheck::describe(const std::string& name) {
                                                                : read_rows(own_run(), context_.own_queries, text, rows);
     if (!read && read.error().code != Errc::not_found) unanswered_.insert(lower_ascii(name));
     if (!read) return nullptr;
+    shape_.identities = read.value().identities;
     if (!cluster::is_sharded(context_.shards) || lower_ascii(name).ends_with(sql::dead_letters_suffix)) return &shape_;
     const Result<QueryPlacement> placed = place_query(own_run(), text);
     if (placed && std::ranges::any_of(placed.value().tables, &PlacedTable::is_stream)) {
@@ -172,8 +176,8 @@ bool SqlCheck::complete(apply::StoredSql& object) {
     bool is_changed = is_here && !object.is_bound();
     for (apply::StoredText& text : object.texts) {
         sql::BoundSql next = relations.bind(text.bound);
-        if (next.tables == text.bound.tables || relations.drift(text.bound) || next.meanings() == text.bound.meanings())
-            continue;
+        if (next.tables == text.bound.tables || relations.drift(text.bound)) continue;
+        if (!text.bound.has_replaced_column(next) && next.meanings() == text.bound.meanings()) continue;
         text.bound = std::move(next);
         is_changed = is_here;
     }
