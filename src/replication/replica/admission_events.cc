@@ -2,6 +2,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "os/thread.h"
+#include "record/identity.h"
 #include "replica/admission.h"
 #include "replica/detail/admission_state.h"
 #include "replica/dry_run.h"
@@ -42,6 +43,20 @@ bool is_all_or_nothing(const IngestRequest& request) {
 // Kafka's LogAppendTime.
 bool stamps_arrival(const record::Schema& schema) {
     return schema.event_time < 0 || schema.topic_config("message.timestamp.type") == "LogAppendTime";
+}
+
+// Looks up the other ids of a hook's events (record/identity.h). This must come before any of them is stored, because
+// equal events of one delivery are no duplicates. `found` stays empty for other streams.
+Status look_up_other_ids(dedup::Index& index, const IngestRequest& request, const record::DecodedEvents& events,
+                         std::vector<dedup::Index::Found>& found) {
+    const record::Schema& schema = request.stream->schema;
+    if (!record::has_request_key(schema) || record::guesses_id(schema)) return {};
+    const std::string_view body = request.body;
+    std::vector<record::Fingerprint> ids(events.raw.size());
+    for (std::size_t row = 0; row < ids.size(); row++)
+        ids[row] = record::other_batch_id(schema, events.fingerprint[row],
+                                          body.substr(events.raw[row].offset, events.raw[row].size));
+    return index.look_up(ids, found);
 }
 
 std::int32_t epoch_of(Term term) {
@@ -121,9 +136,9 @@ void Admission::admit_events(StreamState& state, IngestRequest& request, IngestO
         filled_line_times(request.stream->schema, events->columns.event_time_ms);
     std::vector<Room> rooms;  // empty: it is not worth it
     if (body.size() >= reserve_bytes_min) rooms = rooms_for(state, *events);
-    std::vector<dedup::Index::Found> found;
-    Status looked;
-    for (std::size_t begin = 0; begin < rows; begin += look_up_block) {
+    std::vector<dedup::Index::Found> found, found_otherwise;
+    Status looked = state.index ? look_up_other_ids(*state.index, request, *events, found_otherwise) : Status();
+    for (std::size_t begin = 0; looked && begin < rows; begin += look_up_block) {
         if (begin > 0) os::let_others_run();
         const std::size_t end = std::min(rows, begin + look_up_block);
         if (state.index) {
@@ -138,6 +153,7 @@ void Admission::admit_events(StreamState& state, IngestRequest& request, IngestO
             }
             CHECK(static_cast<std::size_t>(partition) < state.partitions.size());
             auto& tail = state.partitions[static_cast<std::size_t>(partition)];
+            if (!found_otherwise.empty() && found_otherwise[row].duplicate) found[row - begin] = found_otherwise[row];
             const auto& id = events->fingerprint[row];
             if (state.index &&
                 is_duplicate(state, id, dedup::Place::of(partition, tail.next_offset), found[row - begin])) {

@@ -2,9 +2,11 @@
 
 #define XXH_INLINE_ALL
 #include "base/ascii.h"
+#include "base/concat.h"
 #include "base/json_cursor.h"
 #include "base/wire.h"
 #include "record/identity.h"
+#include "record/now_default.h"
 
 #include <algorithm>
 #include <bit>
@@ -97,7 +99,9 @@ bool has_request_key(const Schema& schema) {
 std::string_view distinct_part(const Schema& schema, std::string_view event) {
     if (guesses_id(schema)) return event;
     if (!has_request_key(schema)) return {};
-    const std::string_view position = raw_member(raw_member(event, request_member), position_member);
+    const std::string_view request = raw_member(event, request_member);
+    if (const std::string_view digest = raw_member(request, digest_member); !digest.empty()) return digest;
+    const std::string_view position = raw_member(request, position_member);
     return is_digits(position) && position != "0" ? position : std::string_view();
 }
 
@@ -115,8 +119,32 @@ Fingerprint event_fingerprint(const FingerprintKey& key, const Schema& schema, s
     Fingerprint id = fingerprint(key, typed_key_bytes);
     if (guesses_id(schema))
         id.lo = content_hash(key, event);
-    else if (const std::string_view position = distinct_part(schema, event); !position.empty())
-        id.lo = content_hash({id.lo}, position);
+    else if (const std::string_view part = distinct_part(schema, event); !part.empty())
+        id.lo = content_hash({id.hi}, part);
+    return id;
+}
+
+std::string batch_digest(const Schema& schema, std::string_view event) {
+    const bool has_times = has_now_defaults(schema);
+    std::uint64_t digest = 0;
+    JsonCursor in(event);
+    for (bool has_more = in.take('{'); has_more; has_more = in.take(',')) {
+        const std::string_view name = in.name().value_or("");
+        const auto gets_time = [name](const Column& column) {
+            return has_now_default(column) && !column.path.empty() && column.path[0].name == name;
+        };
+        const bool is_sent = name != request_member && !(has_times && std::ranges::any_of(schema.columns, gets_time));
+        const std::uint64_t named = content_hash({digest}, name);
+        if (const std::string_view value = in.skip(); is_sent) digest = content_hash({named}, value);
+    }
+    return concat('"', digest, '"');
+}
+
+Fingerprint other_batch_id(const Schema& schema, Fingerprint id, std::string_view event) {
+    if (!id.has_key()) return id;
+    const std::string_view request = raw_member(event, request_member);
+    id.lo = raw_member(request, digest_member).empty() ? content_hash({id.hi}, batch_digest(schema, event))
+                                                       : content_hash({id.hi}, raw_member(request, position_member));
     return id;
 }
 

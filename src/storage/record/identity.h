@@ -6,6 +6,9 @@
 //
 // A key that reads only `$._request` is the same for all events of a hook's delivery. There the lower half also covers
 // the position that the hook has written into the event. Position 0 counts as none.
+//
+// An invalid event leaves its position free, and a repetition that lacks events would move another one there. So the
+// events behind an invalid one have a digest of their content, which counts instead, and admission looks up both ids.
 #pragma once
 
 #include "record/fingerprint.h"
@@ -13,11 +16,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 namespace weir::record {
 
-inline constexpr std::string_view request_member = "_request", position_member = "batch_position";
+inline constexpr std::string_view request_member = "_request", position_member = "batch_position",
+                                  digest_member = "batch_digest";
 
 // Whether the events' own bytes count.
 bool guesses_id(const Schema& schema);
@@ -34,6 +39,10 @@ bool is_key(std::string_view typed_key_bytes, std::size_t columns);
 
 Fingerprint event_fingerprint(const FingerprintKey& key, const Schema& schema, std::string_view typed_key_bytes,
                               std::string_view event);
+// Returns a JSON string that covers what the sender wrote of an event.
+std::string batch_digest(const Schema& schema, std::string_view event);
+// Of an event with a request key. Returns its id by position if `id` is that by digest, and the other way round.
+Fingerprint other_batch_id(const Schema& schema, Fingerprint id, std::string_view event);
 // The lower half where the bytes count.
 std::uint64_t content_hash(const FingerprintKey& key, std::string_view event);
 // What finds all events with this key: lo = 0 stands for any distinct_part().

@@ -490,6 +490,13 @@ Step Decoder::decode(Work& work) {
             events->rejected.empty() ? "too many events in one request" : events->rejected[0].message;
         return end_with(work, {Errc::too_large, why + "; nothing was stored"});
     }
+    if (std::string marked = work.has_request_member ? with_batch_digests(stream.schema, work.json(), *events) : "";
+        !marked.empty()) {
+        if (marked.size() > limits::body_bytes_max)
+            return end_with(work, {Errc::too_large, "with _request, the events are too large; nothing was stored"});
+        replace_lines(work, std::move(marked));
+        return decode(work);
+    }
     add_advice(work, *events);
     warn_of_extra_digits(work, *events);
     warn_of_near_members(work, *events, parts_.catalog);

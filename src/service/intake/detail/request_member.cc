@@ -7,6 +7,7 @@
 #include "record/json_syntax.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -90,7 +91,8 @@ Positions wanted_positions(const record::Schema& schema) {
 
 std::string wanted_request_fields(const record::Schema& schema, std::string_view fields) {
     std::vector<std::string> names = read_request_names(schema);
-    std::erase(names, position_member);  // no header may pose as it
+    std::erase(names, position_member);  // no header may pose as these
+    std::erase(names, record::digest_member);
     std::string wanted = "{";
     JsonCursor in(fields);
     for (bool has_more = in.take('{') && in.peek() != '}'; has_more; has_more = in.take(',')) {
@@ -150,6 +152,29 @@ Result<StampedBody> with_request_member(record::BodyShape shape, std::string_vie
     }
     made.bytes.reserve(made.bytes.size() + record::JsonDecoder::padding_bytes);
     return made;
+}
+
+std::string with_batch_digests(const record::Schema& schema, std::string_view body,
+                               const record::DecodedEvents& events) {
+    if (events.rejected.empty() || !record::has_request_key(schema) || record::guesses_id(schema)) return {};
+    const std::uint32_t first_invalid = std::ranges::min_element(events.rejected, {}, &record::Rejection::index)->index;
+    std::set<std::string> digests;  // of equal events, the later ones keep their positions
+    std::string out;
+    std::size_t copied = 0;
+    for (std::size_t row = 0; row < events.raw.size(); ++row) {
+        if (events.index[row] < first_invalid) continue;
+        const std::string_view event = body.substr(events.raw[row].offset, events.raw[row].size);
+        const std::string_view position = record::distinct_part(schema, event);
+        const auto [digest, is_new] = digests.insert(record::batch_digest(schema, event));
+        if (!is_new || position.empty() || !is_digits(position)) continue;
+        const std::size_t end = static_cast<std::size_t>(position.data() - body.data()) + position.size();
+        append_all(out, body.substr(copied, end - copied), ",\"", record::digest_member, "\":", *digest);
+        copied = end;
+    }
+    if (copied == 0) return out;
+    out += body.substr(copied);
+    out.reserve(out.size() + record::JsonDecoder::padding_bytes);
+    return out;
 }
 
 }  // namespace weir::intake
