@@ -2,6 +2,7 @@
 
 import http.client
 import http.server
+import itertools
 import json
 import pathlib
 import threading
@@ -36,6 +37,36 @@ def test_hook_batches_positions_count_in_the_key_and_in_look_ups():
         server.sql("DELETE FROM events WHERE n = 6")
         assert send_signed(server, numbered(range(600))) == 200
         assert server.sql("SELECT n FROM events ORDER BY n") == [[n] for n in range(600) if n != 6]
+
+
+def test_hook_batches_with_invalid_events_may_lack_any_when_repeated():
+    with Server(env=HOOK) as server:
+        server.sql(EVENTS.replace("webhook_id", "delivery").replace(
+            "n INTEGER", "n INTEGER CHECK (n > 0), seen TIMESTAMP DEFAULT now()"))
+
+        def send(delivery, numbers):
+            body = json.dumps([{"n": n, "seen": None} for n in numbers]).encode()
+            assert deliver(server, "h", body, signed("standard", body) | {"Delivery": str(delivery)}) == 200
+
+        def stored():
+            return server.sql("SELECT id, n FROM events ORDER BY 1, 2")
+
+        batches = [[1, -1, 2, 3], [-1, 1, -2], [1, -1, 1, 1], [-1, *[5] * 600]]
+        for delivery, batch in enumerate(batches):
+            send(delivery, batch)
+        server.kill()
+        server.start()
+        for delivery, batch in enumerate(batches):
+            for size in range(1, 5):
+                for kept in itertools.combinations(batch[:4], size):
+                    send(delivery, kept)
+        everything = sorted([str(delivery), n] for delivery, batch in enumerate(batches) for n in batch)
+        assert stored() == [row for row in everything if row[1] > 0]
+        for change in "DROP CHECK", "SET CHECK (n <> 1)":  # other events are invalid now
+            server.sql("ALTER STREAM events ALTER COLUMN n " + change)
+            for delivery, batch in enumerate(batches):
+                send(delivery, batch)
+            assert stored() == everything
 
 
 def test_hook_batches_a_new_key_finds_the_positions_of_stored_events():

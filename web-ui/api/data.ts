@@ -194,6 +194,7 @@ export const dataPaths: Paths = {
         query("each", "The path of the array that has the events, such as $.Records."),
         query("types", "The body's first line is a JSON object with the SQL types of members, as /v1/unpack gives it.", flag()),
         query("follow", "The file is a log that grows, so its events are kept for 30 days.", flag()),
+        query("files", "The sizes of up to 256 CSV files that make up the body, such as `120,4096-cut`. Their columns are united by name."),
         query("text_column", "The name of one more TEXT column for the statement."),
       ],
       body: { ...json({ anyOf: [anyObject(), list(anyObject())] }), "application/x-ndjson": text(), "text/csv": text(), "application/octet-stream": bytes },

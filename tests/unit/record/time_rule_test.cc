@@ -19,6 +19,20 @@ std::string why_no_rule(std::string format, std::string zone = "", std::string t
     return rule ? "" : rule.error().detail;
 }
 
+TEST_CASE("a time without a year is the latest one up to a day after its arrival") {
+    const auto f = [](const char* zone, std::string_view text, std::string_view arrival, std::string_view want) {
+        const auto rule = TimeRule::make("%b %d %T", zone, "", "", true).value();
+        const auto ms = rule->read_before(text, *parse_time(arrival));
+        CHECK((ms ? format_rfc3339(*ms) : "none") == want);
+    };
+    f("", "Dec 31 23:59:59", "2026-01-01T00:00:01Z", "2025-12-31T23:59:59.000Z");
+    f("", "Jan  1 12:00:00", "2025-12-31T12:00:00Z", "2026-01-01T12:00:00.000Z");
+    f("", "Jan  1 12:00:01", "2025-12-31T12:00:00Z", "2025-01-01T12:00:01.000Z");
+    f("Asia/Tokyo", "Jan  1 01:00:00", "2025-12-30T20:00:00Z", "2025-12-31T16:00:00.000Z");
+    f("", "Feb 29 08:00:00", "2027-06-01T00:00:00Z", "2024-02-29T08:00:00.000Z");
+    f("", "Feb 30 08:00:00", "2027-06-01T00:00:00Z", "none");
+}
+
 TEST_CASE("FORMAT says how a time is written") {
     const auto is = [](std::string format, std::string_view text, std::string_view want) {
         INFO(format << " reads " << text);

@@ -44,7 +44,10 @@ export const types = [
 ] as const;
 
 // These are only offered where all values fit.
-export const otherTypes: Record<string, string> = { DECIMAL: "Exact number", DATE: "Date", TIME: "Time of day" };
+export const otherTypes: Record<string, string> = {
+  DECIMAL: "Exact number", DATE: "Date", TIME: "Time of day",
+  "REAL FORMAT 'spreadsheet'": "Number, errors left empty", "DECIMAL FORMAT 'spreadsheet'": "Exact number, errors left empty",
+};
 
 // The name of a stream is in ASCII.
 export function streamNameOf(file: string): string {

@@ -18,12 +18,17 @@ bool spells_document(const TypedTree& typed, const Node& side) {
     return text.find_first_of("{[\"") == 0;
 }
 
+// Whether the JSON among these types is that of members, whose texts have no quotes.
+bool has_only_members(TypeSet all) {
+    return all.has(of::any) && !all.has(of::json | of::uuid);
+}
+
 // 'true', a UUID and a document keep their own rules.
 bool is_plain_argument(const TypedTree& typed, const Node& side, TypeSet all) {
     const Argument* given = typed.argument_of(side);
     if (given == nullptr || !given->is_text) return given != nullptr;
-    return all.has(of::any) && !all.has(of::json | of::uuid) && !spells_document(typed, side) &&
-           !same_text(given->text, "true") && !same_text(given->text, "false");
+    return has_only_members(all) && !spells_document(typed, side) && !same_text(given->text, "true") &&
+           !same_text(given->text, "false");
 }
 
 // Empty: it is text already.
@@ -40,7 +45,8 @@ void compare_spellings(TypedTree& typed, const Nodes& operands, bool is_set) {
         const TypeSet all = columns.types[c];
         if (!all.has(of::text | of::json | of::any) || all.is_time() || all.has(of::microseconds)) continue;
         const auto is_exact = [&](Node* side) {
-            return is_plain_argument(typed, bare(*side), all) || is_given_number(side->type);
+            const bool meets_member = side->type.has(of::given) && side->type.is_text() && has_only_members(all);
+            return meets_member || is_plain_argument(typed, bare(*side), all) || is_given_number(side->type);
         };
         const auto is_exact_query = [&](const Node* query) {
             return c < query->columns.size() && is_given_number(query->columns[c]);
