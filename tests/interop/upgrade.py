@@ -105,6 +105,8 @@ NEW_STATEMENTS = [
     "ALTER STREAM {}prices ADD COLUMN pieces INTEGER BITS 16",
     "CREATE STREAM {}visits (ts TIMESTAMP, EVENT TIME ts CLOCKS UNTRUSTED)",
     "ALTER STREAM {}typed SET CLOCKS UNTRUSTED",
+    "CREATE STREAM {}yearless (ts TIMESTAMP FORMAT '%b %d %T', EVENT TIME ts)",
+    "CREATE STREAM {}sheet (ratio REAL FORMAT 'spreadsheet')",
     "CREATE QUERY {}of_day (:day DATE) AS SELECT :day AS day",
     "CREATE QUERY {}checked (:n INTEGER CHECK (:n > 0)) AS SELECT :n AS n",
     "CREATE QUERY {}hurried TIMEOUT 1s AS SELECT 1 AS n",

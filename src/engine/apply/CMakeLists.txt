@@ -18,7 +18,7 @@ room(apply LEVEL 5
           kinds/query_parameters.cc stored_sql.cc
           flows/waits.cc
           upkeep.cc flows/row_layout.cc flows/stored_layout.cc
-          refresh.cc flows/refreshed.cc
+          refresh.cc flows/refreshed.cc flows/overlong_texts.cc
   DECODERS checkpoint.cc group_store.cc object_store.cc
   USES types base record schemas obs os log dedup store sql stream
   LIBS json)

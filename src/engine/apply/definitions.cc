@@ -577,12 +577,14 @@ Status Applier::drop_view(ObjectId id) {
         drop_later(view_table(id));
     }
     std::string removal = concat("DELETE FROM _sizes WHERE view = ", id.packed());
-    for (const char* rows : {"_objects WHERE id", "_views WHERE view", "_watermarks WHERE view", "_windows WHERE view",
-                             "_view_windows WHERE view", "_erased_rows WHERE view", "_removed_rows WHERE view",
-                             "_flows WHERE id", "_overflows WHERE view", "_sources WHERE flow", "_row_views WHERE view",
-                             "_costs WHERE view", "_limits WHERE view", "_waits WHERE view"})
+    for (const char* rows :
+         {"_objects WHERE id", "_views WHERE view", "_watermarks WHERE view", "_windows WHERE view",
+          "_view_windows WHERE view", "_erased_rows WHERE view", "_removed_rows WHERE view", "_flows WHERE id",
+          "_overflows WHERE view", "_sources WHERE flow", "_row_views WHERE view", "_costs WHERE view",
+          "_overlong_texts WHERE view", "_limits WHERE view", "_waits WHERE view"})
         append_all(removal, "; DELETE FROM ", rows, " = ", id.packed());
     exec_later(std::move(removal));
+    flows_->overlong_texts.forget(id);
     tell_gone(id, view.name);
     views_.erase(id);
     count_builds();
@@ -667,6 +669,8 @@ void Applier::tell_view(const View& view) {
     told.as_table = named.as_table;
     told.created_at_ms = named.created_at_ms;
     told.kept_before_ms = named.history.kept_before_ms;
+    if (const auto since_ms = flows_->overlong_texts.since_ms(named.id); since_ms && !named.build)
+        told.oversized.push_back({"", *since_ms, true});
     if (named.rows && !named.build) {
         const std::int64_t since_ms = named.rows->oversized().summary().since_ms;
         const auto columns = named.rows->oversized_columns();

@@ -30,6 +30,7 @@ constexpr const char* flow_kind_name(FlowKind kind) {
 struct OversizedColumn {
     std::string name;  // empty: such values also decide which rows the view has
     std::int64_t since_ms = 0;
+    bool is_text = false;  // a single text was too long, and not a group
     bool operator==(const OversizedColumn&) const = default;
 };
 

@@ -82,6 +82,9 @@ Status Applier::recover() {
         TRY(state_.commit({{std::string(applied_key), record.encode()}}));
     }
     TRY(prefixed(database_->undo().roll_back(state_), options_.dir, ": "));
+    TRY(flows_->overlong_texts.load(database_->connection()));
+    for (const auto& [id, view] : views_)
+        if (flows_->overlong_texts.since_ms(id)) tell_view(*view);
     TRY(ids_->recover_known_ids());
     return remove_unlisted_files();
 }

@@ -298,9 +298,9 @@ Status Applier::write_view_rows(View& view) {
         TRY(take_dirty_rows(view));
     TRY(write_waiting_rows());
     if (!view.is_plain_view()) TRY(write_flow_counts(view));
-    if (view.overflows > 0)
+    if (view.overflows.decimals > 0)
         TRY(database_->run("INSERT INTO _overflows VALUES (?1, ?2) ON CONFLICT DO UPDATE SET results = results + ?2",
-                           id, std::exchange(view.overflows, 0)));
+                           id, std::exchange(view.overflows.decimals, 0)));
     for (std::size_t i = 0; view.stateful() && i < view.inputs.size(); i++) {
         const stream::InputWatermarks& marks = view.stateful()->watermarks(i);
         const Stream& input = *view.inputs[i];
@@ -315,6 +315,9 @@ Status Applier::write_view_rows(View& view) {
         }
     }
     if (view.op) {
+        flows_->note_overlong_texts(view);
+        if (TRY(flows_->overlong_texts.write(database_->connection(), view.id, view.op->removed_before_ms())))
+            tell_view(view);
         TRY(remove_old_rows(view));
         const auto counts = view.op->counts();
         TRY(statements.put_view->run(id, null_unless(view.plan.row_per_group, view.op->groups_created()), counts.seen,

@@ -1,4 +1,5 @@
 #include "record/exact_number.h"
+#include "record/overflows.h"
 #include "store/exact_sum.h"
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
@@ -18,7 +19,9 @@ using store::ValueType;
 Value input_value(const PlannedInput& input, const GroupedRows& rows, std::size_t i) {
     if (input.expression >= 0) return input.result(*rows.evaluated, i);
     const Value value = column_value(*rows.batch, input.column, input.type, rows.rows[i]);
-    return value.text.size() > input.text_bytes_max ? Value::null() : value;
+    if (value.text.size() <= input.text_bytes_max) return value;
+    record::count_overlong_text();
+    return Value::null();
 }
 
 // The group's text `text` in the set that row i counts in.

@@ -16,7 +16,12 @@
 namespace weir::catalog {
 namespace {
 
-std::string oversized_reason(const std::string& view, const std::string& column) {
+std::string oversized_reason(const std::string& view, const apply::OversizedColumn& oversized) {
+    if (oversized.is_text)
+        return concat("some texts are too long for the view ", view,
+                      ", so they count as NULL. The texts of a row have equal shares of 15 MiB. DELETE those events "
+                      "and REBUILD the view, or replace it with one that shortens them with left()");
+    const std::string& column = oversized.name;
     return concat("some groups of the view ", view, " are too large, so ",
                   column.empty() ? "they lack values or rows" : concat("its column ", column, " lacks their values"),
                   ". The limits are 4 MiB for string_agg and array_agg, 100,000 rows or 64 MiB for window functions, "
@@ -28,7 +33,7 @@ std::string oversized_reason(const std::string& view, const std::string& column)
 void own_faults(const apply::Definitions& present, std::vector<Fault>& faults) {
     for (const auto& [name, flow] : present.views) {
         for (const apply::OversizedColumn& column : flow->oversized)
-            faults.push_back(lost_column(name, column.name, column.since_ms, oversized_reason(name, column.name)));
+            faults.push_back(lost_column(name, column.name, column.since_ms, oversized_reason(name, column)));
         if (!flow->state.is_stopped()) continue;
         faults.push_back(
             {.relation = name,

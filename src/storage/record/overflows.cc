@@ -5,18 +5,22 @@
 namespace weir::record {
 namespace {
 
-thread_local std::uint64_t* overflows_of_thread = nullptr;
+thread_local Overflows* overflows_of_thread = nullptr;
 
 }  // namespace
 
-OverflowScope::OverflowScope(std::uint64_t* count) : outer_(std::exchange(overflows_of_thread, count)) {}
+OverflowScope::OverflowScope(Overflows* count) : outer_(std::exchange(overflows_of_thread, count)) {}
 
 OverflowScope::~OverflowScope() {
     overflows_of_thread = outer_;
 }
 
 void count_overflow() {
-    if (overflows_of_thread != nullptr) ++*overflows_of_thread;
+    if (overflows_of_thread != nullptr) ++overflows_of_thread->decimals;
+}
+
+void count_overlong_text() {
+    if (overflows_of_thread != nullptr) ++overflows_of_thread->texts;
 }
 
 }  // namespace weir::record

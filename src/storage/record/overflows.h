@@ -1,4 +1,4 @@
-// Counts the DECIMAL results that became NULL because they have too many digits. They arise deep inside of SQLite's
+// Counts the values that became NULL because they are too large. They arise deep inside of SQLite's
 // functions and of operators, which do not know whose flow they compute, so the count belongs to the thread.
 #pragma once
 
@@ -6,19 +6,24 @@
 
 namespace weir::record {
 
+struct Overflows {
+    std::uint64_t decimals = 0, texts = 0;
+};
+
 // While it exists, the overflows of this thread are added to `*count`. An inner one takes the place of an outer one.
 class OverflowScope {
   public:
-    explicit OverflowScope(std::uint64_t* count);  // null: they are not counted
+    explicit OverflowScope(Overflows* count);  // null: they are not counted
     OverflowScope(const OverflowScope&) = delete;
     OverflowScope& operator=(const OverflowScope&) = delete;
     ~OverflowScope();
 
   private:
-    std::uint64_t* outer_;
+    Overflows* outer_;
 };
 
-// Counts one overflow. Without a scope it does nothing.
-void count_overflow();
+// Without a scope these do nothing.
+void count_overflow();  // of a DECIMAL
+void count_overlong_text();
 
 }  // namespace weir::record

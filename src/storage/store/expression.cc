@@ -327,6 +327,7 @@ class SqliteExpression final : public Expression {
         to = detail::value_of(from);
         if (to.type != ValueType::text && to.type != ValueType::blob) return;
         if (to.text.size() > bounds_.value_bytes) {
+            record::count_overlong_text();
             to = Value::null();
             return;
         }
@@ -353,6 +354,7 @@ class SqliteExpression final : public Expression {
                 Error failure{Errc::invalid_argument, sqlite3_errmsg(db_.get())};
                 detail::classify(code, failure.detail, failure);
                 if (failure.reason == Reason::decimal_overflow) record::count_overflow();
+                if ((code & 0xff) == SQLITE_TOOBIG) record::count_overlong_text();
                 if (out.failure.empty()) {
                     out.failure = failure.detail;
                     first_failure_ = std::move(failure);

@@ -12,6 +12,7 @@
 #include "apply/flows/row_flow.h"
 #include "apply/flows/table.h"
 #include "record/json.h"
+#include "record/overflows.h"
 #include "store/database.h"
 #include "stream/operator.h"
 
@@ -201,7 +202,7 @@ struct Applier::View {
     bool is_refreshed = false;
     std::vector<Queried> queried;
     FlowHistory history;
-    std::uint64_t overflows = 0;  // since the last row commit
+    record::Overflows overflows;  // since the last row commit
     bool changed = true;          // since the last checkpoint
     bool touched = false;         // since the last row commit
     bool state_changed = false;   // `state`, since the last row commit
@@ -219,7 +220,7 @@ struct Applier::View {
     std::string replacement_failure;
     std::size_t turn = 0;  // chain_length(), by which flows take their steps; 0: not computed since the last link
     // Returns where its overflows are counted. A replay finds those that view.db has already, so it gets null.
-    std::uint64_t* overflow_count(bool writes_rows) { return writes_rows || build ? &overflows : nullptr; }
+    record::Overflows* overflow_count(bool writes_rows) { return writes_rows || build ? &overflows : nullptr; }
     bool stopped() const { return state.is_stopped(); }
     bool is_plain_view() const { return kind == FlowKind::view && tables.empty() && followed.empty() && !rows; }
     Follower& follower() const { return rows ? static_cast<Follower&>(*rows) : *joined_views; }

@@ -26,6 +26,7 @@
 #include "apply/applier.h"
 #include "apply/detail/state.h"
 #include "apply/flow_plan.h"
+#include "apply/flows/overlong_texts.h"
 #include "apply/flows/stored_events.h"
 #include "apply/registry.h"
 #include "apply/view_inputs.h"
@@ -178,6 +179,9 @@ class Applier::Flows {
     // Returns the start of the first window that has all its events. INT64_MIN: the view needs no saved rows.
     std::int64_t saved_before_ms(const sql::CreateView& create, const FlowPlan& plan, const FlowStart& start) const;
     Status keep_saved_rows(View& view);  // once it is built
+
+    OverlongTexts overlong_texts;
+    void note_overlong_texts(View& view);  // that its operator has counted
 
   private:
     Result<std::string> take_saved_rows(const View& view);

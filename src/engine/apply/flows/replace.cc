@@ -223,6 +223,8 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
         const std::string old_rows = seed_name(old) + "_last", next_rows = seed_name(next) + "_first";
         if (old.op) old.op->release_rows();
         TRY(make_seed(old_rows, old));
+        note_overlong_texts(old);
+        if (next.plan.revision > 0 || next.history.has_kept_rows()) overlong_texts.inherit(next.id, old.id);
         if (next.plan.revision > 0)
             TRY(carry_columns(old, next, old_rows));
         else if (next.history.has_kept_rows())

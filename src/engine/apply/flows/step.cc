@@ -70,6 +70,17 @@ Status Applier::Flows::step(View& view, Entry& entry) {
     return publish(view);
 }
 
+void Applier::Flows::note_overlong_texts(View& view) {
+    if (!view.op || std::exchange(view.overflows.texts, 0) == 0) return;
+    const record::Schema& schema = view.inputs.at(0)->def->schema;
+    const std::int64_t append_ms = self_.last_append_ms_;
+    // An event from an untrusted clock may be ahead of the times that the operator keeps.
+    std::int64_t until_ms = schema.trusts_clocks ? INT64_MIN : append_ms + schema.future_allowed_ms();
+    for (const auto& partition : view.op->partitions())
+        if (partition.any) until_ms = std::max(until_ms, partition.max_event_time_ms);
+    overlong_texts.add(view.id, append_ms, until_ms);
+}
+
 Status Applier::Flows::run(View& view, Entry& entry) {
     view.changed = view.touched = true;
     for (const View* source : view.followed) {

@@ -3,6 +3,7 @@
 
 #include "base/result.h"
 #include "record/columns.h"
+#include "record/overflows.h"
 #include "record/schema.h"
 #include "store/expression.h"
 #include "store/value.h"
@@ -26,7 +27,10 @@ inline void write_part(KeyWriter& writer, const PlannedInput& part, const record
     if (column.present[row] == 0) return writer.add_null();
     if (part.type == record::ColumnType::real) return writer.add_real(batch.real(part.column, row));
     if (!record::is_sliced(part.type)) return writer.add_whole(column.number[row]);
-    if (column.slice[row].size > part.text_bytes_max) return writer.add_null();
+    if (column.slice[row].size > part.text_bytes_max) {
+        record::count_overlong_text();
+        return writer.add_null();
+    }
     if (part.type != record::ColumnType::blob) return writer.add_text(batch.text(part.column, row));
     writer.add_value(store::Value::of_blob(batch.text(part.column, row)));
 }
