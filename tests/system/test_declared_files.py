@@ -72,6 +72,8 @@ def test_declared_files_give_log_times_a_year():
                                   "AND _append_time + INTERVAL '1 day'") == [[2]]
             server.kill()
             server.start()
+        server.post("log", '{"at": "Mar  5 08:15:00", "_year": 2018}\n' * 3000)  # enough for a scan of columns
+        assert server.sql("SELECT count(at), min(at) FROM log") == [[3004, "2018-03-05T07:15:00.000Z"]]
         assert b"needs a year" in server.sql_answer("ALTER STREAM log ADD COLUMN due TIMESTAMP FORMAT '%b %d'")[2]
         assert b"--year takes" in server.cli("produce", "log", "--year", "19", input=b"").stderr
 

@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "record/detail/json_scan.h"
 #include "record/detail/json_value.h"
+#include "record/time_rule.h"
 
 #include <algorithm>
 #include <bit>
@@ -42,7 +43,7 @@ struct ShapedColumn {
 bool is_read_by_shape(const Column& column, const detail::PlannedColumn& planned) {
     return planned.source == ColumnSource::value && planned.match == nullptr && planned.further_nodes.empty() &&
            !planned.fallback.present && planned.earlier_fallbacks.empty() && !column.is_untyped &&
-           column.type != ColumnType::blob &&
+           column.type != ColumnType::blob && !(column.time_rule && column.time_rule->lacks_year()) &&
            std::ranges::none_of(column.path, [](const PathStep& step) { return step.index >= 0; });
 }
 
