@@ -3,7 +3,9 @@
 #include "apply/tables.h"
 #include "base/limits.h"
 #include "record/batch.h"
+#include "record/event_fields.h"
 #include "record/json.h"
+#include "record/json_look_up.h"
 #include "record/registered_schemas.h"
 
 #include <algorithm>
@@ -23,6 +25,25 @@ constexpr std::size_t sampled_fields_max = 500, sampled_depth_max = 4, sampled_p
 // Of stored events, a few partitions give so many offsets and about so many bytes each, because apply waits for it.
 constexpr std::size_t resampled_partitions_max = 8, resampled_bytes_max = 256 * limits::kib;
 constexpr std::int64_t resampled_offsets = 100;
+
+// Returns the names and types of a record's fields that are not members.
+std::map<std::string, std::string_view> fields_beside_members(const record::Record& record, std::string_view event) {
+    constexpr std::size_t count_max = 64;
+    std::map<std::string, std::string_view> fields;
+    const auto add = [&fields](const std::string& name, std::string_view type) {
+        if (fields.size() < count_max && name.size() <= sampled_path_bytes_max && record::is_utf8(name))
+            fields.emplace(name, type);
+    };
+    if (record.has_key) add("_key", "string");
+    if (const auto headers = record::read_headers(record.headers))
+        for (const record::Header& header : headers.value())
+            add(concat(record::header_prefix, header.key), "string");
+    const std::string message = record::log_message(event).value_or("");
+    std::string_view rest = record::is_utf8(message) ? std::string_view(message) : "";
+    while (const std::optional<record::TextPair> pair = record::take_pair(rest))
+        add(std::string(pair->key), record::number_of_text(pair->written) ? "number" : "string");
+    return fields;
+}
 
 }  // namespace
 
@@ -50,12 +71,18 @@ void FieldSampler::sample(const record::Stream& stream, const log::BatchSection&
                                 stream.schema.registered->to_json(record.value, section.partition, record.offset, json);
         if (is_decoded && json.size() > sampled_event_bytes_max) continue;
         const auto event = tree.parse(is_decoded ? json : record.value);
-        if (!event || !event.value()->is(schemas::JsonNode::Kind::object)) continue;
+        const bool is_object = event && event.value()->is(schemas::JsonNode::Kind::object);
+        auto others = fields_beside_members(record, is_decoded ? json : record.value);
+        if (!is_object && (others.empty() || !record.has_value)) continue;
         Fields& fields = unwritten_[stream.id];
-        Seen& all = fields.try_emplace({"$", ""}, Seen{0, append_ms, append_ms}).first->second;
-        ++all.events;
-        all.last_ms = append_ms;
-        note(*event.value(), "$", 1, append_ms, fields);
+        others.emplace("$", "");
+        for (const auto& other : others) {
+            if (fields.size() > sampled_fields_max && !fields.contains(other)) continue;
+            Seen& seen = fields.try_emplace(other, Seen{0, append_ms, append_ms}).first->second;
+            ++seen.events;
+            seen.last_ms = append_ms;
+        }
+        if (is_object) note(*event.value(), "$", 1, append_ms, fields);
     }
     full_at_ms = std::min(full_at_ms + (wanted + static_cast<std::int64_t>(bytes / sample_token_bytes)) * token_ms,
                           append_ms + (sample_tokens_max - 1) * token_ms + sample_pause_ms_max);

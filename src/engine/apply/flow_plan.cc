@@ -8,6 +8,7 @@
 #include "sql/join_interval.h"
 #include "sql/refresh.h"
 #include "sql/rewrite.h"
+#include "sql/search.h"
 #include "sql/tokens.h"
 #include "store/expression.h"
 #include "types/type.h"
@@ -327,6 +328,7 @@ Result<std::vector<sql::FlowItem>> without_stars(const std::vector<sql::FlowItem
                 continue;
             for (std::size_t c = source.first; c < source.first + source.count; ++c) {
                 const std::string name(row.own_name(c));
+                if (sql::is_hidden_column(name) && (source.stream == nullptr || !source.stream->is_table())) continue;
                 const std::string text = sql::quoted_if_needed(source.alias) + "." + sql::quoted_if_needed(name);
                 all.push_back({name, false, {text}, item.position});
             }
@@ -511,6 +513,8 @@ Status unite_columns(sql::CreateStream& statement, sql::FlowQuery& select, const
 Result<record::Stream> settle_selects(sql::CreateStream& statement, const sql::FindStream& find) {
     sql::FlowQuery& query = *statement.query;
     record::Stream model = *TRY(source_of(query, find));
+    TRY(sql::write_searches(query, find));
+    const sql::FindStream wider = sql::with_record_columns(query, find);
     bool keeps_bytes = !statement.is_table && query.event_time.sql.empty();
     for (const sql::FlowQuery* select : query.selects())
         keeps_bytes = keeps_bytes && select->is_whole_event() &&
@@ -520,7 +524,8 @@ Result<record::Stream> settle_selects(sql::CreateStream& statement, const sql::F
     for (sql::FlowQuery* select : query.selects()) {
         const record::StreamPtr source = TRY(source_of(*select, find));
         const record::Schema& own = source->schema;
-        const sql::JoinedRow row = TRY(sql::JoinedRow::make(select->stream, own, select->alias, select->joins, find));
+        const sql::JoinedRow row = TRY(
+            sql::JoinedRow::make(select->stream, wider(select->stream)->schema, select->alias, select->joins, wider));
         TRY(sql::write_members(*select, row));
         if (select == &query) {
             if (keeps_bytes) take_whole_schema(statement.schema, own);
@@ -674,16 +679,17 @@ Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindSt
     if (statement.is_table) plan.view.columns = table_columns(statement.schema);
     if (!statement.query) return plan;
     sql::FlowQuery query = *statement.query;
-    plan.inputs.push_back(TRY(source_of(query, find)));
+    const sql::FindStream wider = sql::with_record_columns(query, find);
+    plan.inputs.push_back(TRY(source_of(query, wider)));
     const record::Schema& source = plan.inputs[0]->schema;
-    sql::JoinedRow row = TRY(sql::JoinedRow::make(query.stream, source, query.alias, query.joins, find));
+    sql::JoinedRow row = TRY(sql::JoinedRow::make(query.stream, source, query.alias, query.joins, wider));
     sql::FlowExpressions expressions(std::max(query.semantics, 3), query.printed);
     plan.over = TRY(plan_over(query, row, expressions));
     TRY(plan_projection(statement, query, row, plan, expressions));
     PartitionNo partitions = source.partitions;
     for (const sql::FlowQuery& select : query.unions) {
         FlowPlan branch;
-        const record::StreamPtr input = branch.inputs.emplace_back(TRY(source_of(select, find)));
+        const record::StreamPtr input = branch.inputs.emplace_back(TRY(source_of(select, wider)));
         expressions.set_select(plan.inputs.size());
         TRY(plan_projection(statement, select,
                             TRY(sql::JoinedRow::make(select.stream, input->schema, select.alias, {}, find)), branch,
@@ -709,8 +715,9 @@ Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& 
                            const sql::FindStream& find) {
     if (statement.is_row_view) return plan_row_view(statement, find);
     TRY(check_source(source, statement.stream_position));
+    const auto input = std::make_shared<const record::Stream>(sql::with_record_columns(statement, source));
     const sql::JoinedRow row =
-        TRY(sql::JoinedRow::make(statement.stream, source.schema, statement.alias, statement.joins, find));
+        TRY(sql::JoinedRow::make(statement.stream, input->schema, statement.alias, statement.joins, find));
     FlowPlan plan;
     sql::FlowExpressions expressions(statement.semantics, statement.printed);
     FlowPlanner planner(row, plan, expressions);
@@ -720,7 +727,7 @@ Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& 
     joined.schema = row.schema();
     plan.view = TRY(plan_view(joined, bound, expressions));
     plan.printed = expressions.used();
-    plan.inputs.push_back(std::make_shared<const record::Stream>(source));
+    plan.inputs.push_back(input);
     plan.as_table = sql::view_as_table(bound, sql::view_shape(bound, row.schema()));
     if (statement.joins.empty()) return plan;
     plan.view.aggregation.where_sql = both(has_partners, plan.view.aggregation.where_sql);

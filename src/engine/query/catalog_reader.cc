@@ -15,6 +15,7 @@
 #include "sql/bound_sql.h"
 #include "sql/joined_row.h"
 #include "sql/row_plan.h"
+#include "sql/search.h"
 #include "sql/stream_statements.h"
 #include "sql/tokens.h"
 #include "store/database.h"
@@ -290,7 +291,8 @@ std::vector<sql::TimeBucket> CatalogReader::buckets_of_view(const sql::CreateVie
 Result<sql::TableShape> CatalogReader::shape_of_view(const sql::CreateView& view, const record::Stream& stream) {
     if (view.is_row_view) return sql::view_shape(view, {});
     const sql::FindStream find = view.joins.empty() ? sql::FindStream() : TRY(sources_of(view));
-    const sql::JoinedRow row = TRY(sql::JoinedRow::make(view.stream, stream.schema, view.alias, view.joins, find));
+    const sql::JoinedRow row = TRY(
+        sql::JoinedRow::make(view.stream, sql::with_record_columns(view, stream).schema, view.alias, view.joins, find));
     return sql::view_shape(TRY(row.bind(view)), row.schema());
 }
 

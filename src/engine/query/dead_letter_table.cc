@@ -5,6 +5,7 @@
 #include "query/scan_range.h"
 #include "query/stream_table.h"
 #include "record/batch.h"
+#include "record/event_fields.h"
 #include "record/json.h"
 
 #include <algorithm>
@@ -81,7 +82,7 @@ class DeadLetterScan final : public store::Scan {
             case column_key:
                 return record_.has_key ? text_or_blob(record_.key) : Value::null();
             case column_headers:
-                sent_headers_ = headers_json(record::find_header(record_.headers, "headers"));
+                sent_headers_ = record::headers_json(record::find_header(record_.headers, "headers"));
                 return Value::of(sent_headers_);
         }
         return Value::null();

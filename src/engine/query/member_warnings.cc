@@ -2,6 +2,7 @@
 // which names to doubt. Each node has its own sample, so nothing but a warning may depend on it.
 #include "base/text.h"
 #include "query/catalog_reader.h"
+#include "query/sampled_fields.h"
 #include "query/view_db.h"
 #include "sql/tokens.h"
 
@@ -17,6 +18,12 @@ Result<std::vector<std::string>> CatalogReader::unknown_members(const std::vecto
     record::StreamPtr sampled;
     for (const sql::Member& member : members) {
         const record::StreamPtr stream = stream_named(member.stream);
+        if (member.is_searched) {
+            if (stream == nullptr || warnings.size() == sql::warnings_max) continue;
+            if (auto unknown = unknown_field(*stream, TRY(sampled_fields(reader_, stream->id)), member.name))
+                warnings.push_back(std::move(unknown->warning));
+            continue;
+        }
         const int payload = stream == nullptr ? -1 : stream->schema.column("payload");
         if (payload < 0 || warnings.size() == sql::warnings_max) continue;
         if (std::exchange(sampled, stream) != stream) {

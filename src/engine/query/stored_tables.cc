@@ -138,7 +138,7 @@ std::vector<StoredTable> make_stored_tables() {
          "f.first_seen AS first_seen, f.last_seen AS last_seen, (SELECT p.type FROM main._fields p WHERE p.stream = "
          "f.stream AND p.field = f.field AND p.first_seen < f.first_seen AND 'null' NOT IN (p.type, f.type) ORDER BY "
          "p.first_seen DESC LIMIT 1) AS previous_type FROM main._objects o JOIN main._fields a ON a.stream = o.id AND "
-         "a.field = '$' JOIN main._fields f ON f.stream = o.id AND f.field <> '$'"},
+         "a.field = '$' JOIN main._fields f ON f.stream = o.id AND f.field GLOB '$?*'"},
         // A stream that producers send to has no source. One with the answers of a sink has that sink's stream.
         {"sys.lineage", RowsFrom::every_shard, Access::by_object, typed_columns("source TEXT, target TEXT, kind TEXT"),
          "SELECT s.name AS source, o.name AS target, iif(f.kind = 'table', f.kind, o.kind) AS kind FROM main._objects "

@@ -10,6 +10,7 @@
 #include "query/scan_range.h"
 #include "query/view_db.h"
 #include "record/batch.h"
+#include "record/event_fields.h"
 #include "record/json.h"
 #include "record/json_string.h"
 #include "record/subtypes.h"
@@ -231,7 +232,7 @@ class StreamScan final : public store::Scan {
             if (parts_->counters) ++parts_->counters->decoded;
         }
         if (uses_.key) keys_.push_back(record.has_key ? keep(record.key) : Extra{});
-        if (uses_.headers) headers_.push_back(keep(headers_json(record.headers)));
+        if (uses_.headers) headers_.push_back(keep(record::headers_json(record.headers)));
         if (uses_.value) values_.push_back(record.has_value ? keep(record.value) : Extra{});
         block_bytes_ += record.value.size() + record.key.size() + record.headers.size();
         // Avro and Protobuf can be much larger as JSON.
@@ -418,28 +419,6 @@ bool is_text(std::string_view bytes) {
 
 store::Value text_or_blob(std::string_view bytes) {
     return is_text(bytes) ? store::Value::of(bytes) : store::Value::of_blob(bytes);
-}
-
-std::string headers_json(std::string_view raw) {
-    const auto headers = record::read_headers(raw);
-    if (!headers) return "[]";
-    std::string out = "[";
-    for (const record::Header& header : headers.value()) {
-        out += out.size() > 1 ? ",[" : "[";
-        record::append_json_string(record::is_utf8(header.key) ? header.key : "\uFFFD", out);
-        out += ',';
-        if (header.value.data() == nullptr) {
-            out += "null";
-        } else if (is_text(header.value)) {
-            record::append_json_string(header.value, out);
-        } else {
-            out += '"';
-            append_base64(out, header.value);
-            out += R"(","base64")";
-        }
-        out += ']';
-    }
-    return out + "]";
 }
 
 }  // namespace weir::query

@@ -70,8 +70,5 @@ std::shared_ptr<store::TableSource> make_dead_letter_table(os::Disk& disk, std::
 // The parts of a record as SQL values. A Kafka client may send any bytes.
 bool is_text(std::string_view bytes);               // UTF-8 as Unicode 15 table 3-7 has it, no zero byte
 store::Value text_or_blob(std::string_view bytes);  // TEXT if is_text(), else BLOB
-// [["name","value"],...]: a name may occur twice, so an object would lose some. A value that is not text is written as
-// ["name","AP4=","base64"].
-std::string headers_json(std::string_view raw);
 
 }  // namespace weir::query

@@ -269,8 +269,8 @@ std::string partitions_fault(const record::Schema& schema, std::int32_t count) {
 
 bool same_column(const record::Column& a, const record::Column& b) {
     return a.name == b.name && a.not_null == b.not_null && a.integer_bits == b.integer_bits &&
-           a.check_sql == b.check_sql && a.check_semantics == b.check_semantics && reads_alike(a, b) &&
-           !gains_paths(a, b);
+           log_role_text(a) == log_role_text(b) && a.check_sql == b.check_sql &&
+           a.check_semantics == b.check_semantics && reads_alike(a, b) && !gains_paths(a, b);
 }
 
 // `before`: the column's rule so far, or null. A column keeps its table of time zones until it is told otherwise.
@@ -347,6 +347,8 @@ Status settle_uuid(record::Column& column, const record::Column* before, Format 
 
 Status check_newer_parts(const record::Column& column, Format in_force) {
     if (column.integer_bits != 0) TRY(require_format(in_force, Format::v7, "an integer of 16 or 32 bits"));
+    if (column.log_role != record::LogRole::none) TRY(require_format(in_force, Format::v7, "LOG LEVEL or LOG MESSAGE"));
+    if (column.match != nullptr && !column.match->pair.empty()) TRY(require_format(in_force, Format::v7, "PAIR"));
     if (!column.further_paths.empty()) TRY(require_format(in_force, Format::v6, "a column with several paths"));
     if (column.source == record::ColumnSource::match) TRY(require_format(in_force, Format::v6, "MATCH"));
     if (column.source == record::ColumnSource::key && !column.header.empty())
@@ -513,8 +515,14 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
     if (has_new_key) remove_primary_key(stream);
     for (const auto& change : statement.changes)
         TRY(change_column(stream, change, statement.migration.has_value()));
-    for (const auto& added : statement.columns)
+    for (const auto& added : statement.columns) {
         TRY(add(stream, added));
+        const record::LogRole role = added.column.log_role;
+        if (role != record::LogRole::none && std::ranges::count(schema.columns, role, &record::Column::log_role) > 1)
+            return error_at(added.position, concat("another column is already the LOG ",
+                                                   role == record::LogRole::level ? "LEVEL" : "MESSAGE",
+                                                   "; use ALTER COLUMN ... DROP LOG first"));
+    }
     if (has_new_key) TRY(set_primary_key(stream, statement.migration->key));
     if (statement.follows_migrations) stream.follows_migrations = statement.follows_migrations;
     if (changes_columns && !statement.keeps_numbers) number_columns(schema, nullptr, stream.is_table);

@@ -88,12 +88,15 @@ Result<ChangeKind> parse_change_kind(Cursor& cursor) {
     if (cursor.accept({"SET", "DEFAULT"}) || cursor.accept({"DROP", "DEFAULT"})) return ChangeKind::default_value;
     if (cursor.accept({"SET", "CHECK"}) || cursor.accept({"DROP", "CHECK"})) return ChangeKind::check;
     if (cursor.accept({"DROP", "NOT", "NULL"})) return ChangeKind::nullable;
+    if (cursor.accept({"SET", "LOG"}) || cursor.accept({"DROP", "LOG", "LEVEL"}) ||
+        cursor.accept({"DROP", "LOG", "MESSAGE"}) || cursor.accept({"DROP", "LOG"}))
+        return ChangeKind::log_role;
     if (cursor.sees({"SET", "NOT", "NULL"}))
         return cursor.unsupported(
             "SET NOT NULL is not supported, because stored events may have no value; for new events, use SET CHECK "
             "(column IS NOT NULL)");
-    return cursor.unexpected(
-        {"TYPE", "SET FROM", "ADD FROM", "SET DEFAULT", "SET CHECK", "DROP DEFAULT", "DROP CHECK", "DROP NOT NULL"});
+    return cursor.unexpected({"TYPE", "SET FROM", "ADD FROM", "SET DEFAULT", "SET CHECK", "SET LOG", "DROP DEFAULT",
+                              "DROP CHECK", "DROP NOT NULL"});
 }
 
 // Whether every value of a table's column fits the other type.
@@ -419,6 +422,12 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
             column.check_as_written = to.check_as_written;
             column.check_semantics = to.check_semantics;
             stream.check_places[c] = change.to.check_places;
+            return {};
+        case ChangeKind::log_role:
+            for (record::Column& other : schema.columns)
+                if (other.log_role == to.log_role) other.log_role = record::LogRole::none;
+            column.log_role = to.log_role;
+            column.level_scale = to.level_scale;
             return {};
         case ChangeKind::nullable:
             column.not_null = false;

@@ -74,7 +74,7 @@ std::string column_text(const record::Column& column) {
         out += " DEFAULT (" + column.default_sql + ")";
     const bool reads_its_name = column.path == default_path(column.name) && column.further_paths.empty();
     if (column.source != record::ColumnSource::value || !reads_its_name) out += " FROM " + source_text(column);
-    return out;
+    return out + log_role_text(column);
 }
 
 std::string event_time_text(const record::Schema& schema) {

@@ -17,7 +17,15 @@ std::string source_text(const record::Column& column) {
     return text;
 }
 
+std::string log_role_text(const record::Column& column) {
+    if (column.log_role == record::LogRole::none) return {};
+    if (column.log_role == record::LogRole::message) return " LOG MESSAGE";
+    return column.level_scale.empty() ? " LOG LEVEL" : " LOG LEVEL SCALE " + quote_string(column.level_scale);
+}
+
 std::string match_sql(const record::Column& column, const std::string& member) {
+    if (column.match->pattern == nullptr)
+        return concat("weir_pair(", member, ", ", quote_string(column.match->pair), ")");
     return concat("regexp_extract(CAST(", member, " AS TEXT), ", quote_string(column.match->pattern->expression()),
                   ", 1)");
 }

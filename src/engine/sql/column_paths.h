@@ -48,4 +48,6 @@ bool adopt_paths(record::Column& wanted, const record::Column& stored);
 // Errors: conflict.
 Result<bool> copy_gained_paths(CreateStream& copy, const record::Schema& before, const record::Schema& after);
 
+std::string log_role_text(const record::Column& column);  // " LOG MESSAGE", or ""
+
 }  // namespace weir::sql

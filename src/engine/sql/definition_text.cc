@@ -169,6 +169,7 @@ std::string written_type(const record::Column& column) {
     bare.name = "c";
     bare.path = default_path(bare.name);
     bare.further_paths.clear();
+    bare.log_role = record::LogRole::none;
     bare.source = record::ColumnSource::value;
     bare.not_null = bare.default_keeps_null = false;
     bare.check_sql = bare.default_sql = "";

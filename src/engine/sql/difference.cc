@@ -204,6 +204,9 @@ class StreamComparison {
                                            "... TYPE UUID of your own converts it"));
         }
         if (!has_same_source(stored, wanted)) clauses.push_back(alter + "SET FROM " + source_text(wanted));
+        if (log_role_text(stored) != log_role_text(wanted))
+            clauses.push_back(alter +
+                              (wanted.log_role == record::LogRole::none ? "DROP LOG" : "SET" + log_role_text(wanted)));
         const bool has_fields_default = follows_schema && stored.default_keeps_null && wanted.default_sql.empty();
         if ((!has_fields_default && !is_same_expression(stored.default_sql, wanted.default_sql)) ||
             (wanted.default_keeps_null && !stored.default_keeps_null))

@@ -6,6 +6,7 @@
 #include "sql/detail/edits.h"
 #include "sql/member_reads.h"
 #include "sql/row_plan.h"
+#include "sql/search.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
 
@@ -184,8 +185,9 @@ Result<std::vector<ColumnRead>> reads_in_view(const CreateView& view, const std:
 // Returns the shapes that a row view was planned with: without the columns that its sources have gained since.
 std::vector<TableShape> planned_shapes(const CreateView& view, const FindStream& find) {
     std::vector<TableShape> shapes;
+    const FindStream wider = with_record_columns(view, find);
     const auto add = [&](const std::string& name) {
-        const record::StreamPtr source = find(name);
+        const record::StreamPtr source = wider(name);
         if (source == nullptr) return;
         const TableShape now = source_shape(*source);
         TableShape& shape = shapes.emplace_back(TableShape{now.name, {}});

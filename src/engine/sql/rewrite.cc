@@ -4,6 +4,8 @@
 #include "sql/binder/binder.h"
 #include "sql/detail/restructure.h"
 #include "sql/exact_types.h"
+#include "sql/search.h"
+#include "sql/search/calls.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
 #include "types/type.h"
@@ -53,6 +55,19 @@ Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& fin
                                      std::string_view zone) {
     text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);  // what is missing is missing behind the last word
     const auto parsed = TRY(read_query(text, syntax::Grammar::weir));
+    if (calls_search(parsed.tree)) {
+        const ExpandedSearches expanded = TRY(expand_searches(
+            text, parsed.tree, binder::query_searches(parsed.tree, *parsed.root, find, false), arguments));
+        RewrittenQuery bound =
+            TRY(with_known_origin(rewrite_query(expanded.text.sql, find, arguments, zone), expanded.text.places));
+        bound.positions = through(bound.positions, expanded.text.places);
+        bound.members.insert(bound.members.end(), expanded.members.begin(), expanded.members.end());
+        bound.warnings.insert(bound.warnings.end(), expanded.warnings.begin(), expanded.warnings.end());
+        for (const syntax::Expr& expr : parsed.tree.exprs)
+            if (expr.kind == syntax::Kind::parameter)
+                bound.written_parameters = std::max<std::size_t>(bound.written_parameters, expr.number);
+        return bound;
+    }
     const std::optional<Placed> plain = TRY(restructure(text, parsed.tree, find));
     if (!plain) {
         RewrittenQuery bound = TRY(binder::bind_query(parsed.tree, *parsed.root, find, arguments, zone));
@@ -68,7 +83,11 @@ Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& fin
 
 Result<std::vector<std::string>> exact_column_types(std::string_view text, const FindShape& find) {
     const auto parsed = TRY(read_query(text, syntax::Grammar::weir));
-    const std::optional<Placed> plain = TRY(restructure(text, parsed.tree, find));
+    const std::optional<Placed> plain =
+        calls_search(parsed.tree)
+            ? TRY(expand_searches(text, parsed.tree, binder::query_searches(parsed.tree, *parsed.root, find, false)))
+                  .text
+            : TRY(restructure(text, parsed.tree, find));
     if (plain) return exact_column_types(plain->sql, find);
     return TRY(binder::bind_query(parsed.tree, *parsed.root, find, {})).column_types;
 }
@@ -92,6 +111,8 @@ TableShape stream_shape(const std::string& name, const record::Schema& schema) {
     for (const HiddenColumn& hidden : hidden_columns)
         shape.columns.emplace_back(hidden.name, hidden.type);
     shape.hidden = hidden_columns.size();
+    shape.fields = field_columns(schema);
+    shape.is_encoded = schema.registered != nullptr;
     if (schema.event_time >= 0) shape.event_time = schema.columns[static_cast<std::size_t>(schema.event_time)].name;
     if (schema.event_clock >= 0) shape.event_clock = schema.columns[static_cast<std::size_t>(schema.event_clock)].name;
     return shape;

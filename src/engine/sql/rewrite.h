@@ -54,6 +54,17 @@ inline bool is_decimal_type(std::string_view type) {
 // What people are told. Empty: the values have no single type.
 std::string shown_type(std::string_view type);
 
+// What a search needs to know about a column of a stream (search.h).
+struct FieldColumn {
+    std::string column;
+    std::vector<std::string> names = {};  // of the fields that it reads
+    record::LogRole role = record::LogRole::none;
+    std::string scale = {};
+    bool is_id = false;     // it is in the DEDUP KEY
+    bool is_event = false;  // JSON FROM '$'
+    bool operator==(const FieldColumn&) const = default;
+};
+
 // What the catalog knows of a name: its columns and their types ("TIMESTAMP", ...). Empty: no such table.
 struct TableShape {
     std::string name;
@@ -64,6 +75,8 @@ struct TableShape {
     std::string event_clock = {};              // the TIME column, if `event_time` has only the day
     std::vector<TimeBucket> buckets = {};      // of a view that a query reads: by column, or empty
     std::vector<std::string> identities = {};  // column_identities() of bound_sql.h, if they are known
+    std::vector<FieldColumn> fields = {};
+    bool is_encoded = false;  // `_value` may be Avro or Protobuf
     bool operator==(const TableShape&) const = default;
 };
 
@@ -86,6 +99,7 @@ struct Member {
     std::string stream;
     std::string name;               // "user.id"
     bool is_below_payload = false;  // it is written with the column: payload.user.id, or payload ->> 'user'
+    bool is_searched = false;       // it is a field of search(), which any stream can have
     bool operator==(const Member&) const = default;
 };
 

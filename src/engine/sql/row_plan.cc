@@ -4,6 +4,7 @@
 #include "base/number_text.h"
 #include "sql/alter_view.h"
 #include "sql/rows/planner.h"
+#include "sql/search.h"
 #include "sql/stream_statements.h"
 #include "syntax/parser.h"
 #include "types/type.h"
@@ -17,7 +18,8 @@ namespace weir::sql {
 Result<RowPlan> plan_rows(const CreateView& view, const FindStream& find, const CheckExpression& check) {
     if (view.is_refreshed()) return RowPlan{{}, view.printed, {}};
     const auto query = TRY(with_origin(syntax::read_query(view.query.sql, syntax::Grammar::weir), view.query.places));
-    return with_origin(RowViewPlanner(view, query.tokens, find, check).plan(*query.root), view.query.places);
+    const FindStream wider = with_record_columns(view, find);
+    return with_origin(RowViewPlanner(view, query.tokens, wider, check).plan(*query.root), view.query.places);
 }
 
 Status check_time_column(const record::Stream& stream, const ViewWindow& window) {

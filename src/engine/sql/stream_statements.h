@@ -72,7 +72,8 @@ struct AlterStream {
             nullable,
             name,
             drop,
-            path
+            path,
+            log_role
         } kind = Kind::drop;
         std::string name;
         NewColumn to = {};  // has the part that `kind` names, and the position

@@ -35,6 +35,7 @@ std::vector<AlertStatus> alert_statuses(const Parts& parts, const Watcher& watch
         all.outbox.insert(all.outbox.end(), one.outbox.begin(), one.outbox.end());
         all.past.insert(all.past.end(), one.past.begin(), one.past.end());
         all.delivery_error = std::max(all.delivery_error, one.delivery_error);
+        all.warnings += one.warnings;
         all.resolved_ms = std::max(all.resolved_ms, one.resolved_ms);
     }
     std::vector<AlertStatus> statuses;
@@ -90,7 +91,8 @@ std::vector<query::OwnedValue> alert_row(const AlertStatus& status, const std::s
             text_or_null(status.definition ? status.definition->key : ""),
             text_or_null(status.definition ? status.definition->statement() : ""),
             text_or_null(status.definition ? json_text(OrderedJson(status.definition->reads)) : ""),
-            text_or_null(status.definition ? clauses_json(status.definition->said) : "")};
+            text_or_null(status.definition ? clauses_json(status.definition->said) : ""),
+            text_or_null(state.warnings)};
 }
 
 // Leaves only what is about the streams and views that a limited key sees.
@@ -200,7 +202,7 @@ std::vector<query::ServerTable> Alerts::tables(const std::function<const Alerts&
              query::typed_columns(
                  "name TEXT, object TEXT, state TEXT, since TIMESTAMP, message TEXT, connection TEXT, silenced_until "
                  "TIMESTAMP, undelivered INTEGER, delivery_error TEXT, about TEXT, key TEXT, statement TEXT, reads "
-                 "JSON, clauses JSON"),
+                 "JSON, clauses JSON, warnings TEXT"),
              [within] { return within({}); }, within},
             {"sys.alert_firings", query::RowsFrom::every_shard,
              query::typed_columns("name TEXT, object TEXT, since TIMESTAMP, resolved_at TIMESTAMP"),

@@ -30,6 +30,7 @@
 #include "sql/alter_columns.h"
 #include "sql/alter_view.h"
 #include "sql/row_plan.h"
+#include "sql/search.h"
 #include "sql/settle_stream.h"
 #include "sql/tokens.h"
 #include "sql/topic.h"
@@ -165,6 +166,7 @@ Result<sql::CreateView> as_row_view(sql::CreateView view) {
 Result<sql::CreateView> with_members(const CatalogSnapshot& present, sql::CreateView view) {
     if (view.is_refreshed()) return view;  // the server has just written it
     view.printed.clear();
+    TRY(sql::write_searches(view, streams_of(present)));
     const record::StreamPtr stream = present.source(view.stream);
     if (stream == nullptr || view.is_row_view) return view;
     if (stream->is_table()) return as_row_view(std::move(view));

@@ -6,7 +6,7 @@ set(record_sources
     time_rule.cc written_values.cc detail/csv_profile.cc detail/csv_splitter.cc detail/csv_values.cc
     detail/day_columns.cc detail/decimal.cc detail/json_message.cc detail/json_plan.cc detail/json_scan.cc detail/json_value.cc
     detail/number_format.cc detail/sampled_values.cc detail/time_forms.cc detail/time_layout.cc
-    detail/type_trials.cc detail/zone.cc)
+    detail/type_trials.cc detail/zone.cc event_fields.cc detail/log_columns.cc)
 room(record LEVEL 1
   SOURCES ${record_sources}
   DECODERS ${record_sources}

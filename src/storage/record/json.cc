@@ -12,6 +12,7 @@
 #include "record/detail/json_plan.h"
 #include "record/detail/json_scan.h"
 #include "record/detail/json_value.h"
+#include "record/event_fields.h"
 #include "record/exact_number.h"
 #include "record/identity.h"
 #include "record/json_string.h"
@@ -296,13 +297,16 @@ class ValueTokens {
     // Valid until the next call.
     const Token& of(const detail::Scanner& scanner, const PlannedColumn& planned) {
         const Token& member = scanner.token(planned);
-        return planned.match == nullptr ? member : captured(member, *planned.match->pattern);
+        return planned.match == nullptr ? member : captured(member, *planned.match);
     }
 
   private:
-    const Token& captured(const Token& member, const TextPattern& pattern) {
+    const Token& captured(const Token& member, const MemberMatch& match) {
         token_ = {};
-        const auto part = member.kind == Kind::text ? pattern.find(detail::text_of(member, scratch_)) : std::nullopt;
+        if (member.kind != Kind::text) return token_;
+        const std::string_view text = detail::text_of(member, scratch_);
+        const std::optional<std::string> pair = match.pattern ? std::nullopt : pair_value(text, match.pair);
+        const auto part = match.pattern ? match.pattern->find(text) : std::optional<std::string_view>(pair);
         if (!part || !is_utf8(*part)) return token_;
         quoted_.clear();
         append_json_string(*part, quoted_);
@@ -316,6 +320,25 @@ class ValueTokens {
     Token token_;
     std::string quoted_, scratch_;
 };
+
+// Gives the last row its value in one of record_column_names. A TEXT column holds only UTF-8.
+void put_record_column(const Schema& schema, const StoredEvent& event, std::size_t column, ColumnBatch& out) {
+    const std::string_view name = record_column_names.at(column - schema.first_record_column);
+    if (name == "_key" ? event.key.data() == nullptr : name == "_value" && event.is_null) return;
+    std::string text;
+    if (name == "_key")
+        text = event.key;
+    else if (name == "_headers")
+        text = headers_json(event.headers);
+    else if (!schema.registered || !has_schema_id(event.bytes) ||
+             !schema.registered->to_json(event.bytes, event.partition, event.offset, text))
+        text = event.bytes;
+    if (!is_utf8(text))
+        std::ranges::replace_if(
+            text, [](char c) { return (c & 0x80) != 0; }, '?');
+    out.columns[column].present.back() = 1;
+    out.columns[column].slice.back() = append_slice(out.bytes, text);
+}
 
 Reject reason_of(Fault fault) {
     return fault == Fault::too_deep ? Reject::too_deep : Reject::malformed_json;
@@ -1052,6 +1075,10 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
             column.slice.emplace_back();
         else
             column.number.push_back(0);
+        if (c >= schema.first_record_column) [[unlikely]] {
+            put_record_column(schema, event, c, out);
+            continue;
+        }
         const bool is_of_value = planned_column.source == ColumnSource::value;
         if (static_cast<int>(c) == schema.time_column() &&
             (event.is_tombstone() || planned_column.match || lacks_year(schema.columns[c]))) {

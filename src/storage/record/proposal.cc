@@ -5,6 +5,7 @@
 #include "base/number_text.h"
 #include "base/text.h"
 #include "record/detail/day_columns.h"
+#include "record/detail/log_columns.h"
 #include "record/detail/sampled_values.h"
 #include "record/detail/type_trials.h"
 #include "record/members.h"
@@ -78,7 +79,8 @@ void choose_id(const Sample& sample, const SampledValues& sampled, Proposal& pro
                                            "id",       plural + "_id", plural.substr(0, plural.size() - 1) + "_id"};
     for (const std::string& name : usual) {
         const auto column = std::ranges::find(proposal.columns, name, &ProposedColumn::name);
-        if (column == proposal.columns.end() || !column->is_unique || proposal.rows < 2) continue;
+        if (column == proposal.columns.end() || !column->is_unique || !column->pair.empty() || proposal.rows < 2)
+            continue;
         const auto place = static_cast<std::size_t>(column - proposal.columns.begin());
         const std::string& type = column->choices[column->chosen].type;
         if (type != "TEXT" && type != "INTEGER") continue;
@@ -140,8 +142,9 @@ Result<Proposal> propose_from(const Sample& sample) {
         for (const PathStep& step : field.path)
             column.path += path_step_text(step.name);
         column.pattern = field.pattern;
+        column.pair = field.pair;
         column.is_declared = std::ranges::any_of(sample.present, [&field](const Column& present) {
-            if (field.pattern.empty()) return !field.path.empty() && present.path == field.path;
+            if (field.pattern.empty() && field.pair.empty()) return !field.path.empty() && present.path == field.path;
             return present.source == ColumnSource::match && same_text(present.name, field.label);
         });
         try_types(field, sampled, formats[f], proposal.date_order, sample, column, proposal.notes);
@@ -153,6 +156,7 @@ Result<Proposal> propose_from(const Sample& sample) {
     choose_event_time(proposal);
     propose_event_clock(sample, proposal);
     choose_id(sample, sampled, proposal);
+    propose_log_roles(sample, sampled, proposal);
     return proposal;
 }
 

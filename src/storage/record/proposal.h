@@ -67,6 +67,8 @@ struct ProposedColumn {
     std::string zone{};                       // that the abbreviations in its times belong to
     bool is_unique = false;                   // each row has a value of its own
     std::string time_format{};                // by which a TIMESTAMP would read it
+    std::string pair{};                       // the key of PAIR
+    std::string log_clause{};                 // "LOG MESSAGE"
 };
 
 struct Proposal {

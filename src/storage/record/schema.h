@@ -2,6 +2,7 @@
 // place. Built by sql/ from CREATE STREAM; read by every room above. Immutable once shared.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -69,11 +70,17 @@ class TimeRule;
 // The part of a record that a column reads.
 enum class ColumnSource : std::uint8_t { value, key, header, timestamp, match };
 
-// FROM '$.message' MATCH '...': the part of a member's text that a pattern captures.
+// FROM '$.message' MATCH '...': the part of a member's text that a pattern captures. With PAIR 'key' it is the value of
+// key=value.
 struct MemberMatch {
     ColumnPath member;
-    std::shared_ptr<const TextPattern> pattern;
+    std::shared_ptr<const TextPattern> pattern;  // null with PAIR
+    std::string pair = {};
 };
+
+enum class LogRole : std::uint8_t { none, level, message };  // LOG LEVEL and LOG MESSAGE
+
+inline constexpr std::array<std::string_view, 3> record_column_names{"_key", "_headers", "_value"};
 
 // A DEFAULT that was changed with FROM NOW. Stored events before these offsets still have it.
 struct EarlierDefault {
@@ -115,6 +122,8 @@ struct Column {
     std::vector<ColumnPath> further_paths = {};
     bool default_keeps_null = false;  // DEFAULT ... IF ABSENT: an event's own null stays NULL
     std::uint8_t integer_bits = 0;    // INTEGER BITS 16 or 32: new events must be in that range. 0: it is not said
+    LogRole log_role = LogRole::none;
+    std::string level_scale = {};  // of LOG LEVEL SCALE
 
     std::vector<ColumnPath> paths() const;  // `path` and the further ones; none if its source is not the value
     bool has_path(const std::vector<PathStep>& steps) const;
@@ -188,6 +197,8 @@ struct Schema {
     int event_clock = -1;
     std::shared_ptr<const TimeRule> event_zone = {};  // null: UTC
     bool trusts_clocks = true;                        // false: no event moves a watermark beyond its time of arrival
+    // Only in the plan of a flow that searches (sql/search.h): where the columns of record_column_names begin.
+    std::size_t first_record_column = SIZE_MAX;
 
     // Returns the TIMESTAMP column whose value is the event time, or -1. A column that has only its day is not one.
     int time_column() const {
@@ -199,6 +210,7 @@ struct Schema {
     // Returns `max_future_ms`, and for days also the 14 hours by which a day can begin earlier than in UTC.
     std::int64_t future_allowed_ms() const;
 
+    bool has_record_columns() const { return first_record_column != SIZE_MAX; }
     bool keeps_all() const { return on_error == OnError::keep; }
     bool reads_only_value() const;
     std::string_view topic_config(std::string_view name) const;  // empty: it is not set

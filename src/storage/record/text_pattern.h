@@ -27,4 +27,7 @@ class TextPattern {
     std::unique_ptr<const Compiled> compiled_;
 };
 
+// Returns why SQL's functions would refuse this pattern of a search. Empty: they take it.
+std::string search_pattern_fault(const std::string& expression);
+
 }  // namespace weir::record

@@ -226,6 +226,7 @@ class SqliteExpression final : public Expression {
         }
         if (semantics_ >= Semantics::seventh) TRY(detail::register_time_of_day_functions(db, nullptr));
         if (semantics_ >= Semantics::seventh) TRY(detail::register_web_functions(db));
+        if (semantics_ >= Semantics::eighth) TRY(detail::register_search_functions(db));
         TRY(detail::status_of(db, sqlite3_create_module_v2(db, "batch", &batch_module, &source_, nullptr),
                               "register batch"));
         // The first use makes the table, which the authoriser would take for a CREATE.
@@ -410,6 +411,9 @@ class SqliteExpression final : public Expression {
             const types::Function* const row = types::find_function(lower_ascii(error.subject), 1);
             if (row != nullptr && row->flows == types::Flows::since_7 && semantics_ < Semantics::seventh)
                 error.detail += " (flows and CHECKs have it from SEMANTICS 7 on, which needs data format 6)";
+            if (row != nullptr && row->flows == types::Flows::since_8 && semantics_ < Semantics::eighth)
+                error.detail +=
+                    " (flows have search() and its functions from SEMANTICS 8 on, which needs data format 7)";
         }
         return error;
     }

@@ -3,6 +3,7 @@
 //   regexp(pattern, text)                            what `text REGEXP pattern` calls: a match anywhere in the text
 //   regexp_like(text, pattern [, flags])
 //   json_regexp_like(json, pattern [, flags])        a match in any value, but not in a member's name
+//   weir_has_text(pattern, json [, key [, headers]]) the same in any of these and in any letter case; never NULL
 //   regexp_extract(text, pattern [, group])          the match, or a group of it; NULL if there is none
 //   regexp_extract_all(text, pattern)                a JSON array of the matches
 //   weir_regexp_substring(text, pattern)             the first group if the pattern has one, else the match
@@ -13,6 +14,7 @@
 #include "base/json_cursor.h"
 #include "base/reason.h"
 #include "base/utf8.h"
+#include "record/event_fields.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
 #include "store/detail/function_table.h"
@@ -112,6 +114,16 @@ void regex_matches_in_json(sqlite3_context* context, int count, sqlite3_value** 
     const auto regex = regex_argument(context, arguments, 1, count == 3 ? argument_text(arguments[2]) : "");
     if (regex == nullptr) return;
     sqlite3_result_int(context, has_matching_value(argument_text(arguments[0]), *regex->compiled) ? 1 : 0);
+}
+
+void has_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    const auto regex = regex_argument(context, arguments, 0, "i");
+    if (regex == nullptr) return;
+    const auto matches = [&regex](std::string_view json) { return has_matching_value(json, *regex->compiled); };
+    bool is_found = count == 4 && std::ranges::any_of(record::header_values(argument_text(arguments[3]), ""), matches);
+    for (int at = 1; !is_found && at < std::min(count, 3); ++at)
+        is_found = !has_null(1, arguments + at) && matches(argument_text(arguments[at]));
+    sqlite3_result_int(context, is_found ? 1 : 0);
 }
 
 template <bool prefers_group>
@@ -214,6 +226,12 @@ void regex_replace(sqlite3_context* context, int count, sqlite3_value** argument
 }
 
 }  // namespace
+
+Status register_text_search(sqlite3* db) {
+    constexpr ScalarFunction functions[] = {
+        {"weir_has_text", 2, has_text}, {"weir_has_text", 3, has_text}, {"weir_has_text", 4, has_text}};
+    return register_scalars(db, functions);
+}
 
 Status register_regex_functions(sqlite3* db) {
     constexpr ScalarFunction functions[] = {

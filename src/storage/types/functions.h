@@ -64,6 +64,7 @@ enum class Flows : std::uint8_t {
     since_4,
     since_5,
     since_7 = 7,
+    since_8,
     rounded,  // in all CHECKs, and in flows since SEMANTICS 4, where it is correctly rounded
     never,
     clock,   // never: it reads the clock, which stands still during a query

@@ -41,7 +41,7 @@ record::Schema kept_current(record::Schema planned, const record::Schema& old, c
                             const Fates& fates) {
     planned.registered = now.registered;
     for (record::Column& column : planned.columns) {
-        if (column.name.empty()) continue;
+        if (column.name.empty() || sql::is_hidden_column(column.name)) continue;
         const sql::ColumnFate& fate = fates.at(static_cast<std::size_t>(old.column(column.name)));
         if (fate.is_changed)
             column.name.clear();
@@ -75,7 +75,7 @@ std::string other_use(const sql::RowPlan& before, const sql::RowPlan& after, Obj
         if (old.source == nullptr || old.source->id != source) continue;
         for (std::size_t c = 0; c < std::min(old.used.size(), now.used.size()); ++c) {
             const auto column = static_cast<std::size_t>(old.columns[c]);
-            if (old.columns[c] >= 0 &&
+            if (old.columns[c] >= 0 && column < fates.size() &&
                 (old.used[c] ? fates[column].is_changed && !fates[column].is_widened : now.used[c]))
                 return old.source->schema.columns[column].name;
         }

@@ -118,6 +118,8 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
     if (view.history.has_kept_rows()) view.plan.row_per_group = false;
     view.inputs.clear();
     view.planned_columns.clear();
+    for (const record::StreamPtr& input : plan.inputs)
+        if (input->schema.has_record_columns()) view.planned_columns.emplace(input->id, input->schema);
     view.tables.clear();
     for (const record::StreamPtr& input : plan.inputs)
         view.inputs.push_back(self_.streams_.at(input->id).get());

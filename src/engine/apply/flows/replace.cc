@@ -349,6 +349,8 @@ Status Applier::Flows::move_reader(View& reader, View& old, View& next, const st
         reader.rows->take_steps(
             std::move(*TRY(RowFlow::open(std::move(*plan.rows), timeline_options(reader, "-"), self_.drafts_, 0, {}))));
         reader.planned_columns.clear();  // the new steps have the columns that its streams have now
+        for (const record::StreamPtr& input : plan.inputs)
+            if (input->schema.has_record_columns()) reader.planned_columns.emplace(input->id, input->schema);
     } else {
         for (stream::Timeline* timeline : reader.joined_views->table(old.id).timelines())
             std::erase(reader.timelines, timeline);

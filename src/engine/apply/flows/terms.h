@@ -63,7 +63,7 @@ class Terms {
         }
         if (expressions.empty()) return {};
         expression_ = TRY(store::Expression::compile(schema, expressions, store::Use::again,
-                                                     {.batch_bytes = 16 * limits::mib}, store::Semantics::seventh));
+                                                     {.batch_bytes = 16 * limits::mib}, store::Semantics::eighth));
         return {};
     }
     // One term, which is 1 where the condition holds and else 0. An empty condition makes none.

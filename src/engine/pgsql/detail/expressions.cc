@@ -120,8 +120,39 @@ std::string Translator::condition(const Expr& expr, Scope& scope) {
     return coerce(expression(expr, scope), Type::boolean).sql;
 }
 
+// The binder expands it, and needs the names of its columns or its relation without conversions.
+Value Translator::search_call(const Expr& expr, Scope& scope) {
+    std::string sql = "search(" + coerce(expression(*expr.args[0], scope), Type::text).sql;
+    const auto refuse = [this](std::size_t token) {
+        return lack(token, "0A000",
+                    "on this port, search() reads a stream, a table or a view that its own FROM names, or columns of "
+                    "one; move it into the subquery, or correct the name");
+    };
+    if (expr.args.size() == 1 && (scope.fields.empty() || scope.fields.back().relation.empty()))
+        return refuse(expr.token);
+    if (expr.args.size() == 1 && scope.fields.front().table != scope.fields.back().table)
+        return lack(
+            expr.token, "42702",
+            concat("in a join, search() must name its relation: search('...', ", scope.fields.back().table, ")"));
+    for (const Expr* argument : std::span(expr.args).subspan(1)) {
+        const std::vector<syntax::Name>& path = argument->path;
+        if (path.empty()) return refuse(argument->token);
+        auto field = std::ranges::find_if(scope.fields, [&path](const Field& one) {
+            return same_text(one.name, path.back().text) &&
+                   (path.size() == 1 || same_text(one.table, path[path.size() - 2].text));
+        });
+        const bool is_column = field != scope.fields.end();
+        if (is_column) (void)column(*argument, scope);  // it may be ambiguous
+        if (!is_column) field = std::ranges::find(scope.fields, path.back().text, &Field::table);
+        if (field == scope.fields.end() || field->relation.empty()) return refuse(argument->token);
+        append_all(sql, ", ", field->relation, ".", syntax::quoted_name(is_column ? field->name : "*"));
+    }
+    return made(sql + ")", Type::boolean);
+}
+
 Value Translator::of_kind(const Expr& expr, Scope& scope) {
     if (std::optional<Value> test = row_test(expr, scope)) return std::move(*test);
+    if (expr.is_call("search") && !expr.args.empty()) return search_call(expr, scope);
     switch (expr.kind) {
         case Kind::null:
             return {};

@@ -132,6 +132,11 @@ Source Translator::source(const Table& table, Scope& scope) {
     Source out;
     if (table.form == Table::Form::name) {
         out = named_source(table, scope, alias);
+        bool keeps_names = table.columns.empty();
+        for (const Scope* at = &scope; at != nullptr; at = at->outer)
+            keeps_names = keeps_names && std::ranges::count(at->with, table.name, &CommonTable::name) == 0;
+        for (Field& field : out.fields)
+            field.relation = keeps_names ? alias : "";
     } else if (types_ && has_word("tumble hop session", table.name) && !table.args.empty() &&
                table.args[0]->path.size() == 1) {
         return source({.span = table.span, .name = table.args[0]->path[0].text, .alias = table.alias}, scope);

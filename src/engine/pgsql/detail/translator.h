@@ -60,6 +60,7 @@ struct Field {
     bool is_hidden = false;        // from *
     bool is_optional = false;      // an outer join may not find its row
     bool is_all_of_table = false;  // the one column of a function, which the name of its table also means
+    std::string relation = {};     // the printed alias of its table, if its columns keep their names there
 };
 
 // A SELECT. Its items are printed last, because a UNION may still give them types.
@@ -222,6 +223,7 @@ class Translator {
 
     // expressions.cc
     Value expression(const Expr& expr, Scope& scope);
+    Value search_call(const Expr& expr, Scope& scope);
     Value of_kind(const Expr& expr, Scope& scope);
     Value operation(const Expr& expr, Values args, Scope& scope);
     Values expressions(const std::vector<const Expr*>& exprs, Scope& scope);

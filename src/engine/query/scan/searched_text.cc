@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/json_cursor.h"
 #include "query/stream_table.h"
+#include "record/event_fields.h"
 #include "store/regex_literals.h"
 
 #include <utility>
@@ -92,7 +93,7 @@ std::string_view SearchedText::of(const record::Record& record) {
     size_ = 0;
     add_with_strings(record.value);
     if (!record.key.empty()) add_with_strings(record.key);
-    if (record.headers.size() > 1) add_with_strings(headers_json(record.headers));  // one byte is their count
+    if (record.headers.size() > 1) add_with_strings(record::headers_json(record.headers));  // one byte is their count
     return {buffer_.data(), size_};
 }
 

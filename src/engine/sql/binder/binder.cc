@@ -214,6 +214,11 @@ class Binder {
         return std::move(*reads_);
     }
 
+    SearchCalls searches_of(const Query& whole, bool is_view) {
+        reads_of(whole, is_view);
+        return std::move(searches_);
+    }
+
     TableShape shape_of(const Query& whole) {
         Outputs outputs;
         query(whole, nullptr, outputs);
@@ -352,6 +357,19 @@ class Binder {
         read_of_[&node] = reads_->columns.size() - 1;
     }
 
+    void note_search(const Expr& call, const Scope& scope) {
+        std::vector<NamedShape> sources;
+        for (const Source& source : scope.sources) {
+            const TableShape* known = source.table.empty() ? nullptr : (*find_)(source.table);
+            TableShape shape = known == nullptr ? TableShape() : *known;
+            if (known == nullptr)
+                for (const Column& column : source.columns)
+                    shape.columns.emplace_back(column.name, name_of(column.type));
+            sources.push_back({source.qualifier, std::move(shape)});
+        }
+        searches_[call.token].sources = std::move(sources);
+    }
+
     // Narrows the read of a column to the member that `node` takes out of it.
     void note_member(const Node& node) {
         const bool gives_value = gives_member_value(node);
@@ -438,6 +456,9 @@ class Binder {
     void condition(const Expr* expr, Scope& scope, Node& owner) {
         if (expr == nullptr) return;
         Node& node = expression(*expr, scope, owner);
+        if (!searches_.empty())
+            for (const Expr* part : syntax::conjuncts(expr))
+                if (part->bare().is_call("search")) searches_[part->bare().token].is_filter = true;
         if (!converts_) return;
         typed_.begin_step();
         convert_condition(typed_, node);
@@ -482,6 +503,7 @@ class Binder {
                 TypedTree::replace(operand, *typed_.formed("$1 -> $2", operand, operand.args));
         }
         if (reads_) note_member(node);
+        if (find_ != nullptr && written.is_call("search")) note_search(written, scope);
         if (const std::optional<Member> below = member_below_payload(scope, written);
             below && std::ranges::count(out_.members, *below) == 0)
             out_.members.push_back(*below);
@@ -1184,6 +1206,7 @@ class Binder {
     std::optional<Meanings> meanings_;  // only with reads_
     bool is_view_ = false;
     std::map<const Node*, std::size_t> read_of_;  // the nodes that are a column or a member of one: which of reads_
+    SearchCalls searches_;
     std::set<const Expr*> result_names_;
     std::map<const Expr*, const Expr*> aliased_;  // names that are printed as the items they stand for
     std::size_t expansions_ = 0;
@@ -1213,6 +1236,10 @@ Result<Placed> bind_members(const syntax::Tree& tree, const Expr& expr, std::spa
 
 Reads query_reads(const syntax::Tree& tree, const Query& query, const FindShape& find, bool is_view) {
     return Binder(tree, view_semantics, &find).reads_of(query, is_view);
+}
+
+SearchCalls query_searches(const syntax::Tree& tree, const Query& query, const FindShape& find, bool is_view) {
+    return Binder(tree, view_semantics, &find).searches_of(query, is_view);
 }
 
 TableShape query_shape(const syntax::Tree& tree, const Query& query, const FindShape& find) {

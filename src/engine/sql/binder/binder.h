@@ -32,6 +32,14 @@ std::vector<TimeBucket> query_buckets(const syntax::Tree& tree, const syntax::Qu
 Reads expression_reads(const syntax::Tree& tree, const syntax::Expr& expr, std::span<const NamedShape> sources);
 TableShape query_shape(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find);  // of its result
 
+// Where a call of search() stands.
+struct SearchCall {
+    std::vector<NamedShape> sources;  // of its SELECT
+    bool is_filter = false;           // it is a condition of its clause, so NULL counts as false
+};
+using SearchCalls = std::map<std::size_t, SearchCall>;  // by token
+SearchCalls query_searches(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find, bool is_view);
+
 // What a name stands for. A column that has passed a star is still that of its table.
 struct Meaning {
     enum class Kind : std::uint8_t { nothing, column, member, alias, join };

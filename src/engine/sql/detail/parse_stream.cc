@@ -2,6 +2,7 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/reason.h"
+#include "record/event_fields.h"
 #include "record/exact_number.h"
 #include "record/now_default.h"
 #include "record/path.h"
@@ -170,6 +171,8 @@ class StreamParser {
                 if (!made.default_places.empty())
                     return cursor_.error(at, "column " + column.name + " has a second DEFAULT");
                 made.default_places = TRY(default_of(column));
+            } else if (cursor_.accept({"LOG"})) {
+                TRY(log_role(column));
             } else if (cursor_.sees_any({"NUMBER", "WAS"})) {
                 TRY(parse_column_history(cursor_, column));
             } else if (stream_.is_table && TRY(cursor_.accept_once({"PRIMARY", "KEY"}))) {
@@ -199,6 +202,7 @@ class StreamParser {
             TRY(source(column));
         }
         if (kind == Kind::path) TRY(paths(column));
+        if (kind == Kind::log_role) TRY(log_role(column));
         if (kind == Kind::default_value) made.default_places = TRY(default_of(column));
         if (kind == Kind::check) made.check_places = TRY(check_of(column, cursor_.peek()));
         return made;
@@ -383,23 +387,47 @@ class StreamParser {
             column.path_text = "TIMESTAMP";
         } else {
             TRY(paths(column));
-            if (cursor_.sees({"MATCH"})) return match(column);
+            if (cursor_.sees_any({"MATCH", "PAIR"})) return match(column);
         }
         return {};
     }
 
+    // What follows LOG.
+    Status log_role(record::Column& column) {
+        const bool is_level = cursor_.accept({"LEVEL"});
+        if (!is_level && !cursor_.accept({"MESSAGE"})) return cursor_.unexpected({"LEVEL", "MESSAGE"});
+        column.log_role = is_level ? record::LogRole::level : record::LogRole::message;
+        column.level_scale.clear();
+        const auto other = std::ranges::find(schema().columns, column.log_role, &record::Column::log_role);
+        if (other != schema().columns.end())
+            return cursor_.error(cursor_.previous(),
+                                 concat("column ", other->name, " is already the LOG ", is_level ? "LEVEL" : "MESSAGE",
+                                        "; remove the clause from one of them"));
+        if (!is_level || !cursor_.accept({"SCALE"})) return {};
+        column.level_scale = lower_ascii(TRY(text_behind("SCALE", "'pino'")));
+        if (record::is_level_scale(column.level_scale)) return {};
+        return cursor_.error(cursor_.previous(), concat("SCALE must be ", record::level_scales_text));
+    }
+
     Status match(record::Column& column) {
-        if (!column.further_paths.empty()) return cursor_.error("MATCH reads one path; remove the others");
+        const bool is_pair = cursor_.sees({"PAIR"});
+        const char* const word = is_pair ? "PAIR" : "MATCH";
+        if (!column.further_paths.empty()) return cursor_.error(concat(word, " reads one path; remove the others"));
         cursor_.next();
         const Token& where = cursor_.peek();
-        const std::string expression = TRY(text_behind("MATCH", R"('status=(\d+)')"));
-        auto pattern = record::TextPattern::make(expression);
+        const std::string expression = TRY(text_behind(word, is_pair ? "'status'" : R"('status=(\d+)')"));
+        if (is_pair && !record::is_pair_key(expression))
+            return cursor_.error(where,
+                                 "PAIR takes the key of key=value, such as 'status'. For other forms, use MATCH");
+        Result<std::shared_ptr<const record::TextPattern>> pattern = std::shared_ptr<const record::TextPattern>();
+        if (!is_pair) pattern = record::TextPattern::make(expression);
         if (!pattern)
             return cursor_.error(where, concat("MATCH of column ", column.name, ": ", pattern.error().detail));
         column.source = record::ColumnSource::match;
-        column.match = std::make_shared<const record::MemberMatch>(
-            record::MemberMatch{{std::exchange(column.path, {}), column.path_text}, std::move(pattern).value()});
-        column.header = column.path_text = concat(quote_string(column.path_text), " MATCH ", quote_string(expression));
+        column.match = std::make_shared<const record::MemberMatch>(record::MemberMatch{
+            {std::exchange(column.path, {}), column.path_text}, std::move(pattern).value(), is_pair ? expression : ""});
+        column.header = column.path_text =
+            concat(quote_string(column.path_text), " ", word, " ", quote_string(expression));
         return {};
     }
 

@@ -29,7 +29,7 @@ Result<RowViewPlanner::Mapping> RowViewPlanner::plan_items(RowScope& scope, cons
         const std::size_t before = items.terms.size();
         for (std::size_t c = 0; c < scope.rows.columns.size(); ++c) {
             const RowColumn& column = scope.rows.columns[c];
-            if (column.name.empty() ||
+            if (column.name.empty() || column.is_hidden ||
                 (item.table.empty() ? column.needs_table : !same_word(item.table.back().text, column.table)))
                 continue;
             scope.use(column);

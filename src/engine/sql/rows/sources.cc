@@ -119,6 +119,7 @@ Result<RowRelation> RowViewPlanner::plan_source(const syntax::Table& table, std:
             new_column(shape.columns[c].first, source.view ? source.view->types[c] : shape.columns[c].second));
         if (expressions_.semantics() < 5 && old_decimal_named(column.type)) column.type = "REAL";
         column.source = static_cast<int>(rows.step);
+        column.is_hidden = c >= source.schema.first_record_column;
         column.source_column = rows.columns.size() - 1;
     }
     if (rows.is_events) rows.key = {"_event_time", "_partition", "_offset"};

@@ -87,11 +87,13 @@ std::string proposed_statement(const record::Sample& sample, const Proposal& pro
     std::vector<std::string> lines;
     for (const ProposedColumn& column : proposal.columns) {
         const bool has_zone = !column.zone.empty() && column.choices[column.chosen].type == "TIMESTAMP";
-        const bool needs_from = !column.path.empty() && column.path != "$." + column.name;
+        const bool needs_from = !column.pair.empty() || (!column.path.empty() && column.path != "$." + column.name);
         lines.push_back(concat(sql::quoted_if_needed(column.name), " ", column.choices[column.chosen].sql,
                                has_zone ? " ZONE " + sql::quote_string(column.zone) : "",
                                needs_from ? " FROM " + sql::quote_string(column.path) : "",
-                               column.pattern.empty() ? "" : " MATCH " + sql::quote_string(column.pattern)));
+                               column.pattern.empty() ? "" : " MATCH " + sql::quote_string(column.pattern),
+                               column.pair.empty() ? "" : " PAIR " + sql::quote_string(column.pair),
+                               column.log_clause.empty() ? "" : " " + column.log_clause));
     }
     if (!text_column.empty() && std::ranges::count(proposal.columns, text_column, &ProposedColumn::name) == 0)
         lines.push_back(sql::quoted_if_needed(text_column) + " TEXT");
@@ -120,6 +122,8 @@ void append_proposed_column(std::string& out, const ProposedColumn& column) {
     append_object(out, {{"label", column.label},
                         JsonMember("path", column.path).only_if(!column.path.empty()),
                         JsonMember("match", column.pattern).only_if(!column.pattern.empty()),
+                        JsonMember("pair", column.pair).only_if(!column.pair.empty()),
+                        JsonMember("log", column.log_clause).only_if(!column.log_clause.empty()),
                         JsonMember("zone", column.zone).only_if(!column.zone.empty()),
                         {"name", column.name},
                         {"type", column.choices[column.chosen].type},

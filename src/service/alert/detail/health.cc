@@ -98,7 +98,8 @@ Result<std::vector<TypeChange>> read_type_changes(store::Reader& reader, std::in
         "SELECT o.name, ltrim(f.field, '$.'), p.type, f.type, max(p.weight) FROM _fields f JOIN _objects o ON o.id = "
         "f.stream JOIN "
         "_fields p ON p.stream = f.stream AND p.field = f.field WHERE f.first_seen > ?1 - ?2 AND f.last_seen > ?1 - ?3 "
-        "AND p.first_seen < f.first_seen - ?4 AND 'null' NOT IN (p.type, f.type) GROUP BY 1, 2 LIMIT 1000",
+        "AND p.first_seen < f.first_seen - ?4 AND 'null' NOT IN (p.type, f.type) AND f.field GLOB '$*' GROUP BY 1, 2 "
+        "LIMIT 1000",
         [&](const Row& row) {
             changes.push_back({std::string(row[0].text), std::string(row[1].text), std::string(row[2].text),
                                std::string(row[3].text)});

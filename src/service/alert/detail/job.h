@@ -40,8 +40,9 @@ class Job {
 };
 
 struct QueryOutcome {
-    Findings findings = {};  // one if the query returns rows or fails; with EACH, one for each group
-    bool is_current = true;  // the health of what it reads
+    Findings findings = {};     // one if the query returns rows or fails; with EACH, one for each group
+    bool is_current = true;     // the health of what it reads
+    std::string warnings = {};  // about its text, one a line
 };
 
 // These run the query with the scope of the key that made the alert.

@@ -196,7 +196,7 @@ std::string encode_state(const State& state, bool with_pending) {
     std::size_t details_bytes = 0;
     for (const auto& [object, one] : state.instances)
         if (one.is_firing || with_pending) instances.push_back(instance_json(one, details_bytes));
-    if (instances.empty() && state.resolved_ms == 0) return {};  // it never fired
+    if (instances.empty() && state.resolved_ms == 0 && state.warnings.empty()) return {};  // it never fired
     for (const Message& message : state.outbox)
         outbox.push_back({{"id", message.id}, {"body", message.body}, {"at_ms", message.at_ms}});
     OrderedJson past = OrderedJson::array();
@@ -211,6 +211,7 @@ std::string encode_state(const State& state, bool with_pending) {
                       {"outbox", outbox},
                       {"past", past},
                       {"delivery_error", state.delivery_error},
+                      {"warnings", state.warnings},
                       {"resolved_ms", state.resolved_ms},
                       {"refreshed_ms", instances.empty() ? 0 : state.refreshed_ms},
                       {"groups_full_at_ms", state.groups_full_at_ms},
@@ -228,6 +229,7 @@ State decode_state(std::string_view text) {
     state.alert = text_in(json, "alert");
     state.connection = text_in(json, "connection");
     state.delivery_error = text_in(json, "delivery_error");
+    state.warnings = text_in(json, "warnings");
     state.resolved_ms = integer_in(json, "resolved_ms");
     state.refreshed_ms = integer_in(json, "refreshed_ms");
     state.groups_full_at_ms = integer_in(json, "groups_full_at_ms");

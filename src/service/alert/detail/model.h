@@ -126,6 +126,7 @@ struct State {
     bool has_groups = false;        // its definition has EACH. The log does not keep this
     Summary summary;
     std::int64_t groups_full_at_ms = 0, repeats_full_at_ms = 0;  // of the rates of messages (transitions.cc)
+    std::string warnings;                                        // of its last check
     std::vector<PastFiring> past;                                // in the order in which they resolved
     std::string sentence;                                        // of its definition. The log does not keep this
 };

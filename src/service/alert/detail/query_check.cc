@@ -48,6 +48,15 @@ Grouping grouping_of(const Parts& parts, const Definition& definition) {
     return {key_of_result(parts, definition).columns};
 }
 
+// Returns the warnings of a run without rows. The others quote values of events, which an alert must not keep.
+std::vector<std::string> warnings_about_text(const Parts& parts, Definition definition, query::Pool& pool) {
+    definition.binding.clear();
+    ResultRows sink({}, parts.statements.stopping);
+    const auto summary =
+        run_as_author(parts, definition, concat("SELECT 1 FROM (", definition.said.query, "\n) LIMIT 0"), pool, sink);
+    return summary ? summary.value().warnings : std::vector<std::string>();
+}
+
 }  // namespace
 
 QueryOutcome check_query(const Parts& parts, const Definition& definition, const std::atomic<bool>& is_stopping) {
@@ -58,7 +67,11 @@ QueryOutcome check_query(const Parts& parts, const Definition& definition, const
     };
     const auto summary = run_as_author(parts, definition, definition.said.query, parts.slot, sink, on_read);
     Result<std::vector<Finding>> found = summary ? sink.findings(summary.value().truncated) : summary.error();
-    if (found) return {std::move(found).value(), is_current};
+    if (found) {
+        const bool has_warnings = is_current && !summary.value().warnings.empty();
+        return {std::move(found).value(), is_current,
+                has_warnings ? join_with(warnings_about_text(parts, definition, parts.slot), "\n") : ""};
+    }
     const Error& error = found.error();
     if (is_stopping || error.code == Errc::building || error.code == Errc::shutting_down) return {};
     const bool is_about_health = error.reason == Reason::not_current;
@@ -81,7 +94,7 @@ Status compile_query(const Parts& parts, const Definition& definition) {
 Result<std::vector<std::string>> validate_groups(const Parts& parts, const Definition& definition) {
     const Grouping grouping = grouping_of(parts, definition);
     const std::vector<std::string> unselected = key_of_result(parts, definition).unselected;
-    std::vector<std::string> names, warnings;
+    std::vector<std::string> names, warnings = warnings_about_text(parts, definition, parts.statements.own_queries);
     ResultRows sink({}, parts.statements.stopping);
     // A view that is being built has no columns to show yet. Each check validates EACH too.
     if (!grouping.columns.empty() &&

@@ -267,7 +267,7 @@ void Watcher::finish_check() {
     if (!check_ || check_->job->result() == nullptr) return;
     const Check check = std::move(*check_);
     check_.reset();
-    const auto& [findings, is_current] = *check.job->result();
+    const auto& [findings, is_current, warnings] = *check.job->result();
     const auto at = tracked_.find(check.definition.id);
     if (at == tracked_.end() || !at->second.definition) return;
     Tracked& alert = at->second;
@@ -283,6 +283,7 @@ void Watcher::finish_check() {
     (!findings->empty() && findings->front().is_failure ? checks_failed_ : checks_ok_).add();
     if (is_current && !alert.is_current) alert.resolve_at_us = now_us_ + catch_up_us;
     alert.is_current = is_current;
+    alert.state.warnings = warnings;
     const bool is_catching_up = now_us_ < alert.resolve_at_us;
     if (is_catching_up) alert.check_at_us = std::min(alert.check_at_us, alert.resolve_at_us);
     alert.state.sentence = check.definition.sentence();

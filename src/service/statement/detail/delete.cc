@@ -11,7 +11,9 @@
 #include "catalog/flow_faults.h"
 #include "log/staging.h"
 #include "query/answers.h"
+#include "sql/reads.h"
 #include "sql/row_plan.h"
+#include "sql/search.h"
 #include "sql/tokens.h"
 #include "statement/detail/delete_search.h"
 #include "statement/detail/id_changes.h"
@@ -678,13 +680,47 @@ class Deletion {
     bool has_changed_ = false;
 };
 
+// The condition also runs on flows and dead letters, where a search would read other fields than in the target.
+Result<sql::DeleteRows> with_written_searches(const Run& run, sql::DeleteRows deletion) {
+    const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
+    sql::TableShape last;
+    const sql::FindShape find = [&](std::string_view name) {
+        const record::StreamPtr source = visible->source(visible->declared_name(std::string(name)));
+        return source == nullptr ? nullptr : &(last = sql::source_shape(*source));
+    };
+    if (find(deletion.name) == nullptr) return deletion;
+    const std::string head = concat("SELECT 1 FROM ", sql::quoted_name(deletion.name), " AS ",
+                                    sql::quoted_name(deletion.qualifier()), " WHERE ");
+    const Result<sql::ExpandedSearches> written = sql::write_searches({head + deletion.condition}, find);
+    if (!written) return Error{written.error().code, written.error().detail};
+    Request request = run.request;
+    request.parameters.clear();
+    request.on_read = nullptr;
+    for (const sql::Member& field : written.value().excluded) {
+        if (field.stream.empty()) continue;
+        bool is_found = false;
+        EachRow rows([&is_found](const std::vector<store::Value>&) { is_found = true; });
+        const std::string query = concat("SELECT 1 FROM ", sql::quoted_name(field.stream), " WHERE search(",
+                                         sql::quote_string(concat('"', field.name, "\":*")), ") LIMIT 1");
+        TRY(read_rows({run.context, run.caller, request, rows}, run.context.queries, query, rows));
+        if (!is_found)
+            return make_error(Errc::invalid_argument, "no event of ", field.stream, " has a field ", field.name,
+                              ", so excluding it would keep none of them. Nothing was changed. Correct the name, or "
+                              "remove that term");
+    }
+    deletion.condition = written.value().text.sql.substr(head.size());
+    return deletion;
+}
+
 }  // namespace
 
 Outcome perform(const Run& run, const sql::DeleteRows& statement) {
+    const Result<sql::DeleteRows> written = with_written_searches(run, statement);
+    if (!written) return {written.error(), Cause::statement};
     if (keeps_history(run.request, statement)) return delete_table_rows(run, statement);
     query::QueryLog::Running listed(run.context.queries.log(), run.context.clock, asker_of(run.caller),
                                     sql::without_literals(run.request.text), run.request.arrived_us);
-    Deletion deletion(run, statement, listed);
+    Deletion deletion(run, written.value(), listed);
     Result<query::QuerySummary> summary = deletion.perform();
     // An error's text may quote the condition.
     const bool is_cancelled = listed.is_cancelled() && !summary && summary.error().code == Errc::cancelled;

@@ -52,8 +52,12 @@ DeleteSearch::DeleteSearch(const Run& run, const sql::DeleteRows& deletion, cons
         if (part.is_call("mask_hash")) hashes_++;
         if (part.kind != syntax::Kind::string) continue;
         const std::string& text = part.text;
-        // The text after an arrow is a path, not a value.
-        if (part.token > 0 && parsed.value().tokens[part.token - 1].text.starts_with("->")) {
+        const auto is_in_search = [&](std::size_t back) {
+            return part.token >= back && parsed.value().tokens[part.token - back].is_word("weir_has_field");
+        };
+        if (is_in_search(4)) continue;  // the name of a test
+        // The text after an arrow is a path, not a value. So is the name of a searched field.
+        if (is_in_search(2) || (part.token > 0 && parsed.value().tokens[part.token - 1].text.starts_with("->"))) {
             paths_.insert(text);
             continue;
         }
@@ -364,7 +368,7 @@ std::string DeleteSearch::columns_from_json(const record::Stream& relation) cons
     for (const sql::Member& member : query ? query.value().members : std::vector<sql::Member>())
         if (!member.is_below_payload)
             list += concat(", ", member_of_raw(payload + '.' + member.name), " AS ", sql::quoted_name(member.name));
-    return list + ", raw AS _value, _key";
+    return list + ", raw AS _value, _key, _headers";
 }
 
 Status DeleteSearch::find_dead_letters(const record::Stream& stream, Doomed& doomed) {

@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "record/detail/log_columns.h"
 #include "record/detail/number_format.h"
 #include "record/json.h"
 #include "record/json_string.h"
@@ -303,6 +304,9 @@ void add_log_fields(const Sample& sample, const MemberValues& message, SampledVa
     add("time", layout.time);
     if (!layout.yearless_format.empty()) add_years(sample, layout.yearless_format, sampled.fields.back(), proposal);
     add("level", layout.level);
+    std::vector<std::int64_t> rows(lines.size());
+    std::ranges::transform(message.rows, rows.begin(), [](const auto& row) { return row.first; });
+    if (sample.has_format_7) add_pair_fields(lines, rows, message.path, sampled);
     if (!layout.time.empty() && !layout.has_zone && sample.time_zone.empty())
         proposal.notes.emplace_back(
             "the times of these lines name no zone, so they are read as UTC unless you choose one (--time-zone)");

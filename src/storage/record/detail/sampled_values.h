@@ -26,6 +26,7 @@ struct SampledField {
     std::vector<std::string> first_rows{};
     FieldProfile profile{};         // of a table's field
     std::string pattern{};          // whose matches the values are; "": they are the whole member
+    std::string pair{};             // the key, if they are those of key=value pairs
     std::string yearless_format{};  // by which its values were read. They are in RFC 3339
 
     void add(std::string_view text, std::int64_t row);

@@ -104,6 +104,8 @@ Status register_time_functions(sqlite3* db, Warnings* warnings, bool bad_time_is
 Status register_value_functions(sqlite3* db, Warnings* warnings);
 Status register_string_functions(sqlite3* db);
 Status register_regex_functions(sqlite3* db);
+Status register_search_functions(sqlite3* db);                               // of SEMANTICS 8
+Status register_text_search(sqlite3* db);                                    // a part of those
 Status register_aggregate_functions(sqlite3* db, AggregateContext* shared);  // for queries
 
 inline constexpr std::string_view numeric_overflow = "numeric overflow: a DECIMAL has at most 1000 digits";

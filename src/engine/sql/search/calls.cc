@@ -1,0 +1,278 @@
+#include "sql/search/calls.h"
+
+#include "base/limits.h"
+#include "base/reason.h"
+#include "sql/detail/edits.h"
+#include "sql/reads.h"
+#include "sql/search.h"
+#include "sql/stream_statements.h"
+#include "sql/tokens.h"
+#include "syntax/parser.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <utility>
+
+namespace weir::sql {
+namespace {
+
+bool is_search_call(const syntax::Expr& expr) {
+    return expr.is_call("search");
+}
+
+// Returns the relation that a call searches, with only the columns that it may read.
+Result<NamedShape> searched_relation(const syntax::Tree& tree, const syntax::Expr& call,
+                                     const std::vector<NamedShape>& sources) {
+    if (sources.empty()) return tree.error(call.token, "search() needs a FROM in its own SELECT");
+    if (call.args.size() == 1 && sources.size() == 1) return sources[0];
+    if (call.args.size() == 1)
+        return tree.error(call.token, concat("in a join, search() must name its relation: search('...', ",
+                                             quoted_if_needed(sources[0].qualifier), ")"));
+    const NamedShape* owner = nullptr;
+    std::vector<std::string> names;
+    for (const syntax::Expr* argument : std::span(call.args).subspan(1)) {
+        const std::span<const syntax::Name> path = argument->bare().path;
+        if (path.empty())
+            return tree.error(argument->token,
+                              "after its text, search() takes only the names of columns, or of one relation");
+        const auto has_it = [path](const NamedShape& source) {
+            return (path.size() == 1 || same_word(source.qualifier, dotted_name(path.first(path.size() - 1)))) &&
+                   find_named(source.shape.columns, path.back().text, &std::pair<std::string, std::string>::first) !=
+                       nullptr;
+        };
+        // The translation from PostgreSQL's dialect writes t1."*", because a column may also be called t1.
+        const std::string name = dotted_name(path.first(path.size() - (path.back().text == "*" ? 1 : 0)));
+        const auto found = std::ranges::find_if(sources, has_it);
+        if (found == sources.end()) {
+            const NamedShape* whole = find_named(sources, name, &NamedShape::qualifier);
+            if (whole != nullptr && call.args.size() == 2) return *whole;
+            return with_reason(
+                Reason::no_such_column,
+                tree.error(argument->token, concat("search() reads columns, and ", name,
+                                                   " is not one. To search a member, select it in a subquery")),
+                name);
+        }
+        if (std::ranges::count_if(sources, has_it) > 1 || (owner != nullptr && owner != &*found))
+            return tree.error(argument->token,
+                              "the columns of one search() must belong to one relation: write its name before each");
+        owner = &*found;
+        names.push_back(path.back().text);
+    }
+    NamedShape narrowed = owner == nullptr ? NamedShape() : *owner;
+    std::erase_if(narrowed.shape.columns, [&names](const auto& column) { return !find_named(names, column.first); });
+    std::erase_if(narrowed.shape.fields,
+                  [&names](const FieldColumn& field) { return !find_named(names, field.column); });
+    return narrowed;
+}
+
+Result<std::string> condition_of_call(const syntax::Tree& tree, const syntax::Expr& call,
+                                      const binder::SearchCall& place, std::span<const Argument> arguments,
+                                      ExpandedSearches& out) {
+    const syntax::Expr* given = call.args.empty() ? &call : &call.args[0]->bare();
+    while (given->kind == syntax::Kind::cast)  // drivers add one
+        given = &given->args[0]->bare();
+    const bool is_parameter = given->kind == syntax::Kind::parameter;
+    if ((!is_parameter && given->kind != syntax::Kind::string && given->kind != syntax::Kind::null) ||
+        call.filter != nullptr || call.over != nullptr)
+        return tree.error(call.token, "search() takes a text in quotes or a parameter, as in search('level:error')");
+    if (is_parameter && call.args.size() == 1)
+        return tree.error(call.token,
+                          "a search that is a parameter must name the columns that it may read, as in search(:q, path, "
+                          "message). To allow all fields, name the relation instead");
+    out.has_parameter = out.has_parameter || is_parameter;
+    // Some callers bind a query without its tables. There is no such function, so that query cannot run.
+    if (std::ranges::any_of(place.sources, [](const NamedShape& source) { return source.shape.columns.empty(); }))
+        return std::string("(search_of_unknown_columns() = 1)");
+    const NamedShape relation = TRY(searched_relation(tree, call, place.sources));
+    std::string_view text = given->kind == syntax::Kind::string ? std::string_view(given->text) : "";
+    if (is_parameter && given->number >= 1 && given->number <= arguments.size())
+        text = arguments[given->number - 1].text;
+    const bool is_alone = place.sources.size() == 1 || relation.qualifier.empty();
+    const Result<Search> compiled =
+        compile_search(text, relation.shape, is_alone ? "" : quoted_if_needed(relation.qualifier) + ".");
+    if (!compiled) return tree.error(given->token, compiled.error().detail);
+    const Search& search = compiled.value();
+    for (const SearchTerm& term : search.terms) {
+        if (term.is_negated && (!term.member.empty() || !term.warning.empty()))
+            out.excluded.push_back({relation.shape.name, term.field});
+        // The warning about a member may name other fields, which a search of some columns must not reveal.
+        const bool is_open =
+            find_named(relation.shape.columns, "_value", &std::pair<std::string, std::string>::first) != nullptr;
+        const Member member{relation.shape.name, term.member, true, true};
+        if (is_open && !member.name.empty() && std::ranges::count(out.members, member) == 0)
+            out.members.push_back(member);
+        if (!term.warning.empty() && out.warnings.size() < warnings_max &&
+            std::ranges::count(out.warnings, term.warning) == 0)
+            out.warnings.push_back(term.warning);
+    }
+    if (search.may_be_null && !place.is_filter) return concat("coalesce(", search.sql, ", FALSE)");
+    return search.sql.starts_with('(') ? search.sql : concat("(", search.sql, ")");
+}
+
+// What does not parse is left to the planner, which says why.
+Status write_flow_searches(std::string& text, Places& places, const std::vector<NamedShape>& sources) {
+    const auto parsed = syntax::read_expression(text, syntax::Grammar::weir);
+    if (!parsed || !calls_search(parsed.value().tree)) return {};
+    const syntax::Tree& tree = parsed.value().tree;
+    binder::SearchCalls calls;
+    for (const syntax::Expr& expr : tree.exprs) {
+        if (expr.kind == syntax::Kind::parameter) return Error{Errc::invalid_argument, "a flow takes no parameters"};
+        if (is_search_call(expr)) calls[expr.token] = {sources};
+    }
+    Placed written = TRY(with_origin(expand_searches(text, tree, calls), places)).text;
+    places = through(written.places, places);
+    text = std::move(written.sql);
+    return {};
+}
+
+Result<ExpandedSearches> query_with_searches(const Placed& query, const FindShape& find, bool is_view) {
+    const auto parsed = syntax::read_query(query.sql, syntax::Grammar::weir);
+    if (!parsed || !calls_search(parsed.value().tree)) return ExpandedSearches{query};
+    const syntax::Tree& tree = parsed.value().tree;
+    ExpandedSearches written = TRY(
+        with_origin(expand_searches(query.sql, tree, binder::query_searches(tree, *parsed.value().root, find, is_view)),
+                    query.places));
+    if (written.has_parameter)
+        return Error{Errc::invalid_argument, "only a query can search for a parameter; write the search in quotes"};
+    written.text.places = through(written.text.places, query.places);
+    return written;
+}
+
+// Calls `on(text, places)` for each expression over events.
+Status for_each_view_text(auto& view, const auto& on) {
+    Places unused;
+    for (auto& join : view.joins)
+        TRY(on(join.on.sql, join.on.places));
+    for (auto& key : view.keys)
+        TRY(on(key.sql, key.places));
+    for (auto* items : {&view.items, &view.inner_aggregates}) {
+        for (auto& item : *items) {
+            TRY(on(item.argument_sql, item.places));
+            TRY(on(item.second_sql, item.second_places));
+            TRY(on(item.filter_sql, item.filter_places));
+            TRY(on(item.computed_sql, unused));
+        }
+    }
+    TRY(on(view.having_sql, unused));
+    return on(view.where_sql, view.where_places);
+}
+
+bool reads_record_columns(std::string_view text) {
+    const std::vector<Token> names = names_in(text);
+    const auto is_reader = [](const Token& name) {
+        return name.is_one_of(
+            {"weir_has_text", "weir_has_field", "event_field", "header_value", "log_level", "log_message"});
+    };
+    const auto is_part = [](const Token& name) {
+        return static_cast<bool>(find_named(record::record_column_names, token_value(name)));
+    };
+    return std::ranges::any_of(names, is_reader) && std::ranges::any_of(names, is_part);
+}
+
+// An alias of an earlier flow can have any of those names.
+bool view_reads_records(const CreateView& view) {
+    if (view.is_row_view) return (view.semantics == 0 || view.semantics >= 8) && reads_record_columns(view.query.sql);
+    std::string all;
+    (void)for_each_view_text(view, [&all](const std::string& text, const Places&) {
+        append_all(all, text, "\n");
+        return Status();
+    });
+    return reads_record_columns(all);
+}
+
+record::Stream add_record_columns(record::Stream stream) {
+    record::Schema& schema = stream.schema;
+    if (stream.is_table() || schema.has_record_columns()) return stream;
+    schema.first_record_column = schema.columns.size();
+    std::uint32_t number = INT32_MAX;  // no declared column has a higher one
+    for (const std::string_view name : record::record_column_names) {
+        record::Column& column = schema.columns.emplace_back();
+        column.name = name;
+        column.source = record::ColumnSource::key;  // so the decoder gets the whole record
+        column.number = ++number;
+    }
+    return stream;
+}
+
+// Planners compare streams by their addresses, so each is made once.
+FindStream finding_record_columns(const FindStream& find) {
+    return [find, made = std::make_shared<std::map<std::string, record::StreamPtr>>()](std::string_view name) {
+        record::StreamPtr stream = find(name);
+        if (stream == nullptr || stream->is_table()) return stream;
+        record::StreamPtr& wider = (*made)[stream->name];
+        if (wider == nullptr) wider = std::make_shared<const record::Stream>(add_record_columns(*stream));
+        return wider;
+    };
+}
+
+}  // namespace
+
+bool calls_search(const syntax::Tree& tree) {
+    return std::ranges::any_of(tree.exprs, is_search_call);
+}
+
+Result<ExpandedSearches> expand_searches(std::string_view text, const syntax::Tree& tree,
+                                         const binder::SearchCalls& calls, std::span<const Argument> arguments) {
+    ExpandedSearches out;
+    std::vector<Edit> edits = number_parameters(tree);
+    std::size_t bytes = 0;
+    for (const syntax::Expr& call : tree.exprs) {
+        if (!is_search_call(call)) continue;
+        const auto place = calls.find(call.token);
+        if (place == calls.end()) return tree.error(call.token, "search() cannot be used here");
+        edits.push_back(replacing(tree, call.span, TRY(condition_of_call(tree, call, place->second, arguments, out))));
+        bytes += edits.back().text.size();
+        if (bytes > limits::sql_bytes_max)
+            return tree.error(call.token,
+                              "with its searches written out, the statement is too long; use fewer terms or columns");
+    }
+    keep_names(tree, edits);
+    out.text = apply_edits(text, 0, text.size(), edits);
+    return out;
+}
+
+Result<ExpandedSearches> write_searches(const Placed& query, const FindShape& find) {
+    return query_with_searches(query, find, false);
+}
+
+Status write_searches(FlowQuery& query, const FindStream& find) {
+    for (FlowQuery* select : query.selects()) {
+        const std::vector<NamedShape> sources = flow_sources(select->stream, select->alias, select->joins, find);
+        std::vector<Placed*> texts{&select->where, &select->delete_when};
+        for (FlowItem& item : select->items)
+            texts.push_back(&item.value);
+        for (Join& join : select->joins)
+            texts.push_back(&join.on);
+        for (Placed* text : texts)
+            TRY(write_flow_searches(text->sql, text->places, sources));
+    }
+    return {};
+}
+
+Status write_searches(CreateView& view, const FindStream& find) {
+    TableShape last;
+    const FindShape shapes = [&](std::string_view name) {
+        const record::StreamPtr source = find(name);
+        return source == nullptr ? nullptr : &(last = source_shape(*source));
+    };
+    view.query = TRY(query_with_searches(view.query, shapes, true)).text;
+    if (view.is_row_view) return {};
+    const std::vector<NamedShape> sources = flow_sources(view.stream, view.alias, view.joins, find);
+    return for_each_view_text(
+        view, [&sources](std::string& text, Places& places) { return write_flow_searches(text, places, sources); });
+}
+
+FindStream with_record_columns(const FlowQuery& query, const FindStream& find) {
+    return reads_record_columns(query_text(query)) ? finding_record_columns(find) : find;
+}
+
+FindStream with_record_columns(const CreateView& view, const FindStream& find) {
+    return view_reads_records(view) ? finding_record_columns(find) : find;
+}
+
+record::Stream with_record_columns(const CreateView& view, record::Stream stream) {
+    return view_reads_records(view) ? add_record_columns(std::move(stream)) : std::move(stream);
+}
+
+}  // namespace weir::sql
