@@ -157,6 +157,19 @@ export const dataPaths: Paths = {
       fails: [426],
     }),
   },
+  "/v1/streams/{stream}/fields": {
+    get: events({ id: "listFields", summary: "List the fields that a search can name", role: "reader", parameters: [stream], responses: ok(ref("Fields")), fails: [404] }),
+  },
+  "/v1/streams/{stream}/search": {
+    get: events({
+      id: "explainSearch",
+      summary: "Explain a search term by term",
+      role: "reader",
+      parameters: [stream, query("q", "The search.", text(), "level:error")],
+      responses: ok(ref("ExplainedSearch")),
+      fails: [404],
+    }),
+  },
   "/v1/streams/{stream}/histogram": {
     get: events({
       id: "countEventsOverTime",

@@ -51,6 +51,8 @@ export const schemas: Record<string, Part> = {
       object({
         label: text("Its header, or its member's name."),
         "path?": text("Absent in a table without a header."),
+        "pair?": text("The key of the key=value pair that it reads at its path."),
+        "log?": text("A clause that ends its definition, such as LOG MESSAGE."),
         name: text(),
         type: text("The type of the proposed choice."),
         declared: flag("The stream has a column for this path already."),
@@ -204,6 +206,42 @@ export const schemas: Record<string, Part> = {
     at_end: flag(),
     "scanned?": integer("With where, how many events were looked at."),
     "skipped?": object({ events: orNull(integer()), reason: text() }, "Events that RETAIN removed before they were read."),
+  }),
+  Fields: object({
+    stream: text(),
+    time: object({ field: orNull(text()), sql: text() }),
+    level: object({ field: orNull(text()), sql: text("It gives trace, debug, info, warn, error, fatal or NULL."), scale: orNull(text()), declared: flag() }),
+    message: object({ field: orNull(text()), sql: text(), declared: flag() }),
+    event: object({ sql: text("It gives the whole event.") }),
+    is_log: flag("A message is declared, or most sampled events have one."),
+    fields: list(
+      object({
+        name: text(),
+        source: choice(["column", "member", "pair", "key", "header"]),
+        path: orNull(text()),
+        type: text(),
+        sql: text(),
+        share: orNull(number("Of the events in this node's sample.")),
+      }),
+    ),
+  }),
+  ExplainedSearch: object({
+    sql: text("The condition that it stands for."),
+    terms: list(
+      object({
+        text: text(),
+        from: integer("In bytes of UTF-8."),
+        to: integer(),
+        kind: choice(["word", "phrase", "pattern", "field", "level"]),
+        field: orNull(text()),
+        negated: flag(),
+        meaning: text("For people, without the negation."),
+        highlight: list(text()),
+        warning: orNull(text()),
+        suggestion: orNull(text("The field that was probably meant.")),
+      }),
+    ),
+    warnings: list(text()),
   }),
   Histogram: object({
     stream: text(),

@@ -7,6 +7,7 @@ room(http LEVEL 9
           passing/guest.cc passing/pass.cc registry/registry.cc registry/registry_route.cc routes/iceberg_route.cc routes/keys_route.cc routes/login_route.cc
           serving/description.cc serving/embedded_route.cc serving/endpoint.cc serving/rows_route.cc serving/shared_runs.cc serving/token_check.cc serving/tokens_route.cc
           live/live_text.cc live/web_socket.cc live/stream_feed.cc live/tails.cc live/tails_serve.cc live/view_feed.cc
+          routes/search_route.cc
   DECODERS cloud_event.cc ingest_plan.cc json_object.cc live/live_request.cc media_type.cc parser.cc routes.cc sql_request.cc live/ws_frame.cc
   USES base record parquet schemas dialect page obs os tls net log consensus store sql replica apply query shard catalog cluster intake auth feed statement login
   LIBS beast json)

@@ -38,6 +38,8 @@ enum class RouteId : std::uint8_t {
     events,
     event,
     histogram,
+    fields,
+    search,
     resend,
     proposal,
     identity,
@@ -135,7 +137,7 @@ struct RouteContext;
 using Handler = Result<Answer>(const RouteContext&, const Call&, const Parameters&, Reply&);
 Handler handle_sql, handle_definitions, handle_plan;
 Handler handle_streams, handle_stream, handle_views;
-Handler handle_events, handle_event, handle_histogram, handle_resend;
+Handler handle_events, handle_event, handle_histogram, handle_fields, handle_search, handle_resend;
 Handler handle_proposal, handle_identity, handle_unpack;
 Handler handle_objects, handle_object, handle_put_object, handle_drop_object;
 Handler handle_dashboard, handle_drop_dashboard, handle_share_dashboard, handle_unshare_dashboard,
@@ -222,6 +224,8 @@ inline constexpr auto routes = std::to_array<Route>({
     data_route(RouteId::events, "events", "/v1/streams/{stream}/events", Scope::stream, handle_events),
     data_route(RouteId::event, "event", "/v1/streams/{stream}/event", Scope::stream, handle_event),
     data_route(RouteId::histogram, "histogram", "/v1/streams/{stream}/histogram", Scope::stream, handle_histogram),
+    data_route(RouteId::fields, "fields", "/v1/streams/{stream}/fields", Scope::stream, handle_fields),
+    data_route(RouteId::search, "search", "/v1/streams/{stream}/search", Scope::stream, handle_search),
     {RouteId::resend, "resend", "POST", "/v1/streams/{stream}/dead-letters/resend", Permission::write, Scope::stream,
      Place::pool, handle_resend, sql_body_bytes_max, true},
     {RouteId::proposal, "proposal", "POST", "/v1/streams/{stream}/proposal", Permission::write, Scope::stream,
