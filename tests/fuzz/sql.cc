@@ -2,6 +2,7 @@
 // canonical text; a position must lie within the text.
 #include "sql/pushdown.h"
 #include "sql/rewrite.h"
+#include "sql/search.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
 
@@ -71,5 +72,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         require(query.error().position <= static_cast<std::int64_t>(size));
     }
     (void)rewrite_expression(text, *find("s"));
+    if (const auto search = compile_search(text, *find("s")))
+        for (const SearchTerm& term : search.value().terms)
+            require(term.from <= term.to && term.to <= size);
     return 0;
 }

@@ -116,6 +116,7 @@ def test_keys_a_limited_key_reads_its_streams_and_learns_nothing_of_others():
                 ops.attempt(form.format(name))  # the worker that answers next has just seen the name
                 hides(lambda one: shop.attempt(form.format(one)), name)
             for form in ("/v1/streams/{}", "/v1/streams/{}/events", "/v1/streams/{}/event?partition=0&offset=0",
+                         "/v1/streams/{}/fields", "/v1/streams/{}/search?q=a",
                          "/v1/streams/{}/histogram", "/v1/streams/{}/tail", "/v1/views/{}/tail"):
                 hides(lambda one: shop.ask("GET", form.format(one)), name)
             for route in ("events", "tail"):

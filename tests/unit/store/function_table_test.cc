@@ -49,7 +49,7 @@ TEST_CASE("a flow can call a scalar function from the SEMANTICS that its row nam
         for (std::size_t i = 0; i < std::max<std::size_t>(row.parameters.required, row.parameters.count > 0); ++i)
             call += i == 0 ? "'a'" : ", x";
         if (row.name == "strftime") call += ", x";  // without a time it reads the clock
-        for (const int semantics : {1, 2, 3, 4, 5, 7}) {
+        for (const int semantics : {1, 2, 3, 4, 5, 7, 8}) {
             INFO(call << ") with SEMANTICS " << semantics);
             const auto compiled =
                 Expression::compile(schema, {call + ")"}, Use::again, {}, static_cast<Semantics>(semantics));
