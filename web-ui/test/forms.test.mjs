@@ -53,8 +53,8 @@ test("a spreadsheet with dates and money becomes a chart of sums", async () => {
   await page.getByRole("row", { name: /^North 12/ }).waitFor();
   await looks(page, "chart-by");
   await click("Chart sum of amount");
-  await page.getByRole("img", { name: /Sum of amount by region.*<i>South's<\/i> 7.50 k to 9.50 k/ }).waitFor();
-  assert.match(await page.locator(".legend").textContent(), /^total:.*South's<\/i> 102 k/);
+  await page.getByRole("img", { name: /Sum of amount by region.*<i>South's<\/i> 7,50\d to 9,50\d/ }).waitFor();
+  assert.match(await page.locator(".legend").textContent(), /^total:.*South's<\/i> 102k/);
   assert.doesNotMatch(new URL(page.url()).searchParams.get("q"), /ago\(/);
   await click("Add to dashboard");
   await click("Add");

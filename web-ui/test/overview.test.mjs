@@ -11,7 +11,7 @@ test("the overview, in every theme and size", async () => {
   await everyLook(`${node.url}/`, "overview", async (page) => {
     await page.locator(".headline.ok, .headline.warn").waitFor();
     await page.locator(".meter b", { hasText: "MiB" }).first().waitFor();
-    await page.locator(".attention li", { hasText: "rejected is firing: n=20" }).getByRole("link", { name: "Show alerts" }).waitFor();
+    await page.locator(".attention li", { hasText: "rejected is firing: n=20" }).getByRole("link", { name: "Show the alert" }).waitFor();
     assert.deepEqual(await page.locator(".path .tile-name").allTextContents(), ["Ingest rate", "Ingest latency", "Visible to SQL after", "Complete in views after"]);
   });
 });

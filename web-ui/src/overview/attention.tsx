@@ -1,5 +1,6 @@
 // What needs attention: a sentence and a button for each alert that fires. The page has no thresholds of its own.
 import { useSignal } from "@preact/signals";
+import { alertPath } from "../alerts/model.ts";
 import * as f from "../base/format.ts";
 import { Link, streamPath, viewPath } from "../base/router.tsx";
 import { rows } from "../server/api.ts";
@@ -53,7 +54,7 @@ function nextStep({ name, object }: Fault): [icon: IconName, button: string, to:
     case "sys.grpc_sender":
       return ["warn", "Show the settings", "/manual/senders#opentelemetry"];
     default:
-      return ["bell", "Show alerts", "/alerts"];
+      return ["bell", "Show the alert", alertPath(name)];
   }
 }
 

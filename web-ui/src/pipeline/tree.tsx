@@ -1,6 +1,7 @@
 // The pipeline as a tree: a box for each stream, view, connector, consumer group and alert, and an arrow to it with its
 // rate and lag.
 import { useMemo, useRef } from "preact/hooks";
+import { alertPath } from "../alerts/model.ts";
 import * as f from "../base/format.ts";
 import { Link, streamPath, viewPath } from "../base/router.tsx";
 import { rows } from "../server/api.ts";
@@ -118,7 +119,7 @@ function boxOf(g: Graph, e: Edge): Box {
     const paused = e.state === "paused" || e.state === "held";
     if (e.kind === "sink") return { ...flow, icon: "send", facts: `into ${e.place}${paused ? `, ${e.state}` : ""}`, to: "/connectors" };
     if (e.kind === "source") return { ...flow, icon: "send", facts: `from ${e.place}, ${paused || e.count === null ? e.state : f.withUnit(flow.rate, "events/s")}`, to: "/connectors" };
-    if (e.kind === "alert") return { ...flow, rate: null, icon: "bell", facts: `${e.state}${e.place ? `, notifies ${e.place}` : ""}`, to: "/alerts" };
+    if (e.kind === "alert") return { ...flow, rate: null, icon: "bell", facts: `${e.state}${e.place ? `, notifies ${e.place}` : ""}`, to: alertPath(e.name) };
     return { ...flow, icon: "consumers", to: `/consumers/${encodeURIComponent(e.target)}` };
   }
   const stream = e.kind === "table" ? undefined : g.streams.get(e.target), view = g.views.get(e.target);

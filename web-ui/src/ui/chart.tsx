@@ -225,7 +225,7 @@ export function Chart(props: Props) {
           // It reads a Date's local fields: they are to be the chosen zone's.
           tzDate: (s) => new Date(s * 1000 + (minutesAhead(s * 1000) + new Date(s * 1000).getTimezoneOffset()) * 60_000),
           legend: { show: false },
-          padding: [8 * scale, Math.max(fills ? 16 * scale : 28, labelWidth / 2 - 8), 0, 0],
+          padding: [8 * scale, Math.max(28 * scale, labelWidth / 2 - 8), 0, 0],
           cursor: { sync: fills ? undefined : { key: "page" }, y: false, drag: { x: now.zoom !== undefined, y: false, setScale: false, dist: 8 }, points: now.windows ? { show: false } : { size: 6 } },
           scales: { x: { range: (_u, low, high) => xRange(latest.current, low, high) }, y: { range: yRange } },
           axes: [
