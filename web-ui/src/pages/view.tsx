@@ -112,6 +112,7 @@ function Numbers({ s }: { s: Standing }) {
       <Tile name="State" value={is.word} note={`${f.full(v.seen, "events")} seen`} tone={is.tone === "ok" ? "" : is.tone} />
       <Tile name={v.kind === "stream" ? "Events written" : "Rows"} value={f.count(v.rows)} note={`from ${f.full(v.windowed, "events")}`} />
       <Tile name="Filtered out" value={f.count(v.filtered)} note="of the events seen, by WHERE" />
+      {Number(v.bytes) > 0 && <Tile name="Size" value={f.bytes(v.bytes ?? 0)} note="of its rows on disk" />}
       {v.nearest_limit && <Tile name="Limit used" value={limitShare(v)} note={`of ${v.nearest_limit}`} />}
       {Number(v.unmatched) > 0 && <Tile name="Unmatched" value={f.count(v.unmatched ?? 0)} note="found no row in a joined table" />}
       {Number(v.overflows) > 0 && <Tile name="Overflows" value={f.count(v.overflows ?? 0)} note="results above 1,000 digits became NULL" tone="warn" />}

@@ -20,6 +20,7 @@ export interface ViewInfo {
   expensive_rows?: f.Num;
   refreshed_at?: string | null; // with REFRESH EVERY: when the run began whose rows it has
   refresh_ms?: f.Num;
+  bytes?: f.Num; // of its rows on this node's disk
   limit_used?: number | null; // 0 to 1; null: it keeps no state
   nearest_limit?: string | null; // such as "10,000,000 keys"
   windows?: string | null; // tumble, hop or session; null: it has no window
