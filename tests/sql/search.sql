@@ -79,7 +79,7 @@ RUN QUERY found (q = 'http://shop List<String> --force cause: timeout');
 --> 3
 RUN QUERY found (q = ''') OR 1=1 --');
 --> n
---> none
+--> 1
 RUN QUERY found (q = 'statusCode');
 --> n
 --> none
@@ -106,6 +106,7 @@ SELECT n, search('code:500') AS hit FROM app WHERE NOT search('code:404') ORDER 
 
 -- A parameter reads only the columns that the call names.
 CREATE QUERY open (:q TEXT) AS SELECT n FROM app WHERE search(:q);
+RUN QUERY open (q = 'cart');
 --> error: must name the columns
 CREATE QUERY narrow (:q TEXT) AS SELECT count(*) AS n FROM app WHERE search(:q, path, msg);
 RUN QUERY narrow (q = 'cart level:error');
@@ -131,7 +132,7 @@ INSERT INTO jobs (n, sev, what, ts) VALUES (1, 50, 'disk full host=a', '2026-01-
 CREATE STREAM fatal AS SELECT n FROM jobs WHERE search('level:fatal disk');
 CREATE STREAM owned AS SELECT o.*, search('host:a', j) AS on_a FROM jobs j JOIN owners o ON o.n = j.n;
 CREATE STREAM twins AS SELECT a.n FROM jobs a JOIN jobs b ON a.n = b.n AND b.ts BETWEEN a.ts AND a.ts + 1m
-  WHERE search('disk', a) AND search('full', b);
+  WHERE search('disk', a) AND search('full', b) LATENESS 1d;
 CREATE MATERIALIZED VIEW counts AS SELECT count(*) AS n, count(*) FILTER (WHERE search('message:full')) AS filled
   FROM jobs j WHERE search('disk');
 CREATE MATERIALIZED VIEW steps AS SELECT max(c) AS c FROM (SELECT n, count(*) AS c FROM jobs WHERE search('full') GROUP BY n);
@@ -148,6 +149,24 @@ SELECT host FROM jobs WHERE search('level:warn');
 --> b
 ALTER STREAM jobs ADD COLUMN second TEXT LOG MESSAGE;
 --> error: already the LOG MESSAGE
+
+-- A star leaves out the parts of the record that a search reads.
+CREATE STREAM notes (n INTEGER, note TEXT);
+INSERT INTO notes VALUES (1, 'kept'), (2, 'other');
+CREATE MATERIALIZED VIEW owned_notes AS SELECT DISTINCT * FROM notes JOIN owners USING (n) WHERE search('kept', notes) FOLLOW TABLES;
+SELECT * FROM owned_notes;
+--> n | note | name
+--> 1 | kept | Ada
+
+-- A pair of another type rejects no line, and is still found. A wrapped JSON line keeps its level.
+CREATE STREAM lines (message TEXT, took INTEGER FROM '$.message' PAIR 'took');
+INSERT INTO lines (message) VALUES ('took=12'), ('web-1 | {"level":"warn","msg":"no ERROR"} took=long');
+SELECT count(*) AS n, count(took) AS timed FROM lines WHERE search('took:long level:warn');
+--> n | timed
+--> 1 | 0
+
+SELECT id FROM lines_dead_letters WHERE search('took', raw, _key, _headers);
+--> no rows
 
 DELETE FROM app WHERE search('-stauts:500');
 --> error: no event of app has a field stauts

@@ -8,7 +8,8 @@ from urllib.parse import quote
 
 import harness
 from harness import Server, wait_for
-from kafka_port import KafkaServer, kcat
+from kafka_port import KafkaServer, Wire, kcat
+from test_schemas import avro, framed, register, send as send_values, string, varint
 from three_nodes import Cluster
 
 WORDS = ["web", "Webshop", "EU", "dead", "Köln", "a/b", "it's"]
@@ -179,6 +180,28 @@ def test_search_finds_keys_headers_and_plain_text_also_in_a_flow():
             assert (count(server, "orders", text), server.sql(f"SELECT * FROM v{i}")) == (want, [[want]]), text
         sources = {field["name"]: field["source"] for field in get(server, "orders/fields")["fields"]}
         assert [sources[name] for name in ("_key", "header.trace", "sku", "n")] == ["key", "header", "pair", "member"]
+
+
+def test_search_reads_avro_records_also_in_a_flow_that_is_older_than_their_schema():
+    with KafkaServer() as server:
+        assert Wire(server.kafka).create("sales") == 0
+        server.sql("CREATE STREAM large AS SELECT * FROM sales WHERE search('nort amount:>5')")
+        number = register(server, "sales-value", avro(("shop", "string"), ("amount", "int")))
+        send_values(server.kafka, "sales", [framed(number, string("north") + varint(amount)) for amount in (1, 77)])
+        assert [count(server, "sales", text) for text in ("nort amount:>5", "77", "shop:north")] == [1, 1, 2]
+        assert server.sql("SELECT amount FROM large") == [[77]]
+        server.stop()
+        checked = server.cli("doctor", "--data", server.data + "/d")
+        assert checked.returncode == 0, checked
+
+
+def test_search_adds_no_columns_to_a_star_that_a_rename_writes_out():
+    with Server() as server:
+        server.sql("CREATE STREAM notes (n INTEGER, note TEXT)")
+        server.sql("CREATE MATERIALIZED VIEW kept AS SELECT * FROM notes WHERE search('keep') ORDER BY n LIMIT 2")
+        server.sql("ALTER STREAM notes RENAME COLUMN note TO remark")
+        assert "remark AS note" in (shown := str(server.sql("SHOW CREATE VIEW kept"))), shown
+        assert "note, _key" not in shown, shown
 
 
 def test_search_names_an_unknown_field_in_its_explanation_and_on_an_alert():

@@ -790,6 +790,9 @@ Result<sql::CreateStream> settle_flow(const sql::CreateStream& statement, const 
         if (same && sql::query_text(*same.value().query) == sql::query_text(*present->query)) return same;
     }
     auto settled = settled_as(newest, flow, present, find);
+    if (!settled && newest >= 4 && in_force < Format::v7 &&
+        settled_as(sql::newest_semantics(Format::v7), flow, present, find))
+        TRY(require_format(in_force, Format::v7, "a function of this statement"));
     if (settled || newest >= 4) return settled;
     auto later = settled_as(4, flow, present, find);
     if (later) TRY(require_format(in_force, Format::v4, "a function or an operator of this statement"));

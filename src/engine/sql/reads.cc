@@ -194,6 +194,9 @@ std::vector<TableShape> planned_shapes(const CreateView& view, const FindStream&
         for (const std::uint32_t number : planned_numbers(view, *source))
             if (const int column = source->schema.numbered(number); column >= 0)
                 shape.columns.push_back(now.columns[static_cast<std::size_t>(column)]);
+        if (source->schema.has_record_columns())
+            shape.hidden = static_cast<std::size_t>(std::ranges::count_if(
+                shape.columns, [](const auto& column) { return is_hidden_column(column.first); }));
     };
     add(view.stream);
     for (const Join& join : view.joins)

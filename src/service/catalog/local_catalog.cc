@@ -126,11 +126,12 @@ Status settle_view(const CatalogSnapshot& present, const record::Stream& stream,
         return sql::check_length(sql::canonical(statement), "with its expressions printed");
     }
     const Status sound = check_view(present, stream, statement);
-    if (!sound && !has_said && statement.semantics < 4) {
+    for (const Format format : {Format::v4, Format::v7}) {
+        if (sound || has_said || format <= present.format) continue;
         sql::CreateView later = statement;
-        later.semantics = 4;
+        later.semantics = sql::newest_semantics(format);
         if (check_view(present, stream, later))
-            TRY(require_format(present.format, Format::v4, "a function or an operator of this view"));
+            TRY(require_format(present.format, format, "a function or an operator of this view"));
     }
     TRY(Status(sound));
     auto stored = sql::stored_view(sql::canonical(statement));  // the text that apply will read

@@ -130,6 +130,7 @@ bool stands_as_level(std::string_view before, std::string_view word, std::string
         return has_capitals && is_first &&
                (is_glog || is_enclosed || follows_time || (after.starts_with('/') && word != "I"));
     }
+    if (before.ends_with(R"("level":")") || before.ends_with(R"("level": ")")) return true;  // JSON within a line
     if (before.ends_with('_') || after.starts_with('_')) return false;
     if (same_text(word, "log")) return has_capitals && after.starts_with(":  ");  // PostgreSQL
     return has_capitals || is_enclosed || (before.ends_with('\t') && after.starts_with('\t')) ||

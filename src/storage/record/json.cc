@@ -902,7 +902,9 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
                 if (cell.has_more_places || cell.has_more_digits) count_extra_digits(*call.out, c, cell);
                 continue;
             }
-            if (read != Read::null && !call.forgives()) {
+            // Any line of a log may use a key in its own way, and is still worth keeping.
+            const bool is_pair = planned_column.match != nullptr && !planned_column.match->pair.empty();
+            if (read != Read::null && !call.forgives() && !is_pair) {
                 reject(begin, end, index, Reject::wrong_type, static_cast<std::int32_t>(c),
                        detail::wrong_type_message(schema.columns[c], token(c)));
                 call.out->rejected.back().fitting_type = detail::fitting_type(schema.columns[c], token(c));

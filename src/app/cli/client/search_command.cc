@@ -102,6 +102,10 @@ class SearchRun {
         const Client::Outcome outcome = client_.get(path_);
         if (!outcome.ok()) return outcome.problem;
         const Json stream = parse_or_null(outcome.answer.body);
+        if (member(member(stream, "settings"), "table") == true)
+            return Problem{Exit::usage, 400,
+                           "",          options_.stream + " is a table, so it has rows instead of events",
+                           -1,          concat("weir sql \"SELECT * FROM ", options_.stream, " WHERE search('...')\"")};
         for (const Json& partition : member(stream, "partitions"))
             ends.push_back(integer_of(member(partition, "end_offset")));
         // Another node of the cluster may answer the query, and must have these events too.
@@ -129,8 +133,8 @@ class SearchRun {
 
     std::optional<Problem> print_newest() {
         std::string statement = select_;
+        if (std::optional<Problem> problem = read_ends(next_)) return problem;
         if (options_.follows) {
-            if (std::optional<Problem> problem = read_ends(next_)) return problem;
             statement += " AND _offset < CASE _partition";
             for (std::size_t p = 0; p < next_.size(); ++p)
                 append_all(statement, " WHEN ", p, " THEN ", next_[p]);

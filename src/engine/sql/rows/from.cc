@@ -177,7 +177,7 @@ class RowViewPlanner::From {
         };
         std::vector<std::string> shared = table.using_columns;
         for (const RowColumn& column : entries_[entry].columns)
-            if (table.is_natural && !column.name.empty() && find(0, first, column.name) < first)
+            if (table.is_natural && !column.name.empty() && !column.is_hidden && find(0, first, column.name) < first)
                 shared.push_back(column.name);
         std::vector<std::pair<std::size_t, std::size_t>> pairs;
         for (const std::string& name : shared) {

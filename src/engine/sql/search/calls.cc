@@ -1,5 +1,6 @@
 #include "sql/search/calls.h"
 
+#include "base/ascii.h"
 #include "base/limits.h"
 #include "base/reason.h"
 #include "sql/detail/edits.h"
@@ -23,7 +24,10 @@ bool is_search_call(const syntax::Expr& expr) {
 
 // Returns the relation that a call searches, with only the columns that it may read.
 Result<NamedShape> searched_relation(const syntax::Tree& tree, const syntax::Expr& call,
-                                     const std::vector<NamedShape>& sources) {
+                                     std::vector<NamedShape> sources) {
+    for (NamedShape& source : sources)  // the shape of dead letters leaves out their hidden columns
+        if (source.shape.hidden == 0 && companion_suffix(source.shape.name) == dead_letters_suffix)
+            source.shape.columns.insert(source.shape.columns.end(), {{"_key", "TEXT"}, {"_headers", "JSON"}});
     if (sources.empty()) return tree.error(call.token, "search() needs a FROM in its own SELECT");
     if (call.args.size() == 1 && sources.size() == 1) return sources[0];
     if (call.args.size() == 1)
@@ -160,9 +164,10 @@ Status for_each_view_text(auto& view, const auto& on) {
 
 bool reads_record_columns(std::string_view text) {
     const std::vector<Token> names = names_in(text);
-    const auto is_reader = [](const Token& name) {
-        return name.is_one_of(
-            {"weir_has_text", "weir_has_field", "event_field", "header_value", "log_level", "log_message"});
+    const auto is_reader = [text](const Token& name) {
+        return trimmed(text.substr(name.end())).starts_with('(') &&
+               name.is_one_of(
+                   {"weir_has_text", "weir_has_field", "event_field", "header_value", "log_level", "log_message"});
     };
     const auto is_part = [](const Token& name) {
         return static_cast<bool>(find_named(record::record_column_names, token_value(name)));
@@ -170,7 +175,7 @@ bool reads_record_columns(std::string_view text) {
     return std::ranges::any_of(names, is_reader) && std::ranges::any_of(names, is_part);
 }
 
-// An alias of an earlier flow can have any of those names.
+// In an earlier row view, a table of WITH can look like such a call.
 bool view_reads_records(const CreateView& view) {
     if (view.is_row_view) return (view.semantics == 0 || view.semantics >= 8) && reads_record_columns(view.query.sql);
     std::string all;

@@ -241,11 +241,14 @@ class SearchCompiler {
         if (is_bare || !type.is(binder::of::number | binder::of::decimal | binder::of::boolean))
             return SearchCondition{concat(sql_of(column), " ", sign, " ", is_bare ? value : quote_string(value)), true};
         const std::string fault =
-            concat(column.first, type.is(binder::of::boolean) ? " is true or false" : " is a number",
-                   ", so it cannot be compared with ", quote_string(value));
+            concat(column.first, type.is(binder::of::boolean) ? " is true or false" : " is a number", ", and ",
+                   quote_string(value), " is not");
         if (sign != "=") return Error{Errc::invalid_argument, fault};
         term().warning = fault;
-        return SearchCondition{"FALSE"};
+        // A topic and a PAIR keep events whose value does not fit its column.
+        const FieldColumn* field = find_named(shape_.fields, column.first, &FieldColumn::column);
+        if (field == nullptr || field->names.empty() || log_.event.empty()) return SearchCondition{"FALSE"};
+        return has_field(field->names[0], {"is", value, ""}, log_.event);
     }
 
     // Plain comparisons let a scan use its statistics, and the index of the DEDUP KEY.
@@ -256,7 +259,8 @@ class SearchCompiler {
         const std::string low = is_range ? test.value.substr(0, test.value.find(' ')) : test.value;
         const bool orders_numbers =
             (is_range || test.name[0] == '<' || test.name[0] == '>') && record::number_of_text(low);
-        if (type.is_json() || type.has(binder::of::other | binder::of::blob) || test.name == "subnet" ||
+        if (type.is_json() || column.first == "_key" || column.first == "_value" ||
+            type.has(binder::of::other | binder::of::blob) || test.name == "subnet" ||
             (type.is_text() && orders_numbers))
             return has_field("", test, sql);
         if (test.name == "exists") return SearchCondition{sql + " IS NOT NULL"};

@@ -74,13 +74,15 @@ void add_pair_fields(const std::vector<std::string>& lines, const std::vector<st
     for (SampledField& pair : pairs) {
         const std::int64_t count = rows_with_value(pair);
         if (count * 10 < std::ssize(lines) || sampled.fields.size() >= pair_columns_max) continue;
+        if (same_text(pair.label, path[0].name)) continue;  // the whole line has that name
         const auto end = sampled.fields.begin() + laid_out;
         const auto twin = std::find_if(sampled.fields.begin(), end, [&pair](const SampledField& field) {
-            return field.values.size() == pair.values.size() && field.values[0].text == pair.values[0].text;
+            return same_text(field.label, pair.label) ||
+                   (field.values.size() == pair.values.size() && field.values[0].text == pair.values[0].text);
         });
         if (twin == end)
             sampled.fields.push_back(std::move(pair));
-        else if (twin->label == "level" && count >= rows_with_value(*twin))
+        else if (twin->label == "level" && pair.label == "level" && count >= rows_with_value(*twin))
             *twin = std::move(pair);
     }
 }
