@@ -7,8 +7,8 @@ from test_stored_sql import Keyed, read, run, token_for
 CUSTOMERS = [7, "7", "007", "7.0", "7e0", " 7", "+7", '"7"', 8, "7 8", "x"]
 OPERANDS = ["name", "customer", "payload ->> 'customer'", "document", "lower(name)"]
 SINGLE = ["{} = :c", ":c IS NOT DISTINCT FROM {}", "NOT {} <> :c", "{} IN (:c, -1)", "({}, 1) = (:c, 1)",
-          "CASE {} WHEN :c THEN true END", "{} = :c + 0", "{} = (SELECT :c + 0)", ":c IN (SELECT {})",
-          "EXISTS (WITH p AS (SELECT :c + 0 AS own) SELECT 1 FROM p WHERE own = {})"]
+          "CASE {} WHEN :c THEN true END", "{} = :c + 0", "{} = (SELECT :c)", ":c IN (SELECT {})",
+          "{} = coalesce(:c, 0)", "EXISTS (WITH p AS (SELECT :c AS own) SELECT 1 FROM p WHERE own = {})"]
 
 
 def fill(server: Any) -> None:

@@ -31,6 +31,12 @@ bool is_plain_argument(const TypedTree& typed, const Node& side, TypeSet all) {
            !same_text(given->text, "false");
 }
 
+// A parameter has no type of its own, so coalesce(:id, 0) may be a number.
+bool is_given_number(TypeSet type) {
+    const TypeSet numbers = of::number | of::decimal | of::other;
+    return type.has(of::given) && type.has(numbers) && type.is(numbers | of::text | of::literal | of::any);
+}
+
 // Empty: it is text already.
 std::string spelling_form(TypeSet type) {
     if (type.is(of::text | of::literal)) return {};
@@ -40,13 +46,13 @@ std::string spelling_form(TypeSet type) {
 void compare_spellings(TypedTree& typed, const Nodes& operands, bool is_set) {
     const ComparedColumns columns = compared_columns(operands, is_set);
     const TypeSet spelled = of::text | of::computed;
-    const auto is_given_number = [](TypeSet type) { return type.has(of::given) && type.is(of::number | of::decimal); };
     for (std::size_t c = 0; c < columns.types.size(); ++c) {
         const TypeSet all = columns.types[c];
         if (!all.has(of::text | of::json | of::any) || all.is_time() || all.has(of::microseconds)) continue;
         const auto is_exact = [&](Node* side) {
+            if (bare(*side).kind == Kind::parameter) return is_plain_argument(typed, bare(*side), all);
             const bool meets_member = side->type.has(of::given) && side->type.is_text() && has_only_members(all);
-            return meets_member || is_plain_argument(typed, bare(*side), all) || is_given_number(side->type);
+            return meets_member || is_given_number(side->type);
         };
         const auto is_exact_query = [&](const Node* query) {
             return c < query->columns.size() && is_given_number(query->columns[c]);

@@ -145,7 +145,8 @@ void TypedTree::add_argument(Node& call, Node* argument) {
 Node* TypedTree::verbatim(std::string_view form, const Node& cause, const Nodes& args) {
     Node* node = made(Kind::null, cause, std::string(form));
     for (std::size_t at = form.find('$'); !args.empty() && at < form.size(); at = form.find('$', at + 1))
-        node->holes.push_back({node->source.substr(at, 2), args.at(static_cast<std::size_t>(form[at + 1] - '1'))});
+        if (at + 1 < form.size() && form[at + 1] != '\'')  // '$' is a JSON path
+            node->holes.push_back({node->source.substr(at, 2), args.at(static_cast<std::size_t>(form[at + 1] - '1'))});
     node->give_type(of::unknown);
     return node;
 }
