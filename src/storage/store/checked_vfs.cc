@@ -101,7 +101,8 @@ struct CheckedVfs : WrappingVfs {
         // Of the log: frames from here on belong to the open transaction, and may get their checksums at its commit.
         sqlite3_int64 uncommitted_at = no_offset;
         sqlite3_int64 commit_page_at = no_offset;
-        std::string page;  // on its way to the database
+        std::int64_t committed_pages = INT64_MAX;  // of the database
+        std::string page;                          // on its way to the database
 
         sqlite3_file* real() { return reinterpret_cast<sqlite3_file*>(this + 1); }
         int read(void* bytes, int size, sqlite3_int64 offset) {
@@ -143,6 +144,7 @@ struct CheckedVfs : WrappingVfs {
         const int code = file.read(bytes, size, offset);
         const char* page = static_cast<const char*>(bytes);
         if (file.is_log) return code == SQLITE_OK ? check_frame(file, page, size, offset) : code;
+        if (offset / size >= file.committed_pages) return code;
         // SQLite would take zeros for what a cut file lacks. Only the first page of a new database is not there.
         if (code == SQLITE_IOERR_SHORT_READ && offset > 0 && file.has_checksums) return SQLITE_CORRUPT;
         if (code != SQLITE_OK || !file.has_checksums) return code;
@@ -190,6 +192,8 @@ struct CheckedVfs : WrappingVfs {
     static int control(sqlite3_file* file, int operation, void* argument) {
         if (operation == control_write_checksums)
             static_cast<File*>(file)->has_checksums = true;
+        else if (operation == control_committed_pages)
+            static_cast<File*>(file)->committed_pages = *static_cast<const std::int64_t*>(argument);
         else if (operation == control_zero_unused)
             static_cast<File*>(file)->zeroes_unused = *static_cast<const bool*>(argument);
         else

@@ -126,7 +126,7 @@ class SqliteDatabase final : public Database {
     Status begin() override { return detail::execute(db_.get(), "BEGIN IMMEDIATE"); }
 
     Status commit(bool durable) override {
-        Status done = end_erasure_if_too_large();
+        Status done = follow_size();
         if (done) done = detail::execute(db_.get(), "COMMIT");
         if (!done) rollback();
         return done && durable ? sync_log() : done;
@@ -221,12 +221,15 @@ class SqliteDatabase final : public Database {
         erases_ = can_shrink_ && TRY(integer("PRAGMA application_id")) == 0;
         TRY(exec(erases_ ? "PRAGMA secure_delete=ON" : "PRAGMA secure_delete=OFF"));
         set_zeroes_unused(db_.get(), erases_);
-        return end_erasure_if_too_large();
+        return follow_size();
     }
 
-    // Before a checkpoint can see a page number that checked_vfs.cc would mistake.
-    Status end_erasure_if_too_large() {
-        if (!erases_ || TRY(integer("PRAGMA page_count")) < detail::zeroed_pages_max) return {};
+    // Before a commit, so that no checkpoint sees a page number that checked_vfs.cc would mistake.
+    Status follow_size() {
+        if (!can_shrink_) return {};
+        std::int64_t pages = TRY(integer("PRAGMA page_count"));
+        CHECK(sqlite3_file_control(db_.get(), "main", detail::control_committed_pages, &pages) == SQLITE_OK);
+        if (!erases_ || pages < detail::zeroed_pages_max) return {};
         erases_ = false;
         set_zeroes_unused(db_.get(), false);
         return exec("PRAGMA application_id=1");

@@ -89,6 +89,18 @@ TEST_CASE("erasure in place leaves no deleted value and changes no other, also i
     }
 }
 
+TEST_CASE("a new table can take the place of a page that was never written") {
+    const test::TempDir dir;
+    const auto db = open_ok(dir.file("a.db"));
+    REQUIRE(db->exec("CREATE TABLE t(a)"));
+    REQUIRE(db->rewrite_for_erasure(1 << 30));
+    REQUIRE(db->checkpoint_truncate());
+    REQUIRE(db->begin());
+    REQUIRE(db->exec("INSERT INTO t VALUES (zeroblob(20000)); CREATE TABLE u(a)"));
+    REQUIRE(db->commit(false));
+    CHECK(one(*db, "PRAGMA integrity_check") == one(*db, "SELECT 'ok'"));
+}
+
 TEST_CASE("a transaction is whole or not there") {
     const test::TempDir dir;
     auto db = open_ok(dir.file("a.db"));

@@ -38,6 +38,9 @@ constexpr int control_write_checksums = 0x77656972;
 // have checksums and pointer maps, and must never have had zeroed_pages_max pages.
 constexpr int control_zero_unused = control_write_checksums + 1;
 constexpr std::int64_t zeroed_pages_max = (1 << 25) - 1;
+// With a pointer to an int64: the pages as of the last commit. Later ones are not checked. To make room for a new root
+// page, SQLite may move a page of the open transaction, and then reads its place although that was never written.
+constexpr int control_committed_pages = control_write_checksums + 2;
 
 // Its writes wait for room. A commit that finds the disk full is rolled back, and its rows stand nowhere else: so what
 // found no room is written again once there is some. Owner: the thread of the connection that is open on it.
