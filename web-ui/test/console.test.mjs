@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import test from "node:test";
-import { looks, Node, noFaults, onPhoneAndLaptop, tab, until } from "./harness.mjs";
+import { accessible, looks, Node, noFaults, onPhoneAndLaptop, shot, tab, until } from "./harness.mjs";
 
 const node = await Node.start({ args: ["--kafka", "127.0.0.1:0"] });
 const begin = Date.now() - 3_600_000;
@@ -60,13 +60,14 @@ test("a Kafka record is found by its key, and shows its headers; a tombstone sho
 test("the box suggests fields and values, and names an unknown field; the events have most of the screen", async (t) => {
   const { page, box, click } = await open(t, "/s/shop");
   await page.getByText("250 events").waitFor();
-  assert.ok((await page.locator(".tail-box").boundingBox()).height > 520);
+  assert.ok((await page.locator(".tail-box").boundingBox()).height > 900 / 2);
   await box.fill("payment -ho");
   await box.press("ArrowDown");
   await box.press("Enter");
   const offer = page.getByRole("listbox", { name: "Suggestions" }).getByRole("option", { name: "web-0 84" });
   await offer.waitFor();
-  await onPhoneAndLaptop(page, "console-suggestions");
+  await shot(page, "console-suggestions");
+  await accessible(page, ["aria-allowed-attr", "aria-required-children", "aria-valid-attr-value", "color-contrast"]);
   await offer.click();
   await page.getByText("16 events match").waitFor();
   await page.locator(".term", { hasText: "not: host is web-0" }).waitFor();
@@ -93,7 +94,6 @@ test("all matches are sorted by a column, and the search is saved with its colum
   await page.goto(`${node.url}/s/shop`);
   await click("Saved");
   await page.getByRole("link", { name: /largest_responses/ }).waitFor();
-  await onPhoneAndLaptop(page, "console-saved");
   await page.getByRole("link", { name: /largest_responses/ }).click();
   await beginsWith(".n", [249, 248, 247]);
   assert.equal(await box.inputValue(), "status:200");

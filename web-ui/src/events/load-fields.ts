@@ -61,6 +61,7 @@ function fieldOf(info: StreamInfo, { name, source, path, type: sampledType, sql 
 function fit(field: Field, tokens: string[], sampled: number) {
   if (tokens.length === 0) return;
   if (!field.isDeclared && tokens.every(isTime)) field.kind = "time";
+  if (field.type === "ANY" && tokens.every((t) => /^-?\d/.test(t))) Object.assign(field, { kind: "number", isMeasure: !isCode(field.name) });
   const chars = nearTop(tokens.map((t) => shortText(t).length), field.kind === "text" ? 0.95 : 1);
   field.chars = Math.min(chars, field.isIdentity ? 20 : 36);
   field.isLong = field.kind === "text" && !field.isIdentity && chars > field.chars;

@@ -68,6 +68,8 @@ export function Derive({ info, fields, close }: { info: StreamInfo; fields: Stre
   // The event time is always kept.
   const times = info.columns.filter((c) => c.name === info.settings["event_time"] || c.name === info.settings["event_clock"]);
   const offered = fields.filter((f) => isForFlows(f) && !times.some((c) => c.path === f.path || c.name === f.name));
+  // An undeclared stream does not pass its EVENT TIME on, because its events may lack it.
+  const optionalTime = info.settings.undeclared && fields.find((f) => f.isIdentity && f.type === "TIMESTAMP");
   const texts = offered.filter((f) => f.kind === "text" && !f.isLevel);
   const extracted = extractions.value.map((n) => ({ name: field(`as ${n}`), sql: extractionSql(texts.find((f) => f.name === field(`from ${n}`))?.sql ?? "NULL", field(`way ${n}`), field(`text ${n}`)) }));
   const keys = [...extracted.filter(({ name }) => name), ...offered];
@@ -79,7 +81,7 @@ export function Derive({ info, fields, close }: { info: StreamInfo; fields: Stre
   };
   const write = () => {
     need(field("name"), "Enter a name.");
-    return [`CREATE STREAM ${ident(field("name"))} AS\n${select()}${field("start") ? "\nFROM NOW" : ""}`];
+    return [`CREATE STREAM ${ident(field("name"))} AS\n${select()}${field("timed") ? `\nEVENT TIME ${ident(times[0]!.name)}` : ""}${field("start") ? "\nFROM NOW" : ""}`];
   };
   return (
     <SqlDialog title={`Derive a stream from ${info.name}`} verb="Create the stream" fields={field} write={write} done={() => go(streamPath(field("name")))} close={close}>
@@ -95,6 +97,7 @@ export function Derive({ info, fields, close }: { info: StreamInfo; fields: Stre
       <fieldset>
         <legend>Fields</legend>
         <div class="checks">{offered.map((f) => <Check key={f.path} label={f.name} name={`keep ${f.name}`} isOn={shownOf(fields).includes(f)} />)}</div>
+        {optionalTime && <Check label={`Use ${optionalTime.name} as the event time. Events without it become dead letters.`} name="timed" isOn />}
         {extractions.value.map((n) => (
           <div class="extraction" key={n}>
             <Field label="New field" name={`as ${n}`} />
