@@ -102,16 +102,16 @@ function Past({ of: w, object, spanMs, firings, measure }: { of: Watched; object
     const times = withMissingTimes(points.size > 0 ? [...points.keys()] : [to], stepMs, [isCut ? to : from, w.isPerRow ? to - stepMs : to + stepMs]);
     const missing = !w.isPerRow && isCountOrSum(w.value) ? 0 : null;
     const lines: Line[] = [
-      { label: "value", color: "c1", values: times.map((at) => points.get(at) ?? missing) },
+      { label: "value", color: "c1", values: times.map((at) => points.get(at) ?? missing), now: () => points.get(times.at(-1)!) ?? missing },
       lastWeek ? { label: "last week", color: 0, values: times.map((at) => lastWeek.get(at) ?? null) } : { label: "limit", color: 2, values: times.map(() => w.limit!) },
     ];
     return { times, lines, span: [from, to] as [number, number] };
   }, Math.max(15_000, spanMs / 240));
   const what = measure === "percent" ? "Share of events" : measure === "count" ? "Events" : w.value;
-  const title = `${what}${w.isPerRow ? "" : ` within ${f.period(w.windowMs)}`}${object === null && w.groups.length > 0 ? `, ${w.isAbove ? "highest" : "lowest"} group with rows` : ""}`;
+  const title = `${what}${w.isPerRow ? "" : ` within ${f.period(w.windowMs)}`}${w.time === "_append_time" ? ", by arrival" : ""}${object === null && w.groups.length > 0 ? `, ${w.isAbove ? "highest" : "lowest"} group with rows` : ""}`;
   return (
     <Shown of={past} what="The chart">
-      {(shown) => <Chart {...shown} title={title} unit={measure === "percent" ? "%" : ""} height={220} area legend="last" shaded={firings.map((one) => [one.from, one.to ?? shown.span[1]])} />}
+      {(shown) => <Chart {...shown} title={title} unit={measure === "percent" ? "%" : ""} height={220} area shaded={firings.map((one) => [one.from, one.to ?? shown.span[1]])} />}
     </Shown>
   );
 }
@@ -128,7 +128,7 @@ function Causes({ of: w, object, firing }: { of: Watched; object: string | null;
   const found = useResource(async (signal) => {
     // A view's window is judged once it has ended.
     const to = firing?.to ?? Math.round(serverNow()) + clockErrorMs, from = (firing?.from ?? to) - w.windowMs * (w.isPerRow ? 2 : 1);
-    const statement = `SELECT * FROM ${w.source}${whereOf([between(w.time, from, to), ...causesOf(w, object)])} ORDER BY ${w.time} DESC`;
+    const statement = `SELECT * FROM ${w.source}${whereOf([between(w.time, from, to), ...causesOf(w, object)])} ORDER BY ${w.time} DESC${w.time === "_append_time" ? ", _offset DESC" : ""}`;
     const path = w.source.startsWith("(") ? undefined : await pathOfCauses(w, object, from, to, signal).catch((e: unknown) => (e instanceof Problem && e.status === 404 ? undefined : Promise.reject(e)));
     return { from, to, path: path ?? sqlPath(statement), answer: answerIn(await answerTo(`${statement} LIMIT ${eventsShown}`, { signal })) };
   }, firing?.to ? 0 : 15_000);

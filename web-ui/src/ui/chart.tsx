@@ -237,7 +237,7 @@ export function Chart(props: Props) {
             ...now.lines.map((line, i): uPlot.Series =>
               now.windows
                 ? { label: line.label, paths: () => null, points: { show: false } }
-                : { label: line.label, stroke: colors[i], width: 1.5 * scale, dash: dashes[dashOf(line, i)], points: { size: 4, show: true, filter: alone }, fill: area && i === 0 ? faint(colors[0]!, 0.12) : undefined }),
+                : { label: line.label, stroke: colors[i], width: 1.5 * scale, dash: dashes[dashOf(line, i)], points: { size: 6, fill: colors[i], show: true, filter: alone }, fill: area && i === 0 ? faint(colors[0]!, 0.12) : undefined }),
           ],
           hooks: { draw: [bars, shade], setSelect: [selected], setCursor: [(u) => (at.value = u.cursor.idx ?? undefined)] },
         },
