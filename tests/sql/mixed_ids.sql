@@ -27,3 +27,15 @@ CREATE MATERIALIZED VIEW by_id AS SELECT j ->> 'c' AS c, count(*) AS n FROM o GR
 CREATE STREAM visits (id INTEGER);
 CREATE STREAM enriched AS SELECT id, n FROM visits JOIN by_id ON c = id;
 --> warning: 3 and '3' are two keys
+
+-- A fraction from JSON equals itself, and a computed number meets a TEXT column as it does in a query.
+INSERT INTO o VALUES ('{"c":1.5,"q":3}');
+CREATE MATERIALIZED VIEW paired AS SELECT count(a.j) AS n FROM o a RIGHT JOIN o b ON a.j ->> 'c' = b.j ->> 'c';
+CREATE MATERIALIZED VIEW computed AS SELECT sum(q) AS q FROM codes JOIN o ON code = (j ->> 'q') % 4;
+CREATE MATERIALIZED VIEW large AS SELECT count(*) AS n FROM (SELECT sum(j ->> 'q') AS s FROM o) WHERE s > 1.5;
+SELECT p.n, q, (SELECT sum(q) FROM codes JOIN o ON code = (j ->> 'q') % 4) AS asked, l.n AS large
+  FROM paired p, computed, large l;
+--> n | q  | asked | large
+--> 3 | 10 | 10    | 1
+CREATE MATERIALIZED VIEW older_large AS SELECT s FROM (SELECT sum(j ->> 'q') AS s FROM o) WHERE s > 1.5 SEMANTICS 7;
+--> warning: comparing a REAL

@@ -3,6 +3,7 @@
 #include "record/columns.h"
 #include "record/subtypes.h"
 #include "sql/binder/binder.h"
+#include "sql/detail/untyped_operands.h"
 #include "sql/row_plan.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
@@ -83,6 +84,7 @@ Result<BoundExpression> FlowExpressions::bind(const Placed& text, const TableSha
         const Role bound_as = semantics_ >= 4 ? role : Role::value;
         bound = TRY(with_origin(bind_expression(text.sql, shape, semantics_, bound_as), text.places));
         bound.text.places = through(bound.text.places, text.places);
+        if (semantics_ >= 8) bound.text = with_untyped_columns_hidden(bound.text, shape);
     }
     const std::optional<Token> only = only_token(text.sql);
     const bool is_column = role == Role::value && only && only->is_name() && only->end() == text.sql.size();

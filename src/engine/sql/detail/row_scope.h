@@ -62,6 +62,12 @@ struct GroupedEvents {
     std::set<std::pair<const syntax::Expr*, std::string>> included;  // the calls whose inputs cover a count already
 };
 
+// SQLite compares such a number with a TEXT column as text, but a column of numbers with it as a number.
+inline bool lacks_affinity(const syntax::Expr& expr) {
+    const syntax::Kind kind = expr.bare().kind;
+    return kind != syntax::Kind::column && kind != syntax::Kind::cast && kind != syntax::Kind::subquery;
+}
+
 class RowScope {
   public:
     // All outlive it. `text` is what the cursor's tokens are slices of.
@@ -78,8 +84,9 @@ class RowScope {
 
     RowRelation rows;
     GroupedEvents grouped;
-    bool has_item_aliases = false;   // from SEMANTICS 7 on, an item can read the alias of an earlier one
-    bool finds_all_members = false;  // from SEMANTICS 8 on: also of several streams, subqueries and the outer query
+    bool has_item_aliases = false;  // from SEMANTICS 7 on, an item can read the alias of an earlier one
+    // SEMANTICS 8 or later, which also finds the members of several streams, of subqueries and of the outer query.
+    bool is_eighth = false;
     // After GROUP BY: the columns before it. Expressions can then only read `computed`.
     std::optional<RowRelation> ungrouped;
     std::vector<std::pair<std::string, std::string>> computed;  // by key_of(): the id of the column that holds it
@@ -97,6 +104,7 @@ class RowScope {
     Result<std::pair<const RowColumn*, std::size_t>> find(const syntax::Expr& name) const;
     // Returns the `payload` columns of which a name that is no column may be a member.
     std::vector<const RowColumn*> payloads_for(const syntax::Expr& name) const;
+    bool is_text_column(const syntax::Expr& expr) const;
     bool has_table_of(const syntax::Expr& name) const;  // whether the name begins with that of a table in this FROM
     Status visit(const syntax::Expr& expr, bool sees_aliases, std::vector<Edit>& edits);
     Status visit_name(const syntax::Expr& name, bool sees_aliases, std::vector<Edit>& edits);

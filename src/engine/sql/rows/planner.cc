@@ -2,6 +2,7 @@
 #include "sql/rows/planner.h"
 
 #include "base/limits.h"
+#include "sql/detail/untyped_operands.h"
 
 #include <algorithm>
 #include <utility>
@@ -80,6 +81,12 @@ Result<TypedTerm> RowViewPlanner::bind(const RowRelation& rows, const Placed& te
         return TypedTerm{{column}, rows.columns[static_cast<std::size_t>(column)].type, text.sql};
     BoundExpression bound = TRY(expressions_.bind(text, rows.shape(), role));
     TRY(with_origin(check_(rows.schema(), bound.text.sql), bound.text.places));
+    if (expressions_.semantics() < 8 && with_untyped_columns_hidden(bound.text, rows.shape()).sql != bound.text.sql)
+        plan_.warnings.push_back(
+            concat("with SEMANTICS ", expressions_.semantics(),
+                   ", comparing a REAL with a value that has no declared type, such as a sum of members, gives a wrong "
+                   "result. "
+                   "Run CREATE OR REPLACE MATERIALIZED VIEW with SEMANTICS 8 at its end, which needs data format 7"));
     return TypedTerm{{-1, bound.text.sql}, bound.type, "(" + bound.text.sql + "\n)"};
 }
 

@@ -31,13 +31,18 @@ bool keeps_first_row(const syntax::Query& query) {
            (query.limit->kind == syntax::Kind::number && number_from<std::int64_t>(query.limit->text).value_or(0) > 0);
 }
 
+bool is_compared_as_text(const syntax::Expr& written, const TypedTerm& number, const TypedTerm& other) {
+    return lacks_affinity(written) && other.term.column >= 0 && other.type == "TEXT" &&
+           (number.type == "INTEGER" || number.type == "REAL" || number.type == some_number);
+}
+
 }  // namespace
 
 RowScope RowViewPlanner::new_scope(const syntax::Select& select, const WithNames& with) {
     RowScope scope(cursor_, view_.query.sql, select, plan_.steps);
     scope.outer = enclosing_;
     scope.has_item_aliases = expressions_.semantics() >= 7;
-    scope.finds_all_members = expressions_.semantics() >= 8;
+    scope.is_eighth = expressions_.semantics() >= 8;
     if (expressions_.semantics() < 6) return scope;
     scope.on_subquery = [this, &with](RowScope& outer, const Expr& expr) {
         return plan_subquery(outer, expr, with, {&outer.rows});
@@ -98,11 +103,17 @@ Status RowViewPlanner::take_correlation(RowScope& scope, const syntax::Query& qu
                           "a subquery with an aggregate or LIMIT can compare with the outer query only by =, joined by "
                           "AND");
         if (side) {
-            const Placed& value = condition.sides[*side].text;
+            Placed &value = condition.sides[*side].text, &outer_value = condition.sides[1 - *side].text;
             TypedTerm inner = TRY(bind(rows, value));
-            if (expressions_.semantics() >= 8 && (is_grouped || is_cut)) {
-                const TypedTerm other = TRY(bind(scope.outer->rows, condition.sides[1 - *side].text));
-                inner = TRY(as_compared(rows, value, other.type));
+            if (expressions_.semantics() >= 8) {
+                const TypedTerm other = TRY(bind(scope.outer->rows, outer_value));
+                const Exprs& written = condition.expr->args;
+                if (is_compared_as_text(*written[1 - *side], other, inner))
+                    outer_value = {concat("CAST(", outer_value.sql, "\n AS TEXT)")};
+                else if (is_compared_as_text(*written[*side], inner, other))
+                    inner = TRY(bind(rows, {concat("CAST(", value.sql, "\n AS TEXT)")}));
+                else if (is_grouped || is_cut)
+                    inner = TRY(as_compared(rows, value, other.type));
             }
             const std::size_t column = place(map, by_value(inner));
             const bool is_applied = condition.is_applied;
