@@ -153,7 +153,7 @@ class TableHistory {
         wait_until([this] { return node_->definitions->stream("t") == nullptr; });
         cuts_in_work += cut_during_slices();
         wait_for_file([](const std::string& bytes) {
-            return bytes.find("xxxxxxxx") == std::string::npos && bytes.size() < keys * 1000;
+            return bytes.find("xxxxxxxx") == std::string::npos && bytes.size() < 400 * limits::kib;
         });
         return cuts_in_work;
     }

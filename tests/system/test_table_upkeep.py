@@ -5,7 +5,7 @@ import random
 import tempfile
 
 from archives import Vault
-from harness import Server, noise, wait_for
+from harness import Server, noise, preloaded, wait_for
 from test_apply import apply
 from test_delete import ANN, check_doctor, files_with, send, wait_until_done
 from test_erased import log_of
@@ -16,6 +16,18 @@ from three_nodes import PATIENCE, Cluster
 MIB = 1 << 20
 TABLE = "CREATE TABLE t (mail TEXT, id INTEGER PRIMARY KEY, note TEXT)"
 SUMS = "SELECT count(*), sum(id), sum(length(note)), sum(n) FROM t"
+NO_CHECKPOINT_SOURCE = r"""
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int fdatasync(int fd) {
+    char name[16] = "";
+    prctl(PR_GET_NAME, name);
+    while (strcmp(name, "weir-checkpoint") == 0) pause();
+    return syscall(SYS_fdatasync, fd);
+}
+"""
 
 
 def load(server, rows, size):
@@ -110,7 +122,7 @@ def test_table_upkeep_erases_what_format_6_and_many_updates_have_left():
             server.sql("ALTER TABLE churned ADD COLUMN n INTEGER DEFAULT 7")
             assert server.stop() == 0
             with open(folder + "/d/shards/0/view.db", "rb") as file:  # version 0.5 can still use it
-                assert file.read(56)[52:] == bytes(4) and b"DEFAULT 7" not in file.read()
+                assert file.read(56)[52:] == bytes(4) and b"_x BLOB, c2" not in file.read()
         with Server(folder) as server:
             update(server)
             kept = server.sql("SELECT * FROM churned WHERE k LIKE '% ' ORDER BY k")
@@ -145,6 +157,33 @@ def test_table_upkeep_goes_on_after_kills_in_a_backup_and_from_the_archive():
         with Server(vault.folder + "/b") as copy:
             copy.sql("UPDATE t SET n = 0 WHERE id = 39000")
             check(copy)
+
+
+def test_table_upkeep_replays_a_join_with_a_dropped_column():
+    """The start finds the checkpoint from before DROP COLUMN, and rows that have changed since."""
+    with Server() as server:
+        load(server, 2000, 10)
+        server.sql("CREATE STREAM s (id INTEGER)")
+        seen = "CREATE OR REPLACE STREAM seen AS SELECT s.id, t.{} AS v FROM s JOIN t ON t.id = s.id"
+        server.sql(seen.format("mail"))
+        assert server.stop() == 0
+        server.env["LD_PRELOAD"] = preloaded(server.data, NO_CHECKPOINT_SOURCE)
+        server.start()
+        server.sql("INSERT INTO s VALUES (1), (2)")
+        server.sql("ALTER TABLE t ADD COLUMN tier TEXT DEFAULT 'gold'")
+        server.sql("UPDATE t SET tier = 'iron' WHERE id = 3")
+        server.sql(seen.format("tier"))
+        server.sql("ALTER TABLE t DROP COLUMN mail")
+        server.sql("INSERT INTO s VALUES (3), (4)")
+        send(server, "t", [{"id": 1, "_deleted": True}, {"id": 2}, {"id": 4, "tier": "tin"}])
+        rows = server.sql("SELECT * FROM t ORDER BY id")
+        assert server.metric("weir_checkpoints_total") == 0
+        server.kill()
+        del server.env["LD_PRELOAD"]
+        server.start()
+        assert server.sql("SELECT * FROM seen ORDER BY id") == [[1, ANN], [2, ANN], [3, "iron"], [4, "gold"]]
+        assert server.sql("SELECT * FROM t ORDER BY id") == rows
+        check_doctor(server)
 
 
 def test_table_upkeep_leaves_the_same_rows_on_a_killed_and_a_copied_node():
