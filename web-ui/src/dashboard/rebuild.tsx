@@ -46,7 +46,7 @@ export function SaveTile({ dashboard, build }: { dashboard: string; build: Build
   };
   return (
     <>
-      {failed.value ? <span class="status err" role="alert">{failed.value}</span> : <span class="dim">A tile of the dashboard {dashboard}</span>}
+      {failed.value ? <span class="status err" role="alert">{failed.value}</span> : <span class="dim">Editing a tile of <b>{dashboard}</b></span>}
       <Link class="button small" to={back}>Cancel</Link>
       <button type="button" class="button small primary" onClick={() => save().catch((e: Error) => (failed.value = e.message))}>{draft.board ? "Apply to the tile" : "Save the tile"}</button>
     </>

@@ -92,7 +92,8 @@ function One({ name, link }: { name: string; link: string | null }) {
   const open = useSignal<number | "add" | "filter" | "settings" | "share" | "delete" | undefined>(undefined); // a number: that tile
   const failed = useSignal("");
   const draft = draftOf(name);
-  useEffect(() => () => void (draftOf(name).isChanged || draftOf(name).close()), []);
+  // Edit mode ends with the screen, unless something has changed or a tile is open in the builder.
+  useEffect(() => () => void (draftOf(name).isChanged || query.peek().get("dashboard") === name || draftOf(name).close()), []);
   const now = useNow();
   const wall = isWall();
   const chosenNow = [...query.value].filter(([key]) => key !== "wall");
