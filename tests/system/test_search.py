@@ -200,8 +200,8 @@ def test_search_adds_no_columns_to_a_star_that_a_rename_writes_out():
         server.sql("CREATE STREAM notes (n INTEGER, note TEXT)")
         server.sql("CREATE MATERIALIZED VIEW kept AS SELECT * FROM notes WHERE search('keep') ORDER BY n LIMIT 2")
         server.sql("ALTER STREAM notes RENAME COLUMN note TO remark")
-        assert "remark AS note" in (shown := str(server.sql("SHOW CREATE VIEW kept"))), shown
-        assert "note, _key" not in shown, shown
+        shown = " ".join(server.cli("definitions").stdout.decode().split())
+        assert "remark AS note FROM" in shown, shown
 
 
 def test_search_names_an_unknown_field_in_its_explanation_and_on_an_alert():
