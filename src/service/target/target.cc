@@ -31,11 +31,14 @@ System system_of(Kind kind, FileFormat format, bool replaces_files = false) {
                      .reads_events = false,
                      .rows_max = 50'000,
                      .bytes_max = 16 << 20,
-                     .finds_missing = true}};
+                     .finds_missing = true,
+                     .has_transactions = true}};
         case Kind::mongodb:
             return {mongo_target, test_mongo, {.stores_position = true, .reads_columns = true, .retypes_keyed = true}};
         case Kind::redis:  // a script holds up all other clients
-            return {redis_target, test_redis, {.stores_position = true, .rows_max = 1'000, .bytes_max = 1 << 20}};
+            return {redis_target,
+                    test_redis,
+                    {.stores_position = true, .rows_max = 1'000, .bytes_max = 1 << 20, .has_transactions = true}};
         case Kind::webhook:
             return {webhook_target, test_webhook, {.repeats_ranges = true, .rows_max = 1'000, .bytes_max = 512 << 10}};
         case Kind::kafka:

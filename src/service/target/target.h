@@ -147,10 +147,11 @@ struct Traits {
     bool retypes_keyed = false;                             // and Column::new_type
     bool reads_events = true;                               // Row::json, value and headers of events
     std::size_t rows_max = 10'000, bytes_max = 4 << 20;     // of a batch
-    bool reads_back = false;     // it has describe() and scan(), although the log has its position
-    bool deduplicates = false;   // by a batch's id, so the range of each part of a split batch is logged too
-    std::int64_t rest_ms = 0;    // after a batch that was not full, unless the sink has EVERY
-    bool finds_missing = false;  // it has lacks_any() and scan_places(), and takes old events at any time
+    bool reads_back = false;        // it has describe() and scan(), although the log has its position
+    bool deduplicates = false;      // by a batch's id, so the range of each part of a split batch is logged too
+    std::int64_t rest_ms = 0;       // after a batch that was not full, unless the sink has EVERY
+    bool finds_missing = false;     // it has lacks_any() and scan_places(), and takes old events at any time
+    bool has_transactions = false;  // it has atomically()
 
     bool can_verify() const { return stores_position || reads_back; }
 };
@@ -176,6 +177,8 @@ class Target {
     virtual Status write(const Batch& batch) = 0;
     // Deletes the rows that `pass` has not written, unless their window starts before `kept_before_ms`.
     virtual Status sweep(const std::string& /*pass*/, std::int64_t /*kept_before_ms*/) { return {}; }
+    // Readers see all writes and the sweep of `work` at once, or none. An error ends the run, which rolls them back.
+    virtual Status atomically(const std::function<Status()>& work) { return work(); }
     // A run may continue the pass of the run before it, unless this text has changed, as it does with a new table.
     virtual std::string identity() const { return {}; }
     // Or unless this has fallen, as it does with a restore. It is of the newest keyed row that the target has.

@@ -68,6 +68,10 @@ class ViewReader : public RowReader {
     virtual void end_at(const std::string& cursor) = 0;   // read() ends with this row, or target::after_all_keys
     // Rows of earlier windows stay in the target although the view lacks them.
     virtual Result<std::int64_t> kept_before_ms() = 0;
+    virtual bool is_refreshed() const = 0;
+    // Until the next call, all reads of a refreshed view see the result that is the newest now. Returns the keys that
+    // differ from the result before; none for other relations.
+    virtual Result<std::vector<std::string>> hold_result() = 0;
 };
 
 // `job` outlives them.

@@ -1,6 +1,7 @@
 // The one loop of all sinks: positions, batches, refused rows. Targets only write what they are given.
 //
 // A sink skips no row unless it keeps it: a refused row either becomes a dead letter first, or the run ends before it.
+// Of a refreshed view it reads one result at a time, and each pass or difference is one transaction or commit.
 #include "apply/fixed_sinks.h"
 #include "base/encodings.h"
 #include "base/limits.h"
@@ -360,6 +361,7 @@ class SinkRun {
 
     // The target has everything up to position_.
     Status settle() {
+        if (is_uncommitted_) return job_.report();
         progress_.position = position_;
         TRY(target_->maintain());
         if (losses_) losses_->look_if_due();
@@ -375,7 +377,8 @@ class SinkRun {
     Error follow(ViewReader& view) {
         pass_.shape = shape();
         const std::optional<Pass> last = Pass::parse(TRY(job_.ask({Message::Kind::pass})).text(0));
-        if (last && last->shape == pass_.shape &&
+        // The notes of the last run may be of a transaction that it did not commit.
+        if (last && !is_atomic(view) && last->shape == pass_.shape &&
             (traits_.stores_position ? position_.written >= last->written : target_->newest_write() >= last->newest)) {
             TRY(continue_pass(view, *last));
             TRY(write_changes(view, TRY(job_.wait(0))));
@@ -387,9 +390,21 @@ class SinkRun {
             progress_.refused_in_a_row = 0;
             TRY(note_changes({}));  // the pass writes them all
             TRY(view.seek(*progress_.start));
-            TRY(finish_pass(view));
+            TRY(view.hold_result());
+            TRY(as_unit(view, [&] { return finish_pass(view); }));
             TRY(write_changes(view, {}));
         }
+    }
+
+    bool is_atomic(const ViewReader& view) const { return view.is_refreshed() && traits_.has_transactions; }
+
+    // `work` takes the target from one result to another.
+    Status as_unit(const ViewReader& view, const std::function<Status()>& work) {
+        if (!is_atomic(view)) return work();
+        is_uncommitted_ = true;
+        TRY(target_->atomically(work));
+        is_uncommitted_ = false;
+        return settle();
     }
 
     std::uint64_t shape() const {
@@ -424,6 +439,7 @@ class SinkRun {
 
     Status continue_pass(ViewReader& view, const Pass& last) {
         pass_ = last;
+        TRY(view.hold_result());
         has_met_failure_ = true;
         TRY(view.seek(*progress_.start));
         if (!pass_.is_swept) {
@@ -478,21 +494,31 @@ class SinkRun {
         for (; changed.kind != Message::Kind::gap; changed = TRY(next_changes())) {
             std::vector<std::string>& keys = changed.texts;
             const bool has_changes = !keys.empty();
-            if (has_changes) idle_ms_ = 0;
-            std::ranges::sort(keys, std::greater());  // they are taken from the back
-            keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
-            do {
-                if (!keys.empty()) {
-                    TRY(read_changed(view, keys));
-                    TRY(write());
-                    TRY(note_changes(keys));
-                }
-                progress_.lag = std::ssize(keys);
+            if (has_changes) {
+                idle_ms_ = 0;
+                TRY(as_unit(view, [&] { return write_difference(view, keys); }));
+            } else {
+                progress_.lag = 0;
                 TRY(settle());
-            } while (!keys.empty());
+            }
             rows_.clear();
             TRY(job_.hold(0));
             if (has_changes) TRY(rest());
+        }
+        return {};
+    }
+
+    Status write_difference(ViewReader& view, std::vector<std::string>& keys) {
+        for (const std::string& key : TRY(view.hold_result()))  // the result may be newer than the feed
+            keys.push_back(key);
+        std::ranges::sort(keys, std::greater());  // they are taken from the back
+        keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+        while (!keys.empty()) {
+            TRY(read_changed(view, keys));
+            TRY(write());
+            TRY(note_changes(keys));
+            progress_.lag = std::ssize(keys);
+            TRY(settle());
         }
         return {};
     }
@@ -580,7 +606,11 @@ class SinkRun {
         return {};
     }
 
-    Status commit_ranges(ViewReader& view, const ChangedRanges& changed) {
+    Status commit_ranges(ViewReader& view, ChangedRanges& changed) {
+        std::vector<std::string> keys = TRY(view.hold_result());
+        for (const std::string& key : keys)
+            changed.mark(to_hex(key));
+        TRY(settle_deleted_letters(view, keys));
         pass_.name = concat(job_.run);
         progress_.refused_in_a_row = 0;
         const std::int64_t first_renewed = letters_.next_number();
@@ -726,7 +756,7 @@ class SinkRun {
     }
 
     Status save_position() {
-        if (!has_files()) progress_.position = position_;
+        if (!has_files() && !is_uncommitted_) progress_.position = position_;
         return job_.save_progress();
     }
 
@@ -788,6 +818,7 @@ class SinkRun {
     Pass pass_;
     bool is_reading_pass_ = false;  // rows_ are the next ones of the pass
     bool has_met_failure_ = false;  // and goes on from there
+    bool is_uncommitted_ = false;   // position_ is within Target::atomically()
     bool is_snapshot_ = false, may_lack_tombstones_ = false;
     std::uint64_t messages_ = 0;
     std::size_t allowed_bytes_ = 0;  // by the budget of all connectors

@@ -6,6 +6,7 @@
 #include "base/encodings.h"
 #include "base/reason.h"
 #include "connect/detail/statements.h"
+#include "connect/worker/held_result.h"
 #include "connect/worker/migration_plan.h"
 #include "connect/worker/readers.h"
 #include "connect/worker/sink_columns.h"
@@ -54,16 +55,6 @@ record::Stream numbered_columns(const sql::CreateView& view) {
     return stream;
 }
 
-std::size_t hash_of_row(const Values& row) {
-    std::size_t hash = 0;
-    for (const Value& value : row) {
-        const std::string head =
-            concat(hash, ' ', static_cast<int>(value.type), ' ', value.integer, ' ', std::hash<double>()(value.real));
-        hash = std::hash<std::string>()(head) ^ std::hash<std::string_view>()(value.text);
-    }
-    return hash;
-}
-
 class ShardViewReader final : public ViewReader {
   public:
     ShardViewReader(Job& job, const target::Traits& traits)
@@ -110,7 +101,6 @@ class ShardViewReader final : public ViewReader {
     Status seek(const target::Position& position) override {
         after_ = from_hex(position.cursor).value_or("");
         first_ = after_;
-        given_.clear();
         return {};
     }
 
@@ -134,16 +124,12 @@ class ShardViewReader final : public ViewReader {
 
     Status read_changed(std::vector<std::string>& keys, std::size_t rows_max, std::size_t bytes_max,
                         Rows& out) override {
+        begin_rows(out);
         // After a migration, the feed may still have keys of the earlier form. The new pass deletes their rows.
         std::erase_if(keys, [this](const std::string& key) { return key <= first_ || !read_key(key); });
-        if (is_refreshed_ && keys.size() < rows_max && TRY(read_difference(keys, rows_max, bytes_max, out))) {
-            keys.clear();
-            return {};
-        }
-        begin_rows(out);
         const std::size_t rest = keys.size() - std::min(keys.size(), rows_max);
         const std::vector<std::string_view> asked(keys.begin() + static_cast<std::ptrdiff_t>(rest), keys.end());
-        const LogIndex index = TRY(rows_->rows(shape_, asked, [&](std::string_view key, const Values* values) {
+        const LogIndex index = TRY(source().rows(shape_, asked, [&](std::string_view key, const Values* values) {
             add_row(key, values, out);
             return out.bytes < bytes_max;
         }));
@@ -170,14 +156,23 @@ class ShardViewReader final : public ViewReader {
         return std::max(first_ms, std::min(of_rows.value_or(INT64_MAX), of_state.value_or(INT64_MAX)));
     }
 
+    bool is_refreshed() const override { return is_refreshed_; }
+
+    Result<std::vector<std::string>> hold_result() override {
+        if (!is_refreshed_) return std::vector<std::string>();
+        if (!held_) held_ = std::make_unique<HeldResult>(*rows_);
+        return held_->advance(shape_);
+    }
+
   private:
+    query::ViewRows& source() { return held_ ? *held_ : *rows_; }
     std::string table() const { return "main." + store::quote_name(apply::view_table(shape_.id)); }
 
     Status read_page(std::size_t rows_max, std::size_t bytes_max, Rows& out) {
         begin_rows(out);
         out.is_last = true;
         const LogIndex index =
-            TRY(rows_->page(shape_, after_.empty(), after_, [&](std::string_view key, const Values* values) {
+            TRY(source().page(shape_, after_.empty(), after_, [&](std::string_view key, const Values* values) {
                 if (last_ && key > *last_) return false;
                 out.is_last = out.rows.size() < rows_max && out.bytes < bytes_max;
                 if (out.is_last) add_row(key, values, out);
@@ -185,26 +180,6 @@ class ShardViewReader final : public ViewReader {
             }));
         if (!keys_.empty()) after_ = keys_.back();
         return end_rows(index, out);
-    }
-
-    // The view may have been refreshed again since these keys changed. Their rows alone would leave a mix of two
-    // results in the target, so this takes all others that differ too. False: they do not fit into one batch.
-    Result<bool> read_difference(const std::vector<std::string>& keys, std::size_t rows_max, std::size_t bytes_max,
-                                 Rows& out) {
-        begin_rows(out);
-        const auto fits = [&] { return out.rows.size() <= rows_max && out.bytes <= bytes_max; };
-        auto unseen = given_;
-        for (const std::string& key : keys)
-            unseen[key] = 0;
-        const LogIndex index = TRY(rows_->page(shape_, true, "", [&](std::string_view key, const Values* values) {
-            const auto known = unseen.extract(std::string(key));
-            if (!known || known.mapped() != hash_of_row(*values)) add_row(key, values, out);
-            return fits();
-        }));
-        for (auto gone = unseen.begin(); gone != unseen.end() && fits(); ++gone)
-            add_row(gone->first, nullptr, out);
-        TRY(end_rows(index, out));
-        return fits();
     }
 
     // "": there is none, or the sink only mirrors the view.
@@ -262,7 +237,7 @@ class ShardViewReader final : public ViewReader {
         if (const Status fits = has_files ? check_view_for_files(view, replaces_files_) : Status(); !fits)
             return Error{Errc::unsupported, fits.error().detail};
         has_keep_ = view.keep_ms >= 0;
-        is_refreshed_ = view.is_refreshed() && !has_files;
+        is_refreshed_ = view.is_refreshed();
         const auto add_key = [&](std::ptrdiff_t term, const std::string& name, const char* type) {
             const auto item = std::ranges::find_if(view.items, [term](const sql::ViewItem& one) {
                 return !one.is_aggregate && one.computed_sql.empty() && one.key == term;
@@ -383,8 +358,6 @@ class ShardViewReader final : public ViewReader {
             out.bytes += sizeof(Value) + cells[c].text.size();
         out.bytes += row.key->size() + row.json.size();
         keys_.push_back(out.keep(key));
-        if (is_refreshed_ && row.is_deleted) given_.erase(std::string(key));
-        if (is_refreshed_ && !row.is_deleted) given_[std::string(key)] = hash_of_row(*values);
     }
 
     // A key has its values as they are held. A part that the view does not select has no type, but the bytes of a
@@ -409,17 +382,17 @@ class ShardViewReader final : public ViewReader {
     const target::Traits traits_;
     const bool is_keyed_, reads_columns_, replaces_files_;
     std::unique_ptr<query::ViewRows> rows_;
+    std::unique_ptr<HeldResult> held_;
     query::ViewShape shape_;
     record::StreamPtr table_;  // null: it is a view
     target::Relation relation_;
     std::vector<std::size_t> all_columns_;
     bool has_windows_ = false, has_keep_ = false, has_bad_key_ = false, is_refreshed_ = false;
-    std::optional<std::size_t> bucket_part_;    // of a rollup's key; it is to KEEP what a window's start is
-    std::string first_;                         // the sink has only the keys above this one
-    std::string after_;                         // read() goes on above this one; "": from the beginning
-    std::optional<std::string> last_;           // and ends with this one
-    std::vector<std::string_view> keys_;        // of the last read, in its Rows
-    std::map<std::string, std::size_t> given_;  // of a refreshed view: the hash of each key's row as last read
+    std::optional<std::size_t> bucket_part_;  // of a rollup's key; it is to KEEP what a window's start is
+    std::string first_;                       // the sink has only the keys above this one
+    std::string after_;                       // read() goes on above this one; "": from the beginning
+    std::optional<std::string> last_;         // and ends with this one
+    std::vector<std::string_view> keys_;      // of the last read, in its Rows
     Values group_;
     std::vector<std::string> group_texts_;
     std::deque<std::string> table_texts_;

@@ -165,9 +165,20 @@ class PostgresTarget final : public Target {
         if (written) return note_seen(batch.rows, false);
         // The sweep must not delete what the table has of a row that was refused.
         const bool is_refused = written.error().code != Errc::io && written.error().code != Errc::conflict;
-        if (is_refused && batch.rows.size() == 1 && TRY(has_key_of(batch.rows.front())))
-            TRY(note_seen(batch.rows, true));
+        if (!is_refused || batch.rows.size() != 1) return written;
+        TRY(read_only(
+            [&]() -> Status { return TRY(has_key_of(batch.rows.front())) ? note_seen(batch.rows, true) : Status(); }));
         return written;
+    }
+
+    Status atomically(const std::function<Status()>& work) override {
+        TRY(begin_transaction());
+        is_nested_ = true;
+        TRY(work());
+        is_nested_ = false;
+        // COMMIT alone reports no error in a transaction that has failed.
+        const Result<Texts> committed = database_.run_script("SELECT 1; COMMIT");
+        return committed ? Status() : Error{Errc::io, committed.error().detail};  // no single row is at fault
     }
 
     Status sweep(const std::string& /*pass*/, std::int64_t kept_before_ms) override {
@@ -295,7 +306,7 @@ class PostgresTarget final : public Target {
     Status read_only(const std::function<Status()>& work) {
         TRY(begin_transaction());
         Status done = work();
-        TRY(database_.run("ROLLBACK"));
+        TRY(roll_back());
         return done;
     }
 
@@ -324,7 +335,13 @@ class PostgresTarget final : public Target {
         return at == fields_.end() ? nullptr : &*at;
     }
 
+    Status roll_back() {
+        TRY(database_.run_script(is_nested_ ? "ROLLBACK TO weir_batch; RELEASE weir_batch" : "ROLLBACK"));
+        return {};
+    }
+
     Status begin_transaction() {
+        if (is_nested_) return database_.execute("SAVEPOINT weir_batch");
         TRY(database_.run_script(
             "BEGIN; SET LOCAL lock_timeout = '30s'; SET LOCAL idle_in_transaction_session_timeout = "
             "'30s'; SET LOCAL application_name = " +
@@ -578,11 +595,11 @@ class PostgresTarget final : public Target {
             if (!moved) return Error{Errc::io, moved.error().detail};  // no row is at fault
             if (moved.value().empty()) return superseded();
             TRY(work());
-            return database_.execute("COMMIT");
+            return database_.execute(is_nested_ ? "RELEASE weir_batch" : "COMMIT");
         };
         Status done = attempt();
         if (done) position_ = std::move(after);
-        if (!done) (void)database_.run("ROLLBACK");  // if the connection is gone, the next statement says so
+        if (!done) (void)roll_back();  // if the connection is gone, the next statement says so
         return done;
     }
 
@@ -771,7 +788,8 @@ class PostgresTarget final : public Target {
     Fields fields_, key_;   // those that get values
     Texts left_out_;
     std::string names_warning_;
-    bool is_own_ = false;  // the sink has created its table
+    bool is_own_ = false;     // the sink has created its table
+    bool is_nested_ = false;  // within atomically(), where savepoints stand in for transactions
     bool may_copy_ = false, may_search_ = true;
     SeenKeys seen_;
     std::string cell_;

@@ -121,8 +121,10 @@ class RedisClient {
         if (reply->type == REDIS_REPLY_ERROR) return redis_error(text(*reply));
         if (reply->type != REDIS_REPLY_ARRAY) return std::vector{text(*reply)};
         std::vector<std::string> texts(reply->elements);
-        for (std::size_t at = 0; at < texts.size(); at++)
+        for (std::size_t at = 0; at < texts.size(); at++) {
             texts[at] = text(*reply->element[at]);
+            if (reply->element[at]->type == REDIS_REPLY_ERROR) return redis_error(texts[at]);
+        }
         return texts;
     }
 
@@ -244,17 +246,20 @@ while i <= #ARGV do
 end
 )lua";
 
-// HSCAN's cursor, the pass, and the window before which rows stay.
+// HSCAN's cursor, the pass, the window before which rows stay, and 'all' or 'step'.
 constexpr const char* redis_sweep = R"lua(
-local found = redis.call('HSCAN', KEYS[2], ARGV[5], 'COUNT', 1000)
-for i = 1, #found[2], 2 do
-  local pass, window = string.match(found[2][i + 1], '(%S+) (%S+)')
-  if pass ~= ARGV[6] then
-    if tonumber(window) >= tonumber(ARGV[7]) then redis.call('DEL', found[2][i]) end
-    redis.call('HDEL', KEYS[2], found[2][i])
+reply = ARGV[5]
+repeat
+  local found = redis.call('HSCAN', KEYS[2], reply, 'COUNT', 1000)
+  for i = 1, #found[2], 2 do
+    local pass, window = string.match(found[2][i + 1], '(%S+) (%S+)')
+    if pass ~= ARGV[6] then
+      if tonumber(window) >= tonumber(ARGV[7]) then redis.call('DEL', found[2][i]) end
+      redis.call('HDEL', KEYS[2], found[2][i])
+    end
   end
-end
-reply = found[1]
+  reply = found[1]
+until reply == '0' or ARGV[8] ~= 'all'
 )lua";
 
 // Both return a cursor ('0': the end), and for each entry or hash: its name, the number of texts that follow, and its
@@ -306,9 +311,20 @@ class RedisTarget final : public Target {
     Status sweep(const std::string& pass, std::int64_t kept_before_ms) override {
         std::string cursor = "0";
         do {
-            cursor =
-                TRY(run(guarded(redis_sweep, position_).add(cursor).add(pass).add(std::to_string(kept_before_ms))));
-        } while (cursor != "0");
+            RedisCommand command = guarded(redis_sweep, position_);
+            command.add(cursor).add(pass).add(std::to_string(kept_before_ms)).add(is_queuing_ ? "all" : "step");
+            cursor = TRY(run(command));
+        } while (cursor != "0" && !is_queuing_);
+        return {};
+    }
+
+    Status atomically(const std::function<Status()>& work) override {
+        TRY(run(RedisCommand().add("MULTI")));
+        is_queuing_ = true;
+        TRY(work());
+        is_queuing_ = false;
+        for (const std::string& reply : TRY(client_.run_for_list(RedisCommand().add("EXEC"))))
+            TRY(checked(reply));
         return {};
     }
 
@@ -391,8 +407,9 @@ class RedisTarget final : public Target {
         return script(concat(redis_check, text, redis_move)).add(position_).add(after);
     }
 
-    Result<std::string> run(const RedisCommand& command) {
-        std::string reply = TRY(client_.run(command));
+    Result<std::string> run(const RedisCommand& command) { return checked(TRY(client_.run(command))); }
+
+    Result<std::string> checked(std::string reply) const {
         if (reply == "superseded") return superseded();
         if (!reply.starts_with("lost ")) return reply;
         return make_error(Errc::unsupported, "Redis has evicted or lost the key ", reply.substr(reply.find(' ') + 1),
@@ -440,7 +457,8 @@ class RedisTarget final : public Target {
     const Sink& sink_;
     const bool is_keyed_;
     RedisClient client_;
-    std::string position_;  // as Redis has it
+    std::string position_;     // as Redis has it
+    bool is_queuing_ = false;  // between MULTI and EXEC
     std::int64_t next_trim_us_ = 0;
 };
 
