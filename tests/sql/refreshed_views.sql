@@ -76,3 +76,13 @@ SELECT name FROM sys.views ORDER BY 1;
 --> name
 --> days
 --> totals
+
+-- The name of a dropped plain view can go to a reader of the view that read it.
+CREATE VIEW one AS SELECT 1 AS n;
+CREATE MATERIALIZED VIEW copied AS SELECT n FROM one REFRESH EVERY 1h;
+DROP VIEW one;
+--> warning: this breaks materialized view copied
+CREATE MATERIALIZED VIEW one AS SELECT n FROM copied REFRESH EVERY 1h;
+SELECT n FROM one;
+--> n
+--> 1

@@ -238,7 +238,9 @@ Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
                               " is not readable by this version");
         };
         if (!source || (source->is_view && source->id != object.id)) return unreadable();
-        table.stream = source->is_view ? std::make_shared<const record::Stream>() : TRY(stream_of(*source));
+        // Always the same one, so that `known` is reused. That also ends a cycle of names in buckets_of_view().
+        static const record::StreamPtr no_stream = std::make_shared<const record::Stream>();
+        table.stream = source->is_view ? no_stream : TRY(stream_of(*source));
         ViewShape& known = view_shapes_[object.id];
         if (known.stream != table.stream || known.statement != object.statement) {
             const auto create = sql::stored_view(object.statement);
