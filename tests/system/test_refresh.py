@@ -216,6 +216,17 @@ def test_refresh_keeps_the_meaning_and_zone_of_postgres():
         assert copy.sql("SELECT * FROM v") == server.sql("SELECT * FROM v")
 
 
+def test_refresh_keeps_local_times_and_the_zone_of_buckets():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE STREAM s (qty INTEGER, ts TIMESTAMP)")
+        server.sql("INSERT INTO s VALUES (1, '2026-01-01T23:30:00Z')")
+        session.execute("SET TIME ZONE 'America/New_York'")
+        session.execute("CREATE MATERIALIZED VIEW v AS SELECT qty, date_trunc('day', max(ts) AT TIME ZONE 'Asia/Tokyo')"
+                        " AS day FROM s GROUP BY qty REFRESH EVERY 1h")
+        assert session.execute("SELECT day::timestamp FROM v").fetchall() == [(datetime.datetime(2026, 1, 2),)]
+        assert ["one row for each (qty)"] in server.sql("EXPLAIN VIEW v")
+
+
 def test_refresh_respects_scopes():
     with Server(env=keys_variable()) as server:
         ops, shop = Client(server, "ops"), Client(server, "shop_admin")

@@ -96,6 +96,20 @@ Problem strict_refusal(const std::vector<Problem>& differences, std::string_view
     return refusal;
 }
 
+bool is_local_time(const pgsql::Column& column) {
+    return column.type == pgsql::Type::timestamp;
+}
+
+// A stored time is an instant, so a `timestamp` is taken in the session's zone, as in an INSERT.
+std::string with_instants(const std::string& query, const std::vector<pgsql::Column>& columns) {
+    std::vector<std::string> names, values;
+    for (const pgsql::Column& column : columns) {
+        names.push_back(concat('c', names.size()));
+        values.push_back(concat(names.back(), is_local_time(column) ? "::timestamptz" : ""));
+    }
+    return concat("SELECT ", join_with(values, ", "), " FROM (", query, "\n) AS q (", join_with(names, ", "), ')');
+}
+
 // Returns a view with REFRESH EVERY with its query in our own SQL. That text keeps PostgreSQL's meaning and the
 // session's zone wherever it is sent.
 Checked<std::string> translated_view(Engine& engine, const Job& job, const Command& command,
@@ -116,6 +130,18 @@ Checked<std::string> translated_view(Engine& engine, const Job& job, const Comma
         names.push_back(translation.columns[names.size()].name);
     names = sql::distinct_column_names(std::move(names));
     if (session.time_zone != "UTC") view.refresh.session_zone = session.time_zone;
+    if (session.time_zone != "UTC" && std::ranges::any_of(translation.columns, is_local_time)) {
+        query.text = with_instants(query.text, translation.columns);
+        const pgsql::Translation converted = TRY(engine.translate(job, query, session, {}));
+        if (converted.error) return Problem{converted.error->state, converted.error->message};
+        view.query = {converted.sql};
+        // The GROUP BY is now in a subquery. Where the clock skips an hour, two local times become one instant.
+        const std::vector<std::size_t> key = sql::grouped_columns({translation.sql});
+        const auto is_converted = [&](std::size_t c) { return is_local_time(translation.columns.at(c)); };
+        if (view.refresh.primary_key.empty() && std::ranges::none_of(key, is_converted))
+            for (const std::size_t c : key)
+                view.refresh.primary_key.push_back(names[c]);
+    }
     return sql::canonical(view);
 }
 
