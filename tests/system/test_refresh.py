@@ -225,6 +225,9 @@ def test_refresh_keeps_local_times_and_the_zone_of_buckets():
                         " AS day FROM s GROUP BY qty REFRESH EVERY 1h")
         assert session.execute("SELECT day::timestamp FROM v").fetchall() == [(datetime.datetime(2026, 1, 2),)]
         assert ["one row for each (qty)"] in server.sql("EXPLAIN VIEW v")
+        create(server, "days", "SELECT date_trunc('day', ts) AS day FROM s GROUP BY 1", "1h ZONE 'Asia/Tokyo'")
+        column = json.loads(server.sql_answer("SELECT day FROM days")[2])["columns"][0]
+        assert (column.get("bucket"), column.get("time_zone")) == ("1d", "Asia/Tokyo"), column
 
 
 def test_refresh_respects_scopes():

@@ -29,6 +29,10 @@ TimeBucket bucket_of_window(const ViewWindow& window, bool is_start, bool has_ev
 }  // namespace
 
 std::vector<TimeBucket> view_buckets(const CreateView& view, bool has_event_days, const FindShape& find) {
+    if (!view.refresh.zone.empty()) {
+        const Result<RewrittenQuery> query = rewrite_query(view.query.sql, find, {}, view.refresh.zone);
+        return query ? query.value().buckets : std::vector<TimeBucket>();
+    }
     if (view.is_row_view) return buckets_of_query(view.query.sql, find);
     std::vector<TimeBucket> buckets;
     for (const ViewItem& item : view.items) {
