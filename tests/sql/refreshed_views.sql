@@ -86,3 +86,11 @@ CREATE MATERIALIZED VIEW one AS SELECT n FROM copied REFRESH EVERY 1h;
 SELECT n FROM one;
 --> n
 --> 1
+
+-- A change of type names the views whose refreshes it stops.
+CREATE TABLE stock (id INTEGER PRIMARY KEY, qty INTEGER, price DECIMAL(10, 2), tags JSON, is_new BOOLEAN, day DATE);
+INSERT INTO stock (id, qty) VALUES (1, 2);
+CREATE MATERIALIZED VIEW doubled AS SELECT *, qty * 2 AS twice FROM stock REFRESH EVERY 1h;
+ALTER TABLE stock ALTER COLUMN qty TYPE REAL;
+--> warning: this breaks materialized view doubled: the column qty is now REAL
+ALTER MATERIALIZED VIEW doubled REBUILD;

@@ -64,9 +64,7 @@ class RefreshedRows {
             if (name == nullptr) return needs_rebuild(view_, "its query no longer has the column ", column.written);
             const std::string& type =
                 described[places_.emplace_back(static_cast<std::size_t>(name - names.data()))].type;
-            if (type != column.type && !type.empty())
-                return needs_rebuild(view_, "the column ", *name, " is now ", type, " instead of ",
-                                     column.type.empty() ? "ANY" : column.type);
+            TRY(check_result_type(view_, columns_.size(), column.type, type));
             columns_.emplace_back(*name, type);
         }
         return {};
@@ -142,6 +140,13 @@ Result<bool> compute_refresh(const Context& context, query::Pool& worker, const 
 }
 
 }  // namespace
+
+Status check_result_type(const sql::CreateView& view, std::size_t column, const std::string& stored,
+                         const std::string& now) {
+    if (now == stored || now.empty()) return {};
+    return needs_rebuild(view, "the column ", view.items.at(column).name, " is now ", now, " instead of ",
+                         stored.empty() ? "ANY" : stored);
+}
 
 Request refresh_request(const Context& context, const sql::CreateView& view) {
     return {.text = view.query.sql,

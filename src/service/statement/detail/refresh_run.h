@@ -28,4 +28,8 @@ bool run_refresh(const Context& context, query::Pool& worker, const sql::CreateV
 // Proposes it, and waits until this node has applied it.
 Result<LogIndex> log_refresh(const Context& context, log::Refresh entry, const std::function<bool()>& is_wanted);
 
+// Errors: conflict (the query now gives this column another type).
+Status check_result_type(const sql::CreateView& view, std::size_t column, const std::string& stored,
+                         const std::string& now);
+
 }  // namespace weir::statement

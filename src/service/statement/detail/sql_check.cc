@@ -7,10 +7,12 @@
 #include "base/text.h"
 #include "cluster/shard_calls.h"
 #include "query/stored_tables.h"
+#include "sql/refresh.h"
 #include "sql/row_plan.h"
 #include "sql/tokens.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/plain_views.h"
+#include "statement/detail/refresh_run.h"
 #include "statement/other_shards.h"
 
 #include <algorithm>
@@ -55,12 +57,24 @@ Status works_as_it_is(SqlCheck& check, sql::BoundSql text, const sql::Renaming& 
     return Error{Errc::conflict, "a * now gives a column another name. List the columns to keep their names"};
 }
 
+// Predicts whether the next run accepts the query and the types of its result.
+Status refreshed_view_works(SqlCheck& check, const sql::CreateView& view) {
+    TRY(check.works(apply::binding_of_refreshed(view)));
+    const std::vector<sql::Printed> columns = sql::notes_in(view, sql::printed_result);
+    const auto query =
+        sql::rewrite_query(view.query.sql, [&check](std::string_view name) { return check.relations.find(name); });
+    if (!query || query.value().column_types.size() != columns.size()) return {};
+    for (std::size_t c = 0; c < columns.size(); ++c)
+        TRY(check_result_type(view, c, columns[c].type, query.value().column_types[c]));
+    return {};
+}
+
 std::map<std::string, Status> check_refreshed_views(SqlCheck& check) {
     std::map<std::string, Status> found;
     for (const auto& [name, view] : check.definitions().views) {
         if (!view->is_refreshed) continue;
         if (const auto stored = sql::stored_view(view->statement))
-            found[view->name] = check.works(apply::binding_of_refreshed(stored.value()));
+            found[view->name] = refreshed_view_works(check, stored.value());
     }
     return found;
 }
