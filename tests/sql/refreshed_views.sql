@@ -94,3 +94,4 @@ CREATE MATERIALIZED VIEW doubled AS SELECT *, qty * 2 AS twice FROM stock REFRES
 ALTER TABLE stock ALTER COLUMN qty TYPE REAL;
 --> warning: this breaks materialized view doubled: the column qty is now REAL
 ALTER MATERIALIZED VIEW doubled REBUILD;
+REFRESH MATERIALIZED VIEW doubled WITH DATA;

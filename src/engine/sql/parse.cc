@@ -201,7 +201,9 @@ Result<Statement> parse_first(Cursor& cursor) {
     if (cursor.accept({"REFRESH"})) {
         TRY(cursor.expect({"MATERIALIZED", "VIEW"}));
         if (cursor.peek(1).is_name()) cursor.accept({"CONCURRENTLY"});  // readers never wait
-        return Statement(RefreshView{TRY(cursor.name("a view after REFRESH MATERIALIZED VIEW"))});
+        RefreshView refresh{TRY(cursor.name("a view after REFRESH MATERIALIZED VIEW"))};
+        cursor.accept({"WITH", "DATA"});
+        return Statement(std::move(refresh));
     }
     if (cursor.accept({"FLUSH"})) return Statement(FlushView{TRY(cursor.name("a view after FLUSH"))});
     if (begins_query(cursor) || cursor.sees_any({"EXPLAIN", "DESCRIBE"})) return parse_query(cursor);
