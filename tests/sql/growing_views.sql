@@ -6,6 +6,9 @@ CREATE TABLE shops (id INTEGER PRIMARY KEY, region TEXT);
 CREATE MATERIALIZED VIEW best AS SELECT window_start, max(n) AS n
   FROM (SELECT window_start, id, count(*) AS n FROM HOP(orders, 10s, 2s) GROUP BY 1, 2) GROUP BY 1;
 --> warning: each window of orders
+CREATE MATERIALIZED VIEW peak AS SELECT max(n) AS n
+  FROM (SELECT window_start, count(*) AS n FROM TUMBLE(orders, 1m) GROUP BY 1);
+--> warning: group by bucket() instead of TUMBLE or HOP, and end the statement with REFRESH EVERY
 CREATE MATERIALIZED VIEW largest AS SELECT nr FROM orders
   QUALIFY row_number() OVER (PARTITION BY bucket(ts, '1m') ORDER BY cents DESC) = 1;
 --> warning: each window of orders

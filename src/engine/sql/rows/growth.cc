@@ -39,8 +39,7 @@ bool lets_rows_leave(const RowStep& step) {
 
 std::string growth_warning(const std::string& what, const std::string& way_out) {
     return concat("the view keeps state for ", what,
-                  ", whatever RETAIN says, so it may grow until it stops at its limit. ", way_out,
-                  "; or end the statement with REFRESH EVERY 1m, which keeps only the result");
+                  ", whatever RETAIN says, so it may grow until it stops at its limit. ", way_out);
 }
 
 // Returns the warning for a step that keeps events by their keys. Empty: those keys can be expected to repeat.
@@ -68,6 +67,11 @@ std::string growth_by_keys(const std::vector<RowStep>& steps, const RowStep& ste
 void RowViewPlanner::warn_of_growth() {
     using Kind = RowStep::Kind;
     const std::vector<RowStep>& steps = plan_.steps;
+    const bool has_windows =
+        std::ranges::any_of(steps, [](const RowStep& step) { return step.window.kind != WindowKind::none; });
+    const std::string or_refresh =
+        concat("; or ", has_windows ? "group by bucket() instead of TUMBLE or HOP, and " : "",
+               "end the statement with REFRESH EVERY 1m, which keeps only the result");
     std::vector<Growth> by_step(steps.size());
     for (std::size_t s = 0; s < steps.size(); ++s) {
         const RowStep& step = steps[s];
@@ -92,7 +96,7 @@ void RowViewPlanner::warn_of_growth() {
                     concat("each key that joins the events of ", left.stream, " and ", right.stream),
                     "Join them within an interval of time in CREATE STREAM ... AS SELECT, and group that stream");
         }
-        if (!warning.empty()) plan_.warnings.push_back(std::move(warning));
+        if (!warning.empty()) plan_.warnings.push_back(warning + or_refresh);
     }
 }
 
