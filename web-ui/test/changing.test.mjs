@@ -184,7 +184,12 @@ test("a dashboard and an alert as version 0.5 wrote them keep their SQL and thei
   const now = await stored("old");
   assert.deepEqual([now.tiles, now.variables], [tiles, variables]);
 
-  await visit(page, "/alerts/old");
+  await visit(page, "/alerts");
+  await page.getByText(/built-in alerts with nothing to report/).click();
+  await shot(page, "alert-list");
+  await accessible(page);
+  await click("old");
+  await page.getByRole("heading", { name: "old" }).waitFor();
   await page.getByText("events=160").waitFor();
   await reading(/value 0 +to 160.*limit 0/);
   await shot(page, "alert-sql");

@@ -250,7 +250,7 @@ test("the errors of a pino log: their patterns, a stack trace, a download, a til
   await page.getByLabel("Limit", { exact: true }).fill("35");
   await node.send("api", [pino(303, 50, "it is back")]);
   await button("Create the alert").click();
-  await until(() => texts.includes("[FIRING] api_count: events=36, example=it is back"), "the message in the chat");
+  await until(() => texts.some((text) => /^\[FIRING\] api_count: In api, .* Now events is 36 and example is "it is back"\.$/.test(text)), "the message in the chat");
   noFaults(page);
   await page.context().close();
 });

@@ -486,7 +486,7 @@ test("a 9 MB event previews, and all of it can be had", async () => {
   await page.getByText("… goes on").waitFor();
   await page.getByRole("button", { name: "Show all" }).click();
   await page.getByText("8.58 MiB; Raw shows all").waitFor();
-  await page.getByRole("button", { name: /99\.9 k more|100 k more/ }).waitFor();
+  await page.getByRole("button", { name: /99\.9k more|100k more/ }).waitFor();
   await page.getByRole("button", { name: "Raw" }).click();
   assert.equal((await page.locator(".bytes").textContent()).length, 64 * 1024);
   await page.goto(`${node.url}/s/large?from=beginning`);
@@ -519,7 +519,7 @@ test("an import of a year is spread by event time; the keyboard or a drag narrow
   assert.ok(days > 80 && days < 100, String(days));
   await until(async () => (await fact(page, "matching")) === days && (await fact(page, "shown")) === days, "the histogram and the list have that range");
   await page.getByRole("button", { name: "half" }).click();
-  await page.getByRole("row", { name: `first ${days} 100 %` }).waitFor();
+  await page.getByRole("row", { name: `first ${days} 100%` }).waitFor();
   await page.keyboard.press("Escape");
   await bars.focus();
   await page.keyboard.press("PageUp");

@@ -63,7 +63,7 @@ function Line({ change: { column, value, measure, inside, outside }, columns }: 
   const number = (n: number) => (measure === undefined ? f.percent(n, 1) : f.count(n));
   const high = Math.max(Math.abs(inside), Math.abs(outside));
   const ratio = inside / outside;
-  const by = !(ratio >= 0 && ratio < Infinity) ? (outside === 0 ? "new" : "") : ratio >= 2 ? `${f.full(Math.round(ratio * 10) / 10)}×` : `${Math.round(Math.abs(ratio - 1) * 100)} %`;
+  const by = !(ratio >= 0 && ratio < Infinity) ? (outside === 0 ? "new" : "") : ratio >= 2 ? `${f.full(Math.round(ratio * 10) / 10)}×` : `${Math.round(Math.abs(ratio - 1) * 100)}%`;
   return (
     <li>
       <span class="who" title={field && text}>{field ? <><span class="dim">{field.name}</span> <b class="mono">{text}</b></> : <b>All events</b>}</span>{" "}
