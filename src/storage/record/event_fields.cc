@@ -6,6 +6,7 @@
 #include "base/json_cursor.h"
 #include "base/number_text.h"
 #include "record/batch.h"
+#include "record/colours.h"
 #include "record/json.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
@@ -108,15 +109,40 @@ bool is_pair_key_byte(char c) {
     return is_letter_or_digit(c) || c == '_' || c == '.' || c == '-' || c == '@' || (c & 0x80) != 0;
 }
 
-// Returns the value that begins `text`. `opening` is the byte before its key.
-std::string_view written_pair_value(std::string_view text, char opening) {
-    if (text.starts_with('"'))
-        for (std::size_t at = 1; at < text.size(); at += text[at] == '\\' ? 2U : 1U)
-            if (text[at] == '"') return text.substr(0, at + 1);
-    text = text.substr(0, text.find_first_of(opening == '?' || opening == '&' ? " \t\r\n&\"" : " \t\r\n"));
+std::string_view leading_pair_key(std::string_view text) {
+    return {text.begin(), std::ranges::find_if_not(text, is_pair_key_byte)};
+}
+
+bool begins_with_pair(std::string_view text) {
+    const std::string_view key = leading_pair_key(text);
+    return is_pair_key(key) && text.substr(key.size()).starts_with('=');
+}
+
+// Returns the value that begins `text`. Without quotes, it ends at a space, at the end of the brackets around its pair,
+// or at the next pair of a list such as a=1,b=2. In selector=a=1,b=2, that list is the value.
+std::string_view written_pair_value(std::string_view text, bool is_in_url) {
+    const auto ends_word = [text](std::size_t at) {
+        return at + 1 == text.size() || !is_letter_or_digit(text[at + 1]);
+    };
+    if (text.starts_with('"') || text.starts_with('\'')) {
+        std::size_t at = 1;
+        while (at < text.size() && text[at] != text[0])
+            at += text[at] == '\\' ? 2U : 1U;
+        if (at < text.size() && (text[0] == '"' || ends_word(at))) return text.substr(0, at + 1);
+    }
+    const std::string_view ends = is_in_url ? " \t\r\n\x1b&\"" : " \t\r\n\x1b";
+    const bool is_list = begins_with_pair(text);
+    std::size_t end = 0;
+    for (int depth = 0; end < text.size() && ends.find(text[end]) == ends.npos; ++end) {
+        const char c = text[end];
+        const bool closes = c == ')' || c == ']' || c == '}';
+        if (depth == 0 && closes && ends_word(end)) break;
+        if (depth == 0 && (c == ',' || c == ';') && !is_list && begins_with_pair(text.substr(end + 1))) break;
+        if (c == '(' || c == '[' || c == '{') ++depth;
+        if (closes && depth > 0) --depth;
+    }
+    text = text.substr(0, end);
     if (text.ends_with(',') || text.ends_with(';')) text.remove_suffix(1);
-    for (const std::string_view brackets : {"()", "[]", "{}"})
-        if (text.ends_with(brackets[1]) && text.find(brackets[0]) == text.npos) text.remove_suffix(1);
     return text;
 }
 
@@ -137,9 +163,11 @@ bool stands_as_level(std::string_view before, std::string_view word, std::string
            (is_first && (after.starts_with(':') || after.starts_with("  ")));
 }
 
-std::string_view level_in_line(std::string_view line) {
+std::string_view level_in_line(std::string_view message) {
+    const std::string plain = without_colours(message.substr(0, message.find('\n')));
+    const std::string_view line = plain;
     bool is_first = true;
-    for (std::size_t at = 0; at < std::min(line.size(), level_offset_max) && line[at] != '\n'; ++at) {
+    for (std::size_t at = 0; at < std::min(line.size(), level_offset_max); ++at) {
         const std::size_t begin = at;
         while (at < line.size() && is_ascii_letter(line[at]))
             ++at;
@@ -210,13 +238,23 @@ bool is_pair_key(std::string_view key) {
 }
 
 std::optional<TextPair> take_pair(std::string_view& line) {
-    for (std::size_t sign = line.find('='); sign != line.npos; sign = line.find('=', sign + 1)) {
-        std::size_t begin = sign;
-        while (begin > 0 && is_pair_key_byte(line[begin - 1]))
-            --begin;
-        const std::string_view key = line.substr(begin, sign - begin), rest = line.substr(sign + 1);
-        if (!is_pair_key(key) || rest.starts_with('=') || rest.starts_with('>')) continue;
-        const std::string_view written = written_pair_value(rest, begin == 0 ? ' ' : line[begin - 1]);
+    for (char before = ' '; !(line = after_colours(line)).empty();) {
+        const std::string_view key = leading_pair_key(line);
+        if (key.empty()) before = line[0];
+        line = after_colours(line.substr(std::max<std::size_t>(key.size(), 1)));
+        if (before == '"' && line.starts_with("\":") && is_pair_key(key)) {  // a member of JSON within the line
+            JsonCursor in(line.substr(2));
+            const char first = in.peek();
+            const std::string_view json = in.skip();
+            const bool is_enclosed = first == '"' || first == '{' || first == '[';
+            if (json.empty() && is_enclosed) break;  // the line was cut within it
+            line.remove_prefix(2 + in.position());
+            if (is_enclosed || (json != "null" && is_json(json))) return TextPair{key, json};
+            continue;
+        }
+        if (!line.starts_with('=') || line.starts_with("==") || line.starts_with("=>") || !is_pair_key(key)) continue;
+        const std::string_view rest = after_colours(line.substr(1));
+        const std::string_view written = written_pair_value(rest, before == '?' || before == '&');
         if (written.empty()) continue;
         line = rest.substr(written.size());
         return TextPair{key, written};

@@ -5,7 +5,7 @@
 // With an empty name, `event` itself is the field. A list passes if an element does. The tests are:
 //
 //   is, =, !=      equality, which ignores letter case only for `is`
-//   term           as `is`. An event without the field passes if it contains the text name:value
+//   term           as `is`. An event without the field passes if it contains "name:value" or "name: value"
 //   < <= > >=      as numbers if `value` is one, and otherwise as text
 //   [] [} {] {}    within the range "low high", whose ends count where the bracket is square
 //   has            the pattern `value` matches a part of it, in any letter case
@@ -120,11 +120,13 @@ bool has_whole_term(std::string_view event, std::string_view name, std::string_v
         const auto is_in_word = [text](std::size_t at) {
             return at < text.size() && (is_letter_or_digit(text[at]) || text[at] == '_');
         };
-        for (std::size_t colon = text.find(':', name.size()); colon != text.npos; colon = text.find(':', colon + 1))
+        for (std::size_t colon = text.find(':', name.size()); colon != text.npos; colon = text.find(':', colon + 1)) {
+            const std::size_t at = colon + (text.substr(colon).starts_with(": ") ? 2 : 1);
             if (same_text(text.substr(colon - name.size(), name.size()), name) &&
-                same_text(text.substr(colon + 1, value.size()), value) &&
-                (colon == name.size() || !is_in_word(colon - name.size() - 1)) && !is_in_word(colon + 1 + value.size()))
+                same_text(text.substr(at, value.size()), value) &&
+                (colon == name.size() || !is_in_word(colon - name.size() - 1)) && !is_in_word(at + value.size()))
                 return true;
+        }
         return false;
     };
     if (event.find('\\') == event.npos && !contains(event, true)) return false;
@@ -138,11 +140,18 @@ std::vector<std::string_view> field_values(std::string_view event, std::string_v
         return {scratch};
     }
     std::vector<std::string_view> values = record::members_named(event, name);
-    if (!values.empty() || (event.find('=') == event.npos && event.find('\\') == event.npos)) return values;
-    const std::optional<std::string> pair = record::pair_value(record::log_message(event).value_or(""), name);
-    if (!pair) return values;
+    if (!values.empty() || (event.starts_with('{') && event.find('=') == event.npos && event.find('\\') == event.npos))
+        return values;
+    const std::string message = record::log_message(event).value_or("");
+    const std::optional<std::string> pair = record::pair_value(message, name);
+    if (!pair) {  // it may be deeper in JSON that the message contains
+        scratch = message.substr(std::min(message.find("{\""), message.size()));
+        return record::members_named(scratch, name);
+    }
     // An id such as 12e4 or 007 stays text.
-    if (pair->size() < 19 && pair->find_first_not_of("-.0123456789") == pair->npos && record::is_json(*pair))
+    const bool is_number = pair->size() < 19 && pair->find_first_not_of("-.0123456789") == pair->npos;
+    const bool is_list = pair->starts_with('[') && pair->find('\\') == pair->npos;  // the index decodes only twice
+    if ((is_number || is_list) && record::is_json(*pair))
         scratch = *pair;
     else
         record::append_json_string(*pair, scratch);

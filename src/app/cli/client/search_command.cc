@@ -8,6 +8,7 @@
 #include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/shell/sql_command.h"
+#include "record/colours.h"
 #include "record/json_syntax.h"
 #include "record/members.h"
 #include "record/time.h"
@@ -180,7 +181,7 @@ class SearchRun {
 
     // The time, the level and the message, and then the other members as key=value.
     std::string log_line(const std::vector<Cell>& row) const {
-        const std::string& message = row[at_message].text;
+        const std::string message = record::without_colours(row[at_message].text);
         if (!is_log_ || message.empty()) return concat(row[at_time].text, "  ", printable(row[at_event].text), "\n");
         std::string level = upper_ascii(row[at_level].text);
         level.resize(5, ' ');
@@ -189,7 +190,7 @@ class SearchRun {
         const Json event = parse_or_null(row[at_event].text);
         for (const auto& item : event.items()) {
             const std::string text = string_of(item.value());
-            if (!event.is_object() || text == message ||
+            if (!event.is_object() || text == row[at_message].text ||
                 shown_paths_.contains("$" + record::path_step_text(item.key())))
                 continue;
             const bool is_plain = !text.empty() && text.find_first_of(" \"\n") == text.npos;
@@ -258,7 +259,7 @@ void declare_search(Command& weir) {
                    "  weir search app_log 'status:>=500' --from 2h --to 1h\n"
                    "  weir search app_log 'level:>=warn' --follow      then wait for new ones\n"
                    "  weir search app_log 'user:ada' -o raw | jq .path\n",
-                   "Matches are printed by event time, oldest first. If TEXT begins with a dash, put -- before it.\n"};
+                   "Matches are printed by event time, oldest first. Put -- before an argument such as -debug.\n"};
     auto& options = search.keep<SearchOptions>();
     search.required("STREAM", &options.stream, "the stream");
     search.optional("TEXT", &options.words, "words, \"phrases\" and field:value, with AND, OR and NOT");

@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "cli/console.h"
 #include "cli/produce/access_log.h"
+#include "record/colours.h"
 #include "record/json_string.h"
 #include "record/path.h"
 
@@ -236,7 +237,7 @@ void FormatReader::end_line() {
     } else if (!joiner_) {
         add_line(line, line_number_);
     } else {
-        const std::string plain = without_colours(line);
+        const std::string plain = record::without_colours(line);
         if (!joiner_->continues(plain)) end_joined();
         if (joined_.empty()) joined_line_ = line_number_;
         append_all(joined_, joined_.empty() ? "" : "\n", plain);

@@ -1,6 +1,7 @@
 #include "cli/produce/multiline.h"
 
 #include "base/ascii.h"
+#include "record/colours.h"
 
 #include <algorithm>
 
@@ -81,17 +82,6 @@ bool names_rails_exception(std::string_view line) {
 
 }  // namespace
 
-std::string without_colours(std::string_view line) {
-    std::string plain;
-    for (std::size_t at = line.find("\x1b["); at != line.npos; at = line.find("\x1b[")) {
-        const std::size_t end = line.find_first_not_of("0123456789;:", at + 2);
-        const bool is_colour = end != line.npos && (line[end] == 'm' || line[end] == 'K');
-        plain += line.substr(0, is_colour ? at : at + 2);
-        line.remove_prefix(is_colour ? end + 1 : at + 2);
-    }
-    return plain.append(line);
-}
-
 bool LineJoiner::belongs(std::string_view line) const {
     if (bytes_ == 0 || bytes_ > event_bytes_max) return false;
     if (is_indented(line) || line.starts_with("Caused by:") || chains_traceback(line)) return true;
@@ -129,7 +119,7 @@ std::size_t finished_events_bytes(std::string_view lines, std::int64_t events_ma
     for (std::size_t at = 0, end = 0; events_max > 0 && (end = lines.find('\n', at)) != lines.npos; at = end + 1) {
         std::string_view line = lines.substr(at, end - at);
         if (line.ends_with('\r')) line.remove_suffix(1);
-        if (joiner.continues(without_colours(line)) || at == 0) continue;
+        if (joiner.continues(record::without_colours(line)) || at == 0) continue;
         finished = at;
         --events_max;
     }

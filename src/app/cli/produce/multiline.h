@@ -35,7 +35,4 @@ class LineJoiner {
 // more lines may follow it.
 std::size_t finished_events_bytes(std::string_view lines, std::int64_t events_max);
 
-// Removes a terminal's colour codes, which would hide a line's time, level and indentation, and split its phrases.
-std::string without_colours(std::string_view line);
-
 }  // namespace weir::cli
