@@ -7,7 +7,7 @@
 //   is, =, !=      equality, which ignores letter case only for `is`
 //   term           as `is`. An event without the field passes if it contains "name:value" or "name: value"
 //   < <= > >=      as numbers if `value` is one, and otherwise as text
-//   [] [} {] {}    within the range "low high", whose ends count where the bracket is square
+//   [] [} {] {}    within the range "low TO high", whose ends count where the bracket is square
 //   has            the pattern `value` matches a part of it, in any letter case
 //   subnet         it is an address in 10.0.0.0/8, or that text
 //   exists
@@ -86,8 +86,10 @@ struct FieldTest {
         if (name.starts_with('<') || name.starts_with('>')) return is_in_order(text, is_string, name, value);
         if (name.starts_with('[') || name.starts_with('{')) {
             const std::string_view ends = value;
-            return is_in_order(text, is_string, name[0] == '[' ? ">=" : ">", ends.substr(0, ends.find(' '))) &&
-                   is_in_order(text, is_string, name.back() == ']' ? "<=" : "<", ends.substr(ends.find(' ') + 1));
+            const std::size_t middle = ends.find(" TO ");
+            return middle != ends.npos &&
+                   is_in_order(text, is_string, name[0] == '[' ? ">=" : ">", ends.substr(0, middle)) &&
+                   is_in_order(text, is_string, name.back() == ']' ? "<=" : "<", ends.substr(middle + 4));
         }
         if (name == "subnet") return text == value || is_in_subnet(std::string(text), value);
         // Longer numbers are rounded, so two ids could seem equal.

@@ -213,7 +213,7 @@ class SearchCompiler {
     Result<Test> test_of(const SearchToken& token, const ShapeColumn* column) const {
         const std::string value = without_escapes(token.text), high = without_escapes(token.high);
         if (token.form == Form::range)
-            return Test{token.sign, concat(value, " ", high),
+            return Test{token.sign, concat(value, " TO ", high),
                         concat(token.sign[0] == '[' ? ">= " : "> ", value,
                                token.sign[1] == ']' ? " and <= " : " and < ", high)};
         if (token.sign != ":") return Test{token.sign, value, concat(token.sign, " ", value)};
@@ -256,7 +256,7 @@ class SearchCompiler {
         const binder::TypeSet type = binder::set_named(column.second);
         const std::string sql = sql_of(column);
         const bool is_range = test.name[0] == '[' || test.name[0] == '{';
-        const std::string low = is_range ? test.value.substr(0, test.value.find(' ')) : test.value;
+        const std::string low = is_range ? test.value.substr(0, test.value.find(" TO ")) : test.value;
         const bool orders_numbers =
             (is_range || test.name[0] == '<' || test.name[0] == '>') && record::number_of_text(low);
         if (type.is_json() || column.first == "_key" || column.first == "_value" ||
@@ -271,7 +271,7 @@ class SearchCompiler {
         if (is_range) {
             const SearchCondition from = TRY(compare(column, test.name[0] == '[' ? ">=" : ">", low));
             const SearchCondition to =
-                TRY(compare(column, test.name[1] == ']' ? "<=" : "<", test.value.substr(low.size() + 1)));
+                TRY(compare(column, test.name[1] == ']' ? "<=" : "<", test.value.substr(low.size() + 4)));
             return joined_conditions({from, to}, " AND ");
         }
         if (test.name != "is") return compare(column, test.name, test.value);

@@ -82,7 +82,12 @@ std::optional<std::string> take_slashed(std::string_view& rest, bool has_field) 
 bool take_search_range(std::string_view& rest, SearchToken& token) {
     const std::size_t end = begins_with_any(rest, "[{") ? rest.find_first_of("]}") : rest.npos;
     if (end == rest.npos) return false;
-    const std::vector<std::string> words = pieces_between(rest.substr(1, end - 1), " \t\"");
+    std::vector<std::string> words;
+    for (std::string_view inner = behind_blanks(rest.substr(1, end - 1)); !inner.empty();
+         inner = behind_blanks(inner)) {
+        const std::optional<std::string> phrase = take_phrase(inner, true);
+        words.push_back(phrase ? *phrase : take_search_word(inner));
+    }
     if (words.size() != 3 || !same_text(words[1], "TO")) return false;
     token.text = words[words[0] == "*" ? 2 : 0];
     if (words[0] != "*" && words[2] != "*") {
@@ -185,7 +190,7 @@ std::vector<SearchToken> search_tokens(std::string_view text, const std::functio
     std::vector<bool> has_field{false};  // for the whole search, and for each open parenthesis
     for (std::string_view rest = behind_blanks(text); !rest.empty(); rest = behind_blanks(rest)) {
         // In -1 and --force, the dash belongs to the word.
-        if (rest[0] == '-' && (begins_field_name(rest.substr(1)) || begins_with_any(rest.substr(1), "\"("))) {
+        if (rest[0] == '-' && (begins_field_name(rest.substr(1)) || begins_with_any(rest.substr(1), "\"(/*"))) {
             tokens.push_back({"NOT"});
             rest.remove_prefix(1);
         }
