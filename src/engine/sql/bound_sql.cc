@@ -7,6 +7,7 @@
 #include "sql/detail/edits.h"
 #include "sql/detail/restructure.h"
 #include "sql/script.h"
+#include "sql/search/calls.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
 
@@ -141,6 +142,44 @@ Error drift_error(const std::string& name, const Meaning& before, const Meaning&
                        {Errc::invalid_argument, what + ". Edit the SQL so that it names what it should read"}, name);
 }
 
+// The fields of a search are names too. A field that is no column may become a column that reads it.
+std::optional<Drift> search_drift(std::string_view query, const BoundSql& saved, const BoundSql& present,
+                                  const FindShape& find) {
+    const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
+    if (!parsed) return std::nullopt;
+    const auto fields_in = [&parsed](const BoundSql& bound) {
+        return searched_fields(parsed.value().tree, *parsed.value().root, finder_in(bound));
+    };
+    const std::vector<SearchedField> all_now = fields_in(present);
+    for (const SearchedField& field : fields_in(saved)) {
+        Meaning before = with_present_name({Meaning::Kind::column, 0, field.table, field.column}, saved), now;
+        for (const SearchedField& other : all_now)
+            if (other.search == field.search && other.place == field.place && !other.column.empty())
+                now = {Meaning::Kind::column, 0, other.table, other.column};
+        if (same_word(before.column, now.column)) continue;
+        const TableShape* shape = field.table.empty() ? nullptr : find(field.table);
+        const bool is_level = same_word(field.name, "level"), is_role = is_level || same_word(field.name, "message");
+        if (field.column.empty()) {
+            const FieldColumn* added =
+                shape == nullptr ? nullptr : find_named(shape->fields, field.name, &FieldColumn::column);
+            if (is_role || added == nullptr || added->names.empty()) continue;
+            const BoundSql::Table* table = find_named(saved.tables, field.table, &BoundSql::Table::name);
+            const bool is_renamed =
+                table != nullptr &&
+                is_saved_column(*table, *find_named(present.tables, field.table, &BoundSql::Table::name), field.name);
+            // A rename adds the new name as a further path.
+            if (same_word(added->names[0], field.name) || (!is_renamed && find_named(added->names, field.name)))
+                continue;
+            before = {Meaning::Kind::member, 0, field.table, "_value"};
+        } else if (is_role && shape != nullptr) {
+            const LogSql log = log_sql(*shape);
+            if (before.column == (is_level ? log.level_column : log.message_column)) continue;
+        }
+        return Drift{drift_error(field.name, before, now), true};
+    }
+    return std::nullopt;
+}
+
 std::size_t ambiguous_names(std::string_view query, const BoundSql& bound) {
     const auto is_ambiguous = [](const auto& name) { return name.second.is_ambiguous; };
     return static_cast<std::size_t>(std::ranges::count_if(meanings_in(query, bound), is_ambiguous));
@@ -234,6 +273,7 @@ std::optional<Drift> BoundSql::drift(const FindShape& find, const HasOtherPath& 
                      now.kind == Meaning::Kind::column && !now.is_ambiguous && is_of_same_table(before, now)};
             if (!found->is_within_table) return found;
         }
+        if (!found) found = search_drift(query, saved, present, find);
     }
     return found;
 }
@@ -260,7 +300,8 @@ Result<BoundSql> BoundSql::restated(const Renaming& renaming) const {
         if (!table.renamed.empty()) table.columns = std::exchange(table.renamed, {});
     }
     const auto rename = [&](const std::string& query) -> Result<std::string> {
-        std::string text = TRY(renamed_in_query(query, finder_in(*this), renaming));
+        const std::string searched = TRY(renamed_in_searches(query, finder_in(*this), renaming));
+        std::string text = TRY(renamed_in_query(searched, finder_in(*this), renaming));
         if (ambiguous_names(text, next) <= ambiguous_names(query, *this)) return text;
         return Error{Errc::conflict, "the new name already means something else there"};
     };

@@ -3,9 +3,11 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/reason.h"
+#include "record/event_fields.h"
 #include "sql/detail/edits.h"
 #include "sql/reads.h"
 #include "sql/search.h"
+#include "sql/search/terms.h"
 #include "sql/stream_statements.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
@@ -20,6 +22,13 @@ namespace {
 
 bool is_search_call(const syntax::Expr& expr) {
     return expr.is_call("search");
+}
+
+const syntax::Expr* search_argument(const syntax::Expr& call) {
+    const syntax::Expr* given = call.args.empty() ? &call : &call.args[0]->bare();
+    while (given->kind == syntax::Kind::cast)  // drivers add one
+        given = &given->args[0]->bare();
+    return given;
 }
 
 // Returns the relation that a call searches, with only the columns that it may read.
@@ -73,9 +82,7 @@ Result<NamedShape> searched_relation(const syntax::Tree& tree, const syntax::Exp
 Result<std::string> condition_of_call(const syntax::Tree& tree, const syntax::Expr& call,
                                       const binder::SearchCall& place, std::span<const Argument> arguments,
                                       ExpandedSearches& out) {
-    const syntax::Expr* given = call.args.empty() ? &call : &call.args[0]->bare();
-    while (given->kind == syntax::Kind::cast)  // drivers add one
-        given = &given->args[0]->bare();
+    const syntax::Expr* given = search_argument(call);
     const bool is_parameter = given->kind == syntax::Kind::parameter;
     if ((!is_parameter && given->kind != syntax::Kind::string && given->kind != syntax::Kind::null) ||
         call.filter != nullptr || call.over != nullptr)
@@ -235,6 +242,66 @@ Result<ExpandedSearches> expand_searches(std::string_view text, const syntax::Tr
     keep_names(tree, edits);
     out.text = apply_edits(text, 0, text.size(), edits);
     return out;
+}
+
+std::vector<SearchedField> searched_fields(const syntax::Tree& tree, const syntax::Query& query,
+                                           const FindShape& find) {
+    std::vector<SearchedField> fields;
+    if (!calls_search(tree)) return fields;
+    binder::SearchCalls calls = binder::query_searches(tree, query, find, false);
+    for (const syntax::Expr& call : tree.exprs) {
+        if (!is_search_call(call)) continue;
+        const syntax::Expr* given = search_argument(call);
+        if (given->kind != syntax::Kind::string) continue;
+        const Result<NamedShape> relation = searched_relation(tree, call, calls[call.token].sources);
+        if (!relation) continue;
+        const TableShape& shape = relation.value().shape;
+        const auto column_of = [&shape](std::string_view name) {
+            return find_named(shape.columns, name, &std::pair<std::string, std::string>::first);
+        };
+        for (const SearchToken& token :
+             search_tokens(given->text, [&](std::string_view name) { return column_of(name) != nullptr; })) {
+            if (token.field.empty()) continue;
+            const auto* column = column_of(token.field);
+            if (column == nullptr) column = column_of(token.field.substr(0, token.field.find_first_of(".[")));
+            fields.push_back({given,
+                              {token.field_from, token.field_to},
+                              token.field,
+                              shape.name,
+                              column == nullptr ? "" : column->first});
+        }
+    }
+    return fields;
+}
+
+Result<std::string> renamed_in_searches(std::string_view text, const FindShape& find, const Renaming& renaming) {
+    const auto parsed = TRY(syntax::read_query(text, syntax::Grammar::weir));
+    const auto reading_of = [](std::string_view name) {
+        const record::LogMember* level = record::level_member(name);
+        return std::pair(names_sentences(name), level != nullptr && !level->is_vague);
+    };
+    std::vector<SearchedField> fields = searched_fields(parsed.tree, *parsed.root, find);
+    std::ranges::reverse(fields);  // so that a new name moves no place that is still needed
+    std::map<const syntax::Expr*, std::string> searches;
+    for (const SearchedField& field : fields) {
+        if (field.column.empty() && field.table == renaming.table &&
+            find_named(renaming.columns, field.name, &Renaming::Column::to))
+            return make_error(Errc::conflict, "its search already has a field ", field.name);
+        const std::string* column = renaming.new_name({field.table, {}, field.column});
+        if (column == nullptr) continue;
+        const std::string name = *column + field.name.substr(field.column.size());
+        if (reading_of(name) != reading_of(field.name))
+            return make_error(Errc::conflict, "its search reads only one of ", field.name, " and ", name,
+                              " as a level or a message");
+        std::string& search = searches.try_emplace(field.search, field.search->text).first->second;
+        search.replace(field.place.from, field.place.to - field.place.from, written_field_name(name));
+    }
+    std::vector<Edit> edits;
+    edits.reserve(searches.size());
+    for (const auto& [literal, search] : searches)
+        edits.push_back(replacing(parsed.tree, literal->span, quote_string(search)));
+    keep_item_names(parsed.tree, edits, false);
+    return apply_edits(text, 0, text.size(), edits).sql;
 }
 
 Result<ExpandedSearches> write_searches(const Placed& query, const FindShape& find) {

@@ -3,6 +3,7 @@
 
 #include "base/result.h"
 #include "sql/binder/binder.h"
+#include "sql/reads.h"
 #include "sql/search.h"
 #include "syntax/tree.h"
 
@@ -18,5 +19,18 @@ bool calls_search(const syntax::Tree& tree);
 // `tree` is that of `text`, and `calls` are the binder's. Errors: invalid_argument with a position.
 Result<ExpandedSearches> expand_searches(std::string_view text, const syntax::Tree& tree,
                                          const binder::SearchCalls& calls, std::span<const Argument> arguments = {});
+
+// A field that a search in quotes names.
+struct SearchedField {
+    const syntax::Expr* search = nullptr;
+    TextSpan place;  // within the search
+    std::string name;
+    std::string table;   // empty: a subquery
+    std::string column;  // which the name is or begins with; empty: none
+};
+std::vector<SearchedField> searched_fields(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find);
+
+// Returns the query with the new names in its searches. Errors: as renamed_in_query().
+Result<std::string> renamed_in_searches(std::string_view text, const FindShape& find, const Renaming& renaming);
 
 }  // namespace weir::sql

@@ -203,11 +203,7 @@ class SearchCompiler {
     bool has_sentences(const SearchToken& token, const ShapeColumn* column) const {
         if (column != nullptr && column->first == log_.message_column) return true;
         if (column != nullptr && !binder::set_named(column->second).may_be_text()) return false;
-        const std::string name = lower_ascii(token.field);
-        for (const char* end : {"message", "msg", "exception", "stack", "stacktrace", "stack_trace"})
-            if (name.ends_with(end)) return true;
-        const record::LogMember* member = record::message_member(name);
-        return member != nullptr && !member->is_vague && !(name == "line" && is_digits(token.text));
+        return names_sentences(token.field) && !(same_word(token.field, "line") && is_digits(token.text));
     }
 
     Result<Test> test_of(const SearchToken& token, const ShapeColumn* column) const {

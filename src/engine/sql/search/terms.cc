@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/concat.h"
 #include "base/text.h"
+#include "record/event_fields.h"
 
 #include <algorithm>
 #include <optional>
@@ -116,6 +117,8 @@ void take_field(std::string_view& text, const std::function<bool(std::string_vie
     std::string_view rest = text;
     const std::string name = take_field_name(rest);
     if (name.empty() || name.ends_with('-') || name == "AND" || name == "OR" || name == "NOT") return;
+    token.field_from = token.from;
+    token.field_to = token.from + text.size() - rest.size();
     const bool is_known = is_column(name);
     if (is_known) rest = behind_blanks(rest);
     const bool has_colon = rest.starts_with(':');
@@ -160,8 +163,6 @@ void take_search_value(std::string_view& rest, bool has_field, SearchToken& toke
     } else {
         token.text = take_search_word(rest);
     }
-    if (token.field == "_exists_" && !token.is_bracket("("))
-        token = {.text = "*", .field = token.text, .from = token.from};
 }
 
 // In small letters, "not" is mostly a word of the message, as in "not found".
@@ -202,8 +203,16 @@ std::vector<SearchToken> search_tokens(std::string_view text, const std::functio
             token.sign = std::exchange(rest, rest.substr(size)).substr(0, size);  // status:(>=400 AND <500)
         }
         const bool is_of_field = has_field.back() || !token.field.empty();
+        const std::size_t value_from = text.size() - rest.size();
         take_search_value(rest, is_of_field, token);
         token.to = text.size() - rest.size();
+        if (token.field == "_exists_" && !token.is_bracket("("))
+            token = {.text = "*",
+                     .field = token.text,
+                     .from = token.from,
+                     .to = token.to,
+                     .field_from = value_from,
+                     .field_to = token.to};
         const bool closes = token.is_bracket(")");
         if (closes && has_field.size() == 1) continue;
         if (closes) has_field.pop_back();
@@ -217,6 +226,22 @@ std::vector<SearchToken> search_tokens(std::string_view text, const std::functio
         tokens.push_back({.text = std::string(text), .form = SearchToken::Form::quoted, .to = text.size()});
     spell_search_operators(tokens);
     return tokens;
+}
+
+std::string written_field_name(std::string_view name) {
+    if (std::string_view rest = name; take_field_name(rest) == name) return std::string(name);
+    std::string quoted(1, '"');
+    for (const char c : name)
+        quoted.append(c == '"' || c == '\\' ? "\\" : "") += c;
+    return quoted + '"';
+}
+
+bool names_sentences(std::string_view field) {
+    const std::string name = lower_ascii(field);
+    for (const char* end : {"message", "msg", "exception", "stack", "stacktrace", "stack_trace"})
+        if (name.ends_with(end)) return true;
+    const record::LogMember* member = record::message_member(name);
+    return member != nullptr && !member->is_vague;
 }
 
 // A log may also contain the backslash of an escape, so the pattern matches with and without it.

@@ -19,6 +19,7 @@ struct SearchToken {
     std::string high = {};      // of a range
     bool may_be_prose = false;  // as "error: timeout"
     std::size_t from = 0, to = 0;
+    std::size_t field_from = 0, field_to = 0;  // with its quotes
 
     bool is_bracket(std::string_view which) const { return form == Form::plain && text == which; }
     bool is_operator(std::string_view which) const { return field.empty() && is_bracket(which); }
@@ -26,6 +27,9 @@ struct SearchToken {
 
 // It leaves out empty parentheses, and those that close nothing. `is_column` is asked about names.
 std::vector<SearchToken> search_tokens(std::string_view text, const std::function<bool(std::string_view)>& is_column);
+
+std::string written_field_name(std::string_view name);  // in quotes if it needs them
+bool names_sentences(std::string_view field);           // such as error_message, in which a term finds any part
 
 // These return RE2 patterns: for the text as it is, for a token within a value, and for a token as a whole value.
 std::string literal_pattern(std::string_view text);
