@@ -123,6 +123,7 @@ std::string Translator::condition(const Expr& expr, Scope& scope) {
 // The binder expands it, and needs the names of its columns or its relation without conversions.
 Value Translator::search_call(const Expr& expr, Scope& scope) {
     std::string sql = "search(" + coerce(expression(*expr.args[0], scope), Type::text).sql;
+    if (session_.time_zone != "UTC") append_all(sql, " AT TIME ZONE ", text_value(session_.time_zone).sql);
     const auto refuse = [this](std::size_t token) {
         return lack(token, "0A000",
                     "on this port, search() reads a stream, a table or a view that its own FROM names, or columns of "

@@ -24,8 +24,16 @@ bool is_search_call(const syntax::Expr& expr) {
     return expr.is_call("search");
 }
 
+// The translation from PostgreSQL's dialect gives the session's zone as search(text AT TIME ZONE 'zone').
+const syntax::Expr* search_zone(const syntax::Expr& call) {
+    if (call.args.empty() || call.args[0]->kind != syntax::Kind::at_time_zone) return nullptr;
+    const syntax::Expr* zone = call.args[0]->args[1];
+    return zone->kind == syntax::Kind::string ? zone : nullptr;
+}
+
 const syntax::Expr* search_argument(const syntax::Expr& call) {
     const syntax::Expr* given = call.args.empty() ? &call : &call.args[0]->bare();
+    if (search_zone(call) != nullptr) given = &given->args[0]->bare();
     while (given->kind == syntax::Kind::cast)  // drivers add one
         given = &given->args[0]->bare();
     return given;
@@ -100,8 +108,10 @@ Result<std::string> condition_of_call(const syntax::Tree& tree, const syntax::Ex
     if (is_parameter && given->number >= 1 && given->number <= arguments.size())
         text = arguments[given->number - 1].text;
     const bool is_alone = place.sources.size() == 1 || relation.qualifier.empty();
+    std::optional<record::SessionZone> zone;
+    if (const syntax::Expr* name = search_zone(call)) zone = TRY(record::SessionZone::of(name->text));
     const Result<Search> compiled =
-        compile_search(text, relation.shape, is_alone ? "" : quoted_if_needed(relation.qualifier) + ".");
+        compile_search_in(zone, text, relation.shape, is_alone ? "" : quoted_if_needed(relation.qualifier) + ".");
     if (!compiled) return tree.error(given->token, compiled.error().detail);
     const Search& search = compiled.value();
     for (const SearchTerm& term : search.terms) {

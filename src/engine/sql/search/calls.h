@@ -2,11 +2,13 @@
 #pragma once
 
 #include "base/result.h"
+#include "record/session_zone.h"
 #include "sql/binder/binder.h"
 #include "sql/reads.h"
 #include "sql/search.h"
 #include "syntax/tree.h"
 
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -15,6 +17,10 @@
 namespace weir::sql {
 
 bool calls_search(const syntax::Tree& tree);
+
+// As compile_search(). A time without an offset is in `zone`, or else in the zone of the query.
+Result<Search> compile_search_in(const std::optional<record::SessionZone>& zone, std::string_view text,
+                                 const TableShape& shape, const std::string& prefix);
 
 // `tree` is that of `text`, and `calls` are the binder's. Errors: invalid_argument with a position.
 Result<ExpandedSearches> expand_searches(std::string_view text, const syntax::Tree& tree,

@@ -7,6 +7,7 @@
 #include "record/text_pattern.h"
 #include "sql/binder/type_set.h"
 #include "sql/search.h"
+#include "sql/search/calls.h"
 #include "sql/search/terms.h"
 #include "sql/tokens.h"
 
@@ -73,8 +74,8 @@ SearchCondition joined_conditions(const std::vector<SearchCondition>& parts, std
 
 class SearchCompiler {
   public:
-    SearchCompiler(const TableShape& shape, const std::string& prefix)
-        : shape_(shape), prefix_(prefix), log_(log_sql(shape, prefix)) {}
+    SearchCompiler(const TableShape& shape, const std::string& prefix, const std::optional<record::SessionZone>& zone)
+        : shape_(shape), prefix_(prefix), zone_(zone), log_(log_sql(shape, prefix)) {}
 
     Result<Search> compile(std::string_view text) {
         tokens_ = search_tokens(
@@ -230,8 +231,10 @@ class SearchCompiler {
                        arguments, ")")};
     }
 
-    Result<SearchCondition> compare(const ShapeColumn& column, std::string_view sign, const std::string& value) {
+    Result<SearchCondition> compare(const ShapeColumn& column, std::string_view sign, std::string value) {
         const binder::TypeSet type = binder::set_named(column.second);
+        if (zone_ && (type.is_time() || type.has(binder::of::microseconds)) && !type.has(binder::of::local))
+            value = zone_->with_offset(value).value_or(value);
         const bool is_truth = type.is(binder::of::boolean) && (same_word(value, "true") || same_word(value, "false"));
         const bool is_bare = is_truth || (!type.may_be_text() && record::number_of_text(value));
         if (is_bare || !type.is(binder::of::number | binder::of::decimal | binder::of::boolean))
@@ -386,6 +389,7 @@ class SearchCompiler {
 
     const TableShape& shape_;
     const std::string& prefix_;
+    const std::optional<record::SessionZone>& zone_;
     const LogSql log_;
     std::vector<SearchToken> tokens_;
     std::size_t at_ = 0;
@@ -395,10 +399,15 @@ class SearchCompiler {
 }  // namespace
 
 Result<Search> compile_search(std::string_view text, const TableShape& shape, const std::string& prefix) {
+    return compile_search_in(std::nullopt, text, shape, prefix);
+}
+
+Result<Search> compile_search_in(const std::optional<record::SessionZone>& zone, std::string_view text,
+                                 const TableShape& shape, const std::string& prefix) {
     if (text.size() > search_bytes_max || text.find('\0') != text.npos || !record::is_utf8(text))
         return make_error(Errc::invalid_argument, "a search must be UTF-8 text of at most ", search_bytes_max,
                           " bytes, without NUL");
-    return SearchCompiler(shape, prefix).compile(text);
+    return SearchCompiler(shape, prefix, zone).compile(text);
 }
 
 LogSql log_sql(const TableShape& shape, const std::string& prefix) {
