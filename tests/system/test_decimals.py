@@ -202,7 +202,7 @@ QUERIES = [
     "SELECT x FROM s, generate_series(@, 14) x", "SELECT value FROM s, json_each(json_array(@))", "SELECT @ FROM plain",
 ]
 # These depend on the clock or on chance, or tell a whole DECIMAL such as 13 from the REAL 13.0.
-INCOMPARABLE = "now random randomblob ago mask_hash current_date current_time current_timestamp"
+INCOMPARABLE = "now random randomblob ago mask_hash search current_date current_time current_timestamp"
 
 
 def calls_of_all_functions(server):

@@ -180,6 +180,9 @@ std::vector<Listed> list_functions() {
                         kinds[static_cast<std::size_t>(f.kind)], result_name(f.gives), f.flows < Flows::never,
                         std::string(f.help)});
     }
+    // It is replaced by its conditions before a query runs, so it has no row.
+    list.push_back({"search", "search(text [, column, ...])", "scalar", "BOOLEAN", true,
+                    "whether the row matches a search, such as 'level:error timeout'; never NULL"});
     for (const Alias& alias : alias_rows)
         for (std::string_view names = alias.names; !names.empty();)
             list.push_back(listed_alias(alias, take_word(names)));
