@@ -44,6 +44,8 @@ def test_flow_faults_a_quiet_partition_makes_waiting_flows_behind():
         server.sql("FLUSH final")
         becomes_behind(server, "r_steps", "gaps", "visits")
         assert warnings(server, "SELECT * FROM gaps") == [told]
+        server.sql("ALTER STREAM r SET IDLE AFTER 1m")
+        assert "needs a recent one" in str(warnings(server, "SELECT * FROM gaps"))
         report(server, "r", range(16), HOUR)
         becomes_behind(server)
 

@@ -61,10 +61,12 @@ void add_flow_faults(const CatalogSnapshot& present, std::vector<Fault>& faults)
 std::string wait_text(const CatalogSnapshot& present, const AwaitedPartition& awaited) {
     const record::StreamPtr stream = find_stream(present, {}, awaited.stream);
     const std::string name = stream != nullptr ? stream->name : "its stream";
+    const std::string advice = stream != nullptr && stream->schema.idle_after_ms >= 0
+                                   ? ". IDLE AFTER advances it only as fast as the clock, so after an import of old "
+                                     "events it needs a recent one"
+                                   : concat(", or give ", name, " an IDLE AFTER");
     return concat("withholds results until partition ", awaited.partition, " of ", name,
-                  " has later events. Check the senders of that partition, or give ", name,
-                  stream != nullptr && stream->schema.idle_after_ms >= 0 ? " a shorter" : " an",
-                  " IDLE AFTER. FLUSH ends the wait once");
+                  " has later events. Check the senders of that partition", advice, ". FLUSH ends the wait once");
 }
 
 std::vector<log::Section> flow_fault_changes(const CatalogSnapshot& present,
