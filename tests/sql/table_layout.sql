@@ -37,3 +37,11 @@ DELETE FROM t WHERE id = 1 CASCADE KEEP HISTORY;
 
 DELETE FROM words WHERE true KEEP HISTORY;
 --> error: needs a declared table
+
+-- Together, the DEFAULTs of a dropped and a new column may be longer than a statement.
+ALTER TABLE t ADD COLUMN wide BLOB DEFAULT (zeroblob(24000));
+ALTER TABLE t DROP COLUMN wide, ADD COLUMN wider BLOB DEFAULT (zeroblob(40000));
+
+SELECT length(wider) AS bytes FROM t WHERE id = 1;
+--> bytes
+--> 40000

@@ -65,6 +65,8 @@ Result<std::optional<RowLayout>> StoredRows::altered_layout(const record::Stream
         if (!literal) return Altered();
         next.fields[place].default_sql = std::move(*literal);
     }
+    // Every query parses this text under its own limits, and it also has the defaults of dropped columns.
+    if (next.table_ddl(name_).size() > limits::sql_bytes_max / 2) return Altered();
     return Altered(std::move(next));
 }
 
