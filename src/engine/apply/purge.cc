@@ -68,7 +68,8 @@ void Applier::Purge::note_removed(ObjectId relation) {
         own == nullptr ||
         (own->table && !own->deriver && own->readers.empty() &&
          std::ranges::all_of(own->timelines, [](const stream::Timeline* state) { return state->items() == 0; }));
-    is_stateless&& stream.views.empty() && stream.joined_by.empty() ? note_removed_rows() : note_removed();
+    if (!is_stateless || !stream.views.empty() || !stream.joined_by.empty()) return note_removed();
+    note_removed_rows();
 }
 
 // With a long RETAIN, an earlier round has usually removed them from the log.
