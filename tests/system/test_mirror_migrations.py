@@ -144,6 +144,35 @@ def test_mirror_migrations_need_no_copy_for_a_constant_default():
     side_by_side(constant_defaults)
 
 
+def dropped_default(t):
+    begin(t, ORDERS.format("int"))
+    table_is(t, "a", "running")
+    t.there("ALTER TABLE @.a ADD fee int DEFAULT 5; INSERT INTO @.a VALUES (3, 1)")
+    agrees(t, "a")
+    t.here("CREATE MATERIALIZED VIEW @_sum AS SELECT sum(fee) AS total FROM @_a")
+    t.there("ALTER TABLE @.a DROP fee; INSERT INTO @.a VALUES (4, 1)")
+    agrees(t, "a", "id")
+    assert t.here("SELECT fee FROM @_a ORDER BY id") == [[5], [5], [5], [None]]
+
+
+def later_partition(t):
+    begin(t, "CREATE TABLE a (id int PRIMARY KEY, n numeric(5, 2)) PARTITION BY RANGE (id);"
+             "CREATE TABLE a1 PARTITION OF a FOR VALUES FROM (0) TO (10); INSERT INTO a VALUES (1, 1)", "ON ERROR STOP")
+    table_is(t, "a", "running")
+    # NaN stops the source when the mirror has the column, and lacks the rows that are older.
+    t.pause()
+    t.there("INSERT INTO @.a VALUES (2, 'NaN'), (3, 1); ALTER TABLE @.a ADD fee int DEFAULT 5")
+    t.here("RESUME SOURCE @")
+    becomes(lambda: "rejects a row" in str(t.source("*") + table_of(t, "a", "*")), True, "the refused row")
+    t.there("CREATE TABLE @.a2 PARTITION OF @.a FOR VALUES FROM (10) TO (20)")
+    t.here("RESUME SOURCE @ ON ERROR CONTINUE")
+    agrees(t, "a", "id, fee")
+
+
+def test_mirror_migrations_give_a_default_only_to_the_rows_that_have_it():
+    side_by_side(dropped_default, later_partition)
+
+
 def sink_has(t, table, query):
     want = t.postgres.table(query.format(f"{t.name}.a"))
     becomes(lambda: t.postgres.table(query.format(f"{t.name}_{table}_out")), want, f"the sink of {table}")

@@ -166,6 +166,10 @@ class MirrorPlanner {
             names_.erase(own);
             return;
         }
+        // Later rows never had the column, so they must not get the DEFAULT of missing_value_clause().
+        if (options_.adds_defaults && table_.format >= Format::v7 && !column.is_dropped && own->default_keeps_null &&
+            !own->not_null)
+            plan_.clauses.push_back(concat("ALTER COLUMN ", sql::quoted_name(own->name), " DROP DEFAULT"));
         if (!std::exchange(column.is_dropped, true)) column.dropped_ms = table_.now_ms;
         kept_.push_back(std::move(column));
     }

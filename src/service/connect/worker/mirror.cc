@@ -181,7 +181,10 @@ void Mirror::find_cells(const std::vector<PostgresColumn>& logged) {
     for (std::size_t c = 0; fits && c < known.size(); c++) {
         // The table may have had another REPLICA IDENTITY. A partitioned table's own one says nothing.
         const bool has_key = c < columns.size() && (columns[c]->is_key || table_.source.is_partitioned);
-        fits = (has_key || !known[c].is_key) && (c >= columns.size() || columns[c]->type_id == known[c].type_id);
+        // A change that is older than a column needs the value of older rows, and partitions may differ in that.
+        const bool has_older_value = !known[c].has_missing || known[c].missing || table_.state.columns[c].path.empty();
+        fits = (has_key || !known[c].is_key) &&
+               (c < columns.size() ? columns[c]->type_id == known[c].type_id : has_older_value);
         if (c < columns.size()) cells_[c] = static_cast<int>(columns[c] - logged.data());
     }
     if (!fits) cells_.clear();
