@@ -119,7 +119,7 @@ function boxOf(g: Graph, e: Edge): Box {
     const paused = e.state === "paused" || e.state === "held";
     if (e.kind === "sink") return { ...flow, icon: "send", facts: `into ${e.place}${paused ? `, ${e.state}` : ""}`, to: "/connectors" };
     if (e.kind === "source") return { ...flow, icon: "send", facts: `from ${e.place}, ${paused || e.count === null ? e.state : f.withUnit(flow.rate, "events/s")}`, to: "/connectors" };
-    if (e.kind === "alert") return { ...flow, rate: null, icon: "bell", facts: `${e.state}${e.place ? `, notifies ${e.place}` : ""}`, to: alertPath(e.name) };
+    if (e.kind === "alert") return { ...flow, rate: null, icon: "bell", facts: `${e.state}${e.place ? `, notifies ${e.place}` : ""}`, to: alertPath(e.target) };
     return { ...flow, icon: "consumers", to: `/consumers/${encodeURIComponent(e.target)}` };
   }
   const stream = e.kind === "table" ? undefined : g.streams.get(e.target), view = g.views.get(e.target);
