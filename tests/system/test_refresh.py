@@ -6,7 +6,7 @@ import threading
 from archives import Vault, wait_for_state
 from harness import Server, wait_for
 from sharded import Sharded
-from targets import Receiver, becomes, settings
+from targets import PostgresTarget, Receiver, Redis, becomes, range_files, settings
 from test_apply import applies, definitions, refuses
 from test_delete import ANN, check_doctor, delete, files_with, wait_until_done
 from test_keys import Client, keys_variable
@@ -115,6 +115,29 @@ def test_refresh_is_erased_by_cascade():
         check_doctor(server)
 
 
+def test_refresh_that_races_a_cascade_brings_nothing_back():
+    # The query reads the clock and takes longer than its interval, so a run is always under way.
+    query = ("WITH RECURSIVE r(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM r WHERE i < 500000) "
+             "SELECT customer, now() AS moment, (SELECT max(i) FROM r) AS n FROM orders")
+    with Server() as server:
+        server.sql("CREATE STREAM orders (customer TEXT)")
+        server.sql(f"INSERT INTO orders VALUES ('{ANN}'), ('bob')")
+        create(server, "v", query)
+        first = server.sql("SELECT moment FROM v")
+        wait_for(lambda: server.sql("SELECT moment FROM v") != first, "a scheduled run", PATIENCE)
+        delete(server, f"DELETE FROM orders WHERE customer = '{ANN}' CASCADE")
+        moments = set()
+
+        def has_run_twice():
+            for customer, moment in server.sql("SELECT customer, moment FROM v"):
+                assert customer == "bob", customer
+                moments.add(moment)
+            return len(moments) > 1
+        wait_for(has_run_twice, "two more runs", PATIENCE)
+        wait_until_done(server)
+        assert files_with(server) == []
+
+
 def test_refresh_is_never_a_mix_while_leaders_die():
     # Each run gives all rows one new random number.
     query = "WITH one AS MATERIALIZED (SELECT random() % 1000000 AS n) SELECT g, n * events AS events FROM t, one"
@@ -181,6 +204,72 @@ def test_refresh_reaches_a_sink_whole_after_an_outage():
         hook.fails = False
         becomes(hook.counts, {3: 9}, "the last result")
         assert all(list(state.values()) == [9] for state in hook.states), hook.states
+
+
+# Each batch updates weir_sinks. For each of those updates, this notes what the table has at the commit.
+NOTE_COMMITS = """
+    CREATE TABLE commits (state text);
+    CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+        INSERT INTO commits SELECT concat_ws(' ', min(events), max(events), count(*)) FROM counts;
+        RETURN NULL;
+    END $$;
+    CREATE CONSTRAINT TRIGGER note AFTER UPDATE ON weir_sinks INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION note()"""
+REDIS_STATE = """
+    local all = {}
+    for i, key in ipairs(redis.call('KEYS', 'counts:*')) do all[i] = redis.call('HGET', key, 'events') end
+    table.sort(all)
+    return (all[1] or '') .. ' ' .. (all[#all] or '') .. ' ' .. #all"""
+
+
+def test_refresh_of_several_batches_is_one_transaction():
+    # Each result removes 500 rows, adds 500, and changes the others. The small budget makes batches small.
+    query = ("WITH RECURSIVE r(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM r WHERE i < 2500) "
+             "SELECT i + 500 * events AS g, events, hex(zeroblob(900)) AS padding FROM r, t")
+    with PostgresTarget() as pg, Redis() as redis, Server(env={
+            **settings(pg.folder, pg=pg.url, redis=redis.url, lake=f"file://{redis.folder}"),
+            "WEIR_LIMITS_MEMORY": "64MiB"}) as server:
+        def refresh(n):
+            server.sql(f"UPDATE t SET events = {n}")
+            server.sql("REFRESH MATERIALIZED VIEW v")
+
+        def arrives(n, rows=2500):
+            def is_in_redis():
+                state = redis.ask("EVAL", REDIS_STATE, "0").split()
+                assert state in (["0"], [state[0], state[0], "2500"]), state
+                return state[0] == str(n)
+            wait_for(is_in_redis, "the result in Redis", PATIENCE)
+            becomes(lambda: list(pg.counts().values()), [n] * rows, "the result in PostgreSQL")
+        server.sql(TABLE)
+        server.sql("INSERT INTO t VALUES (1, 1)")
+        create(server, "v", query, "1h PRIMARY KEY (g)")
+        for name in ("pg", "redis"):
+            server.sql(f"CREATE SINK to_{name} FROM v INTO {name}('counts')")
+        arrives(1)
+        pg.rows(NOTE_COMMITS)
+        refresh(2)
+        arrives(2)
+        assert pg.rows("SELECT count(*) > 1 FROM commits WHERE state = '2 2 2500'") == ["t"]
+
+        for name in ("pg", "redis"):
+            server.sql(f"PAUSE SINK to_{name}")
+        refresh(3)
+        server.kill()
+        server.start()
+        pg.rows("ALTER TABLE counts ADD CHECK (g <> 4000 OR events <> 3)")  # a dead letter does not split the rewrite
+        for name in ("pg", "redis"):
+            server.sql(f"RESUME SINK to_{name}")
+        arrives(3, rows=2499)
+
+        server.sql("CREATE SINK to_lake FROM v INTO lake('v') FORMAT ICEBERG EVERY 10ms")
+        refresh(4)
+        refresh(5)
+        arrives(5)
+        states = set(pg.rows("SELECT state FROM commits"))
+        assert states - {"1 1 2500", "4 4 2500"} == {"2 2 2500", "3 3 2499", "5 5 2500"}, states
+        becomes(lambda: sum(range_files(redis.folder + "/v").values()), 2500, "the result in Iceberg")
+        server.sql("DELETE FROM t WHERE g = 1 KEEP HISTORY")
+        server.sql("REFRESH MATERIALIZED VIEW v")
+        becomes(lambda: (pg.counts(), range_files(redis.folder + "/v")), ({}, {}), "an empty result")
 
 
 def test_refresh_in_a_pipeline():
@@ -259,6 +348,20 @@ def test_refresh_goes_on_after_an_undo():
         gives(server, "SELECT * FROM v", [[1]])
         server.sql("INSERT INTO t VALUES (2, 2)")
         gives(server, "SELECT * FROM v", [[3]])
+
+
+def test_refresh_follows_the_undo_of_a_delete():
+    with Vault() as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        for name, definition in (("t", TABLE), ("s", "CREATE STREAM s (g INTEGER, events INTEGER)")):
+            server.sql(definition)
+            server.sql(f"INSERT INTO {name} VALUES (1, 1), (2, 2)")
+            create(server, f"of_{name}", f"SELECT sum(events) AS n FROM {name}")
+            delete(server, f"DELETE FROM {name} WHERE g = 2 CASCADE")
+            gives(server, f"SELECT * FROM of_{name}", [[1]])
+            assert vault.undo(server, name)[1][name][0] == 1
+            gives(server, f"SELECT * FROM of_{name}", [[3]])
+            has_health(server, f"of_{name}", "current")
 
 
 def test_refresh_runs_in_the_shard_of_its_inputs():
