@@ -91,8 +91,10 @@ Translation Translator::run(const Change& change) {
 Scope Translator::scope_of(const syntax::Table& table, const Relation& relation) {
     kept_name_ = relation.name;
     Scope scope{.fields = fields_of(relation, syntax::quoted_name(relation.name))};
-    for (Field& field : scope.fields)
+    for (Field& field : scope.fields) {
         field.table = table.alias.value_or(relation.name);
+        field.relation = syntax::quoted_name(relation.name);
+    }
     return scope;
 }
 
