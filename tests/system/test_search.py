@@ -167,6 +167,13 @@ def test_search_knows_the_levels_and_fields_of_loggers_with_and_without_a_declar
                 assert [row[0] for row in rows] == ["error", "warn", "warn"], rows
 
 
+def test_search_declares_members_within_a_line_but_keeps_the_time_of_the_line():
+    text = "".join(f'2026-03-05 08:15:0{n} INFO got {{"timestamp":"2020-01-0{n}T00:00:00Z"}}\n' for n in (1, 2, 3))
+    with Server() as server:
+        said = server.cli("produce", "app", "--multiline", "--declare", input=text.encode()).stderr.decode()
+        assert "PAIR 'timestamp'" in said and "EVENT TIME time\n" in said, said
+
+
 def test_search_finds_keys_headers_and_plain_text_also_in_a_flow():
     with KafkaServer() as server, tempfile.NamedTemporaryFile("w") as records:
         records.write('order-17|{"n":1}\norder-18|ERROR no stock sku=a7\norder-19|\n')

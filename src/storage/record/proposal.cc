@@ -52,14 +52,15 @@ void choose_event_time(Proposal& proposal) {
     constexpr auto usual =
         std::to_array<std::string_view>({"timestamp", "event_time", "time", "ts", "datetime", "created_at", "date"});
     constexpr std::int64_t future_days_max = 36'500;  // of MAX FUTURE
-    std::tuple<bool, std::ptrdiff_t> best;
+    std::tuple<bool, bool, std::ptrdiff_t> best;
     for (std::size_t c = 0; c < proposal.columns.size(); ++c) {
         const ProposedColumn& column = proposal.columns[c];
         const std::string& type = column.choices[column.chosen].type;
         if (type != "TIMESTAMP" && type != "DATE") continue;
         if (column.values < proposal.rows && column.pattern.empty()) continue;
         if (column.future_days > future_days_max) continue;
-        const std::tuple rank{column.future_days > 0, std::ranges::find(usual, column.name) - usual.begin()};
+        const std::tuple rank{column.future_days > 0, !column.pair.empty(),
+                              std::ranges::find(usual, column.name) - usual.begin()};
         if (proposal.event_time && rank >= best) continue;
         best = rank;
         proposal.event_time = c;

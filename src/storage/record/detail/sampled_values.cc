@@ -316,8 +316,8 @@ void add_log_fields(const Sample& sample, const MemberValues& message, SampledVa
             "own, add the whole date to the log's layout");
     else if (layout.time.empty())
         proposal.notes.emplace_back(
-            "no time in a known layout begins these lines, so they get their time of arrival. If they have one, "
-            "declare a TIMESTAMP with a FORMAT and a MATCH as the EVENT TIME");
+            "no time in a known layout begins these lines, so without an EVENT TIME they get their time of arrival. "
+            "To read another layout, declare a TIMESTAMP with a FORMAT and a MATCH as the EVENT TIME");
     if (layout.is_rails)
         proposal.notes.emplace_back(
             "only the Started line of each request has a time, so the other lines get that time, or their time of "
