@@ -217,6 +217,7 @@ TOKENIZERS = {
     "storage/syntax/parser.cc": "parses queries and expressions",
     "engine/sql/parse.cc": "parses statements",
     "engine/sql/script.cc": "cuts scripts into statements",
+    "engine/sql/refresh.cc": "parses a refused view again, as one with REFRESH EVERY",
     "engine/sql/detail/parse_flow.cc": "parses WINDOW, whose text takes the place of its name",
     "engine/query/explain.cc": "parses EXPLAIN and DESCRIBE",
     "engine/query/short_reads.cc": "parses pages of views, without the cost of a tree",
@@ -261,6 +262,7 @@ def check_tokenizers():
 # The files that may search the text of an error, and whose text it is. SQLite's messages go into the table of
 # store/sqlite_reasons.cc.
 ERROR_TEXT_READERS = {
+    "service/statement/detail/refreshed_views.cc": "the last character of a refusal, to add a sentence",
     "app/cli/test/test_verdict.cc": "any error, for the part that a test file expects",
     "engine/query/explain.cc": "the column `detail` of SQLite's query plans",
     "engine/query/view_joins.cc": "the column `detail` of SQLite's query plans",

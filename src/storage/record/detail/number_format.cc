@@ -274,8 +274,8 @@ std::optional<std::string> formatted_number(NumberFormat format, std::string_vie
 
 // Excel translates their names, so the form decides. LibreOffice also writes Err:502.
 bool is_spreadsheet_error(std::string_view text) {
-    static const TextPattern error(R"(^(#[¡¿]?\p{Lu}[\p{Lu}/._0]{1,14}[!?]|#\p{Lu}/\p{Lu}|#NV|Err:5\d\d)$)");
-    return (text.starts_with('#') || text.starts_with('E')) && error.find(text).has_value();
+    static const TextPattern form(R"(^(#[¡¿]?\p{Lu}[\p{Lu}/._0]{1,14}[!?]|#\p{Lu}/\p{Lu}|#NV|Err:5\d\d)$)");
+    return (text.starts_with('#') || text.starts_with('E')) && form.find(text).has_value();
 }
 
 std::optional<std::string> from_accounting(std::string_view text) {
