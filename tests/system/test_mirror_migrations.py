@@ -156,17 +156,17 @@ def dropped_default(t):
 
 
 def later_partition(t):
-    begin(t, "CREATE TABLE a (id int PRIMARY KEY, n numeric(5, 2)) PARTITION BY RANGE (id);"
-             "CREATE TABLE a1 PARTITION OF a FOR VALUES FROM (0) TO (10); INSERT INTO a VALUES (1, 1)", "ON ERROR STOP")
+    begin(t, "CREATE TABLE a (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE b (id int PRIMARY KEY);"
+             "CREATE TABLE a1 PARTITION OF a FOR VALUES FROM (0) TO (10); INSERT INTO a VALUES (1)")
     table_is(t, "a", "running")
-    # NaN stops the source when the mirror has the column, and lacks the rows that are older.
+    # The rows of b delay the source, so the partition comes after the mirror's column and before its second row.
     t.pause()
-    t.there("INSERT INTO @.a VALUES (2, 'NaN'), (3, 1); ALTER TABLE @.a ADD fee int DEFAULT 5")
+    t.there("INSERT INTO @.b SELECT generate_series(1, 40000); INSERT INTO @.a VALUES (2);"
+            "ALTER TABLE @.a ADD fee int DEFAULT 5")
     t.here("RESUME SOURCE @")
-    becomes(lambda: "rejects a row" in str(t.source("*") + table_of(t, "a", "*")), True, "the refused row")
+    becomes(lambda: columns_of(t, "a"), ["id", "fee"], "the new column")
     t.there("CREATE TABLE @.a2 PARTITION OF @.a FOR VALUES FROM (10) TO (20)")
-    t.here("RESUME SOURCE @ ON ERROR CONTINUE")
-    agrees(t, "a", "id, fee")
+    agrees(t, "a")
 
 
 def test_mirror_migrations_give_a_default_only_to_the_rows_that_have_it():
