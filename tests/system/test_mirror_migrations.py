@@ -173,6 +173,28 @@ def test_mirror_migrations_give_a_default_only_to_the_rows_that_have_it():
     side_by_side(dropped_default, later_partition)
 
 
+def waiting_commit(t):
+    begin(t, "CREATE TABLE a (id int PRIMARY KEY, x int, y int); INSERT INTO a VALUES (1, 2, 3);"
+             "CREATE TABLE b (id int PRIMARY KEY)")
+    table_is(t, "a", "running")
+    table_is(t, "b", "running")
+    for statement in ("ALTER SYSTEM SET synchronous_commit = local",
+                      "ALTER SYSTEM SET synchronous_standby_names = absent", "SELECT pg_reload_conf()", "CHECKPOINT"):
+        t.there(statement)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        pool.submit(t.there, "SET synchronous_commit = on; ALTER TABLE @.a DROP x; INSERT INTO @.a VALUES (4, 5);"
+                             "INSERT INTO @.b VALUES (1)")
+        try:
+            becomes(lambda: t.here("SELECT id FROM @_b"), [[1]], "the commit that no session sees yet")
+        finally:
+            t.there("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
+    agrees(t, "a")
+
+
+def test_mirror_migrations_follow_a_drop_whose_commit_waits_for_a_standby():
+    side_by_side(waiting_commit)
+
+
 def sink_has(t, table, query):
     want = t.postgres.table(query.format(f"{t.name}.a"))
     becomes(lambda: t.postgres.table(query.format(f"{t.name}_{table}_out")), want, f"the sink of {table}")

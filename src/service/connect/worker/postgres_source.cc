@@ -293,7 +293,7 @@ class SlotReader {
             if (is_change)
                 TRY(source->take_change(message, arriving_));
             else if (message.kind == Kind::relation)
-                TRY(source->take_relation(message, listing_));
+                TRY(source->take_relation(message, arriving_.transaction, listing_));
             else if (message.kind != Kind::truncate)
                 source->move_position(message);
         }

@@ -6,9 +6,11 @@
 #include "connect/worker/comparison.h"
 #include "connect/worker/mirror_columns.h"
 #include "connect/worker/source_tables.h"
+#include "os/bell.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <set>
 #include <utility>
@@ -27,6 +29,16 @@ constexpr const char* missing_table_version = "none";  // for SourceTable::stopp
 bool is_idle(const SourceTable& table) {
     return table.target.empty() || table.state == MirrorState::stopped || table.state == MirrorState::skipped ||
            table.state == MirrorState::retired;
+}
+
+// A commit is sent a moment before other sessions see it, and much earlier if it waits for a standby.
+Result<bool> becomes_visible(target::PostgresReader& reader, std::uint32_t transaction) {
+    constexpr std::chrono::milliseconds pause_max{512};
+    for (std::chrono::milliseconds pause{1}; !TRY(reader.have_ended(std::to_string(transaction))); pause *= 2) {
+        if (pause > pause_max) return false;
+        os::Bell().wait_for(pause);
+    }
+    return true;
 }
 
 }  // namespace
@@ -462,7 +474,7 @@ void SlotSource::move_position(const WalMessage& message) {
 }
 
 // Other columns mean that a migration is newer than the last inspection, or that these changes are older.
-Status SlotSource::take_relation(const WalMessage& message, const Listing& listing) {
+Status SlotSource::take_relation(const WalMessage& message, std::uint32_t transaction, const Listing& listing) {
     const auto found = by_id_.find(message.tables[0]);
     if (found == by_id_.end()) return {};
     Table& table = *found->second;
@@ -472,6 +484,8 @@ Status SlotSource::take_relation(const WalMessage& message, const Listing& listi
     }
     table.mirror->forget_logged_columns();
     if (skips_transaction_ || table.mirror->has_columns(message.columns)) return {};
+    // An inspection that misses a DROP COLUMN takes these changes for older ones, and fills the wrong columns.
+    if (!TRY(becomes_visible(parts_.reader, transaction))) table.mirror->need_copy();
     SoughtTables sought{{target::table_pattern(table.at.state.target)}, {}};
     sought.add(table.at.state);
     const std::vector<ListedTable> listed = TRY(parts_.reader.list(sought.patterns, sought.ids));

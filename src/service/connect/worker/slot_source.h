@@ -68,7 +68,7 @@ class SlotSource {
 
     // Of a begin, a commit or a keep-alive.
     void move_position(const target::WalMessage& message);
-    Status take_relation(const target::WalMessage& message, const Listing& listing);
+    Status take_relation(const target::WalMessage& message, std::uint32_t transaction, const Listing& listing);
     Status take_change(const target::WalMessage& message, const Arriving& arriving);
 
     // Takes a step of each copy and verification. At most `turns` more may begin. Returns whether any got further.
