@@ -136,9 +136,8 @@ test("a log's errors become a stream, with an extracted field and a value from a
   await click("Create the stream");
   await page.waitForURL(/\/s\/shop_errors$/);
   await page.getByRole("option", { name: /order_id=A-240/ }).waitFor();
-  await page.getByRole("button", { name: /^Event time/ }).waitFor();
-  await node.send("shop", [line(250), line(251)]);
+  await node.send("shop", [{ ...line(250), time: undefined }, line(251)]);
   const made = async () => String((await node.sql("SELECT count(*), count(DISTINCT order_id), count(team), max(level) FROM shop_errors")).rows);
-  await until(async () => (await made()) === "26,26,9,error", "the stored errors, and the new one");
+  await until(async () => (await made()) === "26,26,9,error", "the stored errors, and the new one, which has no time");
   noFaults(page);
 });

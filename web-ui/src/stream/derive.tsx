@@ -97,7 +97,7 @@ export function Derive({ info, fields, close }: { info: StreamInfo; fields: Stre
       <fieldset>
         <legend>Fields</legend>
         <div class="checks">{offered.map((f) => <Check key={f.path} label={f.name} name={`keep ${f.name}`} isOn={shownOf(fields).includes(f)} />)}</div>
-        {optionalTime && <Check label={`Use ${optionalTime.name} as the event time. Events without it become dead letters.`} name="timed" isOn />}
+        {optionalTime && <Check label={`Use ${optionalTime.name} as the event time instead of the arrival. Events without it then become dead letters.`} name="timed" />}
         {extractions.value.map((n) => (
           <div class="extraction" key={n}>
             <Field label="New field" name={`as ${n}`} />
