@@ -90,3 +90,15 @@ test("derived streams and tables are listed with the views, and lead to their ro
   assert.deepEqual(await page.getByRole("columnheader").allTextContents(), ["sku (key)", "kind"]);
   await page.context().close();
 });
+
+test("New view creates a view without SQL", async () => {
+  const page = await tab(`${node.url}/views`);
+  await page.getByRole("button", { name: "New view" }).click();
+  await page.getByLabel("Stream", { exact: true }).selectOption("access");
+  await page.getByLabel("Split by").selectOption("status");
+  await page.getByText(/FROM TUMBLE\(access, 1m\)\s+GROUP BY window_start, status/).waitFor();
+  await accessible(page);
+  await page.getByRole("button", { name: "Create view" }).click();
+  await page.getByRole("heading", { name: "access_by_status", level: 1 }).waitFor();
+  await page.context().close();
+});

@@ -39,8 +39,9 @@ export function chartSql(stream: string, where: string, time: string, spanMs: nu
   return `SELECT bucket(${time}, '${bucket}'${zone && zone !== "UTC" && sizeMs >= 36e5 ? `, ${literal(zone)}` : ""}) AS time, ${by ? `${fieldItem(by)}, ` : ""}${measureItem(measure)}${from}\nGROUP BY ${by ? "1, 2" : "1"} ORDER BY 1`;
 }
 
-export const viewName = (stream: string, by: Field) => `${stream}_by_${columnName(by.name)}`.slice(0, 240);
-export function viewSql(name: string, stream: string, window: string, where: string, by: Field, measure: Measure, zone = "UTC"): string {
-  const items = ["window_start", fieldItem(by), measureItem(events), ...(measure.of ? [measureItem(measure)] : [])];
-  return `CREATE MATERIALIZED VIEW ${ident(name)} AS\nSELECT ${items.join(", ")}\nFROM TUMBLE(${ident(stream)}, ${window})${window === "1d" && zone !== "UTC" ? ` ZONE ${literal(zone)}` : ""}${where.replace(" WHERE", "\nWHERE")}\nGROUP BY window_start, ${by.isDeclared ? by.sql : ident(columnName(by.name))}`;
+export const windowSizes = ["10s", "1m", "10m", "1h", "1d"];
+export const viewName = (stream: string, by: Field | undefined) => `${stream}_${by ? `by_${columnName(by.name)}` : "totals"}`.slice(0, 240);
+export function viewSql(name: string, stream: string, window: string, where: string, by: Field | undefined, measure: Measure, zone = "UTC"): string {
+  const items = ["window_start", ...(by ? [fieldItem(by)] : []), measureItem(events), ...(measure.of ? [measureItem(measure)] : [])];
+  return `CREATE MATERIALIZED VIEW ${ident(name)} AS\nSELECT ${items.join(", ")}\nFROM TUMBLE(${ident(stream)}, ${window})${window === "1d" && zone !== "UTC" ? ` ZONE ${literal(zone)}` : ""}${where.replace(" WHERE", "\nWHERE")}\nGROUP BY window_start${by ? `, ${by.isDeclared ? by.sql : ident(columnName(by.name))}` : ""}`;
 }

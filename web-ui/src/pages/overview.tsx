@@ -27,6 +27,7 @@ export default function Overview() {
   const streams = useResource(loadStreams, everyMs);
   const begin = useFirstRun(streams.data.value);
   if (begin) return begin;
+  const [busiest] = [...(streams.data.value ?? [])].sort(busiestFirst);
   return (
     <>
       <div class="page-head">
@@ -34,6 +35,7 @@ export default function Overview() {
         <span class="spring" />
         <SpanChoice />
         <CopyAs forms={() => ({ curl: curlOf(historyPath(spanNow(), shownSeries)), cli: cliOf("status"), sql: counted })} />
+        {busiest && <Link to={streamPath(busiest.name)} class="button primary" title="Open the busiest stream">Explore</Link>}
       </div>
       <Shown of={streams} what="The list of streams">{(list) => <Body list={list} />}</Shown>
     </>

@@ -6,8 +6,11 @@ import { type Edge, edgesFrom, inOrder, loadEdges, statement, Tree, trouble, use
 import { useResource } from "../server/api.ts";
 import { usePresent } from "../server/history.ts";
 import { type Lagging, loadLags } from "../server/lag.ts";
+import { may } from "../server/me.ts";
 import { loadStreams, type StreamRow } from "../server/streams.ts";
+import { Later } from "../stream/later.tsx";
 import { CopyAs, formsOf } from "../ui/copy.tsx";
+import { Opener } from "../ui/form.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { useSteady } from "../ui/steady.ts";
 import { Says } from "../ui/values.tsx";
@@ -29,6 +32,7 @@ export default function Pipeline() {
         <span class="spring" />
         <input type="search" placeholder="Filter by name" aria-label="Filter by name" value={query.value.get("q") ?? ""} onInput={(e) => setQuery({ q: e.currentTarget.value })} />
         <CopyAs forms={() => formsOf(statement)} />
+        {may("admin") && !!all.data.value?.streams.length && <Opener label="New view" class="primary">{(close) => <Later>{({ NewView }) => <NewView close={close} />}</Later>}</Opener>}
       </div>
       <Shown of={all} what="The pipeline">{(seen) => <Picture {...seen} />}</Shown>
     </>

@@ -3,9 +3,12 @@ import { useRef } from "preact/hooks";
 import * as f from "../base/format.ts";
 import { Link, sqlPath, streamPath, viewPath } from "../base/router.tsx";
 import { ident, rows, useResource } from "../server/api.ts";
+import { may } from "../server/me.ts";
 import { everyMs, loadStreams } from "../server/streams.ts";
 import { about, countOpen, hasFixedWindows, kindOf, limitShare, loadViews, openCount, serverNow, standing, type ViewInfo } from "../server/views.ts";
+import { Later } from "../stream/later.tsx";
 import { cliOf, Copy, CopyAs, curlOf } from "../ui/copy.tsx";
+import { Opener } from "../ui/form.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { useSteady } from "../ui/steady.ts";
 import { Count, Name, Says, Status, Time } from "../ui/values.tsx";
@@ -37,6 +40,8 @@ async function look(abort: AbortSignal): Promise<Looked[]> {
   });
 }
 
+const Create = () => (may("admin") ? <Opener label="New view" class="primary">{(close) => <Later>{({ NewView }) => <NewView close={close} />}</Later>}</Opener> : null);
+
 export default function Views() {
   const views = useResource(look, 3_000);
   return (
@@ -45,6 +50,7 @@ export default function Views() {
         <h1>Views</h1>
         <span class="spring" />
         <CopyAs forms={() => ({ curl: curlOf("/v1/views"), cli: cliOf('sql "SHOW VIEWS"'), sql: "SELECT * FROM sys.views" })} />
+        {!!views.data.value?.length && <Create />}
       </div>
       <Shown of={views} what="The list of views">{(list) => (list.length === 0 ? <None /> : <List list={list} />)}</Shown>
     </>
@@ -134,7 +140,7 @@ function None() {
         <pre>{statement}</pre>
         <Copy text={statement} />
       </div>
-      {stream && <Link to={sqlPath(statement)} class="button primary">Open in SQL</Link>}
+      {stream && <div class="row"><Create /><Link to={sqlPath(statement)} class="button">Open in SQL</Link></div>}
     </Empty>
   );
 }

@@ -8,6 +8,7 @@ export { NewStream } from "./create.tsx";
 export { Derive } from "./derive.tsx";
 export { Download } from "./download.tsx";
 export { Erase } from "./erase.tsx";
+export { NewView } from "./new-view.tsx";
 export { Patterns } from "./patterns.tsx";
 export { CountBy, Declare } from "./proposal.tsx";
 export { SavedSearches, SaveSearch } from "./saved.tsx";

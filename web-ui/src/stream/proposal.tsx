@@ -4,7 +4,7 @@ import { full } from "../base/format.ts";
 import { go, viewPath } from "../base/router.tsx";
 import type { Field } from "../events/fields.ts";
 import { filterOf, whereOf } from "../events/scope.ts";
-import { type Measure, viewName, viewSql } from "../events/statements.ts";
+import { type Measure, viewName, viewSql, windowSizes } from "../events/statements.ts";
 import { ident, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { Field as TextField, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
@@ -22,7 +22,7 @@ export function CountBy({ stream, fields, hasDays, by, measure, onClose }: { str
       <p>A view counts the stored events, and stays up to date as new ones arrive.</p>
       <div class="fields">
         <TextField label="Name" name="name" value={viewName(stream, by)} />
-        <Select label="Window" name="window" value={hasDays ? "1d" : "1m"} of={["10s", "1m", "10m", "1h", "1d"]} />
+        <Select label="Window" name="window" value={hasDays ? "1d" : "1m"} of={windowSizes} />
       </div>
     </SqlDialog>
   );
