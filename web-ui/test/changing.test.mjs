@@ -163,6 +163,11 @@ test("an alert on a view has a chart, leads to the events of its stream, and ope
   await shot(page, "alert-view");
   await click("Show all events");
   assert.deepEqual(new URL(page.url()).searchParams.getAll("where"), ["host = 'b'"]);
+
+  await node.sql("CREATE ALERT slow_c AS SELECT count(*) FROM slowest WHERE host = 'c' AND ms > 1 AND window_start > ago('1h') HAVING count(*) > 9 EVERY 10s");
+  await visit(page, "/alerts/slow_c");
+  await click("Show all events");
+  assert.deepEqual(new URL(page.url()).searchParams.getAll("where"), ["host = 'c'"]);
   noFaults(page);
 });
 

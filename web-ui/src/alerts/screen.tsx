@@ -9,7 +9,8 @@ import { eventTimeSql, whereOf } from "../events/scope.ts";
 import { answerTo, ident, Problem, quote, rows, sql, useResource } from "../server/api.ts";
 import { loadViews, serverNow } from "../server/views.ts";
 import { validForm } from "../sql/form.ts";
-import { isCountOrSum, unquoted } from "../sql/outline.ts";
+import { tokens } from "../sql/lex.ts";
+import { clauseOf, isCountOrSum, unquoted } from "../sql/outline.ts";
 import { Chart, type Line } from "../ui/chart.tsx";
 import { withMissingTimes } from "../ui/lines.ts";
 import { Empty, Shown } from "../ui/states.tsx";
@@ -17,11 +18,12 @@ import { Says, Status, Time, Wide } from "../ui/values.tsx";
 import { AlertActions } from "./actions.tsx";
 import { type Alert, alertPath, type Firing, tones } from "./model.ts";
 import { weekMs } from "./sentence.ts";
-import { between, causesOf, groupConditions, pastOf, type Watched, watchedBy } from "./watched.ts";
+import { between, causesOf, pastOf, type Watched, watchedBy } from "./watched.ts";
 
 const ranges = ["15m", "1h", "6h", "1d", "7d", "30d"];
 const firingsShown = 50, eventsShown = 10;
 const clockErrorMs = 2000; // the page knows the server's clock only roughly
+const namesIn = (text: string) => tokens(text).filter((t) => t.kind === "word" || t.kind === "name").map((t) => unquoted(t.text).toLowerCase());
 const Second = ({ at }: { at: number }) => <Time at={Math.floor(at / 1000) * 1000} short />;
 
 export function AlertScreen({ name }: { name: string }) {
@@ -116,21 +118,28 @@ function Past({ of: w, object, spanMs, firings, measure }: { of: Watched; object
   );
 }
 
-// A view's rows lead to the events of its stream at that time, with those conditions that the stream can answer.
-async function pathOfCauses(w: Watched, object: string | null, from: number, to: number, signal: AbortSignal) {
+// The stream behind an alert, and which of its events count. Of a view's conditions, the stream can answer those on
+// the columns that the view groups it by.
+async function eventsBehind(w: Watched, object: string | null, signal: AbortSignal) {
   const view = (await loadViews(signal)).find((v) => ident(v.name) === w.source && v.kind !== "stream");
   const info = await streamInfo(view?.stream ?? unquoted(w.source));
-  if (!view) return eventsPath(info, causesOf(w, object), [[w.time, from, to]]);
-  return eventsPath(info, groupConditions(w.groups, object).filter((_, i) => info.columns.some((c) => ident(c.name) === w.groups[i])), [[eventTimeSql(info), from, to]]);
+  if (!view) return { info, conditions: causesOf(w, object), time: w.time };
+  const columns = await rows<{ column: string; definition: string | null }>(`SELECT "column", definition FROM sys.columns WHERE "table" = ${quote(view.name)} ORDER BY position`, { signal });
+  const groups = namesIn(clauseOf(columns[0]?.definition ?? "", "group by"));
+  const isShared = (name: string) => (groups.includes(name) || namesIn(w.groups.join()).includes(name)) && info.columns.some((c) => c.name.toLowerCase() === name);
+  const viewOnly = [view.name, ...columns.map((c) => c.column)].map((name) => name.toLowerCase()).filter((name) => !isShared(name));
+  return { info, conditions: causesOf(w, object).filter((c) => !namesIn(c).some((name) => viewOnly.includes(name))), time: eventTimeSql(info) };
 }
 
 function Causes({ of: w, object, firing }: { of: Watched; object: string | null; firing: Firing | undefined }) {
   const found = useResource(async (signal) => {
     // A view's window is judged once it has ended.
     const to = firing?.to ?? Math.round(serverNow()) + clockErrorMs, from = (firing?.from ?? to) - w.windowMs * (w.isPerRow ? 2 : 1);
-    const statement = `SELECT * FROM ${w.source}${whereOf([between(w.time, from, to), ...causesOf(w, object)])} ORDER BY ${w.time} DESC${w.time === "_append_time" ? ", _offset DESC" : ""}`;
-    const path = w.source.startsWith("(") ? undefined : await pathOfCauses(w, object, from, to, signal).catch((e: unknown) => (e instanceof Problem && e.status === 404 ? undefined : Promise.reject(e)));
-    return { from, to, path: path ?? sqlPath(statement), answer: answerIn(await answerTo(`${statement} LIMIT ${eventsShown}`, { signal })) };
+    const behind = w.source.startsWith("(") ? undefined : await eventsBehind(w, object, signal).catch((e: unknown) => (e instanceof Problem && e.status === 404 ? undefined : Promise.reject(e)));
+    // The events of one request arrive at the same time.
+    const order = w.time === "_append_time" && behind ? [w.time, eventTimeSql(behind.info), "_offset"] : [w.time];
+    const statement = `SELECT * FROM ${w.source}${whereOf([between(w.time, from, to), ...causesOf(w, object)])} ORDER BY ${[...new Set(order)].join(" DESC, ")} DESC`;
+    return { from, to, path: behind ? eventsPath(behind.info, behind.conditions, [[behind.time, from, to]]) : sqlPath(statement), answer: answerIn(await answerTo(`${statement} LIMIT ${eventsShown}`, { signal })) };
   }, firing?.to ? 0 : 15_000);
   const now = found.data.value, title = `${w.isPerRow ? "Rows" : "Events"} behind it`;
   return (

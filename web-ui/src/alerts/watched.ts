@@ -56,7 +56,7 @@ export function watchedBy(clauses: Clauses): Watched | undefined {
 }
 
 // The conditions for an object of sys.alerts: its values have ", " between them, and ambiguous text has double quotes.
-export function groupConditions(groups: string[], object: string | null): string[] {
+function groupConditions(groups: string[], object: string | null): string[] {
   return [...(object ?? "").matchAll(/("(?:[^"\\]|\\.)*"|.+?)(?:, |$)/g)].slice(0, groups.length).map(([, token = ""], i) =>
     token === "NULL" ? `${groups[i]} IS NULL`
     : /^(true|false)$/.test(token) ? `CAST(${groups[i]} AS TEXT) IN ('${token}', '${Number(token === "true")}')`
