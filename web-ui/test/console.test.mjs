@@ -31,6 +31,8 @@ test("a Kafka record is found by its key, and shows its headers; a tombstone sho
   produce('order-17|{"total":12}\n', "source=<b>till</b>", "trace=7f3a");
   const { page, box, click, beginsWith } = await open(t, "/s/orders");
   await beginsWith(".s", ["order-17", "order-18", "order-170"]);
+  produce(Buffer.from('\xff\xfe|{"total":1}\n', "latin1"));
+  await beginsWith(".s", ["//4="]);
   await click("other fields");
   await page.getByRole("checkbox", { name: /header\.source/ }).check();
   await page.keyboard.press("Escape");

@@ -38,7 +38,9 @@ function sortedSql(parts: Part[], items: string, { sql, isDescending }: Sort, sk
   return `${unionOf(parts, first)} ${order} LIMIT ${pageEvents} OFFSET ${skipped}`;
 }
 
-const itemsOf = (fields: Field[]) => fields.map((f, i) => `, ${f.type === "TEXT" && !f.isLevel ? `substr(${f.sql}, 1, ${charsMost})` : f.sql} AS _value${i}`).join("");
+// A TEXT column is NULL for a binary key, which the list shows in base64.
+const textSql = (f: Field) => `substr(${f.source === "key" ? `coalesce(${f.sql}, _key)` : f.sql}, 1, ${charsMost})`;
+const itemsOf = (fields: Field[]) => fields.map((f, i) => `, ${f.type === "TEXT" && !f.isLevel ? textSql(f) : f.sql} AS _value${i}`).join("");
 const valuesOf = (fields: Field[], values: string[]) => new Map(fields.map((f, i) => [f.sql, values[i] ?? "null"]));
 
 // `before`: the number of events in the earlier pages, and the last of them.
