@@ -17,6 +17,10 @@ test("every setting with its value and where it came from, in every look", async
   const { rows } = await node.sql("SELECT count(*), sum(origin <> 'default') FROM sys.config");
   assert.equal(await page.locator(".settings tr[id]").count(), rows[0][0]);
   await page.getByText(`${rows[0][1]} of ${rows[0][0]} settings are not at their default`).waitFor();
+  await page.getByLabel("Find a setting").fill("HTTP.listen");
+  await row(page, "node.id").waitFor({ state: "detached" });
+  await row(page, "http.listen").waitFor();
+  await page.getByLabel("Find a setting").fill("");
   await page.getByRole("checkbox", { name: "Only those" }).check();
   assert.equal(await page.locator(".settings tr[id]").count(), rows[0][1]);
   assert.equal(new URL(page.url()).search, "?changed=1");

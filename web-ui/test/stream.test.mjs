@@ -25,7 +25,7 @@ test("the tabs of a stream, in every theme and size", async () => {
   });
   await everyLook(`${url}/settings`, "settings", async (page) => {
     await page.getByText("CREATE STREAM").first().waitFor();
-    assert.equal(await page.locator(".facts div", { hasText: "Created by its first event" }).innerText(), "Created by its first event\nno schema was declared\nno");
+    assert.equal(await page.locator(".facts div", { hasText: "Created by its first event" }).innerText(), "Created by its first event\ninstead of by CREATE STREAM\nno");
   });
   await everyLook(`${url}/send`, "send", (page) => page.getByRole("button", { name: /Dry run/ }).waitFor());
   await everyLook(`${node.url}/s/nothing`, "no-stream", (page) => page.getByRole("heading", { name: "Not there" }).waitFor(), { expectErrors: true });

@@ -161,9 +161,9 @@ function OneGroup({ name }: { name: string }) {
       <div class="page-head">
         <h1>{name}</h1>
         <span class="spring" />
-        {may("write") && <button type="button" class="button primary" onClick={() => (dialog.value = "reset")}>Reset offsets</button>}
-        {may("write") && <button type="button" class="button quiet" onClick={() => (dialog.value = "delete")}>Delete</button>}
         <CopyAs forms={() => ({ curl: curlOf(apiPath(name)), cli: cliOf(`group info ${shell(name)}`), sql })} />
+        {may("write") && <button type="button" class="button quiet" onClick={() => (dialog.value = "delete")}>Delete</button>}
+        {may("write") && <button type="button" class="button primary" onClick={() => (dialog.value = "reset")}>Reset offsets</button>}
       </div>
       <Shown of={group} what="The group">{(g) => <GroupDetails group={g} />}</Shown>
       {dialog.value === "reset" && (

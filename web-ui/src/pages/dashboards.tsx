@@ -41,8 +41,8 @@ function All() {
       <div class="page-head">
         <h1>Dashboards</h1>
         <span class="spring" />
-        {may("save") && <button type="button" class="button small primary" onClick={() => (creating.value = true)}><Icon name="plus" /> New dashboard</button>}
         <CopyAs forms={() => ({ curl: curlOf("/v1/dashboards"), cli: cliOf("dashboard ls"), sql: "SELECT * FROM sys.dashboards" })} />
+        {may("save") && <button type="button" class="button primary" onClick={() => (creating.value = true)}>New dashboard</button>}
       </div>
       <Shown of={list} what="The list of dashboards">
         {(all) => all.length === 0 ? <Empty title="There is no dashboard yet" icon="dashboard"><Sources /></Empty> : (
@@ -168,10 +168,10 @@ function One({ name, link }: { name: string; link: string | null }) {
           </>
         ) : (
           <>
-            {may("save") && <button key="mode" type="button" class="button small primary" onClick={() => draft.push(stored)}>Edit</button>}
             {may("operate") && button("share", "Share")}
             <Link to={onWall} class="button small"><Icon name="wall" /> Wall mode</Link>
             <CopyAs forms={() => ({ curl: curlOf(dashboardApi(name)), cli: cliOf(`dashboard export ${shell(name)}`) })} />
+            {may("save") && <button key="mode" type="button" class="button small primary" onClick={() => draft.push(stored)}>Edit</button>}
           </>
         )}
       </div>

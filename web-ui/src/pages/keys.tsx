@@ -35,8 +35,8 @@ export default function Keys() {
       <div class="page-head">
         <h1>Keys</h1>
         <span class="spring" />
-        {!!list.data.value?.length && <button type="button" class="button primary" onClick={() => (adding.value = true)}>New key</button>}
         <CopyAs forms={() => ({ curl: curlOf(`/v1/sql?query=${encodeURIComponent(listing)}`), cli: cliOf("key ls"), sql: listing })} />
+        {!!list.data.value?.length && <button type="button" class="button primary" onClick={() => (adding.value = true)}>New key</button>}
       </div>
       <Shown of={list} what="The list of keys">
         {(all) => all.length === 0 ? (

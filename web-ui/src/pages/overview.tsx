@@ -110,7 +110,7 @@ function Health({ list, faults, history, isLimited }: { list: StreamRow[]; fault
   }
   const streams = list.length === 1 ? "one stream" : `${f.count(list.length)} streams`;
   const flow = isLimited ? `This key can see ${streams}.`
-    : received > 0 ? `In the last ${time}, ${streams} received ${received < knownS ? "less than 1" : f.count(received / knownS)} events/s.`
+    : received > 0 ? `In the last ${time}, ${streams} received ${received < knownS ? "less than 1 event" : `${f.count(received / knownS)} events`}/s.`
     : list.every(isSilent) ? `No events in the last 5 minutes. There ${list.length === 1 ? "is" : "are"} ${streams}.`
     : `There ${list.length === 1 ? "is" : "are"} ${streams}.`;
   return <Says tone={tone} head={head}>{nodes && <>{cluster.value?.outlook} <Link to="/cluster">Show the cluster</Link>. </>}{flow}</Says>;
@@ -150,7 +150,7 @@ function Path({ list, history, views, isLimited }: { list: StreamRow[]; history:
   const p50 = latest("ingest_seconds_p50"), waiting = now("apply_lag_entries", history);
   return (
     <ol class="path" aria-label="The path of an event">
-      <Stage name="Ingest rate" value={f.withUnit(rate, "events/s")} values={isLimited ? measured : rates} note={known.length > 1 ? `usually ${usual[0]} to ${usual[1]}` : "all streams together"} to="/streams" />
+      <Stage name="Ingest rate" value={f.withUnit(rate, "events/s")} values={isLimited ? measured : rates} note={known.length > 1 ? `usually ${[...new Set(usual)].join(" to ")}` : "all streams together"} to="/streams" />
       {!isLimited && (
         <>
           <Stage name="Ingest latency" value={f.seconds(p50)} values={valuesOf(history, "ingest_seconds_p50")} note={p50 === null ? "no requests to this node" : `median; p99 ${f.seconds(latest("ingest_seconds_p99"))}`} to="/boards" />

@@ -90,7 +90,7 @@ function Table({ name, queries, cancel }: { name: string; queries: Logged[]; can
   const hasSpilled = queries.some((q) => q.spilled_bytes);
   return (
     <Wide name={name}>
-      <table class="table query-log">
+      <table class="table cards query-log">
         <thead>
           <tr>
             <th>Id</th>
@@ -106,16 +106,16 @@ function Table({ name, queries, cancel }: { name: string; queries: Logged[]; can
         <tbody>
           {queries.map((q) => (
             <tr key={q.id}>
-              <td class="num">{q.id}</td>
+              <td class="num" data-name="id">{q.id}</td>
               <td>
                 {cancel
                   ? <button type="button" class="button small" aria-label={`Cancel query ${q.id}`} onClick={() => void cancel(q.id)}>Cancel</button>
                   : <Status tone={tones[q.state] ?? "err"}>{q.state.replace("_", " ")}</Status>}
               </td>
-              <td class="right num">{q.elapsed_ms === 0 ? "< 1 ms" : f.seconds(q.elapsed_ms / 1000)}</td>
-              <td class="right"><Count of={q.rows} /></td>
-              {hasSpilled && <td class="right num">{q.spilled_bytes ? f.bytes(q.spilled_bytes) : "–"}</td>}
-              <td class="query-log-text">
+              <td class="right num" data-name="time">{q.elapsed_ms === 0 ? "< 1 ms" : f.seconds(q.elapsed_ms / 1000)}</td>
+              <td class="right" data-name="rows"><Count of={q.rows} /></td>
+              {hasSpilled && <td class="right num" data-name="spilled">{q.spilled_bytes ? f.bytes(q.spilled_bytes) : "–"}</td>}
+              <td class="whole query-log-text">
                 <code title={q.sql}>{q.sql}</code>
                 {q.error && <span class="dim">{q.error}</span>}
               </td>

@@ -51,17 +51,19 @@ export default function Settings() {
 function Server({ all }: { all: Setting[] }) {
   const changedOnly = query.value.get("changed") === "1";
   const changed = all.filter((s) => s.origin !== "default");
-  const shown = changedOnly ? changed : all;
+  const wanted = query.value.get("q") ?? "";
+  const shown = (changedOnly ? changed : all).filter((s) => `${s.key} ${s.about ?? ""}`.toLowerCase().includes(wanted.trim().toLowerCase()));
   const groups = [...new Set(shown.map((s) => (s.key.includes(".") ? s.key.slice(0, s.key.indexOf(".")) : "")))];
   return (
     <section class="panel">
       <div class="panel-head">
         <h2>The server</h2>
         <span class="dim">{changed.length} of {all.length} settings {changed.length === 1 ? "is" : "are"} not at their default</span>
-        <span class="spring" />
         <label class="check"><input type="checkbox" checked={changedOnly} onChange={(e) => setQuery({ changed: e.currentTarget.checked ? "1" : undefined })} /> Only those</label>
+        <span class="spring" />
+        <input type="search" placeholder="Find a setting" aria-label="Find a setting" value={wanted} onInput={(e) => setQuery({ q: e.currentTarget.value })} />
       </div>
-      {shown.length === 0 ? (
+      {shown.length === 0 && wanted ? <p class="dim pad">No setting matches.</p> : shown.length === 0 ? (
         <Empty title="Every setting is at its default" icon="ok"><p>A flag wins over a variable, a variable over the file, the file over the default.</p></Empty>
       ) : (
         <table class="table settings cards">

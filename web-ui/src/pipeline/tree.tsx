@@ -10,7 +10,6 @@ import { type Lagging, slowness } from "../server/lag.ts";
 import { busiestFirst, isSilent, rateOf, type StreamRow } from "../server/streams.ts";
 import { type Health, healthWord } from "../ui/health.tsx";
 import { Icon, type IconName } from "../ui/icons.tsx";
-import { Name } from "../ui/values.tsx";
 
 // `count` only grows, so it gives a rate. Connectors, groups and alerts have names of their own, and are leaves of the tree:
 // a source is filed under each stream or table that it fills.
@@ -132,7 +131,7 @@ function boxOf(g: Graph, e: Edge): Box {
 function Card({ e, box: { icon, kind, facts, to }, why }: { e: Edge; box: Box; why: string | undefined }) {
   const inner = (
     <>
-      <b><Icon name={why ? "warn" : icon} /> <Name of={e.target} /></b>
+      <b><Icon name={why ? "warn" : icon} /> <span>{e.target.split(/(?<=_)/).flatMap((part, i) => [part, <wbr key={i} />])}</span></b>
       <small>{[kind, why ?? facts, !why && e.health].filter(Boolean).join(" · ")}</small>
     </>
   );

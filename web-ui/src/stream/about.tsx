@@ -50,8 +50,8 @@ export function Schema({ info, declare, reload }: { info: StreamInfo; declare: C
                   <td class="mono">{c.name}</td>
                   <td>{c.declared ?? c.type}{c.format && <span class="dim mono"> {c.format}</span>}</td>
                   <td class="mono whole" data-name="from">{[c.path, ...(c.further_paths ?? [])].join(" or ")}</td>
-                  <td class="mono whole" data-name="rule">{[c.not_null && "NOT NULL", c.check && `CHECK (${c.check})`, c.default !== undefined && `DEFAULT ${c.default}`].filter(Boolean).join(" ") || <span class="dim">–</span>}</td>
-                  <td class="whole" data-name="dead letters">{of(c.name).length === 0 ? <span class="dim">none</span> : of(c.name).map((x) => <FaultLine key={x.reason} fault={x} info={info} />)}</td>
+                  <td class="mono whole" data-name="rule">{[c.not_null && "NOT NULL", c.check && `CHECK (${c.check})`, c.default !== undefined && `DEFAULT ${c.default}`].filter(Boolean).join(" ") || <span class="dim nothing">–</span>}</td>
+                  <td class="whole" data-name="dead letters">{of(c.name).length === 0 ? <span class="dim nothing">none</span> : of(c.name).map((x) => <FaultLine key={x.reason} fault={x} info={info} />)}</td>
                   {mayAlter(info) && <td class="right"><Opener label="Edit" name={`Edit ${c.name}`}>{(close) => <ColumnDialog info={info} column={c} done={reload} close={close} />}</Opener></td>}
                 </tr>
               ))}
@@ -102,7 +102,7 @@ const words: Record<string, [string, string]> = {
   cleanup_policy: ["Cleanup policy", "compact keeps only the newest event of each key"],
   masks: ["Masks", "these values are replaced before an event is stored"],
   schema: ["Schema", "the registry's subject that events must satisfy"],
-  undeclared: ["Created by its first event", "no schema was declared"],
+  undeclared: ["Created by its first event", "instead of by CREATE STREAM"],
   derived: ["Derived", "its events come from a SELECT"],
   table: ["Table", "its events are the changes of the rows"],
 };
