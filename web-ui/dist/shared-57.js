@@ -1,0 +1,1 @@
+import{a as r}from"./shared-28.js";import{a,b as t}from"./shared-47.js";import{A as p,y as o}from"./shared-1.js";import{c as n}from"./shared-2.js";var s=Object.keys(r),i=()=>s.find(e=>e===o.value.get("span"))??"1h",h=()=>n(t,{name:"Time range",keys:"t",of:a(s),now:i(),set:e=>p({span:e==="1h"?void 0:e})});export{i as a,h as b};
