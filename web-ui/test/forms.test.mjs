@@ -58,7 +58,7 @@ test("a spreadsheet with dates and money becomes a chart of sums", async () => {
   assert.doesNotMatch(new URL(page.url()).searchParams.get("q"), /ago\(/);
   await click("Add to dashboard");
   await click("Add");
-  await page.locator(".board-tile[data-state=fresh]").getByRole("img", { name: /North/ }).waitFor();
+  await page.locator(".board-tile[data-state=quiet]").getByRole("img", { name: /North/ }).waitFor();
   assert.deepEqual(await rows("SELECT sum(amount), max(sold_on), min(shop_s_b_id_b) FROM sales_2025"), [[204_006, "2025-12-02", "000"]]);
   assert.equal((await settings("sales_2025")).retain, "FOREVER");
   await end();

@@ -169,7 +169,7 @@ test("names as long as they may be fit into every window", async () => {
 test("the theme follows the system until it is chosen, and the choice stays", async () => {
   const page = await tab(`${node.url}/`, { theme: "dark" });
   const dark = () => page.evaluate(() => getComputedStyle(document.documentElement).backgroundColor);
-  assert.equal(await dark(), "rgb(14, 17, 22)");
+  assert.equal(await dark(), "rgb(11, 17, 28)");
   await page.getByRole("button", { name: "Theme: auto; switch" }).click();
   assert.equal(await dark(), "rgb(255, 255, 255)");
   await page.reload();

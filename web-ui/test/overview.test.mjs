@@ -116,7 +116,7 @@ test("a follower shows the cluster's rate, and links to the other nodes when it 
   const page = await tab(`${follower.url}/?span=5m`, { expectErrors: true });
   await until(async () => {
     await nodes[leader].send("s", [{}]);
-    return (await page.getByText(/one stream received .* events\/s/).count()) > 0;
+    return (await page.getByText(/one stream received .* events?\/s/).count()) > 0;
   }, "the rate of events that the leader received");
   await follower.stop();
   assert.equal(await page.getByRole("alert").getByRole("link", { name: leader }).getAttribute("href"), `${nodes[leader].url}/?span=5m`);

@@ -61,7 +61,7 @@ test("sources are drawn before their stream, and alerts after what they read, ea
     const own = a.closest("li"), other = a.closest(".flow-sources") ? own : own.parentElement.closest("li");
     return `${a.title} ${other?.querySelector(":scope > .flow-step a").title ?? "-"} ${a.pathname}${a.closest(".slow > .flow-step") ? " !" : ""}`;
   }));
-  assert.deepEqual(drawn.sort(), ["any_order totals /alerts/any_order !", "archive imports /connectors", "drops imports /connectors !", "imports - /s/imports", "orders - /s/orders", "rejected orders /alerts", "totals orders /v/totals"]);
+  assert.deepEqual(drawn.sort(), ["any_order totals /alerts/any_order !", "archive imports /connectors", "drops imports /connectors !", "imports - /s/imports", "orders - /s/orders", "rejected orders /alerts/rejected", "totals orders /v/totals"]);
   await page.getByRole("link", { name: "show all" }).click();
   await page.getByText("2 steps need attention.").waitFor();
   await looks(page, "pipeline-sources");

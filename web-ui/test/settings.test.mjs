@@ -39,7 +39,7 @@ test("what this browser is told holds at once and stays", async () => {
   await page.getByRole("checkbox", { name: /Single-letter shortcuts/ }).uncheck();
   await page.reload();
   await page.getByText("now UTC").waitFor();
-  assert.equal(await page.evaluate(() => getComputedStyle(document.documentElement).backgroundColor), "rgb(14, 17, 22)");
+  assert.equal(await page.evaluate(() => getComputedStyle(document.documentElement).backgroundColor), "rgb(11, 17, 28)");
   await page.locator("h1").click();
   await page.keyboard.press("g");
   await page.keyboard.press("o");

@@ -25,7 +25,7 @@ test("every number of a view is the server's", async () => {
   const cells = await row.getByRole("cell").allTextContents();
   assert.equal(cells[2], String(rows[0][0]));
   assert.equal(cells[3], "60");
-  assert.match(cells[4], /^ ?11\.64%$/);
+  assert.match(cells[4], /^ ?11\.6%$/);
   assert.match(cells[5], /\+00:00.*behind the clock$/);
   assert.match(cells[6], new RegExp(`^${open}`));
   await page.getByRole("row", { name: /errors_10m/ }).getByText(/filtered out/).waitFor();
