@@ -170,7 +170,7 @@ test("a view that waits for a partition needs attention only if it withholds row
   await page.getByText("Everything is working.").waitFor();
   assert.equal(await page.locator(".attention").count(), 0);
   await view("complete", "EMIT FINAL");
-  await page.locator(".attention li", { hasText: /View complete withholds its rows/ }).waitFor();
+  await page.locator(".attention li", { hasText: /complete withholds results until partition \d of sales/ }).waitFor();
   await page.getByText("A view waits for a partition: complete.").waitFor();
   noFaults(page);
   await page.context().close();
