@@ -414,9 +414,10 @@ Result<std::vector<std::int64_t>> DeleteSearch::find_letters(const record::Strea
                                                              const ConnectorCopies& sink) {
     std::vector<std::int64_t> numbers;
     if (sink.letters.empty() || names_places()) return numbers;
-    query::TableRows table{"sys.letters", query::typed_columns("number INTEGER, raw TEXT, _key TEXT"), {}};
+    query::TableRows table{
+        "sys.letters", query::typed_columns("number INTEGER, raw TEXT, _key TEXT, _headers TEXT"), {}};
     for (const ConnectorCopies::Letter& letter : sink.letters)
-        table.rows.push_back({query::number_or_null(letter.number), query::text_or_null(letter.json), {}});
+        table.rows.push_back({query::number_or_null(letter.number), query::text_or_null(letter.json), {}, {}});
     TRY(select(
         "SELECT _number" + from("(SELECT number AS _number" + columns_from_json(relation) +
                                 " FROM sys.letters WHERE json_valid(raw))"),
