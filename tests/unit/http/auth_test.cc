@@ -142,6 +142,8 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
                                               {RouteId::events, "r"},
                                               {RouteId::event, "r"},
                                               {RouteId::histogram, "r"},
+                                              {RouteId::fields, "r"},
+                                              {RouteId::search, "r"},
                                               {RouteId::views, "r"},
                                               {RouteId::queries, "r"},
                                               {RouteId::query, "r"},
@@ -255,7 +257,8 @@ TEST_CASE("a sender and a limited admin get only the routes that are listed for 
     limited.streams = sql::StreamScope::of({"shop_*"}).value();
     Authenticator auth({key("s", Role::sender, "sender"), limited}, metrics, clock);
     const std::set<RouteId> of_a_stream{RouteId::ingest, RouteId::resend,    RouteId::stream, RouteId::events,
-                                        RouteId::event,  RouteId::histogram, RouteId::tail,   RouteId::proposal};
+                                        RouteId::event,  RouteId::histogram, RouteId::tail,   RouteId::proposal,
+                                        RouteId::fields, RouteId::search};
     const std::set<RouteId> filtered{
         RouteId::sql,         RouteId::streams,    RouteId::views,      RouteId::view_tail,
         RouteId::socket,      RouteId::queries,    RouteId::query,      RouteId::cluster,
