@@ -71,8 +71,7 @@ TEST_CASE("erasure in place leaves no deleted value and changes no other, also i
     CHECK_FALSE(db->erases_in_place());
     REQUIRE(db->rewrite_for_erasure(1 << 30));
     REQUIRE(db->exec(churn));
-    const std::string kept = "SELECT md5(group_concat(k || md5(v))) FROM t WHERE k GLOB '*public'",
-                      before = one(*db, kept);
+    const std::string kept = "SELECT group_concat(k || v) FROM t WHERE k GLOB '*public'", before = one(*db, kept);
     REQUIRE(db->pin_copy(dir.file("copy.db")).value()());
     for (const char* name : {"a.db", "copy.db"}) {
         db.reset();
@@ -85,7 +84,7 @@ TEST_CASE("erasure in place leaves no deleted value and changes no other, also i
         db = open_ok(dir.file(name));
         CHECK(db->integer("PRAGMA page_count").value() > 820);
         CHECK(one(*db, "PRAGMA integrity_check") == one(*db, "SELECT 'ok'"));
-        CHECK(one(*db, kept) == before);
+        CHECK((one(*db, kept) == before));
     }
 }
 
