@@ -51,7 +51,8 @@ def measure(server: harness.Server, statement: str) -> float:
                 busy = time.monotonic()
             time.sleep(0.05)
         answer.result()
-    print(f"{statement:52}{lag:8.2f}{busy - began:10.1f}{(written_bytes(server.pid()) - written) / 1e6:12.0f}", flush=True)
+    print(f"{statement:52}{lag:8.2f}{busy - began:10.1f}{(written_bytes(server.pid()) - written) / 1e6:12.0f}",
+          flush=True)
     return lag
 
 

@@ -127,10 +127,11 @@ def constant_defaults(t):
     table_is(t, "a", "running")
     copies = table_of(t, "a", "copies")
     defaults = ["int DEFAULT -5", "text DEFAULT 'it''s, \"so\"'", "text DEFAULT ''", "boolean DEFAULT true",
-                "numeric(8, 2) DEFAULT 1.5", "float8 DEFAULT 0.1", "timestamptz DEFAULT now()", "date DEFAULT '2020-02-29'",
-                "jsonb DEFAULT '{}'", "bytea DEFAULT 'ab'", "uuid DEFAULT md5('')::uuid"]
+                "numeric(8, 2) DEFAULT 1.5", "float8 DEFAULT 0.1", "timestamptz DEFAULT now()",
+                "date DEFAULT '2020-02-29'", "jsonb DEFAULT '{}'", "bytea DEFAULT 'ab'", "uuid DEFAULT md5('')::uuid"]
     # The mirror gets the columns before it reads the first INSERT.
-    t.there("INSERT INTO @.a VALUES (3, 1); ALTER TABLE @.a " + ", ".join(f"ADD c{n} {one}" for n, one in enumerate(defaults))
+    t.there("INSERT INTO @.a VALUES (3, 1); ALTER TABLE @.a "
+            + ", ".join(f"ADD c{n} {one}" for n, one in enumerate(defaults))
             + "; ALTER TABLE @.a ALTER c0 SET DEFAULT 6; INSERT INTO @.a (id, c1, c3) VALUES (4, NULL, NULL)")
     agrees(t, "a", "id, c0, c1")
     assert verified(t) == EQUAL and table_of(t, "a", "copies") == copies
