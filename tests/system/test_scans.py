@@ -1,4 +1,5 @@
 """Column files, compressed segments and results as Parquet, on a running server."""
+import fcntl
 import glob
 import json
 import os
@@ -135,8 +136,10 @@ def test_scans_for_a_word_ask_for_an_index_that_forgets_deleted_events() -> None
 def read_parquet(file: bytes) -> Any:
     """With an implementation that shares no code with ours."""
     folder = os.path.join(ROOT, "tests", "system", "parquet")
-    if not os.path.isdir(os.path.join(folder, "node_modules")):
-        subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--silent"], cwd=folder, check=True)
+    with open(os.path.join(folder, "package.json"), "rb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # another test may be installing
+        if not os.path.isdir(os.path.join(folder, "node_modules")):
+            subprocess.check_call(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--silent"], cwd=folder)
     return json.loads(subprocess.check_output(["node", "read.mjs"], input=file, cwd=folder))
 
 
