@@ -124,7 +124,7 @@ def read(server: Any, path: str, token: str = "") -> Any:
 
 
 def token_for(server: Any, **opens: Any) -> str:
-    body = json.dumps({"parameters": {"owner": "ann"}, **opens})
+    body = json.dumps({"parameters": {"owner": "ann"}, "requests_per_second": 1000, **opens})
     return str(answer_of(server.request("POST", "/v1/tokens", body, JSON))["token"])
 
 
