@@ -147,7 +147,7 @@ def test_refresh_is_never_a_mix_while_leaders_die():
         first.sql(TABLE)
         first.sql("INSERT INTO t VALUES " + ", ".join(f"({g}, 1)" for g in range(50)))
         create(first, "v", query, "100ms PRIMARY KEY (g)")
-        first.sql("CREATE SINK out FROM v INTO hook")
+        first.sql("CREATE SINK out FROM v INTO hook IN PARTS")
 
         def see_new_results(nodes):
             seen, sent = set(), len(hook.messages)
@@ -194,7 +194,7 @@ def test_refresh_reaches_a_sink_whole_after_an_outage():
         server.sql(TABLE)
         server.sql("INSERT INTO t VALUES (1, 9), (2, 0), (3, 0)")
         create(server, "v", "SELECT * FROM t WHERE events > 0", "1h PRIMARY KEY (g)")
-        server.sql("CREATE SINK out FROM v INTO hook")
+        server.sql("CREATE SINK out FROM v INTO hook IN PARTS")
         wait_for(lambda: any("weir-pass-complete" in headers for headers, _ in hook.messages), "the first rows")
         hook.fails = True
         for g in (2, 3):
@@ -204,6 +204,23 @@ def test_refresh_reaches_a_sink_whole_after_an_outage():
         hook.fails = False
         becomes(hook.counts, {3: 9}, "the last result")
         assert all(list(state.values()) == [9] for state in hook.states), hook.states
+
+
+def test_refresh_reaches_a_target_without_transactions_only_in_parts():
+    with Receiver() as hook, Server(env=settings(hook.folder, hook=hook.url)) as server:
+        query = "SELECT g, sum(events) AS events FROM t GROUP BY g"
+        server.sql(TABLE)
+        server.sql("INSERT INTO t VALUES (1, 9)")
+        server.sql(f"CREATE MATERIALIZED VIEW v AS {query}")
+        server.sql("CREATE SINK earlier FROM v INTO hook")
+        becomes(hook.counts, {1: 9}, "the first rows")
+        server.sql(f"CREATE OR REPLACE MATERIALIZED VIEW v AS {query} REFRESH EVERY 100ms")
+        gives(server, "SELECT error LIKE '%with IN PARTS%' FROM sys.sinks", [[1]])
+        assert b"a mix of two results" in server.cli("sql", "CREATE SINK out FROM v INTO hook").stderr
+        server.sql("CREATE SINK out FROM v INTO hook IN PARTS")
+        server.sql("UPDATE t SET events = 3")
+        becomes(hook.counts, {1: 3}, "the next result")
+        assert "INTO hook IN PARTS" in definitions(server)
 
 
 # Each batch updates weir_sinks. For each of those updates, this notes what the table has at the commit.

@@ -46,6 +46,7 @@ struct ChangeConnector {
     bool overwrites = false, stops_on_error = false, skips = false;  // OVERWRITE, ON ERROR STOP, SKIP
     std::vector<std::string> key;                                    // KEY: an event replaces the row of these columns
     bool deletes_on_tombstone = false;                               // with KEY: a null value deletes that row
+    bool writes_in_parts = false;                                    // IN PARTS: a refreshed view needs no transactions
     bool is_of_missing = false;                                      // RESEND or DISCARD: MISSING EVENTS
     std::int64_t max_length = 0, ttl_ms = 0;                         // MAXLEN and TTL; 0: not said
     // A PostgreSQL source without INTO has these in the place of `target` and `relation`: names, or "schema.*".

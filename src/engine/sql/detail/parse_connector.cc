@@ -232,6 +232,8 @@ Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
         } else if (!change.is_source && !change.deletes_on_tombstone && cursor.accept({"DELETE"})) {
             TRY(cursor.expect({"ON", "TOMBSTONE"}));
             change.deletes_on_tombstone = true;
+        } else if (!change.is_source && TRY(cursor.accept_once({"IN", "PARTS"}))) {
+            change.writes_in_parts = true;
         } else {
             return change.is_source ? settle_source_targets(cursor, change) : Status();
         }

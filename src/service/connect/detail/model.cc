@@ -208,6 +208,7 @@ std::string Definition::statement() const {
         text += (&column == said.key.data() ? " KEY (" : ", ") + sql::quoted_if_needed(column);
     if (!said.key.empty()) text += ')';
     if (said.deletes_on_tombstone) text += " DELETE ON TOMBSTONE";
+    if (said.writes_in_parts) text += " IN PARTS";
     if (said.max_length > 0) text += concat(" MAXLEN ", said.max_length);
     if (said.ttl_ms > 0) text += " TTL " + record::format_duration(said.ttl_ms);
     if (said.overwrites) text += " OVERWRITE";
@@ -233,6 +234,13 @@ target::Traits Definition::traits(connection::Kind kind) const {
     return target::traits_of(kind, file_format(), replaces_files);
 }
 
+Status Definition::check_whole_results(connection::Kind kind) const {
+    if (said.writes_in_parts || replaces_files || traits(kind).has_transactions) return {};
+    return make_error(Errc::unsupported, said.relation, " is a refreshed view, and sinks write to ", said.connection,
+                      " without transactions, so readers there could see a mix of two results. To accept that, create "
+                      "the sink with IN PARTS");
+}
+
 std::string encode_definition(const Definition& definition) {
     Json json;
     members_of_definition(definition, PutMember{json});
@@ -244,6 +252,7 @@ std::string encode_definition(const Definition& definition) {
         members_of_first_table(table, PutMember{json["added_tables"].emplace_back()});
     if (definition.said.copies_replaced.value_or(false)) json["copies_replaced"] = true;
     if (!definition.said.copies_migrated.value_or(true)) json["copies_once"] = true;
+    if (definition.said.writes_in_parts) json["in_parts"] = true;
     return json_text(json);
 }
 
@@ -259,6 +268,7 @@ Definition decode_definition(std::string_view text) {
         members_of_first_table(definition.added_tables.emplace_back(), GetMember{table});
     if (json.contains("copies_replaced")) definition.said.copies_replaced = true;
     if (json.contains("copies_once")) definition.said.copies_migrated = false;
+    definition.said.writes_in_parts = json.contains("in_parts");
     return definition;
 }
 

@@ -105,6 +105,8 @@ struct Definition {
     std::string origin() const;  // for target::Sink
     target::FileFormat file_format() const;
     target::Traits traits(connection::Kind kind) const;
+    // For a sink of a refreshed view. Errors: unsupported, if the target could show a mix of two results unasked.
+    Status check_whole_results(connection::Kind kind) const;
 };
 std::string encode_definition(const Definition& definition);
 Definition decode_definition(std::string_view text);

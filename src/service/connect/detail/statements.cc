@@ -190,6 +190,7 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
         if (has_files(kind)) TRY(check_view_for_files(create, replaces_files));
         if (replaces_files) TRY(bind_replaced_files(present->format, definition));
         said.relation = view->name;
+        if (create.is_refreshed()) TRY(definition.check_whole_results(kind));
         definition.relation_id = view->value->id.packed();
         definition.is_keyed = true;
         for (const sql::ViewItem& item : create.items)
@@ -327,6 +328,7 @@ Status alter_sink(const Parts& parts, const Change& statement, Definition& sink)
 }
 
 Status check_format(const Change& statement, Format in_force) {
+    if (statement.writes_in_parts) return require_format(in_force, Format::v7, "IN PARTS");
     if (statement.copies_migrated || !statement.kept_columns.empty())
         return require_format(in_force, Format::v7, "a source's ON MIGRATION or KEEP COLUMN");
     if (statement.copies_replaced || statement.verb == Change::Verb::alter)

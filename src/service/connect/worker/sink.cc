@@ -78,6 +78,7 @@ class SinkRun {
         std::unique_ptr<ViewReader> opened = TRY(open_view_reader(job_, traits_));
         ViewReader& view = *opened;
         reader_ = std::move(opened);
+        if (view.is_refreshed()) TRY(job_.definition.check_whole_results(job_.connection.kind));
         TRY(begin());
         if (traits_.replaces_files) return follow_ranges(view);
         return traits_.collects_files ? copy_in_order() : follow(view);
