@@ -9,7 +9,8 @@ LOGGER = "org.slf4j:slf4j-simple:2.0.17"
 ARTIFACTS = {
     "kafka": [LOGGER, "org.apache.kafka:kafka_2.13:4.3.1"],
     "debezium": [LOGGER, "org.apache.kafka:connect-runtime:4.3.1", "org.apache.kafka:connect-json:4.3.1",
-                 "io.debezium:debezium-connector-postgres:3.6.1.Final"],
+                 "io.debezium:debezium-connector-postgres:3.6.1.Final",
+                 "io.debezium:debezium-connector-mariadb:3.6.1.Final"],
     "spark": ["org.apache.spark:spark-sql_2.13:4.0.1", "org.apache.iceberg:iceberg-spark-runtime-4.0_2.13:1.10.0"],
     "iceberg-catalog": ["org.apache.iceberg:iceberg-core:1.9.2", "org.apache.iceberg:iceberg-core:1.9.2:tests",
                         "org.eclipse.jetty:jetty-servlet:11.0.25"],
