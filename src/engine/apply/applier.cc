@@ -205,23 +205,26 @@ Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBu
                           " of ", stream.def->name, ", which has fewer partitions");
     }
     auto& log = stream.partition(section.partition);
+    if (log.end_offset() == 0 && format() >= Format::v7) log.begin_at(section.base_offset);
     CHECK(section.base_offset == log.end_offset());
-    TRY(prefixed(log.append(section.batch, section.base_offset, static_cast<std::int32_t>(section.count),
-                            section.min_time_ms, section.max_time_ms, append_ms),
-                 "appending to ", stream.def->name, ": "));
+    const auto records = static_cast<std::uint32_t>(std::int32_t{TRY(record::read_batch(section.batch)).header.count});
+    TRY(prefixed(
+        log.append(section.batch, section.base_offset, static_cast<std::int32_t>(section.count), section.min_time_ms,
+                   section.max_time_ms, append_ms, static_cast<std::int32_t>(section.count - records)),
+        "appending to ", stream.def->name, ": "));
     log_bytes_ += static_cast<std::uint64_t>(record::saved_bytes_of(section.batch));  // a replay inflates it
     touch(stream);
     stream.touched_partitions.insert(section.partition);
-    counters_.records.fetch_add(section.count, std::memory_order_relaxed);
+    counters_.records.fetch_add(records, std::memory_order_relaxed);
     if (recovered_ && !section.stream.is_null()) {
         auto& outcome = section.partition == dead_letter_partition ? counters_.dead_lettered : counters_.stored;
-        outcome.fetch_add(section.count, std::memory_order_relaxed);
+        outcome.fetch_add(records, std::memory_order_relaxed);
     }
     if (section.partition == dead_letter_partition) {
         stream.counters.dead_lettered += section.count;
         return {};
     }
-    stream.counters.stored += section.count;
+    stream.counters.stored += records;
     stream.arrivals.on_records(section.partition, append_ms);
     if (writes_rows() && !section.stream.is_null()) fields_->sample(*stream.def, section, append_ms);
     ids_->add(stream, section, append_ms);

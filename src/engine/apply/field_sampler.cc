@@ -55,10 +55,10 @@ void FieldSampler::sample(const record::Stream& stream, const log::BatchSection&
     if (tokens <= 0) return;
 
     // Half of the tokens are left for the next batches. The last event is always among the chosen.
-    const std::int64_t count = section.count, wanted = std::min(count, (tokens + 1) / 2);
     std::size_t bytes = 0;
     const auto batch = record::read_batch(section.batch);
-    if (!batch) return;
+    if (!batch || batch.value().header.count == 0) return;
+    const std::int64_t count = batch.value().header.count, wanted = std::min(count, (tokens + 1) / 2);
     auto records = record::RecordIterator::open(batch.value(), limits::batch_bytes_max);
     record::Record record;
     schemas::JsonTree tree;

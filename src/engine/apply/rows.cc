@@ -153,9 +153,9 @@ Status Applier::write_stream_rows(Stream& stream) {
                                      log.state().segments.empty() ? 0 : bound.last_segment, bound.last_bytes,
                                      log.bytes()));
         const log::RewriteState& rewrites = log.rewrites();
-        if (rewrites.sealed_below == 0) continue;
-        TRY(statements.put_rewrites->run(id, p, rewrites.sealed_below, log.state().removed(), rewrites.waiting.size(),
-                                         rewrites.compacted_below, rewrites.expired.offset,
+        if (log.state().gaps_below() == 0) continue;
+        TRY(statements.put_rewrites->run(id, p, log.state().gaps_below(), log.state().removed(),
+                                         rewrites.waiting.size(), rewrites.compacted_below, rewrites.expired.offset,
                                          rewrites.expired.index.value));
     }
     stream.touched_partitions.clear();

@@ -415,7 +415,11 @@ Status Admission::store_batch(StreamState& state, IngestRequest& request, Ingest
     state.version = std::min(state.version, request.stream->version);
     state.reader = events->reader;
     PartitionTail& tail = state.partitions[static_cast<std::size_t>(batch.partition)];
-    const std::int64_t base_offset = tail.next_offset;
+    const auto [base_offset, end_offset] =
+        batch.offsets.value_or(log::OffsetRange{tail.next_offset, tail.next_offset + batch.count});
+    if (base_offset != tail.next_offset && tail.next_offset != 0)
+        return make_error(Errc::conflict, "partition ", batch.partition, " of ", state.stream->name, " ends at offset ",
+                          tail.next_offset, ", but its copy goes on at ", base_offset);
     std::vector<std::uint32_t> chosen;
     bool keeps_times = true, is_stamped = rows > 0;
     for (std::uint32_t row = 0; row < rows; row++) {
@@ -437,15 +441,18 @@ Status Admission::store_batch(StreamState& state, IngestRequest& request, Ingest
     const auto count = static_cast<std::uint32_t>(batch.count);
     outcome.accepted = batch.records.empty() ? count : static_cast<std::uint32_t>(chosen.size());
     keep_rejected(state, request, *events, outcome);
-    if (outcome.accepted > 0) open_pending();
+    if (outcome.accepted > 0 || batch.offsets) open_pending();
+    if (batch.offsets) touch(state);  // it may have no record
     if (outcome.accepted == count && keeps_times) {
         close_batch(state, tail);
         record::place_batch(request.body, base_offset, epoch_of(term_));
         // Its columns stay in memory with the entry, however well it is compressed.
         pending_->bytes += std::max(request.body.size(), batch.reader.bytes().size()) + batch_bytes_beside;
-        tail.closed.push_back({std::move(request.body), base_offset, count, batch.min_time_ms, batch.max_time_ms});
+        tail.closed.push_back({std::move(request.body), base_offset,
+                               static_cast<std::uint32_t>(end_offset - base_offset), batch.min_time_ms,
+                               batch.max_time_ms});
         compress_last_batch(state, tail);
-        tail.next_offset += count;
+        tail.next_offset = end_offset;
     } else {
         const std::vector<std::int64_t> line_times =
             filled_line_times(request.stream->schema, events->columns.event_time_ms);
@@ -460,7 +467,7 @@ Status Admission::store_batch(StreamState& state, IngestRequest& request, Ingest
         }
     }
     count_events(state, outcome);
-    if (outcome.accepted == 0) return {};
+    if (outcome.accepted == 0 && !batch.offsets) return {};
     if (outcome.accepted == count) outcome.base_offset = base_offset;
     if (is_stamped) outcome.append_time_ms = pending_->append_ms;
     outcome.partitions.push_back({batch.partition, base_offset, outcome.accepted});

@@ -4,6 +4,7 @@
 #include "base/ids.h"
 #include "base/limits.h"
 #include "base/result.h"
+#include "log/offset_range.h"
 #include "record/batch.h"
 #include "record/events_pool.h"
 #include "record/stream.h"
@@ -138,6 +139,9 @@ struct ClientBatch {
     std::int32_t first_sequence = 0;
     bool follows_unstored = false;  // the producer's batch before it was refused, or has no outcome yet
     std::shared_ptr<const log::TransactionPart> transaction;  // null: it is neither staged nor released
+    // Of a mirrored topic, from format 7 on: the batch covers these offsets, and may have gaps. It is refused unless
+    // the partition ends where they begin, or has never had a batch.
+    std::optional<log::OffsetRange> offsets = std::nullopt;
     // By DecodedEvents::index. Empty: the stream takes any record as it is, and the request has no events.
     std::vector<record::Record> records;
     record::RecordIterator reader;  // has the bytes that they point into, if the body is compressed

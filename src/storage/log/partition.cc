@@ -22,6 +22,7 @@ namespace {
 
 constexpr std::uint8_t partition_state_version = 1, rewritten_state_version = 2;  // the second needs format 4
 constexpr std::uint8_t saved_bytes_flag = 0x10;  // in either version: the segments' saved_bytes follow. Needs format 6
+constexpr std::uint8_t appended_gaps_flag = 0x40;  // format 7
 // Blocks grow from the first size to the second, so that a look-up of one batch does not read a whole block.
 constexpr std::size_t first_block_bytes = 64 * limits::kib;
 constexpr std::size_t read_padding_bytes = 64;
@@ -87,16 +88,22 @@ void PartitionLog::set_options(const PartitionOptions& options) {
 }
 
 Status PartitionLog::append(std::string_view batch, std::int64_t base_offset, std::int32_t count,
-                            std::int64_t min_time_ms, std::int64_t max_time_ms, std::int64_t append_ms) {
+                            std::int64_t min_time_ms, std::int64_t max_time_ms, std::int64_t append_ms,
+                            std::int32_t gaps) {
     if (batch.size() > limits::batch_bytes_max)
         return make_error(Errc::too_large, "a batch of ", batch.size(), " bytes for ", dir_);
     if (base_offset != end_offset_ || count <= 0 || batch.size() < record::batch_header_bytes ||
         base_offset > INT64_MAX - count)
         return make_error(Errc::invalid_argument, dir_, ": a batch of ", count, " records at offset ", base_offset,
                           ", expected offset ", end_offset_);
-    queue_.push_back({batch, base_offset, min_time_ms, max_time_ms, append_ms});
+    queue_.push_back({batch, base_offset, min_time_ms, max_time_ms, append_ms, base_offset + count, gaps});
     end_offset_ += count;
     return {};
+}
+
+void PartitionLog::begin_at(std::int64_t offset) {
+    CHECK(end_offset_ == 0);
+    state_.start_offset = state_.end_offset = end_offset_ = offset;
 }
 
 Unsynced PartitionLog::take_unsynced() {
@@ -230,6 +237,7 @@ Status PartitionLog::flush() {
         tail->pieces.push_back(queued.batch);
         tail_bytes += queued.batch.size();
         segment.saved_bytes += saved_bytes;
+        segment.gaps += queued.gaps;
         added_bytes += plain_bytes;
         if (tail_bytes - tail->open_index.position >= options_.index_interval)
             close_index_range(tail->open_index, tail_bytes, tail->entries);
@@ -245,6 +253,8 @@ Status PartitionLog::flush() {
     index_ = std::move(tail->index);
     hinted_bytes_ = tail->hinted_bytes;
     bytes_ += added_bytes;
+    for (const Queued& queued : queue_)
+        if (queued.gaps > 0) state_.appended_gaps_below = queued.end_offset;
     queue_.clear();
     return {};
 }
@@ -671,6 +681,12 @@ void partition_state_fields(auto& wire, auto& state, bool has_rewrites, bool has
     segment_fields(wire, rewrites.stated, false);
 }
 
+void appended_gap_fields(auto& wire, auto& state) {
+    wire(state.appended_gaps_below);
+    for (auto& segment : state.segments)
+        wire(segment.gaps);
+}
+
 void removal_fields(auto& wire, auto& removal) {
     wire(removal.number, removal.index);
     offset_range_fields(wire, removal.offsets);
@@ -699,8 +715,10 @@ std::string PartitionState::encode() const {
     const bool has_saved_bytes =
         std::ranges::any_of(segments, [](const SegmentState& segment) { return segment.saved_bytes != 0; });
     w.u8(static_cast<std::uint8_t>((has_rewrites ? rewritten_state_version : partition_state_version) |
-                                   (has_saved_bytes ? saved_bytes_flag : 0)));
+                                   (has_saved_bytes ? saved_bytes_flag : 0) |
+                                   (appended_gaps_below > 0 ? appended_gaps_flag : 0)));
     partition_state_fields(w, *this, has_rewrites, has_saved_bytes);
+    if (appended_gaps_below > 0) appended_gap_fields(w, *this);
     for (std::size_t i = 0; has_rewrites && i < rewrites.waiting.size(); i++)
         removal_fields(w, rewrites.waiting[i]);
     return out;
@@ -711,18 +729,24 @@ Result<PartitionState> PartitionState::decode(std::string_view bytes) {
     MessageReader r(bytes);
     PartitionState state;
     const std::uint8_t flagged = r.u8();
-    const int version = flagged & ~saved_bytes_flag;
+    const int version = flagged & ~(saved_bytes_flag | appended_gaps_flag);
     const bool has_rewrites = version == rewritten_state_version;
     if (version != partition_state_version && !has_rewrites) return bad;
     partition_state_fields(r, state, has_rewrites, (flagged & saved_bytes_flag) != 0);
+    if ((flagged & appended_gaps_flag) != 0) {
+        appended_gap_fields(r, state);
+        const auto is_absurd = [&state](const SegmentState& one) {
+            return one.gaps < 0 || one.gaps > state.end_offset;
+        };
+        if (state.appended_gaps_below <= 0 || std::ranges::any_of(state.segments, is_absurd)) return bad;
+    }
     while (has_rewrites && r.goes_on())
         removal_fields(r, state.rewrites.waiting.emplace_back());
     if (!r.is_whole() || !are_sound(state.segments, state.end_offset)) return bad;
     if (has_rewrites &&
         (state.rewrites.sealed_below <= 0 || !are_sound(state.rewrites.stated, state.rewrites.sealed_below)))
         return bad;
-    if (state.start_offset < 0 || std::max(state.start_offset, state.rewrites.sealed_below) > state.end_offset)
-        return bad;
+    if (state.start_offset < 0 || std::max(state.start_offset, state.gaps_below()) > state.end_offset) return bad;
     if (state.segments.empty() ? state.open_index.position != 0 || state.start_offset != state.end_offset
                                : state.open_index.position > state.segments.back().log_bytes ||
                                      state.segments.back().log_bytes - state.open_index.position > UINT32_MAX / 2 ||
@@ -742,8 +766,10 @@ std::vector<SegmentState> PartitionState::stated_segments() const {
 
 std::int64_t PartitionState::removed() const {
     std::int64_t gaps = 0;
-    for (const SegmentState& one : segments)
-        gaps += std::max<std::int64_t>(one.end_offset - std::max(one.base_offset, start_offset) - one.records, 0);
+    for (const SegmentState& one : segments) {
+        const std::int64_t all = one.generation > 0 ? one.end_offset - one.base_offset - one.records : one.gaps;
+        gaps += std::max<std::int64_t>(all - std::max<std::int64_t>(start_offset - one.base_offset, 0), 0);
+    }
     return gaps;
 }
 

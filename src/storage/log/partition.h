@@ -6,7 +6,8 @@
 //         An entry covers `bytes` of the log from its position, up to the next entry's; min and max are the least and
 //         greatest record timestamp in it (a batch's base time is only its first). crc: CRC-32C of the 36 bytes before.
 // A segment that was rewritten without some records (rewrite.h) has a longer name (segment_file.h). Its batches still
-// cover all offsets, one after the other, but may have fewer records than offsets, or none.
+// cover all offsets, one after the other, but may have fewer records than offsets, or none. So may the batches of
+// a mirrored Kafka topic, in any segment.
 // The index comes with its first entry, may lag behind the log, and is only an aid: a reader uses the entries that
 // check and scans what they do not cover. The checkpoint decides what exists: open() cuts files to the lengths it names
 // and removes files of these names that it does not know. Log bytes after a cut are the same again, because they are a
@@ -22,6 +23,7 @@
 #include "log/unsynced.h"
 #include "os/disk.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -44,6 +46,7 @@ struct SegmentState {
     std::uint64_t generation = 0;
     std::int64_t records = 0;
     std::int64_t saved_bytes = 0;  // record::saved_bytes_of() its batches
+    std::int64_t gaps = 0;         // that its batches were appended with; 0 after a rewrite
     SegmentName name() const { return {base_offset, end_offset, generation}; }
     // Its size if the server had compressed no batch.
     std::uint64_t plain_bytes() const { return log_bytes + static_cast<std::uint64_t>(saved_bytes); }
@@ -67,7 +70,7 @@ struct Removal {
 
 // All but `waiting` follows from the log alone.
 struct RewriteState {
-    std::int64_t sealed_below = 0;  // the end at the last Remove or Compact. Only offsets below it can be gaps
+    std::int64_t sealed_below = 0;  // the end at the last Remove or Compact.
     // The segments below that, as the log states them. Each node rewrites its files when it has time, so whatever
     // replicas must agree on goes by these.
     std::vector<SegmentState> stated;
@@ -99,6 +102,8 @@ struct PartitionState {
     std::vector<SegmentState> segments;
     OpenIndexRange open_index;
     RewriteState rewrites = {};
+    std::int64_t appended_gaps_below = 0;  // the end of the last batch that was appended with gaps
+    std::int64_t gaps_below() const { return std::max(appended_gaps_below, rewrites.sealed_below); }
     bool has_open_segment() const { return !segments.empty() && segments.back().base_offset >= rewrites.sealed_below; }
     std::int64_t end_of(std::size_t segment) const {
         return segment + 1 < segments.size() ? segments[segment + 1].base_offset : end_offset;
@@ -131,9 +136,12 @@ class PartitionLog {
                                                PartitionOptions options);
 
     // Queues one whole batch (offsets set; base = end_offset()). The bytes must stay valid until a flush() succeeds.
+    // It covers `count` offsets, of which `gaps` have no record. Those need format 7.
     // Errors (nothing is queued): invalid_argument (not base = end_offset(), no records, not a batch), too_large.
     Status append(std::string_view batch, std::int64_t base_offset, std::int32_t count, std::int64_t min_time_ms,
-                  std::int64_t max_time_ms, std::int64_t append_ms);
+                  std::int64_t max_time_ms, std::int64_t append_ms, std::int32_t gaps = 0);
+    // Gives a partition that has never had a batch its first offset.
+    void begin_at(std::int64_t offset);
     // Writes what is queued (page cache), one gathered write a segment and one for its index. On an error (disk_full,
     // io) nothing of it counts: state() is as before and the queue is kept, so that a later flush() tries the whole of
     // it again.
@@ -169,7 +177,7 @@ class PartitionLog {
   private:
     struct Queued {
         std::string_view batch;
-        std::int64_t base_offset, min_time_ms, max_time_ms, append_ms;
+        std::int64_t base_offset, min_time_ms, max_time_ms, append_ms, end_offset, gaps;
     };
     struct Tail;
 

@@ -170,7 +170,7 @@ void BatchBuilder::reset() {
     out_.clear();
     packed_.clear();
     is_packed_ = false;
-    count_ = 0;
+    count_ = gaps_ = 0;
     base_ms_ = min_ms_ = max_ms_ = 0;
 }
 
@@ -190,7 +190,7 @@ void BatchBuilder::begin_record(std::int64_t timestamp_ms, std::optional<std::st
         static_cast<std::int64_t>(static_cast<std::uint64_t>(timestamp_ms) - static_cast<std::uint64_t>(base_ms_)));
     const std::int64_t key_length = key ? static_cast<std::int64_t>(key->size()) : -1;
     const std::size_t key_bytes = key ? key->size() : 0;
-    const std::size_t body = 1 + varint_bytes(delta_ms) + varint_bytes(to_zigzag(count_)) +
+    const std::size_t body = 1 + varint_bytes(delta_ms) + varint_bytes(to_zigzag(count_ + gaps_)) +
                              varint_bytes(to_zigzag(key_length)) + key_bytes +
                              varint_bytes(to_zigzag(length_or_null(value))) + value.size() + headers_bytes;
 
@@ -202,7 +202,7 @@ void BatchBuilder::begin_record(std::int64_t timestamp_ms, std::optional<std::st
     char* at = put_signed(lead, static_cast<std::int64_t>(body));
     *at++ = static_cast<char>(follows);
     at = put_varint(at, delta_ms);
-    at = put_signed(at, count_);
+    at = put_signed(at, count_ + gaps_);
     at = put_signed(at, key_length);
     out_.append(lead, static_cast<std::size_t>(at - lead));
     out_.append(key_length > 0 ? *key : std::string_view());
@@ -249,7 +249,7 @@ std::string_view BatchBuilder::finish(std::int64_t base_offset, std::int32_t lea
     }
     BatchHeader header = own_header(base_offset, leader_epoch);
     header.attributes = static_cast<std::int16_t>(static_cast<int>(codec) | static_cast<int>(reader) << 8);
-    header.last_offset_delta = count_ - 1;
+    header.last_offset_delta = count_ + gaps_ - 1;
     header.base_timestamp_ms = base_ms_;
     header.max_timestamp_ms = max_ms_;
     header.count = count_;

@@ -73,6 +73,8 @@ class BatchBuilder {
     void add(std::int64_t timestamp_ms, std::optional<std::string_view> key, std::string_view value,
              std::span<const Header> headers = {}, std::uint8_t follows = 0);
     void add_record(const Record& record, std::int64_t timestamp_ms);  // its key, value and headers
+    // Leaves a gap: the next record gets this offset, less the base offset. Without another, the batch ends there.
+    void skip_to(std::int32_t offset_delta) { gaps_ = offset_delta - count_; }
     // Sets lengths, counts, offsets, epoch and CRC; returns the batch, valid until the next call on this object.
     // `codec` none, lz4 or zstd compresses the records part; the other two are CHECKed. Precondition: !empty().
     // `reader`: by whose rules the events were accepted.
@@ -88,7 +90,7 @@ class BatchBuilder {
     std::string out_;     // header, then the records uncompressed
     std::string packed_;  // the last finish() with a codec wrote here
     bool is_packed_ = false;
-    std::int32_t count_ = 0;
+    std::int32_t count_ = 0, gaps_ = 0;
     std::int64_t base_ms_ = 0, min_ms_ = 0, max_ms_ = 0;
 };
 

@@ -116,11 +116,12 @@ std::deque<Stretch> BlockReader::stretches() const {
             if (at < to) all.push_back({of.partition, std::exchange(at, to), to, file});
         };
         const std::vector<log::SegmentName>& rewritten = rewritten_[static_cast<std::size_t>(of.partition)];
-        if (reads_events || !rewritten.empty()) {
+        if (reads_events || of.gaps_below > at) {
             const std::string dir = columns_dir(parts_.shard_dir, parts_.stream->id, of.partition);
             for (const ColumnFileName& file : list_column_files(*parts_.disk, dir)) {
                 if (file.columns / columns_per_revision != parts_.stream->schema.revision) continue;
-                if (file.stamp != stamp_of(rewritten, file.from, file.to) || (!reads_events && file.stamp == 0))
+                if (file.stamp != stamp_of(rewritten, file.from, file.to) ||
+                    (!reads_events && file.stamp == 0 && file.from >= of.gaps_below))
                     continue;
                 add(file.from, std::nullopt);
                 add(file.to, file);
@@ -169,7 +170,9 @@ Status BlockReader::open(Block& block) const {
         block.met_damage = true;
         block.file.reset();
     }
+    const auto of = std::ranges::find(parts_.partitions, stretch.partition, &PartitionBound::partition);
     const bool is_dense =
+        stretch.from >= of->gaps_below &&
         stamp_of(rewritten_[static_cast<std::size_t>(stretch.partition)], stretch.from, stretch.to) == 0;
     return is_dense ? Status() : load_from_log(block);
 }
