@@ -49,6 +49,8 @@ Status check_connection_kind(const std::string& key, connection::Kind kind) {
                                               key == "kms_key_id" || key == "use_environment"))
         return {};
     if (kind == connection::Kind::clickhouse && key == "use_environment") return {};
+    if (kind != connection::Kind::kafka && (key == "registry" || key == "registry_secret_file"))
+        return bad_connection("only a connection to Kafka can have " + key);
     if (is_of_catalog) return bad_connection("only a connection to an Iceberg catalog can have " + key);
     if (!is_webhook &&
         (key == "headers" || key == "token_file" || key == "batch" || key == "alert_body" || key == "delivered"))
@@ -75,6 +77,8 @@ Status read_connection_field(const FileField& field, connection::Connection& mad
                                                     {"client_secret_file", &made.client_secret_file},
                                                     {"scope", &made.oauth.scope},
                                                     {"kms_key_id", &made.kms_key_id},
+                                                    {"registry", &made.registry},
+                                                    {"registry_secret_file", &made.registry_secret_file},
                                                     {"storage", &made.storage},
                                                     {"storage_secret_file", &made.storage_secret_file},
                                                     {"alert_body", &made.alert_body}};
@@ -100,7 +104,8 @@ Status read_connection_field(const FileField& field, connection::Connection& mad
             "unknown key " + printable(key) +
             "; there are url, secret_file, ca_file, reader_key_id, reader_secret_file, "
             "credential_process, use_environment, kms_key_id, list_every, headers, token_file, batch, "
-            "token_url, client_id, client_secret_file, scope, storage, storage_secret_file, delivered and alert_body");
+            "token_url, client_id, client_secret_file, scope, registry, registry_secret_file, storage, "
+            "storage_secret_file, delivered and alert_body");
     }
     return {};
 }
@@ -118,6 +123,15 @@ Status check_catalog_settings(const connection::Connection& made) {
     return bad_connection("storage must begin with s3:// or file://");
 }
 
+Status check_registry_settings(const connection::Connection& made) {
+    if (made.registry.empty())
+        return made.registry_secret_file.empty() ? Status() : bad_connection("registry_secret_file needs registry");
+    const auto registry = connection::make_connection("", made.registry);
+    if (registry && registry.value().kind == connection::Kind::webhook && registry.value().parts.user.empty())
+        return {};
+    return bad_connection("registry must be an http:// or https:// URL. Put user:password into registry_secret_file");
+}
+
 Result<connection::Connection> read_connection(const FileItem& table) {
     if (!is_name(table.value.text)) return bad_connection("a name has 1 to 64 of the characters A-Z a-z 0-9 - _ .");
     if (table.value.kind != FileKind::table) return bad_connection("it must be a table: [connections.NAME]");
@@ -129,6 +143,7 @@ Result<connection::Connection> read_connection(const FileItem& table) {
     for (const FileField& field : table.fields)
         TRY(read_connection_field(field, made));
     TRY(connection::check_webhook_settings(made));
+    TRY(check_registry_settings(made));
     if (!made.credential_process.empty() && !made.credential_process[0].starts_with('/'))
         return bad_connection("credential_process must begin with the whole path of a program");
     const bool is_catalog = made.kind == connection::Kind::iceberg;
@@ -205,6 +220,7 @@ Status read_connection_secrets(Settings& settings) {
         one.secret = TRY(connection_secret("secret_file of " + one.name, one.secret_file));
         one.reader_secret = TRY(connection_secret("reader_secret_file of " + one.name, one.reader_secret_file));
         one.storage_secret = TRY(connection_secret("storage_secret_file of " + one.name, one.storage_secret_file));
+        one.registry_secret = TRY(connection_secret("registry_secret_file of " + one.name, one.registry_secret_file));
         one.oauth.secret = TRY(connection_secret("client_secret_file of " + one.name, one.client_secret_file));
         one.token = TRY(connection_secret("token_file of " + one.name, one.token_file));
     }

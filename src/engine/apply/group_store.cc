@@ -11,6 +11,21 @@ namespace weir::apply {
 namespace {
 
 constexpr std::string_view group_prefix = "g";
+constexpr std::uint32_t copied_commit_bit = 1U << 31;
+
+bool is_copied_commit(const log::GroupCommit& commit) {
+    return commit.term == Term() && !commit.offsets.empty() &&
+           commit.offsets[0].leader_epoch == log::copied_offset_epoch;
+}
+
+bool has_own_commit(const GroupRecord& group, const log::GroupCommit& copied) {
+    std::set<ObjectId> streams;
+    for (const log::GroupOffset& one : copied.offsets)
+        streams.insert(one.at.stream);
+    return std::ranges::any_of(group.offsets, [&streams](const auto& one) {
+        return !one.second.is_copied && streams.contains(one.first.stream);
+    });
+}
 
 // Leaves an empty classic group, with its offsets.
 Status delete_members(store::Database& database, const std::string& group) {
@@ -118,7 +133,7 @@ std::string GroupRecord::encode() const {
     MessageWriter out(bytes);
     out(changed_at_ms, members, members_bytes);
     for (const auto& [at, commit] : offsets)
-        out(at.stream, at.partition, commit.at_ms, commit.metadata_bytes);
+        out(at.stream, at.partition, commit.at_ms, commit.metadata_bytes | (commit.is_copied ? copied_commit_bit : 0U));
     return bytes;
 }
 
@@ -127,7 +142,9 @@ Result<GroupRecord> GroupRecord::decode(std::string_view bytes) {
     GroupRecord group{in.i64(), in.u32(), in.u64()};
     while (in.ok() && !in.at_end()) {
         const log::GroupPartition at{ObjectId::from_packed(in.u64()), in.i32()};
-        group.offsets[at] = {in.i64(), in.u32()};
+        const std::int64_t at_ms = in.i64();
+        const std::uint32_t flagged = in.u32();
+        group.offsets[at] = {at_ms, flagged & ~copied_commit_bit, (flagged & copied_commit_bit) != 0};
     }
     if (!in.ok()) return Error{Errc::corrupt, "a consumer group's record in the checkpoint is malformed"};
     return group;
@@ -182,8 +199,11 @@ Result<RowWrite> GroupStore::put_epoch(const log::GroupEpoch& section, std::int6
 
 Result<RowWrite> GroupStore::commit(log::GroupCommit section, std::int64_t append_ms) {
     const auto present = groups_.find(section.group);
-    if (section.term == Term() && present != groups_.end() && present->second.members > 0)
-        return group_has_members(section.group);
+    if (section.term == Term() && present != groups_.end()) {
+        const bool is_copied = is_copied_commit(section);
+        if (!is_copied && present->second.members > 0) return group_has_members(section.group);
+        if (is_copied && has_own_commit(present->second, section)) section.offsets.clear();
+    }
     TRY(check_room_for(section));
     return put_offsets(std::move(section), append_ms);
 }
@@ -214,7 +234,7 @@ RowWrite GroupStore::put_offsets(log::GroupCommit section, std::int64_t append_m
     GroupRecord& group = groups_.try_emplace(section.group, GroupRecord{append_ms}).first->second;
     for (const log::GroupOffset& one : section.offsets) {
         erase_offset(group, one.at);
-        group.offsets[one.at] = {append_ms, static_cast<std::uint32_t>(one.metadata.size())};
+        group.offsets[one.at] = {append_ms, static_cast<std::uint32_t>(one.metadata.size()), is_copied_commit(section)};
         offsets_++;
         offsets_bytes_ += one.metadata.size();
     }

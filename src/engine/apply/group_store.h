@@ -47,6 +47,7 @@ struct GroupRecord {
     struct Commit {
         std::int64_t at_ms = 0;
         std::uint32_t metadata_bytes = 0;
+        bool is_copied = false;  // see log::copied_offset_epoch; stored as the highest bit of metadata_bytes
     };
     std::int64_t changed_at_ms = 0;
     std::uint32_t members = 0;

@@ -31,7 +31,17 @@ inline constexpr std::array call_limits{&CallClauses::concurrency, &CallClauses:
 
 // CREATE, DROP, PAUSE or RESUME of a sink or a source; ALTER, to verify it or for a sink's dead letters.
 struct ChangeConnector {
-    enum class Verb : std::uint8_t { create, drop, pause, resume, resend, discard, verify, alter } verb = Verb::create;
+    enum class Verb : std::uint8_t {
+        create,
+        drop,
+        pause,
+        resume,
+        resend,
+        discard,
+        verify,
+        alter,
+        promote
+    } verb = Verb::create;
     bool is_source = false;
     bool is_optional = false;  // IF EXISTS, IF NOT EXISTS
     std::string name;
@@ -49,7 +59,7 @@ struct ChangeConnector {
     bool writes_in_parts = false;                                    // IN PARTS: a refreshed view needs no transactions
     bool is_of_missing = false;                                      // RESEND or DISCARD: MISSING EVENTS
     std::int64_t max_length = 0, ttl_ms = 0;                         // MAXLEN and TTL; 0: not said
-    // A PostgreSQL source without INTO has these in the place of `target` and `relation`: names, or "schema.*".
+    // A source without INTO has these in the place of `target` and `relation`: names, or "schema.*".
     std::vector<std::string> tables, excepted;
     std::string prefix;
     std::int32_t shard = -1;  // as in CreateStream
@@ -62,6 +72,8 @@ struct ChangeConnector {
     // ALTER SOURCE removes these from its two lists, and then adds `tables` and `excepted`.
     std::vector<std::string> dropped_tables = {}, dropped_exceptions = {};
     CallClauses call = {};
+    bool with_groups = false;  // a source that mirrors Kafka topics also copies the positions of their groups
+    std::vector<std::string> promoted = {};  // names or patterns of topics
 };
 
 }  // namespace weir::sql

@@ -11,5 +11,6 @@ room(kafka LEVEL 9
   SOURCES server.cc requests.cc wire.cc ${kafka_requests} ${kafka_groups}
     detail/batches.cc detail/broker.cc detail/call.cc detail/connections.cc detail/coordinator.cc detail/fetches.cc detail/groups.cc
     detail/pipelines.cc detail/shown_groups.cc detail/survey.cc detail/tables.cc detail/topics.cc detail/participant.cc detail/transactions.cc
+    detail/moving_groups.cc
   DECODERS requests.cc wire.cc detail/consumer_bytes.cc detail/groups.cc ${kafka_requests}
   USES base record obs os tls net log consensus store sql replica apply query shard catalog cluster intake auth feed statement)

@@ -186,8 +186,8 @@ std::string Connection::without_secrets(std::string text) const {
     const bool has_token = kind == Kind::webhook && parts.path.size() > 1;
     std::string quoted;  // as a body has the token
     append_json_text(quoted, token, JsonStyle::stored);
-    return without_texts(std::move(text), {secret, storage_secret, oauth.secret, token, quoted, parts.query,
-                                           has_token ? parts.path : ""});
+    return without_texts(std::move(text), {secret, storage_secret, registry_secret, oauth.secret, token, quoted,
+                                           parts.query, has_token ? parts.path : ""});
 }
 
 std::string without_texts(std::string text, const std::vector<std::string>& secrets) {
@@ -204,7 +204,7 @@ std::string without_texts(std::string text, const std::vector<std::string>& secr
 std::string Connection::options() const {
     std::string text = ca_file + '\0' + token + '\0' + (batches ? "" : "single") + '\0' + kms_key_id + '\0' +
                        std::to_string(list_every_ms) + '\0' + (uses_environment ? "environment" : "") + '\0';
-    text += storage + '\0' + storage_secret + '\0';
+    text += storage + '\0' + storage_secret + '\0' + registry + '\0' + registry_secret + '\0';
     text += oauth.token_url + '\0' + oauth.id + '\0' + oauth.secret + '\0' + oauth.scope + '\0';
     for (const int status : delivered)
         text += std::to_string(status) + '\0';
@@ -231,6 +231,8 @@ void Connection::set_options(std::string_view text) {
     uses_environment = !next().empty();
     storage = next();
     storage_secret = next();
+    registry = next();
+    registry_secret = next();
     oauth = {next(), next(), next(), next()};
     for (std::string status = next(); !status.empty(); status = next())
         delivered.push_back(leading_number<int>(status));

@@ -66,6 +66,8 @@ struct Connection {
 
     // Of an Iceberg catalog: the URL of S3 or of a folder, by which its files are reached. "": it hands out keys.
     std::string storage, storage_secret_file, storage_secret;
+    // Of Kafka: the URL of its schema registry, and "user:password" for it. "": none.
+    std::string registry, registry_secret_file, registry_secret;
 
     // Of an Iceberg catalog: `storage` as a connection of its own. Without one, it is S3 with neither bucket nor key.
     Connection storage_connection() const;

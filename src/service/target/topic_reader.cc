@@ -4,6 +4,8 @@
 #include "target/detail/kafka_client.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -19,7 +21,10 @@ struct TopicReader::State {
     }
     Result<TopicRecord> record_of(const rd_kafka_message_t& message) {
         TopicRecord record{message.partition, message.offset, message.err == RD_KAFKA_RESP_ERR__PARTITION_EOF};
+        if (message.rkt != nullptr) record.topic = CLIENT(rd_kafka_topic_name)(message.rkt);
         if (record.is_end) return record;
+        if (topic.empty() && message.err != RD_KAFKA_RESP_ERR_NO_ERROR)
+            return make_error(Errc::io, "topic ", record.topic, ": ", client.failure(message.err).detail);
         TRY(check(message.err));
         if (message.key != nullptr) record.key.emplace(static_cast<const char*>(message.key), message.key_len);
         if (message.payload != nullptr) record.value.emplace(static_cast<const char*>(message.payload), message.len);
@@ -41,13 +46,17 @@ struct TopicReader::State {
     KafkaClient client;
     rd_kafka_queue_t* queue = nullptr;
     std::vector<rd_kafka_message_t*> messages;
-    std::vector<std::int32_t> started;
+    std::map<std::string, rd_kafka_topic_t*> handles;
+    std::set<std::pair<std::string, std::int32_t>> started;
+    std::string user, password;
 };
 
 TopicReader::TopicReader() : state_(std::make_unique<State>()) {}
 
 TopicReader::~TopicReader() {
     stop_all();
+    for (const auto& [name, handle] : state_->handles)
+        if (handle != nullptr) CLIENT(rd_kafka_topic_destroy)(handle);
     if (state_->queue != nullptr) CLIENT(rd_kafka_queue_destroy)(state_->queue);
 }
 
@@ -56,6 +65,8 @@ Result<std::unique_ptr<TopicReader>> TopicReader::open(const connection::Connect
     std::unique_ptr<TopicReader> reader(new TopicReader());
     State& state = *reader->state_;
     state.topic = topic;
+    state.user = connection.parts.user.empty() ? "weir" : connection.parts.user;
+    state.password = connection.secret;
     TRY(state.client.open(connection, RD_KAFKA_CONSUMER, topic));
     state.queue = CLIENT(rd_kafka_queue_new)(state.client.handle());
     return reader;
@@ -93,16 +104,27 @@ Result<std::int64_t> TopicReader::offset_at(std::int32_t partition, std::int64_t
 }
 
 Status TopicReader::start(std::int32_t partition, std::int64_t offset) {
-    if (CLIENT(rd_kafka_consume_start_queue)(state_->client.topic(), partition, offset, state_->queue) != 0)
+    return start(state_->topic, partition, offset);
+}
+
+Status TopicReader::start(const std::string& topic, std::int32_t partition, std::int64_t offset) {
+    rd_kafka_topic_t*& handle = state_->handles[topic];
+    if (handle == nullptr) handle = CLIENT(rd_kafka_topic_new)(state_->client.handle(), topic.c_str(), nullptr);
+    if (handle == nullptr || CLIENT(rd_kafka_consume_start_queue)(handle, partition, offset, state_->queue) != 0)
         return state_->client.failure(CLIENT(rd_kafka_last_error)());
-    state_->started.push_back(partition);
+    state_->started.emplace(topic, partition);
     return {};
+}
+
+void TopicReader::stop(const std::string& topic, std::int32_t partition) {
+    if (state_->started.erase({topic, partition}) > 0)
+        CLIENT(rd_kafka_consume_stop)(state_->handles.at(topic), partition);
 }
 
 void TopicReader::stop_all() {
     state_->drop_messages();
-    for (const std::int32_t partition : std::exchange(state_->started, {}))
-        CLIENT(rd_kafka_consume_stop)(state_->client.topic(), partition);
+    for (const auto& [topic, partition] : std::exchange(state_->started, {}))
+        CLIENT(rd_kafka_consume_stop)(state_->handles.at(topic), partition);
 }
 
 bool TopicReader::has_lost_connection() const {
@@ -113,7 +135,8 @@ Result<std::vector<TopicRecord>> TopicReader::read(int timeout_ms, std::size_t c
     state_->drop_messages();
     if (timeout_ms > 0) CLIENT(rd_kafka_poll)(state_->client.handle(), 0);  // or its reports would pile up
     std::vector<TopicRecord> records;
-    for (std::size_t bytes = 0; records.size() < count_max && bytes < bytes_max; timeout_ms = 0) {
+    std::size_t bytes = 0;
+    for (; records.size() < count_max && bytes < bytes_max; timeout_ms = 0) {
         rd_kafka_message_t* const message = CLIENT(rd_kafka_consume_queue)(state_->queue, timeout_ms);
         if (message == nullptr) break;
         state_->messages.push_back(message);
@@ -122,6 +145,11 @@ Result<std::vector<TopicRecord>> TopicReader::read(int timeout_ms, std::size_t c
         for (const record::Header& one : records.back().headers)
             bytes += one.key.size() + one.value.size();
     }
+    // Once its queue was full, librdkafka 2.0 sleeps for up to a second. Only this call wakes a consumer's threads.
+    if (count_max > 1 && (records.size() == count_max || bytes >= bytes_max))
+        CLIENT(rd_kafka_error_destroy)
+        (CLIENT(rd_kafka_sasl_set_credentials)(state_->client.handle(), state_->user.c_str(),
+                                               state_->password.c_str()));
     return records;
 }
 

@@ -24,6 +24,7 @@ struct TopicRecord {
     std::optional<std::string_view> key = {}, value = {};
     std::int64_t time_ms = -1;  // -1: it has none
     std::vector<record::Header> headers = {};
+    std::string_view topic = {};  // valid as long as the reader
 };
 
 class TopicReader {
@@ -42,8 +43,11 @@ class TopicReader {
     Result<std::int64_t> offset_at(std::int32_t partition, std::int64_t time_ms);  // the first at or after it
 
     Status start(std::int32_t partition, std::int64_t offset);
-    void stop_all();                   // drops what was fetched; start() can follow
-    bool has_lost_connection() const;  // since count_partitions(), as of the last read()
+    // A reader that was opened with the topic "" reads any number of topics, through these two.
+    Status start(const std::string& topic, std::int32_t partition, std::int64_t offset);
+    void stop(const std::string& topic, std::int32_t partition);  // if it was started
+    void stop_all();                                              // drops what was fetched; start() can follow
+    bool has_lost_connection() const;                             // since count_partitions(), as of the last read()
     // Waits for a record, and takes those that follow at once, until it has `count_max` or `bytes_max`. They are valid
     // until the next call.
     Result<std::vector<TopicRecord>> read(int timeout_ms, std::size_t count_max, std::size_t bytes_max);

@@ -64,6 +64,8 @@ Result<bool> parse_source_clause(Cursor& cursor, ChangeConnector& change) {
     } else if (TRY(cursor.accept_once({"EXCEPT"}))) {
         TRY(cursor.expect_op("(", "EXCEPT"));
         change.excepted = TRY(parse_targets(cursor));
+    } else if (TRY(cursor.accept_once({"WITH", "GROUPS"}))) {
+        change.with_groups = true;
     } else if (TRY(cursor.accept_once({"PREFIX"}))) {
         change.prefix = TRY(cursor.name("the beginning of a name after PREFIX"));
     } else if (TRY(cursor.accept_once({"SHARD"}))) {
@@ -277,8 +279,9 @@ Status parse_source_action(Cursor& cursor, ChangeConnector& change) {
     }
     const bool adds = cursor.accept({"ADD"});
     if (!adds && !cursor.accept({"DROP"}))
-        return cursor.unexpected({"ADD", "DROP", "KEEP COLUMN", "ON MIGRATION", "ON REPLACE", "VERIFY"});
-    if (cursor.accept({"TABLE"})) return parse_more_targets(cursor, adds ? change.tables : change.dropped_tables);
+        return cursor.unexpected({"ADD", "DROP", "KEEP COLUMN", "ON MIGRATION", "ON REPLACE", "PROMOTE", "VERIFY"});
+    if (cursor.accept({"TABLE"}) || cursor.accept({"TOPIC"}))
+        return parse_more_targets(cursor, adds ? change.tables : change.dropped_tables);
     if (!cursor.accept({"EXCEPT"})) return cursor.unexpected({"TABLE", "EXCEPT"});
     return parse_more_targets(cursor, adds ? change.excepted : change.dropped_exceptions);
 }
@@ -290,6 +293,16 @@ Result<ChangeConnector> parse_alter_connector(Cursor& cursor) {
     change.name = TRY(cursor.name("a name"));
     change.verb = ChangeConnector::Verb::verify;
     if (cursor.accept({"VERIFY"})) return change;
+    if (change.is_source && cursor.accept({"PROMOTE"})) {
+        change.verb = ChangeConnector::Verb::promote;
+        if (cursor.accept({"ALL"}))
+            change.promoted = {"*"};
+        else if (cursor.peek().kind == TokenKind::string || cursor.peek().is_op("("))
+            TRY(parse_more_targets(cursor, change.promoted));
+        else
+            return cursor.error_near("expected ALL, or a topic in single quotes, after PROMOTE");
+        return change;
+    }
     if (change.is_source) {
         change.verb = ChangeConnector::Verb::alter;
         do {

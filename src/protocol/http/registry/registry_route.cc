@@ -4,10 +4,10 @@
 #include "base/json_text.h"
 #include "base/number_text.h"
 #include "base/utf8.h"
+#include "catalog/registry.h"
 #include "http/detail/call.h"
 #include "http/detail/json_object.h"
 #include "http/detail/read_wait.h"
-#include "http/registry/registry.h"
 #include "statement/freshness.h"
 #include "statement/schemas.h"
 
@@ -19,6 +19,8 @@
 
 namespace weir::http {
 namespace {
+
+using catalog::Registry, catalog::RegistryCode, catalog::RegistrySetting, catalog::SentSchema;
 
 constexpr std::string_view registry_content_type = "application/vnd.schemaregistry.v1+json";
 constexpr int registry_attempts_max = 100;  // each one is lost to another request, which has succeeded

@@ -2,6 +2,7 @@
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
 
+#include <algorithm>
 #include <memory>
 #include <set>
 #include <string>
@@ -42,8 +43,10 @@ std::vector<log::GroupOffset> offsets_to_store(const Call& call, Committings& to
             if (one.code == Code::none && one.metadata.size() > offset_metadata_bytes_max)
                 one.code = Code::offset_metadata_too_large;
             if (one.code == Code::none)
-                offsets.push_back(
-                    {{found.stream->id, one.partition}, one.offset, one.leader_epoch, std::string(one.metadata)});
+                offsets.push_back({{found.stream->id, one.partition},
+                                   one.offset,
+                                   std::max(one.leader_epoch, -1),
+                                   std::string(one.metadata)});
         }
     }
     return offsets;

@@ -1,5 +1,7 @@
+#include "catalog/mirrored_topics.h"
 #include "cluster/shards.h"
 #include "kafka/detail/broker.h"
+#include "kafka/detail/moving_groups.h"
 #include "kafka/detail/shown_groups.h"
 #include "kafka/requests/readers.h"
 #include "statement/groups.h"
@@ -7,6 +9,7 @@
 #include <algorithm>
 #include <memory>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -21,7 +24,9 @@ struct OffsetsAsked {
     std::vector<Topic<std::int32_t>> topics;
     bool wants_stable = false;
     Code member_code = Code::none;
+    std::set<std::string> sources = {};  // the ids of those that have yet to copy the group's position
 };
+using GroupsAsked = std::shared_ptr<std::vector<OffsetsAsked>>;
 
 // A restored shard gives out some offsets a second time, and the group must not skip those records.
 void follow_restored_shards(const Call& call, ShownOffsets& shown) {
@@ -73,6 +78,8 @@ Result<std::set<log::GroupPartition>> read_unstable(Tables& tables, const Offset
 void write_group_offsets(Writer& out, const Call& call, Tables& tables, const OffsetReader& offsets,
                          const OffsetsAsked& asked, Code code) {
     if (code == Code::none) code = asked.member_code;
+    // librdkafka retries only UNSTABLE_OFFSET_COMMIT, which came with version 7.
+    if (code == Code::none && !asked.sources.empty() && !out.since(7)) code = Code::coordinator_load_in_progress;
     if (const Code refused = call.check_group(asked.group); refused != Code::none) code = refused;
     Result<ShownOffsets> shown = code == Code::none ? offsets.read(asked.group) : ShownOffsets();
     const auto unstable = read_unstable(tables, asked);
@@ -100,17 +107,75 @@ void write_group_offsets(Writer& out, const Call& call, Tables& tables, const Of
         const record::StreamPtr stream = topic_code == Code::none ? call.names()->stream(topic.name) : nullptr;
         out.string(topic.name);
         out.structs(topic.partitions, [&](std::int32_t partition) {
-            const bool is_unstable = stream && unstable.value().contains({stream->id, partition});
+            const bool is_unstable =
+                stream && (!asked.sources.empty() || unstable.value().contains({stream->id, partition}));
             const bool is_known = !is_unstable && known != stored.end() && known->second.contains(partition);
             const Committed committed = is_known ? known->second.at(partition) : Committed();
             out.i32(partition);
             out.i64(committed.offset);
-            if (out.since(5)) out.i32(committed.leader_epoch);
+            if (out.since(5)) out.i32(committed.leader_epoch == log::copied_offset_epoch ? -1 : committed.leader_epoch);
             out.string(committed.metadata);
             out.code(is_unstable ? Code::unstable_offset_commit : topic_code);
         });
     });
     if (out.since(2)) out.code(code);
+}
+
+void answer_offsets(const CallPtr& call, const GroupsAsked& groups, Code code) {
+    call->broker.read([call, groups, code](Tables& tables) {
+        Writer out = call->response(ThrottleSince{3});
+        const OffsetReader offsets(*call, tables);
+        const auto write = [&](const OffsetsAsked& asked) {
+            write_group_offsets(out, *call, tables, offsets, asked, code);
+        };
+        out.since(8) ? out.structs(*groups, write) : write(groups->front());
+        call->answer(std::move(out));
+    });
+}
+
+void await_sources(const CallPtr& call, const GroupsAsked& groups) {
+    const auto open = std::make_shared<std::size_t>(1);
+    const auto end_one = [call, groups, open] {
+        if (--*open > 0) return;
+        call->broker.catch_up([call, groups](Freshness freshness) {
+            answer_offsets(call, groups,
+                           freshness == Freshness::current ? Code::none : Code::coordinator_load_in_progress);
+        });
+    };
+    for (OffsetsAsked& asked : *groups) {
+        for (const std::string& source : asked.sources) {
+            if (*open > catalog::group_requests_max) break;
+            ++*open;
+            await_copied_position(call->broker, source, std::string(asked.group),
+                                  [&asked, source, end_one](bool is_copied) {
+                                      if (is_copied) asked.sources.erase(source);
+                                      end_one();
+                                  });
+        }
+    }
+    end_one();
+}
+
+// Consumers name their topics. A tool that asks for all offsets gets the last copy, and does not wait.
+void answer_current_offsets(const CallPtr& call, const GroupsAsked& groups) {
+    const auto present = call->broker.parts.catalog.snapshot();
+    for (OffsetsAsked& asked : *groups) {
+        for (const Topic<std::int32_t>& topic : asked.topics) {
+            const auto mark = catalog::find_topic_mark(*present, topic.name);
+            if (mark && mark->has_groups && call->check_group(asked.group) == Code::none &&
+                call->check_topic(topic.name, Need::read) == Code::none)
+                asked.sources.insert(mark->source_id);
+        }
+    }
+    if (std::ranges::all_of(*groups, [](const OffsetsAsked& asked) { return asked.sources.empty(); }))
+        return answer_offsets(call, groups, Code::none);
+    call->broker.read([call, groups, present](Tables& tables) {
+        const OffsetReader offsets(*call, tables);
+        for (OffsetsAsked& asked : *groups)
+            if (const Result<ShownOffsets> shown = offsets.read(asked.group))
+                drop_sources_left(*present, shown.value(), asked.sources);
+        call->broker.post([call, groups] { await_sources(call, groups); });
+    });
 }
 
 }  // namespace
@@ -126,24 +191,14 @@ Action read_offset_fetch(Reader& in) {
     for (OffsetsAsked& asked : *groups)
         asked.wants_stable = wants_stable;
     return [groups](const CallPtr& call) {
-        const auto answer = [call, groups](Code code) {
-            call->broker.read([call, groups, code](Tables& tables) {
-                Writer out = call->response(ThrottleSince{3});
-                const OffsetReader offsets(*call, tables);
-                const auto write = [&](const OffsetsAsked& asked) {
-                    write_group_offsets(out, *call, tables, offsets, asked, code);
-                };
-                out.since(8) ? out.structs(*groups, write) : write(groups->front());
-                call->answer(std::move(out));
-            });
-        };
-        call->broker.groups.coordinate([call, groups, answer](Code code, Coordinator* coordinator) {
-            if (code != Code::none) return answer(code);
+        call->broker.groups.coordinate([call, groups](Code code, Coordinator* coordinator) {
+            if (code != Code::none) return answer_offsets(call, groups, code);
             for (OffsetsAsked& asked : *groups)
                 asked.member_code =
                     coordinator->check_fetch({std::string(asked.group), asked.epoch, std::string(asked.member)});
-            call->broker.catch_up([answer](Freshness freshness) {
-                answer(freshness == Freshness::current ? Code::none : Code::coordinator_load_in_progress);
+            call->broker.catch_up([call, groups](Freshness freshness) {
+                if (freshness == Freshness::current) return answer_current_offsets(call, groups);
+                answer_offsets(call, groups, Code::coordinator_load_in_progress);
             });
         });
     };

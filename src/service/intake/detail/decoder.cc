@@ -7,6 +7,7 @@
 #include "base/json_text.h"
 #include "base/limits.h"
 #include "base/wire.h"
+#include "catalog/mirrored_topics.h"
 #include "cluster/shard_calls.h"
 #include "intake/detail/masker.h"
 #include "intake/detail/request_member.h"
@@ -302,6 +303,9 @@ Step Decoder::with_stream(Work& work, Result<record::StreamPtr> stream) {
     if (work.plan.is_public && (work.stream->is_table() || work.stream->schema.needs_keys() || work.stream->is_derived))
         return end_with(work, {Errc::not_found, "a public key cannot send to this kind of stream"});
     if (work.stream->is_derived) return end_with(work, apply::takes_no_events(*work.stream));
+    if (work.stream->schema.keeps_all())  // no other stream can be a mirror
+        if (Status open = catalog::check_topic_is_open(*parts_.catalog.snapshot(), work.stream->name); !open)
+            return end_with(work, std::move(open).error());
     if (work.stream->schema.lenient) work.warnings = first_warnings(work.stream->name, work.first);
     return decode(work);
 }

@@ -151,6 +151,7 @@ class ChangePlacer {
             TRY(Status(refreshed_));
             return make_error(Errc::not_found, "there is no stream or table named ", change.shard_of);
         }
+        if (change.with_groups && change.shard < 0 && change.shard_of.empty()) return ShardId();  // it has the groups
         if (!change.tables.empty()) return for_new("", {change.shard, change.shard_of});
         return change.is_source ? for_new(change.relation, {}) : for_name(change.relation);  // it may create its table
     }

@@ -50,12 +50,14 @@ KafkaClient::~KafkaClient() {
     if (handle_ != nullptr) CLIENT(rd_kafka_destroy)(handle_);
 }
 
-Status KafkaClient::open(const connection::Connection& to, rd_kafka_type_t type, const std::string& topic) {
+Status KafkaClient::open(const connection::Connection& to, rd_kafka_type_t type, const std::string& topic,
+                         std::map<std::string, std::string> settings) {
     TRY(load_client("librdkafka.so.1", "librdkafka1"));
     std::array<char, 512> why{};
     rd_kafka_conf_t* const conf = CLIENT(rd_kafka_conf_new)();
     bool is_valid = true;
-    for (const auto& [name, value] : kafka_settings(to, type))
+    settings.merge(kafka_settings(to, type));
+    for (const auto& [name, value] : settings)
         is_valid = is_valid && CLIENT(rd_kafka_conf_set)(conf, name.c_str(), value.c_str(), why.data(), why.size()) ==
                                    RD_KAFKA_CONF_OK;
     const auto on_error = [](rd_kafka_t* /*handle*/, int code, const char* reason, void* self) {

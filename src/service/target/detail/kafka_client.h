@@ -21,8 +21,9 @@ class KafkaClient {
     KafkaClient& operator=(const KafkaClient&) = delete;
     ~KafkaClient();
 
-    // `topic` "": none. Errors: io.
-    Status open(const connection::Connection& to, rd_kafka_type_t type, const std::string& topic);
+    // `topic` "": none. `settings` replace the usual ones. Errors: io.
+    Status open(const connection::Connection& to, rd_kafka_type_t type, const std::string& topic,
+                std::map<std::string, std::string> settings = {});
     rd_kafka_t* handle() const { return handle_; }
     rd_kafka_topic_t* topic() const { return topic_; }
 

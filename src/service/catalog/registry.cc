@@ -1,9 +1,9 @@
-#include "http/registry/registry.h"
+#include "catalog/registry.h"
 
+#include "base/number_text.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "base/wire.h"
-#include "http/detail/read_wait.h"
 #include "os/digest.h"
 #include "record/json.h"
 #include "record/json_look_up.h"
@@ -12,7 +12,7 @@
 #include <array>
 #include <set>
 
-namespace weir::http {
+namespace weir::catalog {
 namespace {
 
 using apply::Subject;
@@ -49,7 +49,7 @@ std::string Subject::*member_of(RegistrySetting which) {
 
 }  // namespace
 
-Registry::Registry(catalog::Catalog& catalog, const sql::StreamScope& scope)
+Registry::Registry(Catalog& catalog, const sql::StreamScope& scope)
     : catalog_(catalog), scope_(scope), objects_(catalog.snapshot()->objects), find_(apply::find_in(objects_)) {}
 
 Error Registry::refuse(RegistryCode code, std::string message) {
@@ -89,7 +89,7 @@ Result<Subject> Registry::subject(const std::string& name, bool with_deleted) {
 
 Result<SubjectVersion> Registry::version(const std::string& name, std::string_view which, bool with_deleted) {
     const bool is_latest = which == "latest" || which == "-1";
-    const std::int64_t number = parse_unsigned(which, INT32_MAX).value_or(0);
+    const std::int64_t number = std::max(number_from<std::int32_t>(which).value_or(0), 0);
     if (!is_latest && number == 0)
         return refuse(RegistryCode::invalid_version, "a version is a number from 1, or latest");
     const Subject own = TRY(subject(name, with_deleted));
@@ -129,8 +129,9 @@ std::vector<std::int32_t> Registry::ids_referring_to(const std::string& name, st
 // Fills the references and the imports of `stored`.
 Status Registry::resolve(const SentSchema& sent, apply::StoredSchema& stored) {
     for (apply::SchemaReference reference : sent.references) {
-        const SubjectVersion target = TRY(prefixed(version(reference.subject, std::to_string(reference.version), false),
-                                                   "reference ", reference.name, ": "));
+        const SubjectVersion target =
+            TRY(prefixed(version(reference.subject, std::to_string(reference.version), sent.is_mirrored), "reference ",
+                         reference.name, ": "));
         reference.version = target.version;
         reference.id = target.id;
         apply::StoredSchema referred = TRY(apply::StoredSchema::load(find_, reference.id));
@@ -305,7 +306,7 @@ Status Registry::check_reserve(const Candidate& candidate) {
     const std::vector<std::int32_t> unused = apply::unused_schemas(*objects_);
     std::size_t count = 1, bytes = schema_bytes(candidate.stored.body());
     for (const auto& [name, object] : apply::objects_of(*objects_, kind)) {
-        if (std::ranges::binary_search(unused, parse_unsigned(name, INT32_MAX).value_or(0))) continue;
+        if (std::ranges::binary_search(unused, leading_number<std::int32_t>(name))) continue;
         if (object->body[apply::StoredSchema::digest_member] == candidate.stored.digest) return {};
         ++count;
         bytes += schema_bytes(object->body);
@@ -321,7 +322,7 @@ Result<std::int32_t> Registry::id_for(const Candidate& candidate, std::int32_t w
     std::int64_t highest = 0;
     for (const auto& [name, object] :
          apply::objects_of(*objects_, *apply::find_catalog_kind(apply::schema_kind_name))) {
-        const auto id = static_cast<std::int32_t>(parse_unsigned(name, INT32_MAX).value_or(0));
+        const auto id = leading_number<std::int32_t>(name);
         const bool is_same = object->body[apply::StoredSchema::digest_member] == candidate.stored.digest;
         if (is_same && (wanted == 0 || wanted == id) && is_stored_as(candidate, id)) return id;
         if (id == wanted) return refuse(RegistryCode::id_mismatch, concat("id ", name, " belongs to another schema"));
@@ -338,9 +339,17 @@ Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& 
     Subject own = stored_subject(name);
     const Candidate candidate = TRY(prepare(sent));
     const SubjectVersion* same = holding(own, candidate, false);
-    if (same != nullptr && (sent.id == 0 || sent.id == same->id)) return *same;
-    TRY(check_writable(name, own));
-    const bool imports = in_force(own, RegistrySetting::mode) == "IMPORT";
+    if (sent.is_mirrored) {
+        TRY(id_for(candidate, sent.id));
+        for (const SubjectVersion& one : own.versions)
+            if (one.version == sent.version && one.id == sent.id) return one;
+        objects_ = catalog_.snapshot()->objects;  // they have the id now
+        find_ = apply::find_in(objects_);
+    } else {
+        if (same != nullptr && (sent.id == 0 || sent.id == same->id)) return *same;
+        TRY(check_writable(name, own));
+    }
+    const bool imports = sent.is_mirrored || in_force(own, RegistrySetting::mode) == "IMPORT";
     if (imports != (sent.id != 0))
         return refuse(RegistryCode::not_permitted,
                       imports ? subject_text(name) + " is in mode IMPORT, so a schema needs an id"
@@ -358,7 +367,8 @@ Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& 
         return refuse(RegistryCode::too_large,
                       "a subject is limited to 1,000 versions, and all subjects to 10,000; "
                       "delete some permanently");
-    SubjectVersion added{imports && sent.version != 0 ? sent.version : last + 1, 0, catalog_.home().append_clock_ms()};
+    SubjectVersion added{imports && sent.version != 0 ? sent.version : last + 1, 0, catalog_.home().append_clock_ms(),
+                         sent.is_deleted};
     const auto place = std::ranges::lower_bound(own.versions, added.version, {}, &SubjectVersion::version);
     if (place != own.versions.end() && place->version == added.version)
         return refuse(RegistryCode::not_permitted, concat(subject_text(name), " has a version ", added.version));
@@ -423,4 +433,4 @@ Status Registry::set(const std::string& name, RegistrySetting which, const std::
     return put(apply::subject_kind_name, name, own.body());
 }
 
-}  // namespace weir::http
+}  // namespace weir::catalog

@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-namespace weir::http {
+namespace weir::catalog {
 
 // Confluent's error codes. The first three digits are the HTTP status.
 enum class RegistryCode : std::int32_t {
@@ -50,6 +50,8 @@ struct SentSchema {
     std::string text;
     std::vector<apply::SchemaReference> references;  // without their ids
     std::int32_t id = 0, version = 0;                // to keep in mode IMPORT; 0: not given
+    bool is_mirrored = false;  // a source copies it from another registry, so any mode counts as IMPORT
+    bool is_deleted = false;   // softly, in that registry
 };
 
 enum class RegistrySetting : std::uint8_t { compatibility, mode };
@@ -59,7 +61,7 @@ class Registry {
     using Subjects = std::vector<std::pair<std::string, apply::Subject>>;
 
     // Both outlive this object.
-    Registry(catalog::Catalog& catalog, const sql::StreamScope& scope);
+    Registry(Catalog& catalog, const sql::StreamScope& scope);
 
     // Of the last error; none: it came from the catalog.
     RegistryCode code() const { return code_; }
@@ -114,11 +116,11 @@ class Registry {
     Result<std::int32_t> id_for(const Candidate& candidate, std::int32_t wanted);
     Status put(const char* kind, const std::string& name, apply::ObjectBody body);
 
-    catalog::Catalog& catalog_;
+    Catalog& catalog_;
     const sql::StreamScope& scope_;
     std::shared_ptr<const apply::ObjectMap> objects_;
     apply::FindObject find_;
     RegistryCode code_ = RegistryCode::none;
 };
 
-}  // namespace weir::http
+}  // namespace weir::catalog
