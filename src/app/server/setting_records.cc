@@ -8,6 +8,7 @@
 #include "login/oidc.h"
 #include "os/address.h"
 #include "record/json.h"
+#include "record/stream.h"
 #include "record/time.h"
 #include "server/root_key.h"
 #include "server/settings.h"
@@ -416,6 +417,17 @@ Status apply_undeclared(const SettingInput& input, Settings& settings) {
     return {};
 }
 
+Status apply_default_retain(const SettingInput& input, Settings& settings) {
+    if (same_text(input.text, "forever")) {
+        settings.default_retain_ms = record::retain_forever_ms;
+        return {};
+    }
+    const std::int64_t ms = record::parse_duration_ms(input.text).value_or(0);
+    if (ms < 1000 || ms > 3650LL * 86'400'000) return not_allowed();
+    settings.default_retain_ms = ms;
+    return {};
+}
+
 Status apply_colour(const SettingInput& input, Settings& settings) {
     constexpr std::array<std::string_view, 6> colours{"none", "red", "orange", "green", "blue", "violet"};
     if (std::ranges::find(colours, input.text) == colours.end()) return not_allowed();
@@ -660,6 +672,10 @@ constexpr std::array records{
     SettingRecord{"streams", "undeclared", SettingType::choice, "", "", "allow",
                   "whether the first event for an unknown stream creates it", "allow or deny", apply_undeclared,
                   [](const Settings& s) { return std::string(s.undeclared_streams ? "allow" : "deny"); }},
+    SettingRecord{"streams", "retain", SettingType::text, "", "", "7d",
+                  "how long a new stream or topic keeps its events, unless it has its own RETAIN",
+                  "a duration from 1s to 3650d, or forever", apply_default_retain,
+                  [](const Settings& s) { return lower_ascii(record::format_duration(s.default_retain_ms)); }},
     switch_record<&Settings::spreads_streams>(
         "streams", "spread", "", "false",
         "put a new stream into the shard with the fewest streams, instead of shard 0"),

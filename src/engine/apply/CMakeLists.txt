@@ -19,6 +19,7 @@ room(apply LEVEL 5
           flows/waits.cc
           upkeep.cc flows/row_layout.cc flows/stored_layout.cc
           refresh.cc flows/refreshed.cc flows/overlong_texts.cc
+          protection.cc
   DECODERS checkpoint.cc group_store.cc object_store.cc
   USES types base record schemas obs os log dedup store sql stream
   LIBS json)

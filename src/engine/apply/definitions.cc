@@ -434,6 +434,8 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
 
     const auto* named = present_.views.find(define.name);
     View* replaced = create.or_replace && named != nullptr ? views_.at(named->value->id).get() : nullptr;
+    if (replaced != nullptr && replaced->as_table && replaced->as_table->is_protected && !create.is_protected)
+        return make_error(Errc::conflict, define.name, " was protected concurrently: repeat the statement if needed");
     if (create.rebuilds) TRY(Flows::check_rebuild(replaced, create));
     if (replaced != nullptr && replaced->replacement != nullptr && replaced->statement == sql::definition(create)) {
         // Back to the definition that is still running. Its catalog entry goes as that of a dropped view does.

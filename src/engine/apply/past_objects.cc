@@ -109,6 +109,7 @@ class EventSteps {
 Result<std::string> wanted_statement(const record::Stream& def, const PastShard::Wanted& wanted) {
     sql::CreateStream create = TRY(stored_stream(def.name, def.statement));
     if (wanted.name == def.name && wanted.retain_ms <= create.retain_ms && !wanted.without_flow) return def.statement;
+    create.is_protected = create.is_protected && wanted.name == def.name;
     create.name = wanted.name;
     create.retain_ms = std::max(create.retain_ms, wanted.retain_ms);
     if (wanted.without_flow) create.query.reset();
@@ -286,6 +287,7 @@ Status PastShard::send_flow(const Wanted& wanted, const Send& send) {
         sql::CreateView create = TRY(sql::stored_view(flow.statement));
         has_windows = has_fixed_windows(create);
         is_from_now = create.from_now;
+        create.is_protected = create.is_protected && wanted.name == flow.name;  // a rehearsal drops its copy
         create.name = wanted.name;
         show.statement = sql::definition(std::move(create));
     } else {

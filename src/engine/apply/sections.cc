@@ -7,6 +7,7 @@
 #include "apply/detail/state.h"
 #include "apply/detail/undo.h"
 #include "apply/flows/flows.h"
+#include "apply/protection.h"
 #include "apply/purge.h"
 #include "apply/registry.h"
 #include "apply/resent.h"
@@ -112,9 +113,13 @@ class Applier::Sections {
 
     Status operator()(const log::Refresh& refresh) { return answer(self_.flows_->refresh(refresh)); }
 
-    Status operator()(const log::DropStream& drop) { return answer(self_.drop_stream(drop.id, drop.with_views)); }
+    Status operator()(const log::DropStream& drop) {
+        if (Status may = check_may_drop(self_.present_, drop.id, drop.with_views); !may) return answer(std::move(may));
+        return answer(self_.drop_stream(drop.id, drop.with_views));
+    }
 
     Status operator()(const log::DropView& drop) {
+        if (Status may = check_may_drop(self_.present_, drop.id, false); !may) return answer(std::move(may));
         const View* view = find_view(drop.id);
         if (view != nullptr && view->output != nullptr)
             return answer(make_error(Errc::conflict, view->name, " is not a view"));

@@ -5,6 +5,7 @@
 #include "apply/flows/flows.h"
 #include "apply/purge.h"
 #include "apply/tables.h"
+#include "sql/protection.h"
 
 #include <algorithm>
 #include <functional>
@@ -31,6 +32,7 @@ Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
     Stream& stream = *found->second;
     if (stream.flow != nullptr && !is_of_letters)
         return Error{Errc::conflict, "only RETAIN removes events of a derived stream or a table"};
+    if (!is_of_letters) TRY(sql::check_unprotected(*stream.def, "its oldest events would be removed"));
     log::PartitionLog& partition = stream.partition(trim.partition);
     const std::int64_t offset = trim.offset == -1 ? partition.end_offset() : trim.offset;
     if (offset < 0 || offset > partition.end_offset())

@@ -14,7 +14,8 @@ set(sql_sources
     places.cc joined_row.cc detail/parse_flow.cc rewrite.cc detail/first_rows.cc detail/from_columns.cc detail/restructure.cc detail/scan_terms.cc detail/any_order.cc detail/join_keys.cc detail/lookups.cc detail/query_names.cc detail/subqueries.cc pushdown.cc result_key.cc script.cc stream_scope.cc topic.cc
     served_query.cc bound_sql.cc rows/growth.cc
     refresh.cc
-    detail/text_search.cc search/calls.cc search/conditions.cc search/terms.cc detail/untyped_operands.cc)
+    detail/text_search.cc search/calls.cc search/conditions.cc search/terms.cc detail/untyped_operands.cc
+    protection.cc)
 room(sql LEVEL 4
   SOURCES ${sql_sources}
   DECODERS ${sql_sources}

@@ -29,6 +29,8 @@ class AlterParser {
         alter_.is_table = cursor_.next().is_word("TABLE");
         alter_.if_exists = TRY(cursor_.if_exists());
         alter_.name = TRY(cursor_.name(alter_.is_table ? "a table after ALTER TABLE" : "a stream after ALTER STREAM"));
+        alter_.protects = TRY(parse_set_protected(cursor_));
+        if (alter_.protects) return std::move(alter_);
         alter_.compacts = cursor_.accept({"COMPACT"});
         if (alter_.compacts) return std::move(alter_);
         alter_.is_swap = cursor_.accept({"SWAP", "WITH"});
@@ -124,6 +126,7 @@ class AlterParser {
             return cursor_.unsupported(
                 upper_ascii(where.text) +
                 " cannot be changed, because it decides how events are stored; create another stream and SWAP them");
+        if (where.is_word("PROTECTED")) return cursor_.error(where, "SET PROTECTED needs a statement of its own");
         if (where.is_word("ADD")) return cursor_.error(where, "write ADD COLUMN without SET");
         return cursor_.unexpected(
             {"ADD", "ALTER", "RENAME", "DROP", "RETAIN", "MAX", "DELAY", "MAX FUTURE", "IDLE AFTER", "DEDUP", "MASK"});
@@ -403,6 +406,7 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
     if (statement.query && !statement.query->event_time.sql.empty())
         TRY(require_format(in_force, Format::v6, "EVENT TIME behind a SELECT"));
     if (statement.follows_migrations) TRY(require_format(in_force, Format::v6, "FOLLOW MIGRATIONS"));
+    if (statement.is_protected) TRY(require_format(in_force, Format::v7, "PROTECTED"));
     if (!statement.schema.trusts_clocks) TRY(require_format(in_force, Format::v7, "CLOCKS UNTRUSTED"));
     number_columns(statement.schema, present, statement.is_table);
     if (present != nullptr) TRY(keep_gained_paths(statement.schema, *present));
@@ -440,7 +444,7 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
     if (statement.schema.topic_configs.contains(explicit_defaults_config))
         TRY(require_format(in_force, Format::v6, "the topic config explicit.defaults"));
     for (const auto& [name, value] : statement.schema.topic_configs)
-        if (present == nullptr || present->topic_config(name) != value) TRY(check_honoured(name, value));
+        if (present == nullptr || present->topic_config(name) != value) TRY(check_honoured(name, value, in_force));
     if (statement.or_replace && present != nullptr && statement.schema.partitions > present->partitions)
         TRY(require_format(in_force, Format::v3, "adding partitions"));
     return check_retain(statement.retain_ms, in_force);
@@ -454,6 +458,7 @@ Status settle_stream(AlterStream& statement, Format in_force) {
     statement.keeps_numbers = in_force >= Format::v5;
     if (statement.is_table) TRY(require_format(in_force, Format::v5, "ALTER TABLE"));
     if (statement.follows_migrations) TRY(require_format(in_force, Format::v6, "FOLLOW MIGRATIONS"));
+    if (statement.protects) TRY(require_format(in_force, Format::v7, "PROTECTED"));
     if (statement.trusts_clocks) TRY(require_format(in_force, Format::v7, "SET CLOCKS"));
     if (statement.compacts) TRY(require_format(in_force, Format::v4, "COMPACT"));
     if (statement.masks) TRY(require_format(in_force, Format::v4, "MASK"));
@@ -481,7 +486,7 @@ Status settle_stream(AlterStream& statement, Format in_force) {
     if (statement.partitions) TRY(require_format(in_force, Format::v3, "SET PARTITIONS"));
     if (!statement.configs.empty()) TRY(require_format(in_force, Format::v3, "setting a topic config"));
     for (const ConfigChange& change : statement.configs)
-        TRY(check_honoured(change.name, change.value.value_or("")));
+        TRY(check_honoured(change.name, change.value.value_or(""), in_force));
     if (!statement.zone_table.empty()) TRY(require_format(in_force, Format::v3, "SET ZONE VERSION"));
     return statement.retain_ms ? check_retain(statement.retain_ms->value, in_force) : Status{};
 }
@@ -525,6 +530,7 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
     }
     if (has_new_key) TRY(set_primary_key(stream, statement.migration->key));
     if (statement.follows_migrations) stream.follows_migrations = statement.follows_migrations;
+    stream.is_protected = statement.protects.value_or(stream.is_protected);
     if (changes_columns && !statement.keeps_numbers) number_columns(schema, nullptr, stream.is_table);
     const auto stays = [](const record::Column& a, const record::Column& b) {
         return a.name == b.name && reads_alike(a, b) && !gains_paths(a, b);

@@ -133,8 +133,9 @@ std::string canonical(const CreateStream& statement) {
     out += statement.is_table ? "TABLE " : "STREAM ";
     if (statement.if_not_exists) out += "IF NOT EXISTS ";
     out += quoted_if_needed(statement.name);
-    const std::string query = statement.query ? query_text(*statement.query) : "";
-    if (schema.columns.empty()) return out + query;
+    const std::string tail =
+        concat(statement.is_protected ? " PROTECTED" : "", statement.query ? query_text(*statement.query) : "");
+    if (schema.columns.empty()) return out + tail;
     for (std::size_t c = 0; c < schema.columns.size() - (statement.is_table ? 1 : 0); ++c)
         out += (c == 0 ? " (" : ", ") + column_text(schema.columns[c]) + column_history_text(schema, c);
     if (!statement.primary_key.empty()) out += ", PRIMARY KEY (" + column_names(schema, statement.primary_key);
@@ -165,7 +166,7 @@ std::string canonical(const CreateStream& statement) {
         out += concat(" LAST NUMBER ", schema.last_number);
     // Derived events keep their time, whether a column shows it or not.
     if (statement.query && schema.event_time < 0) out += times;
-    return out + query;
+    return out + tail;
 }
 
 record::Stream stream_of(const CreateStream& statement, std::string text) {
@@ -175,6 +176,7 @@ record::Stream stream_of(const CreateStream& statement, std::string text) {
     stream.retain_ms = statement.retain_ms;
     stream.retain_bytes = statement.retain_bytes;
     stream.statement = std::move(text);
+    stream.is_protected = statement.is_protected;
     stream.is_derived = statement.query.has_value();
     stream.primary_key = statement.primary_key;
     stream.is_from_topic = statement.query && statement.query->is_from_topic;
@@ -196,12 +198,13 @@ std::string canonical(const CreateView& statement) {
     if (statement.is_refreshed())
         return concat(out, refreshed_text(statement), history,
                       statement.semantics == 0 ? "" : semantics_text(statement.semantics, statement.printed) + tail);
+    append_all(out, quoted_if_needed(statement.name), statement.is_protected ? " PROTECTED" : "");
     if (statement.is_row_view) {
         return concat(
-            out, quoted_if_needed(statement.name), " AS (", statement.query.sql, ")", keep, history,
+            out, " AS (", statement.query.sql, ")", keep, history,
             semantics_text(statement.semantics == 0 ? view_semantics : statement.semantics, statement.printed), tail);
     }
-    out += quoted_if_needed(statement.name) + " AS SELECT ";
+    out += " AS SELECT ";
     for (const ViewItem& item : statement.items) {
         if (&item != statement.items.data()) out += ", ";
         out += item_text(statement, item) + " AS " + quoted_if_needed(item.name);

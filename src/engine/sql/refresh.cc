@@ -43,6 +43,7 @@ Result<CreateView> parse_refreshed_head(Cursor& cursor, bool or_replace) {
     if (cursor.peek().is("("))
         for (NameAt& column : TRY(cursor.names("VIEW", "a column of the view", "the columns of the view")))
             view.refresh.columns.push_back(std::move(column.name));
+    view.is_protected = cursor.accept({"PROTECTED"});
     if (cursor.sees({"REFRESH"}))
         return cursor.error(
             "REFRESH EVERY comes after the query: CREATE MATERIALIZED VIEW name AS ... REFRESH EVERY 1m");
@@ -155,8 +156,9 @@ void set_note(CreateView& view, std::string written, std::string value) {
 std::string refreshed_text(const CreateView& view, std::string_view gap) {
     const RefreshRule& rule = view.refresh;
     std::string text =
-        concat(quoted_if_needed(view.name), rule.columns.empty() ? "" : names_in_parentheses(rule.columns), " AS", gap,
-               view.query.sql, gap, "REFRESH EVERY ", record::format_duration(rule.every_ms));
+        concat(quoted_if_needed(view.name), rule.columns.empty() ? "" : names_in_parentheses(rule.columns),
+               view.is_protected ? " PROTECTED AS" : " AS", gap, view.query.sql, gap, "REFRESH EVERY ",
+               record::format_duration(rule.every_ms));
     if (!rule.primary_key.empty()) append_all(text, " PRIMARY KEY", names_in_parentheses(rule.primary_key));
     if (rule.timeout_ms != RefreshRule().timeout_ms)
         append_all(text, " TIMEOUT ", record::format_duration(rule.timeout_ms));

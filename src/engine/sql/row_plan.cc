@@ -106,6 +106,7 @@ record::Column column_of_type(const std::string& name, const std::string& type) 
 record::Stream view_as_table(const CreateView& view, const TableShape& shape) {
     record::Stream table;
     table.name = view.name;
+    table.is_protected = view.is_protected;
     record::ViewColumns& rows = table.view.emplace();
     for (const auto& [name, type] : shape.columns) {
         table.schema.columns.push_back(column_of_type(name, type));

@@ -48,7 +48,7 @@ void keep_only_sources(std::string& stream, std::string& alias, std::vector<Join
 // Returns the canonical text without expressions, so that a new clause is compared as soon as it is stored.
 std::string clauses_of_view(CreateView view, int semantics) {
     view.semantics = semantics;
-    view.is_semantics_implied = false;
+    view.is_semantics_implied = view.is_protected = false;
     settle(view, semantics);
     keep_only_sources(view.stream, view.alias, view.joins);
     view.name = view.where_sql = view.having_sql = view.window.zone_table = "";

@@ -39,6 +39,7 @@ struct CreateStream {
     bool states_retain = false;  // the parsed text has RETAIN or 'retention.ms' behind its list of columns
     // FOLLOW MIGRATIONS: a source may alter this table. If it is not said, only the source that has created it may.
     std::optional<bool> follows_migrations = {};
+    bool is_protected = false;  // needs format 7
 };
 
 // The stream that a stored definition makes, without its id, version and time.
@@ -119,6 +120,7 @@ struct AlterStream {
         bool is_dry_run = false;
     };
     std::optional<Migration> migration = {};
+    std::optional<bool> protects = {};  // SET PROTECTED, which stands alone
 };
 
 // The statement again, canonical: what the log's entry carries. parse(canonical(x)) == x in meaning.

@@ -189,10 +189,19 @@ Status check_topic_config(const ConfigChange& change) {
     return make_error(Errc::invalid_argument, "topic config ", change.name, " must be ", needed);
 }
 
-Status check_honoured(std::string_view name, std::string_view value) {
-    if (name != message_bytes || config_number<std::size_t>(value).value_or(0) <= limits::event_bytes_max) return {};
-    return make_error(Errc::invalid_argument, "topic config max.message.bytes can be at most ", limits::event_bytes_max,
-                      ", the size of the largest record: lower it, or leave it out");
+Status check_honoured(std::string_view name, std::string_view value, Format in_force) {
+    const std::size_t bytes = config_number<std::size_t>(value).value_or(0);
+    if (name != message_bytes || bytes <= limits::event_bytes_max) return {};
+    if (bytes <= limits::message_bytes_max)
+        return require_format(in_force, Format::v7, concat("max.message.bytes above ", limits::event_bytes_max));
+    return make_error(Errc::invalid_argument, "topic config max.message.bytes can be at most ",
+                      limits::message_bytes_max, ", the size of the largest record: lower it, or leave it out");
+}
+
+bool resets_retention(const record::Schema& present, std::span<const ConfigChange> changes) {
+    const auto change = std::ranges::find(changes, std::string_view(retention_ms), &ConfigChange::name);
+    if (change != changes.end()) return !change->value;
+    return only_compacts(present) && present.topic_config(retention_ms).empty();
 }
 
 std::vector<TopicConfig> topic_configs(const record::Stream& stream) {
@@ -207,8 +216,8 @@ std::vector<TopicConfig> topic_configs(const record::Stream& stream) {
             value = retention_bytes_text(stream.retain_bytes, schema);
         if (known.name == future_ms && schema.event_time >= 0) value = std::to_string(schema.max_future_ms);
         if (known.name == "message.timestamp.type" && schema.event_time < 0) value = "LogAppendTime";
-        if (known.name == message_bytes && max_message_bytes(schema) > limits::event_bytes_max)
-            value = std::to_string(limits::event_bytes_max);  // version 0.2 stored any number
+        if (known.name == message_bytes && max_message_bytes(schema) > limits::message_bytes_max)
+            value = std::to_string(limits::message_bytes_max);  // version 0.2 stored any number
         const bool is_default = !is_stored && value == known.default_value && !is_explicit_default(schema, known.name);
         configs.push_back({known.name, std::move(value), known.default_value, known.type, is_default});
     }

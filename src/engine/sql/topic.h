@@ -37,8 +37,12 @@ std::vector<ConfigChange> with_explicit_defaults(std::span<const ConfigChange> c
 
 // Errors: invalid_argument (Kafka has no such config, or it cannot have this value).
 Status check_topic_config(const ConfigChange& change);
-// For a value that is set now; a stored statement may have one that the server cannot honour. Errors: invalid_argument.
-Status check_honoured(std::string_view name, std::string_view value);
+// For a value that is set now; a stored statement may have one that the server cannot honour.
+// Errors: invalid_argument, recovering.
+Status check_honoured(std::string_view name, std::string_view value, Format in_force = format_newest);
+
+// Whether the changes give the stream the default retention: they unset retention.ms, or end compaction without one.
+bool resets_retention(const record::Schema& present, std::span<const ConfigChange> changes);
 
 // With the numbers of Kafka's DescribeConfigs.
 enum class ConfigType : std::uint8_t { boolean = 1, string = 2, integer = 3, long_integer = 5, real = 6, list = 7 };

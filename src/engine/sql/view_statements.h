@@ -135,7 +135,8 @@ struct CreateView {
     // How many statements have added or dropped columns since its rows were computed. Both need format 6.
     std::uint32_t revision = 0;
     std::vector<ViewColumnHistory> histories = {};
-    RefreshRule refresh = {};  // needs format 7
+    RefreshRule refresh = {};   // needs format 7
+    bool is_protected = false;  // needs format 7
 
     bool is_refreshed() const { return refresh.every_ms > 0; }
 };
@@ -164,7 +165,8 @@ struct AlterView {
     std::vector<Added> added = {};
     bool allows_partial = false;  // in a view without windows, a new column may count only later events
     Sent sent = {};
-    bool accepts_deleted = false;  // ACCEPT DELETED EVENTS, which stands alone
+    bool accepts_deleted = false;       // ACCEPT DELETED EVENTS, which stands alone
+    std::optional<bool> protects = {};  // SET PROTECTED, which also does
 
     bool changes_columns() const { return !dropped.empty() || !added.empty(); }
 };

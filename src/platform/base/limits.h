@@ -12,6 +12,7 @@ constexpr std::size_t gib = 1024 * mib;
 
 // Events and requests
 constexpr std::size_t event_bytes_max = 10'000'000;  // above: a rejected line, `too_large`
+constexpr std::size_t message_bytes_max = 10 * mib;  // the largest max.message.bytes, and so a topic's largest value
 constexpr std::size_t body_bytes_max = 64 * mib;     // inflated request body; above: 413
 constexpr std::size_t events_per_request_max =
     500'000;                                  // lines or elements; above: 413 (a line of two bytes costs 150)

@@ -82,6 +82,8 @@ enum class Reason : std::uint8_t {
     // Changes of a table's rows.
     row_changed,       // another client has changed a row that the statement or transaction had read
     needs_autocommit,  // the statement cannot wait for a COMMIT
+
+    is_protected,  // it would remove the data of a PROTECTED relation. Subject: its name
 };
 
 // with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", name), name)

@@ -53,6 +53,8 @@ class Catalog {
     virtual HealthReport::Ptr health() const { return HealthReport::of(snapshot()); }  // as of snapshot()
     virtual shard::Handle& shard_of(const record::Stream& stream) = 0;
     virtual shard::Handle& home() = 0;  // this node's
+    // The RETAIN of a new stream whose statement has none.
+    virtual std::int64_t default_retain_ms() const { return sql::CreateStream().retain_ms; }
 
     // Errors: already_exists, invalid_argument, conflict, not_found, timed_out, overloaded, recovering.
     virtual Result<Changed> create(const sql::CreateStream& statement) = 0;

@@ -3,6 +3,7 @@
 #include "apply/archive_objects.h"
 #include "apply/flow_plan.h"
 #include "apply/plain_view.h"
+#include "apply/protection.h"
 #include "apply/registry.h"
 #include "apply/replace_view.h"
 #include "apply/restate.h"
@@ -29,6 +30,7 @@
 #include "record/time_rule.h"
 #include "sql/alter_columns.h"
 #include "sql/alter_view.h"
+#include "sql/protection.h"
 #include "sql/row_plan.h"
 #include "sql/search.h"
 #include "sql/settle_stream.h"
@@ -310,6 +312,14 @@ Status settle_earlier_defaults(sql::CreateStream& statement) {
         }
     }
     return {};
+}
+
+// For a stream whose statement leaves RETAIN to the server. A table's RETAIN only concerns its changes.
+Status take_default_retain(sql::CreateStream& stream, std::int64_t default_ms, Format in_force) {
+    if (stream.is_table || stream.query || stream.retain_ms != sql::CreateStream().retain_ms) return {};
+    stream.retain_ms = stream.schema.lenient ? default_ms : std::max(default_ms, stream.schema.dedup_within_ms);
+    if (default_ms == record::retain_forever_ms) TRY(require_format(in_force, Format::v3, "RETAIN FOREVER"));
+    return sql::check_id_lifetime(stream, in_force);
 }
 
 // What a statement of the log defines, to compare with another.
@@ -610,6 +620,10 @@ Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
     TRY(sql::check_new_name(as_written.name, snapshot()->format));
     sql::CreateStream statement = as_written;
     TRY(settle_defaults(statement));
+    // A stream that has the built-in default keeps it, so that its CREATE OR REPLACE outlives a change of the setting.
+    const record::StreamPtr existing = snapshot()->stream(statement.name);
+    if (!statement.states_retain && (existing == nullptr || existing->retain_ms != statement.retain_ms))
+        TRY(take_default_retain(statement, default_retain_ms_, snapshot()->format));
     // Again where another made or dropped it in the same moment: IF NOT EXISTS is about what is there in the end.
     for (;;) {
         if (statement.if_not_exists) TRY(wait_settled(statement.name));
@@ -669,6 +683,8 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
             (stream.is_table() || !apply::readers_of_column(*snapshot(), stream, before.name).empty()))
             TRY(require_format(snapshot()->format, Format::v6, "a DECIMAL with more places in a table or under flows"));
     }
+    // A source drops a column to give it another type, and checks its own plans (connect/worker/migration_plan.h).
+    if (migration == nullptr) TRY(sql::check_unprotected(stream, sql::removal_text(stream, next)));
     TRY(sql::check_id_lifetime(next, snapshot()->format));
     const bool has_new_key = sql::has_new_dedup_key(stream.schema, next.schema);
     const std::string mark = mark_of_retention(*snapshot(), stream, next);
@@ -701,6 +717,7 @@ Result<Changed> LocalCatalog::replace(const record::Stream& stream, const sql::C
                           ". If that is intended, use ALTER STREAM ", stream.name, " SET ...");
     TRY(check_checks(statement));
     sql::CreateStream next = statement;
+    next.is_protected = next.is_protected || present.is_protected;
     if (!next.follows_migrations) next.follows_migrations = present.follows_migrations;
     return redefine(stream, std::move(next), statement.sent);
 }
@@ -751,6 +768,8 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
     if (as_written.compacts) return change(log::Compact{stream->id});
     if (!as_written.new_name.empty()) return rename(*stream, as_written);
     auto next = TRY(sql::altered(TRY(stream_of(*stream)), as_written));
+    if (!as_written.retain_ms && sql::resets_retention(stream->schema, as_written.configs))
+        TRY(take_default_retain(next, default_retain_ms_, present->format));
     TRY(sql::check_kept_nulls(stream->schema, next.schema, snapshot()->format));
     TRY(settle_defaults(next));
     TRY(settle_earlier_defaults(next));
@@ -768,6 +787,15 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
     sql::CreateView as_written = TRY(with_members(*snapshot(), sql::without_history(sent)));
     as_written.allows_partial = false;  // it only concerns plans
     TRY(sql::check_new_name(as_written.name, snapshot()->format));
+    if (sent.is_protected) TRY(require_format(snapshot()->format, Format::v7, "PROTECTED"));
+    // OR REPLACE never removes the guard, and needs no build to add it.
+    if (const ViewPtr old = snapshot()->flow(snapshot()->declared_name(sent.name));
+        sent.or_replace && old && old->as_table) {
+        as_written.is_protected = old->as_table->is_protected;
+        if (sent.is_protected && !as_written.is_protected && is_unchanged(*snapshot(), old->statement, as_written))
+            return protect(*old, true, sent.sent);
+        as_written.is_protected = as_written.is_protected || sent.is_protected;
+    }
     sql::CreateView statement = as_written;
     const Format format = snapshot()->format;
     sql::settle(statement, sql::newest_semantics(format, statement.is_row_view));
@@ -817,6 +845,9 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
             TRY(apply::check_decimal_sources(sent.semantics, TRY(sql::flow_reads(as_written, streams_of(*present))),
                                              streams_of(*present)));
         TRY(settle_view(*present, *stream, statement, sent.semantics != 0));
+        if (replaced && replaced->is_protected)
+            TRY(sql::check_unprotected(*present->source(replaced->name),
+                                       sql::removal_text(*replaced, TRY(sql::stored_view(sql::canonical(statement))))));
         if (replaced && statement.keeps_history) TRY(check_buckets_can_be_kept(*present, *replaced));
         if (replaced && statement.keeps_history && apply::groups_by_buckets(*present, *replaced)) {
             statement = TRY(apply::with_kept_buckets(*present->views.find(statement.name)->value, statement,
@@ -854,6 +885,8 @@ Result<Changed> LocalCatalog::rebuild(const sql::RebuildView& statement) {
     again.or_replace = again.rebuilds = true;
     again.from_retained = statement.from_retained;
     again.keeps_history = statement.keeps_history;
+    if (again.is_protected)
+        TRY(sql::check_unprotected(*view->as_table, sql::removal_text(TRY(sql::stored_view(view->statement)), again)));
     return replace(*view, again, statement.sent);
 }
 
@@ -888,6 +921,7 @@ Result<Changed> LocalCatalog::alter(const sql::AlterView& statement) {
     if (view == nullptr) return Changed{false, {}, shard_->visible()};
     if (!view->replacement.is_null())
         return make_error(Errc::building, view->name, " is being built: send the statement again when that is done");
+    if (statement.protects) return protect(*view, *statement.protects, statement.sent);
     if (statement.accepts_deleted) {
         TRY(require_format(present->format, Format::v7, "ACCEPT DELETED EVENTS"));
         return accept_deleted_events(*this, view->id);
@@ -897,6 +931,8 @@ Result<Changed> LocalCatalog::alter(const sql::AlterView& statement) {
     const sql::CreateView stored = TRY(sql::stored_view(view->statement));
     sql::CreateView next = TRY(sql::altered(stored, statement, apply::has_all_state(*view, stored)));
     if (sql::definition(next) == sql::definition(stored)) return Changed{false, view->id, shard_->visible()};
+    for (const sql::AlterView::Dropped& dropped : statement.dropped)
+        TRY(sql::check_unprotected(*view->as_table, concat("column ", dropped.name, " would be dropped")));
     if (statement.changes_columns()) next = TRY(with_members(*present, std::move(next)));
     // Its positions are in the stored text, which the sender has not seen.
     if (Status sound = settle_view(*present, *root, next, true); !sound)
@@ -906,6 +942,17 @@ Result<Changed> LocalCatalog::alter(const sql::AlterView& statement) {
     next.or_replace = true;
     next.allows_partial = statement.allows_partial;
     return replace(*view, next, statement.sent);
+}
+
+// As with a new name, only the view's text changes.
+Result<Changed> LocalCatalog::protect(const ViewDefinition& view, bool is_on, const sql::Sent& sent) {
+    TRY(require_format(snapshot()->format, Format::v7, "PROTECTED"));
+    sql::CreateView next = TRY(sql::stored_view(view.statement));
+    if (std::exchange(next.is_protected, is_on) == is_on) return Changed{false, view.id, shard_->visible()};
+    log::RenameView entry{view.id, crc32c(0, view.statement), sql::definition(std::move(next))};
+    TRY(sql::check_length(entry.statement, "with PROTECTED"));
+    entry.author = author_of(sent, "");
+    return change(entry, view.id);
 }
 
 Result<Changed> LocalCatalog::rename(const CatalogSnapshot& present, const ViewDefinition& view, sql::CreateView next,
@@ -965,6 +1012,8 @@ Result<Changed> LocalCatalog::drop(const sql::DropObject& statement) {
         return make_error(Errc::not_found, "there is no ", wanted, " named ", statement.name,
                           is.empty() ? "" : concat("; it is a ", is, ", so use DROP ", word, statement.name));
     }
+    const ObjectId id = statement.is_view ? view->id : stream->id;
+    TRY(apply::check_may_drop(*present, id, statement.cascade));  // apply does too, but its entry would have a mark
     if (!statement.is_view && !statement.cascade) {
         std::vector<std::string> names;
         bool are_all_views = true;
@@ -978,7 +1027,6 @@ Result<Changed> LocalCatalog::drop(const sql::DropObject& statement) {
                                Error{Errc::conflict, sql::depends_text(statement.name, std::move(names),
                                                                        statement.is_table, are_all_views)});
     }
-    const ObjectId id = statement.is_view ? view->id : stream->id;
     // Which views CASCADE drops the entry decides, where it stands in the log.
     log::Section section = log::DropStream{id, statement.cascade};
     const auto reads_it = [id](const auto& other) { return std::ranges::count(other.value->sources, id) > 0; };

@@ -30,8 +30,9 @@ class LocalCatalog final : public Catalog {
     static std::unique_ptr<LocalCatalog> make(bool undeclared) { return std::make_unique<LocalCatalog>(undeclared); }
     // The shard that the catalog proposes to; once, before any statement.
     void attach(shard::Handle& shard) { shard_ = &shard; }
-    void set_claims(Claims claims) { claims_ = std::move(claims); }  // the same
-    void set_clock(Clock& clock) { clock_ = &clock; }                // the same; it outlives the catalog
+    void set_claims(Claims claims) { claims_ = std::move(claims); }        // the same
+    void set_clock(Clock& clock) { clock_ = &clock; }                      // the same; it outlives the catalog
+    void set_default_retain(std::int64_t ms) { default_retain_ms_ = ms; }  // once, before any statement
     // Sets what finds the faults that definitions do not show; once, before any read. It must be thread-safe.
     using FindFaults = std::function<Findings(const CatalogSnapshot&)>;
     void set_fault_finder(FindFaults find) { find_faults_ = std::move(find); }
@@ -45,6 +46,7 @@ class LocalCatalog final : public Catalog {
     HealthReport::Ptr health() const override;  // the first caller after a change computes it
     shard::Handle& shard_of(const record::Stream&) override { return *shard_; }
     shard::Handle& home() override { return *shard_; }
+    std::int64_t default_retain_ms() const override { return default_retain_ms_; }
     Result<Changed> create(const sql::CreateStream& statement) override;
     Result<Changed> create(const sql::CreateView& statement) override;
     Result<Changed> alter(const sql::AlterStream& statement) override;
@@ -76,6 +78,7 @@ class LocalCatalog final : public Catalog {
     Result<Changed> rename(const CatalogSnapshot& present, const ViewDefinition& view, sql::CreateView next,
                            const sql::Sent& sent);
     Result<Changed> replace(const ViewDefinition& view, const sql::CreateView& next, const sql::Sent& sent);
+    Result<Changed> protect(const ViewDefinition& view, bool is_on, const sql::Sent& sent);
     Result<Changed> create_object(log::CatalogPut put, ObjectId stream, const sql::Sent& sent);
     Status wait_settled(std::string_view name) const;
     bool propose(const log::Section& section, std::function<void(LogIndex, Status)> applied,
@@ -95,6 +98,7 @@ class LocalCatalog final : public Catalog {
     Status wait_built(ObjectId id, const std::string& name);
 
     const bool undeclared_;
+    std::int64_t default_retain_ms_ = sql::CreateStream().retain_ms;
     shard::Handle* shard_ = nullptr;
     Clock* clock_ = nullptr;  // null: the real one
     Claims claims_;           // empty: this is shard 0, or the node is alone

@@ -19,7 +19,7 @@ class TrialShard final : public Trial, public shard::Handle {
   public:
     TrialShard(shard::Handle& running, os::TempFolder folder) : running_(running), folder_(std::move(folder)) {}
 
-    Status start(const CatalogSnapshot& definitions, os::Disk& disk, Clock& clock) {
+    Status start(const Catalog& original, os::Disk& disk, Clock& clock) {
         apply::ApplyOptions options;
         options.shard = id();
         options.dir = options.wal_dir = folder_.path();
@@ -39,10 +39,12 @@ class TrialShard final : public Trial, public shard::Handle {
                                         ignore};
         outputs.repair_run = ignore;
         catalog_.attach(*this);
+        catalog_.set_default_retain(original.default_retain_ms());
+        const auto definitions = original.snapshot();
         state_ = TRY(stream::open_lmdb(folder_.path() + "/state", trial_map_bytes));
         applier_ = TRY(apply::Applier::open(std::move(options), disk, clock, *state_, std::move(outputs)));
         pasts_ = TRY(read_pasts(running_, clock));
-        TRY(applier_->adopt(definitions, pasts_));
+        TRY(applier_->adopt(*definitions, pasts_));
         TRY(applier_->settle(true));
         return {};
     }
@@ -112,7 +114,7 @@ Result<std::unique_ptr<Trial>> Trial::open(Catalog& running, os::Disk& disk, Clo
     const std::string parent = running.home().data_dir() + trials_folder;
     TRY(disk.make_dir(parent));
     auto trial = std::make_unique<TrialShard>(running.home(), TRY(os::TempFolder::make(parent, "trial")));
-    TRY(trial->start(*running.snapshot(), disk, clock));
+    TRY(trial->start(running, disk, clock));
     return std::unique_ptr<Trial>(std::move(trial));
 }
 

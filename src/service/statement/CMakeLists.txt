@@ -8,5 +8,6 @@ room(statement LEVEL 8 SOURCES detail/column_warnings.cc copy_in.cc execute.cc f
   stored_sql.cc detail/sql_check.cc detail/sql_steps.cc
   detail/wait_warning.cc
   refresher.cc detail/refresh_run.cc detail/refreshed_views.cc
+  detail/protection.cc
   USES base record schemas obs os log dedup consensus store syntax sql stream replica apply query shard catalog cluster auth
   LIBS json)

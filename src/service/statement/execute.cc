@@ -4,6 +4,7 @@
 #include "query/stored_tables.h"
 #include "query/tables.h"
 #include "statement/detail/placement.h"
+#include "statement/detail/protection.h"
 #include "statement/detail/query_health.h"
 #include "statement/detail/refreshed_views.h"
 #include "statement/detail/replacing.h"
@@ -133,6 +134,7 @@ void announce(const Run& run, const sql::Statement& statement, RowFate fate, Out
             warnings.push_back(std::move(warning));
     if (!run.caller.streams.is_limited()) add_source_warnings(run.context, statement, warnings);
     warn_of_wait(run, *run.context.catalog.snapshot(), statement, warnings);
+    warn_of_protected_alias(run, statement, warnings);
     // A loss is also a warning, because some formats have no notice. A port that shows notices removes the warning.
     if (fate.kind == RowFate::Kind::lost) warnings.push_back(outcome.notice);
 }

@@ -9,6 +9,7 @@
 #include "record/now_default.h"
 #include "sql/alter_view.h"
 #include "sql/difference.h"
+#include "sql/protection.h"
 #include "sql/same_sql.h"
 #include "sql/script.h"
 #include "sql/tokens.h"
@@ -395,6 +396,14 @@ class Planner {
         return {{action, sql::as_replacement(object.text)}};
     }
 
+    // A plan adds the guard after its other steps, and never removes it.
+    static std::vector<Proposal> protecting(Goal& goal, const record::Stream& relation, bool is_wanted) {
+        if (is_wanted && !relation.is_protected) return {{"alter", sql::protect_sql(relation)}};
+        if (!is_wanted && relation.is_protected)
+            goal.notes.emplace_back("it stays PROTECTED, although the file does not say so");
+        return {};
+    }
+
     static void note_state(Goal& goal, const catalog::ViewPtr& flow) {
         if (flow != nullptr && flow->state.is_stopped()) goal.notes.push_back("it has " + flow->state.text());
     }
@@ -421,6 +430,7 @@ class Planner {
         }
         if (stored.query && !is_same_select(present, stored, wanted))
             proposals.push_back({"alter", sql::as_replacement(object.text)});
+        if (proposals.empty()) return protecting(goal, stream, wanted.is_protected);
         return proposals;
     }
 
@@ -443,6 +453,7 @@ class Planner {
             return make_error(Errc::conflict,
                               "a view with FROM NOW cannot be rebuilt, because the rows of the events in ",
                               source->name, " would be lost. Leave FROM NOW out, or give the new view another name");
+        if (is_same && view.replacement.is_null()) return protecting(goal, *view.as_table, wanted.is_protected);
         return replacing(*goal.object, is_same, "rebuild");
     }
 

@@ -458,6 +458,10 @@ struct JsonDecoder::State {
 
         // What cannot be read is null or absent, and is no reason to reject the event.
         bool forgives() const { return schema->lenient || schema->keeps_all(); }
+        // The door has checked the records of a topic against its max.message.bytes.
+        bool is_too_large(std::size_t bytes) const {
+            return bytes > limits::event_bytes_max && (records.empty() || !schema->keeps_all());
+        }
     };
 
     void begin_call(const Call& next, ReaderVersion newest);
@@ -594,7 +598,7 @@ void JsonDecoder::State::take_record(const Record& record, std::uint32_t index) 
 void JsonDecoder::State::take_encoded(std::string_view value, std::uint32_t index) {
     const Schema& schema = *call.schema;
     const char *const begin = value.data(), *const end = begin + value.size();
-    if (value.size() > limits::event_bytes_max)
+    if (call.is_too_large(value.size()))
         return reject(begin, end, index, Reject::too_large, -1, detail::too_large_message(value.size()));
     if (const Status read = schema.registered->to_json(value, -1, 0, decoded); read) {
         call.encoded = value;
@@ -657,7 +661,7 @@ void JsonDecoder::State::decode_lines() {
 
 void JsonDecoder::State::take_line(const char* begin, const char* end, std::uint32_t index, bool utf8_checked) {
     const std::size_t size = static_cast<std::size_t>(end - begin);
-    if (size > limits::event_bytes_max)
+    if (call.is_too_large(size))
         return reject(begin, end, index, Reject::too_large, -1, detail::too_large_message(size));
     // A stream that keeps all must read here what it reads later from the stored bytes, whichever port they came by.
     if (call.schema->registered && call.schema->keeps_all() && call.encoded.empty() && has_schema_id({begin, size}))

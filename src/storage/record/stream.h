@@ -53,6 +53,7 @@ struct Stream {
     // Set where this only describes a view to the flows that read it, as if it were a table. A part of its key that no
     // column shows is -1 in `primary_key`.
     std::optional<ViewColumns> view = {};
+    bool is_protected = false;  // see sql/protection.h
 
     bool is_table() const { return !primary_key.empty() || view.has_value(); }
 };

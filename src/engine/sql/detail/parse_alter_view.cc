@@ -71,6 +71,8 @@ Result<Statement> parse_alter_view(Cursor& cursor) {
         rebuild.keeps_history = !rebuild.from_retained && cursor.accept({"KEEP", "HISTORY"});
         return Statement(std::move(rebuild));
     }
+    alter.protects = TRY(parse_set_protected(cursor));
+    if (alter.protects) return Statement(std::move(alter));
     alter.accepts_deleted = cursor.accept({"ACCEPT"});
     if (alter.accepts_deleted) {
         TRY(cursor.expect({"DELETED", "EVENTS"}));

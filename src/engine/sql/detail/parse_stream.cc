@@ -124,6 +124,7 @@ class StreamParser {
             TRY(parse_new_name(cursor_, is_table ? "TABLE" : "STREAM", or_replace));
         if (cursor_.sees({"SHARD"}))
             return cursor_.error("SHARD follows the columns; AS SELECT is in the shard that it reads");
+        stream_.is_protected = cursor_.accept({"PROTECTED"});
         TRY(query());
         if (stream_.query) return std::move(stream_);
         TRY(cursor_.expect_op("(", is_table ? "the table's name" : "the stream's name"));
@@ -495,6 +496,8 @@ class StreamParser {
         } else if (cursor_.accept({"LAST", "NUMBER"})) {
             schema().last_number =
                 static_cast<std::uint32_t>(TRY(cursor_.integer("LAST NUMBER", schema().last_number, INT32_MAX)));
+        } else if (TRY(cursor_.accept_once({"PROTECTED"}))) {
+            stream_.is_protected = true;
         } else if (cursor_.accept({"LENIENT"})) {
             schema().lenient = true;
         } else {

@@ -27,6 +27,7 @@ Status rewrite_checks(CreateStream& stream, std::size_t first, bool is_settled);
 
 // parse_stream.cc. The cursor stands behind STREAM or TABLE. Leaves it at what follows the statement.
 Result<CreateStream> parse_create_stream(Cursor& cursor, bool is_table, bool or_replace);
+Result<std::optional<bool>> parse_set_protected(Cursor& cursor);  // nothing: another clause stands here
 // A column as CREATE STREAM has it; `if_not_exists` and `position` are the caller's.
 Result<bool> parse_on_or_off(Cursor& cursor);
 Result<AlterStream::NewColumn> parse_column(Cursor& cursor);

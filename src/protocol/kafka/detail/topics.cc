@@ -3,6 +3,7 @@
 #include "apply/claims.h"
 #include "auth/activity.h"
 #include "kafka/detail/broker.h"
+#include "sql/protection.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
@@ -72,7 +73,8 @@ Status alter_stream_of(const Call& call, const std::string& text, bool only_chec
         call.audit("statement", alter.name, text);
         call.broker.auth.activity().store();
     } else if (stream) {
-        TRY(sql::altered(std::get<sql::CreateStream>(TRY(sql::parse(stream->statement))), alter));
+        const auto present = TRY(sql::parse_as<sql::CreateStream>(stream->statement));
+        TRY(sql::check_unprotected(*stream, sql::removal_text(*stream, TRY(sql::altered(present, alter)))));
     }
     return {};
 }

@@ -1,5 +1,6 @@
 // CreateTopics, CreatePartitions and DeleteTopics.
 #include "auth/activity.h"
+#include "base/reason.h"
 #include "kafka/detail/broker.h"
 #include "kafka/detail/topics.h"
 #include "kafka/requests/readers.h"
@@ -66,6 +67,7 @@ struct Deleting {
 };
 
 Refusal refusal_of_drop(const Call& call, const Error& error) {
+    if (error.reason == Reason::is_protected) return refusal_of(error);
     // The catalog's message names them, and a limited key may not see them all. Another shard says `forbidden` then.
     if ((error.code == Errc::conflict || error.code == Errc::forbidden) && call.client->caller.streams.is_limited())
         return refusal_of(Error{Errc::conflict, "flows depend on this topic; drop them first (see sys.lineage)"});

@@ -25,6 +25,7 @@ std::vector<sql::TopicConfig> broker_configs(const Call& call) {
         return sql::TopicConfig{name, std::move(value), "", type, false};
     };
     const std::size_t nodes = broker.brokers(*call.client).replicas.size();
+    const std::int64_t retain_ms = broker.parts.catalog.default_retain_ms();
     return {config("auto.create.topics.enable", Type::boolean, broker.options.undeclared_streams ? "true" : "false"),
             config("broker.id", Type::integer, std::to_string(broker.node_number())),
             config("default.replication.factor", Type::integer, std::to_string(nodes)),
@@ -32,7 +33,8 @@ std::vector<sql::TopicConfig> broker_configs(const Call& call) {
             config("group.initial.rebalance.delay.ms", Type::integer, std::to_string(first_rebalance_delay_ms)),
             config("group.max.session.timeout.ms", Type::integer, std::to_string(session_timeout_ms_max)),
             config("group.min.session.timeout.ms", Type::integer, std::to_string(session_timeout_ms_min)),
-            config("log.retention.ms", Type::long_integer, std::to_string(record::Stream().retain_ms)),
+            config("log.retention.ms", Type::long_integer,
+                   std::to_string(retain_ms == record::retain_forever_ms ? -1 : retain_ms)),
             config("message.max.bytes", Type::integer, std::to_string(limits::event_bytes_max)),
             config("num.partitions", Type::integer, std::to_string(broker.options.listener.partitions)),
             config("offsets.retention.minutes", Type::integer, std::to_string(log::group_kept_ms / 60'000))};

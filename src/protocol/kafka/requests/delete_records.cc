@@ -70,7 +70,7 @@ void propose_trim(const TrimmingPtr& trimming, TrimmedPartition& partition) {
 
 Code check_trim(const Call& call, const FoundTopic& topic, PartitionNo partition) {
     if (const Code code = topic.code_at(partition); code != Code::none) return code;
-    if (sql::only_compacts(topic.stream->schema)) return Code::policy_violation;
+    if (sql::only_compacts(topic.stream->schema) || topic.stream->is_protected) return Code::policy_violation;
     if (call.broker.parts.catalog.snapshot()->format < Format::v3) return Code::leader_not_available;
     return Broker::check_leader(call.broker.leadership(), -1);
 }

@@ -5,6 +5,7 @@
 #include "record/json.h"
 #include "sql/alter_columns.h"
 #include "sql/flow.h"
+#include "sql/protection.h"
 #include "sql/rewrite.h"
 #include "sql/row_plan.h"
 #include "sql/statement.h"
@@ -99,14 +100,22 @@ class MirrorPlanner {
         if (now_.key.empty()) return misfit(now_.name + " has no primary key. Add one, or read it into a stream");
         for (const PostgresColumn& column : now_.columns)
             add_pair(column);
-        for (const MirroredColumn& old : before_)
-            if (own_of(old) != nullptr && !is_paired(own_of(old))) follow_drop(old);
+        for (const MirroredColumn& old : before_) {
+            const record::Column* const own = own_of(old);
+            if (own == nullptr || is_paired(own)) continue;
+            follow_drop(old);
+            if (mirror_.is_protected && (!names_.contains(own) || is_paired(own)))
+                return protected_mirror_error(table_,
+                                              "a new column would replace the values of the dropped " + own->name);
+        }
         follow_renames();
         // The paths of a table that the source has altered may be names that other columns have by now.
         for (const bool by_name : {options_.alters, !options_.alters})
             for (Pair& pair : pairs_)
                 take_free_column(pair, by_name);
         const Status has_key = check_key();
+        if (!has_key && mirror_.is_protected && !before_.empty())
+            return protected_mirror_error(table_, "its new key in PostgreSQL would remove all its rows");
         if (!has_key && (!options_.retypes || table_.format < Format::v6 || before_.empty())) return has_key.error();
         changes_key_ = !has_key;
         for (Pair& pair : pairs_)
@@ -162,7 +171,7 @@ class MirrorPlanner {
 
     void drop_or_keep(MirroredColumn column) {
         const record::Column* const own = own_of(column);
-        if (options_.alters && !column.is_dropped && !is_read(own)) {
+        if (options_.alters && !column.is_dropped && !is_read(own) && !mirror_.is_protected) {
             names_.erase(own);
             return;
         }
@@ -426,6 +435,11 @@ std::string mirrored_name(const std::string& column) {
 Result<MigrationPlan> plan_migration(const PlannedMirror& table, const target::PostgresTable& now,
                                      const MigrationOptions& options) {
     return MirrorPlanner(table, now, options).run();
+}
+
+Error protected_mirror_error(const PlannedMirror& table, std::string_view removal) {
+    return make_error(Errc::unsupported, sql::protected_error(*table.stream, removal).detail, ", and then ",
+                      resume_source_text(table));
 }
 
 Error blocked_migration(const PlannedMirror& table, const std::string& need, const std::string& obstacle) {

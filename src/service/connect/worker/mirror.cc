@@ -306,6 +306,7 @@ std::unordered_map<std::string, Members>& Mirror::unflushed() {
 
 // The position has not passed the TRUNCATE yet, so another run would repeat these deletions.
 Status Mirror::truncate() {
+    TRY(check_may_remove_rows(table_, "a TRUNCATE in PostgreSQL would remove all its rows"));
     if (copy_ && copy_->notes_changes()) copy_.reset();  // its piece may be older
     std::vector<std::string> keys;
     for (const auto& [key, members] : unflushed())

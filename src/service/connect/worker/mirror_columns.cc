@@ -119,6 +119,11 @@ Status switch_staged_columns(SlotTable& table) {
     return {};
 }
 
+Status check_may_remove_rows(SlotTable& table, std::string_view removal) {
+    const record::StreamPtr now = TRY(table.job.in_snapshot([&] { return table.job.find_stream(table.stream->name); }));
+    return now != nullptr && now->is_protected ? protected_mirror_error(planned_mirror(table), removal) : Status();
+}
+
 void match_columns_by_name(SourceTable& state, const target::PostgresTable& now) {
     for (MirroredColumn& column : state.columns) {
         const auto found = std::ranges::find(now.columns, column.name, &PostgresColumn::name);

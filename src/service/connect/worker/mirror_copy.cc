@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "connect/worker/comparison.h"
+#include "connect/worker/mirror_columns.h"
 
 #include <algorithm>
 #include <array>
@@ -190,6 +191,9 @@ Result<bool> MirrorCopy::remove_others() {
             if (!writes_) suspect(key_hash, Difference::extra, others.back());
             return true;
         }));
+    // A copy cannot tell whether a DELETE has removed them, or a TRUNCATE.
+    if (writes_ && !others.empty())
+        TRY(check_may_remove_rows(table_, "this copy would remove the rows that PostgreSQL no longer has"));
     for (std::size_t at = 0; writes_ && at < others.size(); at++)
         if (const std::string& line = TRY(rows_.fit_deletion(others[at]))->line; !line.empty()) rows_.write(line);
     TRY(parts_.store.flush());

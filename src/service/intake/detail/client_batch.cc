@@ -178,8 +178,11 @@ Step Decoder::decode_batch(Work& work) {
                               record::check_crc(view) ? BatchFault::invalid_record : BatchFault::bad_crc);
     if (has_keyless && schema.needs_keys() && !is_released)
         return refuse_records(work, "each record of a compacted topic needs a key");
-    if (schema.keeps_all() && value_bytes > limits::event_bytes_max)
-        return refuse_size(work, "a value has", limits::event_bytes_max, " bytes");
+    if (schema.keeps_all() && value_bytes > limits::event_bytes_max) {
+        const std::size_t limit = std::clamp(work.is_copied ? SIZE_MAX : sql::max_message_bytes(schema),
+                                             limits::event_bytes_max, limits::message_bytes_max);
+        if (value_bytes > limit) return refuse_size(work, "a value has", limit, " bytes");
+    }
     batch->reader = std::move(valid).value();
     if (has_null && null_deletes_row(*work.stream)) {
         auto rewritten = with_deletions(view.header, batch->reader);

@@ -18,6 +18,7 @@
 #include "statement/detail/delete_search.h"
 #include "statement/detail/id_changes.h"
 #include "statement/detail/plain_views.h"
+#include "statement/detail/protection.h"
 #include "statement/detail/table_edit.h"
 
 #include <algorithm>
@@ -53,6 +54,7 @@ class Deletion {
         visible_ = catalog::within(all_, run_.caller.streams);
         TRY(require_format(all_->format, Format::v4, "DELETE"));
         if (statement_.forgets_ids) TRY(require_format(all_->format, Format::v5, "FORGET IDS"));
+        TRY(check_protection(run_, statement_));
         if (!statement_.is_explained) TRY(check_can_begin());
         TRY(search_.check_join());
         TRY(search_target());

@@ -199,6 +199,7 @@ Status finish_creation(const Run& run, const std::string& name, const catalog::C
     if (view->id != made.id)
         return view->replacement_failure.empty() ? Status() : Error{Errc::conflict, view->replacement_failure};
     if (apply::RefreshState::of(*context.catalog.snapshot()->objects, made.id).ran_at_ms != 0) return {};
+    if (view->as_table->is_protected) TRY(context.catalog.alter(sql::AlterView{.name = view->name, .protects = false}));
     TRY(context.catalog.drop({.is_view = true, .name = view->name, .if_exists = true}));
     return prefixed(std::move(ran), name, " was not created, because its first refresh failed: ");
 }

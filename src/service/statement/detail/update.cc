@@ -3,6 +3,7 @@
 #include "base/reason.h"
 #include "sql/tokens.h"
 #include "statement/detail/path_changes.h"
+#include "statement/detail/protection.h"
 #include "statement/detail/returning.h"
 #include "statement/detail/table_edit.h"
 #include "statement/detail/table_rows.h"
@@ -121,6 +122,7 @@ Outcome delete_table_rows(const Run& run, const sql::DeleteRows& deletion) {
     const TableEdit edit{TableEdit::Kind::deletion, deletion};
     if (deletion.cascade || deletion.forgets_ids) return not_a_table(run, edit, deletion.name);
     TRY(edited_table(run, edit));
+    TRY(check_protection(run, deletion));
     Outcome outcome =
         with_result(run, deletion, "deleted", [&edit](const Run& writing) { return run_listed_edit(writing, edit); });
     if (outcome.summary && outcome.summary.value().rows > 0 && !deletion.keeps_history)

@@ -1,0 +1,84 @@
+#include "statement/detail/protection.h"
+
+#include "apply/protection.h"
+#include "base/reason.h"
+#include "sql/protection.h"
+#include "sql/reads.h"
+#include "sql/tokens.h"
+
+#include <algorithm>
+#include <deque>
+#include <variant>
+
+namespace weir::statement {
+namespace {
+
+// A subquery may read the same relation, so the target gets a name that no relation can have.
+Result<bool> reads_own_column(const catalog::CatalogSnapshot& visible, const sql::DeleteRows& deletion) {
+    const std::string target = "(target)";
+    const record::StreamPtr relation = visible.source(deletion.name);
+    record::Schema any_names;  // for dead letters and late rows: each name counts as a member of `payload`
+    any_names.columns = {sql::member_column("payload", record::ColumnType::json)};
+    std::deque<sql::TableShape> shapes{sql::stream_shape(target, relation ? relation->schema : any_names)};
+    const auto find = [&](std::string_view name) -> const sql::TableShape* {
+        if (name == target) return &shapes.front();
+        const record::StreamPtr other = visible.source(name);
+        return other == nullptr ? nullptr : &shapes.emplace_back(sql::source_shape(*other));
+    };
+    const auto reads = sql::query_reads(concat("SELECT 1 FROM ", sql::quoted_name(target), " AS ",
+                                               sql::quoted_name(deletion.qualifier()), " WHERE ", deletion.condition),
+                                        find);
+    if (!reads) return Error{reads.error().code, reads.error().detail};
+    return std::ranges::count(reads.value().columns, target, &sql::ColumnRead::table) > 0;
+}
+
+// Returns a protected relation that loses data if the target loses all of its own. Null: there is none.
+record::StreamPtr protected_loser(const catalog::CatalogSnapshot& all, const catalog::CatalogSnapshot& visible,
+                                  const sql::DeleteRows& deletion) {
+    const std::string_view name = deletion.name;
+    record::StreamPtr target = visible.source(name);
+    if (target == nullptr) {
+        const record::StreamPtr owner =
+            visible.source(name.substr(0, name.size() - sql::companion_suffix(name).size()));
+        return owner != nullptr && owner->is_protected ? owner : nullptr;
+    }
+    if (target->is_protected) return target;
+    return apply::protected_reader(all, target->id, [&](const apply::ViewDefinition& flow) {
+        if (deletion.cascade) return true;
+        if (flow.kind != apply::FlowKind::view) return false;
+        const auto view = sql::stored_view(flow.statement);
+        return view && view.value().is_row_view;  // it can follow the deletion without CASCADE
+    });
+}
+
+}  // namespace
+
+Status check_protection(const Run& run, const sql::DeleteRows& deletion) {
+    if (deletion.is_explained) return {};
+    const auto all = run.context.catalog.snapshot();
+    const auto visible = catalog::within(all, run.caller.streams);
+    const Result<bool> selects_rows = reads_own_column(*visible, deletion);
+    if (selects_rows && selects_rows.value()) return {};
+    const record::StreamPtr loser = protected_loser(*all, *visible, deletion);
+    if (loser == nullptr) return {};
+    if (!selects_rows) return selects_rows.error();
+    const std::string removal =
+        concat("this statement could empty ", deletion.name, ", because it has no condition on a column");
+    if (visible->source(loser->name) != nullptr) return sql::protected_error(*loser, removal);
+    return with_reason(Reason::is_protected,
+                       make_error(Errc::conflict, "a flow that this key does not see is protected, and ", removal));
+}
+
+void warn_of_protected_alias(const Run& run, const sql::Statement& statement, std::vector<std::string>& warnings) {
+    const auto* view = std::get_if<sql::CreateView>(&statement);
+    const auto* stream = std::get_if<sql::CreateStream>(&statement);
+    if (view == nullptr && (stream == nullptr || !stream->query)) return;
+    const std::string& alias = view != nullptr ? view->alias : stream->query->alias;
+    if (!sql::same_word(alias, "PROTECTED") && !sql::names_in(run.request.text).back().is_word("PROTECTED")) return;
+    const record::StreamPtr made = run.context.catalog.snapshot()->source(view != nullptr ? view->name : stream->name);
+    if (made != nullptr && !made->is_protected)
+        warnings.push_back(concat("PROTECTED is only a name here, because that clause stands before AS. To protect ",
+                                  made->name, ", run ", sql::protect_sql(*made)));
+}
+
+}  // namespace weir::statement

@@ -1,0 +1,18 @@
+// The checks of PROTECTED that need a statement as it was sent (sql/protection.h).
+#pragma once
+
+#include "statement/detail/run.h"
+
+#include <string>
+#include <vector>
+
+namespace weir::statement {
+
+// Errors: conflict, if the condition reads no column of its target, and a protected relation would lose data by it.
+// TRUNCATE arrives as such a DELETE.
+Status check_protection(const Run& run, const sql::DeleteRows& deletion);
+
+// Behind `FROM orders`, the word PROTECTED is a valid alias.
+void warn_of_protected_alias(const Run& run, const sql::Statement& statement, std::vector<std::string>& warnings);
+
+}  // namespace weir::statement
