@@ -23,6 +23,7 @@ struct TopicAsked {
 
 struct MetadataAsked {
     bool wants_all = false, may_create = false;
+    bool wants_cluster_operations = false, wants_topic_operations = false;
     // A transaction of librdkafka can wait for ever for a coordinator that has left the list of brokers. Other clients
     // get no absent nodes, because they ask every listed broker for its groups, and fail if one does not answer.
     bool lists_absent = false;
@@ -31,6 +32,31 @@ struct MetadataAsked {
 };
 
 using ShardBrokers = std::map<ShardId, Brokers>;
+
+// The bits of authorized_operations, by the codes of Kafka's AclOperation (KIP-430).
+constexpr std::int32_t acl_read = 1 << 3, acl_write = 1 << 4, acl_create = 1 << 5, acl_delete = 1 << 6,
+                       acl_alter = 1 << 7, acl_describe = 1 << 8, acl_describe_configs = 1 << 10,
+                       acl_alter_configs = 1 << 11, acl_idempotent_write = 1 << 12;
+
+// No key has ALTER_CONFIGS, because the server's settings are in its file.
+std::int32_t cluster_operations(const auth::Caller& caller) {
+    std::int32_t may = acl_describe;
+    if (caller.role != auth::Role::reader) may |= acl_idempotent_write;
+    if (caller.role >= auth::Role::reader) may |= acl_describe_configs;
+    if (caller.role >= auth::Role::writer && !caller.streams.is_limited()) may |= acl_create;
+    if (caller.role == auth::Role::admin) may |= acl_alter;
+    return may;
+}
+
+// For a topic that the key sees. DELETE also stands for DeleteTopics, so a writer does not have it.
+std::int32_t topic_operations(const auth::Caller& caller, const record::Stream& topic) {
+    std::int32_t may = acl_describe;
+    if (caller.role != auth::Role::reader && !topic.is_derived) may |= acl_write;
+    if (caller.role >= auth::Role::reader) may |= acl_read | acl_describe_configs;
+    if (caller.role >= auth::Role::writer) may |= acl_create;
+    if (caller.role == auth::Role::admin) may |= acl_alter | acl_alter_configs | (topic.is_protected ? 0 : acl_delete);
+    return may;
+}
 
 // Any node serves what clients send to the controller. This is the leader of the first shard that has one.
 std::int32_t controller_of(const ShardBrokers& shards) {
@@ -73,7 +99,6 @@ void write_topic_metadata(Writer& out, const Broker& broker, const ShardBrokers&
         out.i32s(brokers.in_sync);
         if (out.since(5)) out.i32s(brokers.offline);
     });
-    if (out.since(8)) out.i32(operations_unknown);
 }
 
 void answer_metadata(Call& call, const MetadataAsked& asked, Freshness freshness) {
@@ -83,8 +108,14 @@ void answer_metadata(Call& call, const MetadataAsked& asked, Freshness freshness
     write_broker_nodes(out, brokers, out.since(1), asked.lists_absent);
     if (out.since(2)) out.string(call.broker.cluster_id());
     if (out.since(1)) out.i32(controller_of(brokers));
-    out.structs(asked.topics, [&](const TopicAsked& topic) { write_topic_metadata(out, call.broker, brokers, topic); });
-    if (out.since(8) && !out.since(11)) out.i32(operations_unknown);
+    out.structs(asked.topics, [&](const TopicAsked& topic) {
+        write_topic_metadata(out, call.broker, brokers, topic);
+        const bool has_operations = asked.wants_topic_operations && topic.found.stream;
+        if (out.since(8))
+            out.i32(has_operations ? topic_operations(call.client->caller, *topic.found.stream) : operations_unknown);
+    });
+    if (out.since(8) && !out.since(11))
+        out.i32(asked.wants_cluster_operations ? cluster_operations(call.client->caller) : operations_unknown);
     call.answer(std::move(out));
 }
 
@@ -193,6 +224,8 @@ Action read_metadata(Reader& in) {
     });
     if (!in.since(1)) asked->wants_all = asked->topics.empty();
     asked->may_create = !in.since(4) || in.boolean();
+    asked->wants_cluster_operations = in.since(8) && !in.since(11) && in.boolean();
+    asked->wants_topic_operations = in.since(8) && in.boolean();
     return [asked](const CallPtr& call) {
         asked->lists_absent = call->login->is_librdkafka;
         call->broker.catch_up([call, asked](Freshness freshness) {
@@ -213,9 +246,9 @@ Action read_metadata(Reader& in) {
 }
 
 Action read_describe_cluster(Reader& in) {
-    in.boolean();  // whether to list operations
+    const bool wants_operations = in.boolean();
     constexpr std::int8_t broker_endpoints = 1;
-    return [endpoints = in.since(1) ? in.i8() : broker_endpoints](const CallPtr& call) {
+    return [wants_operations, endpoints = in.since(1) ? in.i8() : broker_endpoints](const CallPtr& call) {
         const ShardBrokers brokers = call->brokers_by_shard();
         Writer out = call->response();
         out.code(endpoints == broker_endpoints ? Code::none : Code::unsupported_endpoint_type);
@@ -224,7 +257,7 @@ Action read_describe_cluster(Reader& in) {
         out.string(call->broker.cluster_id());
         out.i32(controller_of(brokers));
         write_broker_nodes(out, brokers, /*has_rack=*/true, /*lists_absent=*/false);
-        out.i32(operations_unknown);
+        out.i32(wants_operations ? cluster_operations(call->client->caller) : operations_unknown);
         call->answer(std::move(out));
     };
 }
