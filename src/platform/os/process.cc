@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "os/clock.h"
+#include "os/thread.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -115,10 +116,13 @@ Child::Child(Child&& other) noexcept
       ended_(std::exchange(other.ended_, std::nullopt)) {}
 
 Child::~Child() {
-    if (pid_ > 0 && !ended_) {
-        kill();
-        (void)wait(destroy_wait_ms);
-    }
+    if (pid_ <= 0 || ended_) return;
+    kill();
+    if (!wait(destroy_wait_ms) || ended_) return;
+    start_thread("weir-reaper", [late = pid_] {
+        while (::waitpid(late, nullptr, 0) < 0 && errno == EINTR) {
+        }
+    }).detach();
 }
 
 void Child::kill() {
