@@ -255,9 +255,12 @@ class Loader {
             settings.dedup_memory_bytes = std::max<std::uint64_t>(settings.memory_bytes / 4, limits::dedup_memory_min);
         if (settings.dedup_memory_bytes > settings.memory_bytes)
             add(place_of("limits.dedup_memory") + " is larger than limits.memory, which includes it");
-        if (const std::uint64_t there = os::memory_of_this_machine(); there > 0 && settings.memory_bytes > there)
-            loaded_.warnings.push_back(place_of("limits.memory") + " is more than this machine's memory of " +
-                                       people_bytes(static_cast<double>(there)));
+        const double wanted =
+            static_cast<double>(settings.memory_bytes) + static_cast<double>(settings.query_memory_bytes);
+        if (const auto there = static_cast<double>(os::memory_of_this_machine()); there > 0 && wanted > there)
+            loaded_.warnings.push_back(concat("limits.memory and limits.query_memory add up to ", people_bytes(wanted),
+                                              ", but this machine or container has only ", people_bytes(there),
+                                              "; lower them, or the kernel may kill the server"));
         if (settings.memory_bytes < large_requests_bytes)
             loaded_.warnings.push_back(concat(
                 place_of("limits.memory"), " limits caches and queues, but large requests can briefly need another ",

@@ -20,12 +20,17 @@ std::uint64_t number_in(const std::string& path, const char* format = "%llu") {
     return number;
 }
 
-// The group's path, from "0::/system.slice/weir.service" (cgroup v2). Empty: none.
-std::string control_group() {
+// The lowest limit of this process's control group and those above it. `marker` precedes the group's path in a line
+// such as "0::/system.slice/weir.service". A container may see only the root, which is then its own group.
+std::uint64_t group_limit(const std::string& marker, const char* root, const char* file) {
     std::ifstream groups("/proc/self/cgroup");
+    std::string group;
     for (std::string line; std::getline(groups, line);)
-        if (line.starts_with("0::/")) return line.substr(3);
-    return {};
+        if (const std::size_t at = line.find(marker + '/'); at != line.npos) group = line.substr(at + marker.size());
+    for (std::uint64_t lowest = UINT64_MAX;; group.resize(group.rfind('/'))) {
+        if (const std::uint64_t limit = number_in(root + group + file); limit > 0) lowest = std::min(lowest, limit);
+        if (group.empty()) return lowest;
+    }
 }
 
 }  // namespace
@@ -46,14 +51,10 @@ Usage usage_of_this_process() {
 
 std::uint64_t memory_of_this_machine() {
     const long pages = ::sysconf(_SC_PHYS_PAGES);
-    std::uint64_t bytes =
-        pages > 0 ? static_cast<std::uint64_t>(pages) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE)) : 0;
-    // Each group above may have a lower limit.
-    for (std::string group = control_group(); !group.empty(); group.resize(group.rfind('/'))) {
-        const std::uint64_t limit = number_in("/sys/fs/cgroup" + group + "/memory.max");
-        if (limit > 0) bytes = bytes == 0 ? limit : std::min(bytes, limit);
-    }
-    return bytes;
+    if (pages <= 0) return 0;
+    return std::min({static_cast<std::uint64_t>(pages) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE)),
+                     group_limit("0::", "/sys/fs/cgroup", "/memory.max"),
+                     group_limit(":memory:", "/sys/fs/cgroup/memory", "/memory.limit_in_bytes")});  // cgroup v1
 }
 
 }  // namespace weir::os

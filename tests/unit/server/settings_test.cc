@@ -468,6 +468,12 @@ TEST_CASE("an address that others can reach needs keys, or the word insecure") {
     CHECK(mistakes({{"--http", "[::1]:8080"}}).empty());
 }
 
+TEST_CASE("a query's memory counts against that of the machine") {
+    const LoadedSettings much = loaded({}, {{"WEIR_LIMITS_QUERY_MEMORY", "100000GiB"}});
+    REQUIRE(much.warnings.size() == 1);
+    CHECK(much.warnings[0].find("this machine or container has only") != std::string::npos);
+}
+
 TEST_CASE("less memory than large requests take: what the process needs is said") {
     CHECK(loaded({}, {{"WEIR_LIMITS_MEMORY", "320MiB"}}).warnings.empty());
     const LoadedSettings little = loaded({}, {{"WEIR_LIMITS_MEMORY", "64MiB"}});
