@@ -87,6 +87,14 @@ alert::Reloadable alert_settings(const Settings& settings, const login::InForce&
     return now;
 }
 
+std::vector<std::string> connection_names(const Settings& settings) {
+    std::vector<std::string> names;
+    names.reserve(settings.connections->all.size());
+    for (const connection::Connection& one : settings.connections->all)
+        names.push_back(one.name);
+    return names;
+}
+
 auth::ExpiredKeys expired_keys_of(const login::InForce& keys) {
     auth::ExpiredKeys expired;
     for (const login::Listed& one : keys.listed)
@@ -245,6 +253,10 @@ cluster::ClusterState Node::cluster_state() const {
     alone.nodes[0].applied = shard_->visible().value;
     alone.nodes[0].scrub = shard_->scrub_state();
     if (alone.nodes[0].scrub.damaged_files > 0) alone.nodes[0].problem = shard::damage_problem;
+    if (shard_->disk_hangs()) alone.nodes[0].problem = shard_->trouble();
+    alone.nodes[0].connections = connection_names(settings_.now()->settings);
+    alone.nodes[0].disk = shard_->disk_health();
+    alone.nodes[0].is_disk_full = shard_->disk_full();
     alone.archive = shard_->archive_state();
     alone.format = alone.nodes[0].format = shard_->format();
     if (holds_format_ && alone.format < format_newest) alone.format_waits_for = "storage.hold_format is set";
@@ -355,6 +367,7 @@ Status Node::open_shard(const Opening& opening) {
     shard.apply_lag_bytes = settings.apply_lag_bytes;
     shard.wal.wal_bytes = settings.wal_bytes;
     shard.wal.notes_synced = shard.scrubs = true;
+    shard.probe_file = settings.data_dir + "/LOCK";
     shard.wal.may_lose_end = member_ != nullptr;
     shard.log_files_max = opening.log_files;
     shard.defers_rows = true;
@@ -525,6 +538,7 @@ void Node::change_access(const login::InForce& now) {
     if (kafka_) kafka_->change(rules.keys, rules.tls);
     if (postgres_) postgres_->change(rules.keys, rules.tls);
     if (member_) member_->controller().set_token_secret_print(cluster::token_secret_print(rules.token_secret));
+    if (member_) member_->controller().set_connections(connection_names(loaded->settings));
     http_->change(std::move(rules));
 }
 
@@ -541,6 +555,7 @@ Status Node::serve() {
         member_->controller().set_http(http_->address());
         member_->controller().set_token_secret_print(
             cluster::token_secret_print(settings_.now()->settings.door.token_secret));
+        member_->controller().set_connections(connection_names(settings_.now()->settings));
         TRY(member_->announce());
     }
     shard_calls_ = std::make_unique<cluster::CallThreads>(shards(), shard_call_threads);

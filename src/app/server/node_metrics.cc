@@ -34,6 +34,7 @@ void add_number(obs::Metrics& metrics, const char* name, const char* help, bool 
 
 Status read_view_rows(const shard::Handle& shard, Clock& clock, const char* sql,
                       const std::function<void(const std::vector<store::Value>&)>& take) {
+    if (shard.disk_hangs()) return shard.serves_writes();  // the scrape must not hang with it
     const auto reader = TRY(store::Reader::open(shard.data_dir() + "/view.db", [&] { return clock.monotonic_us(); }));
     TRY(reader->begin_snapshot());
     TRY(reader->query_internal(sql, take));

@@ -293,11 +293,16 @@ std::string ClusterView::cut_off_from() const {
 
 consensus::NodeId ClusterView::successor() const {
     const bool must_leave = node(self)->role == Role::leaving && can_spare_voter();
-    if (node(self)->report.trouble.empty() && !must_leave) return 0;
-    const auto rank = [](const SeenNode& one) { return std::pair(one.role == Role::voter, one.report.applied); };
+    const bool can_stay = node(self)->report.trouble.empty() && !must_leave;
+    if (can_stay && node(self)->report.disk != shard::DiskHealth::slow) return 0;
+    const auto is_quick = [](const SeenNode& one) { return one.report.disk == shard::DiskHealth::healthy; };
+    const auto rank = [&](const SeenNode& one) {
+        return std::tuple(one.role == Role::voter, is_quick(one), one.report.applied);
+    };
     const SeenNode* best = nullptr;
     for (const SeenNode& one : nodes) {
         if (!is_working(one) || !one.report.trouble.empty() || !is_caught_up(one)) continue;
+        if (can_stay && !is_quick(one)) continue;  // the same load may slow all disks
         if (must_leave && one.role != Role::voter) continue;
         if (best == nullptr || rank(one) > rank(*best)) best = &one;
     }
@@ -426,7 +431,10 @@ ClusterState ClusterView::state() const {
                                .holds_format = report.holds_format,
                                .sqlite = report.sqlite,
                                .scrub = report.scrub,
-                               .token_secret_print = report.token_secret_print});
+                               .token_secret_print = report.token_secret_print,
+                               .connections = report.connections,
+                               .disk = report.disk,
+                               .is_disk_full = report.is_disk_full});
     }
     if (const SeenNode* leading = node(leader)) state.archive = archive_state_of(*leading, nodes);
     state.format = std::ranges::max(state.nodes, {}, &NodeState::format).format;

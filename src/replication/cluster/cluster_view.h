@@ -78,7 +78,7 @@ struct ClusterView {
     // A voter that this node does not reach although another one reaches all that it does, and should therefore lead.
     // "": none.
     std::string cut_off_from() const;
-    // The voter to hand leadership to, if this node is in trouble or about to leave. 0: none.
+    // The voter to hand leadership to, if this node is in trouble, has a slow disk or is about to leave. 0: none.
     consensus::NodeId successor() const;
     // All nodes keep the same log, because any voter may lead next.
     replica::message::KeepLog log_to_keep() const;

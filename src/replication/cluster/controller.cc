@@ -128,6 +128,7 @@ void Controller::update_report() {
     report_.trouble = is_leaving_ ? "it is stopping" : shard.trouble();
     if (report_.trouble.empty() && !cut_off_from_.empty()) report_.trouble = "it cannot reach " + cut_off_from_;
     report_.is_disk_full = shard.disk_full();
+    report_.disk = shard.disk_health();
     report_.scrub = shard.scrub_state();
     report_.history = shard.history();
     report_.archive = shard.archive_state();
@@ -233,7 +234,9 @@ void Controller::lead(const ClusterView& cluster_view) {
     const std::int64_t now_us = clock_.monotonic_us();
     if (const consensus::NodeId successor = cluster_view.successor(); successor != 0 && now_us >= next_hand_over_us_) {
         next_hand_over_us_ = now_us + 2 * second_us;  // an attempt that fails holds writes up
-        return hand_over(successor, report_.trouble.empty() ? "it is leaving the cluster" : report_.trouble, nullptr);
+        const char* const why =
+            report_.disk == shard::DiskHealth::slow ? "its disk is slow" : "it is leaving the cluster";
+        return hand_over(successor, report_.trouble.empty() ? why : report_.trouble, nullptr);
     }
     // Only a leader can tell when a copy is as new as everything that such a node may have acknowledged.
     for (const SeenNode& node : cluster_view.nodes)

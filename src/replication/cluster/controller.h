@@ -84,6 +84,9 @@ class Controller {
     void set_token_secret_print(std::uint64_t print) {
         post([this, print] { report_.token_secret_print = print; });
     }
+    void set_connections(const std::vector<std::string>& names) {
+        post([this, names] { report_.connections = names; });
+    }
     void set_kafka(const std::string& address) {
         post([this, address] { report_.kafka = address; });
     }

@@ -118,6 +118,7 @@ class Relaying final : public LeaderProxy {
     bool disk_full() const override { return controller_.write_health()->fails_with(Errc::disk_full); }
     Error not_ready() const override;
     Status serves_writes() const override;
+    shard::DiskHealth disk_health() const override { return shard_->disk_health(); }
     LogIndex committed() const override { return shard_->committed(); }
     void expect_reads() override { shard_->expect_reads(); }
     Logs logs() const override { return shard_->logs(); }

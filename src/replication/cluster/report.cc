@@ -30,12 +30,13 @@ std::string Report::encode() const {
     MessageWriter out(bytes);
     report_fields(out, *this);
     if (scrub == shard::ScrubState() && history == log::History() && archive == shard::ArchiveState() &&
-        token_secret_print == 0)
+        token_secret_print == 0 && !connections)
         return bytes;
     shard::scrub_fields(out, scrub);
     history.encode(out);
     archive_fields(out, archive);
-    if (token_secret_print != 0) out(token_secret_print);
+    if (token_secret_print != 0 || connections) out(token_secret_print);
+    if (connections) out(*connections, disk);
     return bytes;
 }
 
@@ -47,6 +48,7 @@ Result<Report> Report::decode(std::string_view bytes) {
     report.history = log::History::decode(in);
     if (in.goes_on()) archive_fields(in, report.archive);
     if (in.goes_on()) in(report.token_secret_print);
+    if (in.goes_on()) in(report.connections.emplace(), report.disk);
     TRY(Status(in.status()));
     if (!in.ok() || report.phase > Phase::serving) return Error{Errc::corrupt, "a node's report cannot be read"};
     return report;

@@ -11,9 +11,11 @@
 #include "consensus/group.h"
 #include "log/history.h"
 #include "shard/archive_state.h"
+#include "shard/disk_health.h"
 #include "shard/scrub_state.h"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -54,7 +56,9 @@ struct Report {
     // Programs that read up to format 4 end here.
     shard::ArchiveState archive = {};
     // Programs that read up to format 6 end here.
-    std::uint64_t token_secret_print = 0;  // as in NodeState
+    std::uint64_t token_secret_print = 0;                                // as in NodeState
+    std::optional<std::vector<std::string>> connections = std::nullopt;  // their names; nullopt: it is starting
+    shard::DiskHealth disk = shard::DiskHealth::healthy;                 // sent only with `connections`
 
     std::string encode() const;
     static Result<Report> decode(std::string_view bytes);  // errors: corrupt

@@ -6,6 +6,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "shard/archive_state.h"
+#include "shard/disk_health.h"
 #include "shard/scrub_state.h"
 
 #include <array>
@@ -63,6 +64,10 @@ struct NodeState {
     std::string sqlite = {};    // its version of SQLite; "": not known
     shard::ScrubState scrub = {};
     std::uint64_t token_secret_print = 0;  // token_secrets.h; 0: not known
+    // These three are known only within its shard.
+    std::optional<std::vector<std::string>> connections = std::nullopt;  // their names
+    shard::DiskHealth disk = shard::DiskHealth::healthy;
+    bool is_disk_full = false;
 
     // What it has to do next for a deletion that it has not finished.
     std::string erasure_left() const {

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "log/changes.h"
 #include "replica/ingest.h"
+#include "shard/disk_health.h"
 
 #include <chrono>
 #include <cstdint>
@@ -49,6 +50,8 @@ class Handle {
     virtual std::size_t backlog_bytes() const { return 0; }  // in memory: committed, not applied yet
     virtual bool ready() const = 0;      // leads, and everything committed before the start is applied
     virtual bool disk_full() const = 0;  // events are turned away until there is room; reads go on
+    virtual DiskHealth disk_health() const { return DiskHealth::healthy; }
+    bool disk_hangs() const { return disk_health() == DiskHealth::hung; }
     // What a shard that is not ready() answers: recovering, or disk_full where its start may wait for room.
     virtual Error not_ready() const {
         if (disk_full())
@@ -59,6 +62,8 @@ class Handle {
     }
     // Whether a load balancer should send requests here. Errors: why not.
     virtual Status serves_writes() const {
+        if (disk_hangs())
+            return Error{Errc::recovering, "the disk does not respond: check the device and its file system"};
         if (!ready()) return not_ready();
         if (!disk_full()) return {};
         return Error{Errc::disk_full, "the disk is full: events are refused until there is room; reads continue"};

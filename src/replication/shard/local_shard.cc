@@ -18,6 +18,7 @@
 #include "replica/raft_loop.h"
 #include "shard/copy_server.h"
 #include "shard/disk_reserve.h"
+#include "shard/disk_watch.h"
 #include "shard/patient_disk.h"
 #include "shard/scrubber.h"
 #include "shard/shard_metrics.h"
@@ -58,10 +59,6 @@ constexpr std::size_t apply_bytes_min = 8 * limits::kib;
 constexpr std::int64_t apply_sleep_us_max = 20'000;
 constexpr std::int64_t settle_every_us = 2'000;  // while entries wait
 constexpr std::int64_t early_commit_share = 5;   // commits for a reader that waits take a fifth of the time at most
-// A disk that has megabytes to write is slow without being hung, and so is that of the next leader.
-constexpr std::int64_t flush_patience_us = 1'000'000, busy_flush_patience_us = 15'000'000;
-constexpr std::size_t busy_flush_bytes_min = 8 * limits::mib;
-constexpr std::int64_t disk_busy_for_us = 60'000'000;
 constexpr std::int64_t disk_space_log_every_us = 60'000'000;
 constexpr std::int64_t reads_expected_us = 3'000'000;  // after the last one
 constexpr std::chrono::milliseconds drain_max{5'000};
@@ -153,6 +150,7 @@ class Shard final : public LocalShard {
     // On a full disk the entry that raises the format may have to wait, and reads must not.
     bool ready() const override { return admission_->ready() && (!is_raising_format_ || disk_full()); }
     bool disk_full() const override { return admission_->board().disk_full; }
+    DiskHealth disk_health() const override { return disk_watch_.health(); }
     LogIndex committed() const override { return raft_->committed(); }
     Logs logs() const override { return logs_; }
     LogIndex visible() const override { return LogIndex(visible_.value()); }
@@ -226,6 +224,7 @@ class Shard final : public LocalShard {
     void drive_raft();
     void raft_thread();
     void watch_disk();
+    void probe_thread();
     void order_copy(std::uint64_t number, apply::CopyOrder&& order, std::vector<log::RecoveredEntry> rest = {});
     void order_copy_with_log(std::uint64_t number, const apply::CopyOrder& order);
     void copy_thread();
@@ -255,6 +254,7 @@ class Shard final : public LocalShard {
     Clock& clock_;
     std::string dir_, wal_dir_;
     DiskReserve disk_reserve_;
+    DiskWatch disk_watch_{clock_};
     std::atomic<std::uint64_t> frees_at_{0};  // the last entry that frees disk space
     std::atomic<std::int64_t> reads_until_us_{0};
     std::atomic<std::uint64_t> awaited_{0};  // the highest index that a reader has waited for
@@ -280,10 +280,8 @@ class Shard final : public LocalShard {
     std::atomic<std::int64_t> raft_due_us_{0};         // its next timer, of the monotonic clock
     std::atomic<std::int64_t> raft_sleeps_until_us_{0};
     std::atomic<std::int64_t> flusher_wait_us_{0};
-    std::atomic<std::int64_t> flush_overdue_us_{0};  // when the flush at hand counts as hung; 0: there is none
-    std::int64_t disk_busy_until_us_ = 0;            // of the flusher's turn
-    std::atomic<std::size_t> flushing_bytes_{0};     // taken from the inbox and not written: the disk hangs, or is full
-    std::atomic<bool> is_hung_{false};               // a flush takes too long
+    std::atomic<std::size_t> flushing_bytes_{0};  // taken from the inbox and not written: the disk hangs, or is full
+    std::atomic<bool> is_hung_{false};            // a flush takes too long
     std::atomic<bool> ids_are_damaged_{false}, apply_has_ended_{false};
     std::atomic<Format> format_{Format::v2};
     std::atomic<bool> is_raising_format_{false};
@@ -294,7 +292,7 @@ class Shard final : public LocalShard {
         ArchiveState{options_.archive_wal_bytes > 0 ? ArchiveState::Phase::starting : ArchiveState::Phase::off})};
     LogIndex deletion_;  // whose purge waits for the log, since the time below; the apply thread's
     std::int64_t deletion_since_us_ = 0;
-    os::Bell raft_bell_, flusher_bell_;
+    os::Bell raft_bell_, flusher_bell_, probe_bell_;
     os::Progress visible_;
     std::atomic<std::int64_t> last_append_ms_{0};
     std::atomic<std::uint64_t> turned_away_{0};  // by queue 1
@@ -318,7 +316,7 @@ class Shard final : public LocalShard {
     os::TaskPool compressors_{
         "weir-compress",
         {.threads = std::clamp<std::size_t>(os::usable_cores() / 2, 1, 4), .cost_max = 4096, .starts_on_demand = true}};
-    std::jthread threads_[6];
+    std::jthread threads_[7];
     std::jthread repair_thread_;   // the apply thread's; there is one while a dedup run is made again
     std::jthread rewrite_thread_;  // likewise, while segments are rewritten
     std::int64_t compactions_due_us_ = 0;
@@ -662,6 +660,7 @@ void Shard::start() {
     threads_[3] = os::start_thread("weir-raft", [this] { raft_thread(); });
     threads_[4] = os::start_thread("weir-admission", [this] { admission_thread(); });
     threads_[5] = os::start_thread("weir-copy", [this] { copy_thread(); });
+    if (!options_.probe_file.empty()) threads_[6] = os::start_thread("weir-disk", [this] { probe_thread(); });
     if (options_.scrubs) scrubber_->start();
 }
 
@@ -710,7 +709,7 @@ void Shard::drive_raft() {
 
 void Shard::raft_thread() {
     while (!finish_) {
-        if (options_.replication) watch_disk();
+        watch_disk();
         drive_raft();
         if (flusher_inbox_.bytes() > 0) flusher_bell_.ring();
         const std::int64_t until_us = raft_due_us_;
@@ -728,11 +727,9 @@ void Shard::drive_flusher() {
         flusher_inbox_.drain(flush_jobs_);
         for (auto& job : flush_jobs_)
             flusher_->on_job(std::move(job));
-        const std::int64_t now_us = clock_.monotonic_us();
-        if (flushing_bytes_ >= busy_flush_bytes_min) disk_busy_until_us_ = now_us + disk_busy_for_us;
-        flush_overdue_us_ = now_us + (now_us < disk_busy_until_us_ ? busy_flush_patience_us : flush_patience_us);
+        disk_watch_.begin_flush(flushing_bytes_);
         flusher_wait_us_ = flusher_->step();
-        flush_overdue_us_ = 0;
+        disk_watch_.end_flush();
         if (!flusher_->has_jobs())
             flushing_bytes_ = 0;
         else if (makes_room())
@@ -742,13 +739,18 @@ void Shard::drive_flusher() {
 
 // A leader whose disk does not write holds up everybody, and the others cannot know: it goes on sending heartbeats.
 void Shard::watch_disk() {
-    const std::int64_t overdue_us = flush_overdue_us_;
-    const bool is_hung = overdue_us > 0 && clock_.monotonic_us() > overdue_us;
+    const bool is_hung = options_.replication ? disk_watch_.holds_up_cluster() : disk_hangs();
     if (is_hung_.exchange(is_hung) == is_hung) return;
     obs::log(is_hung ? obs::Level::error : obs::Level::info, is_hung ? "disk_does_not_answer" : "disk_answers_again",
-             {{"what", is_hung ? "a write takes too long: another node should lead" : ""}});
+             {{"what", is_hung ? "a write takes too long" : ""}});
+    if (!options_.replication) return;
     if (is_hung) (void)raft_inbox_.post(replica::message::HandOver{});
     (void)raft_inbox_.post(replica::message::Abstain{is_hung});
+}
+
+void Shard::probe_thread() {
+    for (; !finish_; probe_bell_.wait_for(std::chrono::seconds(1)))
+        disk_watch_.probe(disk_, options_.probe_file);
 }
 
 ScrubState Shard::scrub_state() const {
@@ -766,7 +768,7 @@ ScrubState Shard::scrub_state() const {
 }
 
 std::string Shard::trouble() const {
-    if (is_hung_) return "its disk does not respond";
+    if (is_hung_ || disk_hangs()) return "its disk does not respond";
     if (disk_full()) return "its disk is full";
     if (scrub_state().damaged_files > 0) return std::string(damage_problem);
     return ids_are_damaged_ ? "it is rebuilding damaged dedup files" : "";
@@ -1029,6 +1031,7 @@ void Shard::stop() {
     flusher_bell_.ring();
     apply_inbox_.interrupt();
     checkpoint_inbox_.interrupt();
+    probe_bell_.ring();
     copy_inbox_.close();
     for (auto& thread : threads_)
         if (thread.joinable()) thread.join();

@@ -80,6 +80,7 @@ struct LocalShardOptions {
     bool raises_format = false;  // to the newest, before it is ready; a cluster's controller decides that itself
     std::function<Status(Format)> before_format = {};  // see replica::Flusher::Outputs
     bool scrubs = false;
+    std::string probe_file = {};                 // see DiskWatch::probe(); "": an idle disk is not watched
     std::function<Status()> heal_identity = {};  // a scrub calls it
     std::uint64_t archive_wal_bytes = 0;         // log that is kept until the archive has it; 0: there is no archive
     std::int64_t archive_keep_ms = 0;

@@ -38,6 +38,8 @@ TEST_CASE("report: every field arrives, and fields of a later version are ignore
     for (Report report : {Report(), full_report()}) {
         CHECK(weir::test::ok(Report::decode(report.encode())) == report);
         report.token_secret_print = 1;  // a later version sends all of today's fields before its own
+        report.connections.emplace(2, "lake");
+        report.disk = shard::DiskHealth::slow;
         CHECK(weir::test::ok(Report::decode(report.encode() + "later")) == report);
     }
 }

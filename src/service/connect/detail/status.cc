@@ -170,7 +170,8 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
                                 : std::nullopt;
         else if (of_sources || status.definition.is_keyed)
             status.lag = status.progress.lag;
-        else if (with_lag && reads_stream && !measure_lag(parts, reader, *stream, status))
+        else if (with_lag && reads_stream && !parts.catalog.home().disk_hangs() &&
+                 !measure_lag(parts, reader, *stream, status))
             reader.reset();  // the lag stays unknown
         add_stall(status, parts.clock.wall_ms());
         all.push_back(std::move(status));
