@@ -1,4 +1,5 @@
 # Alerting rules for Prometheus: list this file under `rule_files`. WeirNodeDown expects the scrape job to be named weir.
+# The server decides what is wrong (SHOW CONDITIONS). These rules give each condition a name and a severity.
 groups:
   - name: weirhouse
     rules:
@@ -11,31 +12,29 @@ groups:
           description: "Run `weir status`, and read that node's log."
 
       - alert: WeirNoLeader
-        expr: weir_cluster_has_leader == 0
-        for: 30s
+        expr: weir_condition{name="sys.no_majority", local="true"} > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} knows no leader, so it takes no writes."
           description: "Run `weir status`, and bring back a majority of the nodes."
 
       - alert: WeirNodeUnreachable
-        expr: weir_cluster_node_up == 0
-        for: 1m
-        labels: {severity: warning}
+        expr: max by (job, object) (weir_condition{name="sys.node_down"}) > 0
+        labels: {severity: warning, node: "{{ $labels.object }}"}
         annotations:
-          summary: "{{ $labels.instance }} cannot reach {{ $labels.node }}."
-          description: "Check that node and the network between the two."
+          summary: "Node {{ $labels.object }} cannot be reached."
+          description: "Check that node and the network."
 
       - alert: WeirNodeLags
-        expr: max by (job, node) (weir_cluster_node_lag_seconds) > 60
+        expr: max by (job, object) (weir_condition{name="sys.node_lag"}) > 0
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, node: "{{ $labels.object }}"}
         annotations:
-          summary: "{{ $labels.node }} is {{ $value | humanizeDuration }} behind the leader."
+          summary: "Node {{ $labels.object }} lags behind the leader."
           description: "Check its disk, CPU and network."
 
       - alert: WeirFrequentElections
-        expr: max by (job) (increase(weir_cluster_elections_total[15m])) > 5
+        expr: max by (job) (weir_condition{name="sys.elections"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -43,122 +42,125 @@ groups:
           description: "The Cluster screen gives the reason for each election."
 
       - alert: WeirDiskFull
-        expr: weir_disk_full == 1
+        expr: weir_condition{name="sys.disk_full", local="true"} > 0
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.instance }} is full, and events are refused."
           description: "Free space, drop what you do not need, or lower RETAIN or MAX. sys.streams and sys.views show the sizes."
 
+      - alert: WeirDiskHung
+        expr: max by (job, object) (weir_condition{name="sys.disk_hung"}) > 0
+        labels: {severity: critical, node: "{{ $labels.object }}"}
+        annotations:
+          summary: "The disk of {{ $labels.object }} does not respond."
+          description: "Check the device and its file system."
+
       - alert: WeirDiskFilling
-        expr: predict_linear(weir_disk_free_bytes[6h], 24 * 3600) < 0 and weir_disk_free_bytes offset 1h
-        for: 30m
+        expr: weir_condition{name="sys.disk_space", local="true"} > 0
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} will be full within a day."
+          summary: "The disk of {{ $labels.instance }} will soon be full."
           description: "Add space, drop what you do not need, or lower RETAIN or MAX. sys.streams and sys.views show the sizes."
 
       - alert: WeirOverloaded
-        expr: rate(weir_requests_turned_away_total[2m]) > 0
-        for: 5m
+        expr: weir_condition{name="sys.overloaded", local="true"} > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} keeps refusing events with 503."
           description: "Find the busiest key in sys.usage, and give it a rate limit."
 
       - alert: WeirQueriesLag
-        expr: histogram_quantile(0.99, rate(weir_query_lag_seconds_bucket[5m])) > 2
-        for: 10m
+        expr: weir_condition{name="sys.query_lag", local="true"} > 0
         labels: {severity: warning}
         annotations:
-          summary: "On {{ $labels.instance }}, events take {{ $value | humanizeDuration }} to reach queries."
+          summary: "Views and queries on {{ $labels.instance }} lag behind ingest."
           description: "Look for a slow view with SHOW VIEWS."
 
       - alert: WeirDeadLetters
-        expr: |
-          max by (job, stream) (rate(weir_stream_events_total{result="dead_lettered"}[5m]))
-            / max by (job, stream) (sum without (result) (rate(weir_stream_events_total[5m]))) > 0.01
+        expr: max by (job, object) (weir_condition{name="sys.dead_letters"}) > 0
         for: 10m
-        labels: {severity: warning}
+        labels: {severity: warning, stream: "{{ $labels.object }}"}
         annotations:
-          summary: "Stream {{ $labels.stream }} rejects {{ $value | humanizePercentage }} of its events."
+          summary: "Stream {{ $labels.object }} rejects more than 1 % of its events."
           description: "The Dead letters screen gives the reasons."
 
       - alert: WeirLateEvents
-        expr: max by (job) (rate(weir_late_events_total[5m])) > 0
+        expr: max by (job, object) (weir_condition{name="sys.late_events"}) > 0
         for: 30m
-        labels: {severity: warning}
+        labels: {severity: warning, view: "{{ $labels.object }}"}
         annotations:
-          summary: "Events keep arriving too late for their windows."
-          description: "Find the view in sys.views, and raise its LATENESS or the stream's DELAY."
+          summary: "Events keep arriving too late for {{ $labels.object }}."
+          description: "Raise its LATENESS or the stream's DELAY."
 
       - alert: WeirConsumerLags
-        expr: |
-          max by (job, group, stream) (weir_group_lag_events) > 10000
-            and max by (job, group, stream) (deriv(weir_group_lag_events[10m])) > 0
+        expr: max by (job, object) (weir_condition{name="sys.group_lag"}) > 0
         for: 15m
-        labels: {severity: warning}
+        labels:
+          severity: warning
+          group: '{{ reReplaceAll "/[^/]*$" "" $labels.object }}'
+          stream: '{{ reReplaceAll ".*/" "" $labels.object }}'
         annotations:
-          summary: "Group {{ $labels.group }} is {{ $value | humanize }} events behind on {{ $labels.stream }}, and falling further."
-          description: "Run `weir group info {{ $labels.group }}`."
+          summary: "Consumer group {{ $labels.object }} lags."
+          description: "Run `weir group info` with its name."
 
       - alert: WeirSinkDown
-        expr: max by (job, sink) (weir_sink_up) == 0
+        expr: max by (job, object) (weir_condition{name="sys.connector_failing", kind="sink"}) > 0
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, sink: "{{ $labels.object }}"}
         annotations:
-          summary: "Sink {{ $labels.sink }} is not running."
+          summary: "Sink {{ $labels.object }} is not running."
           description: "sys.sinks has its error."
 
       - alert: WeirSinkLags
-        expr: max by (job, sink) (weir_sink_lag_seconds) > 3600
+        expr: max by (job, object) (weir_condition{name="sys.sink_lag"}) > 0
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, sink: "{{ $labels.object }}"}
         annotations:
-          summary: "Sink {{ $labels.sink }} is {{ $value | humanizeDuration }} behind."
-          description: "Check its target, and sys.sinks. Raise this threshold for a sink with a longer EVERY."
+          summary: "Sink {{ $labels.object }} lags."
+          description: "Check its target, and sys.sinks."
 
       - alert: WeirSinkDeadLetters
-        expr: max by (job, sink) (weir_sink_dead_letters) > 0
+        expr: max by (job, object) (weir_condition{name="sys.sink_dead_letters"}) > 0
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, sink: "{{ $labels.object }}"}
         annotations:
-          summary: "The target of sink {{ $labels.sink }} has refused {{ $value }} rows."
+          summary: "The target of sink {{ $labels.object }} has refused rows."
           description: "sys.sink_dead_letters says why. Correct the target, then run weir sink resend."
 
       - alert: WeirSourceDown
-        expr: max by (job, source) (weir_source_up) == 0
+        expr: max by (job, object) (weir_condition{name="sys.connector_failing", kind="source"}) > 0
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, source: "{{ $labels.object }}"}
         annotations:
-          summary: "Source {{ $labels.source }} is not running."
+          summary: "Source {{ $labels.object }} is not running."
           description: "sys.sources has its error."
 
       - alert: WeirSourceLags
-        expr: max by (job, source) (weir_source_lag_seconds) > 300
+        expr: max by (job, object) (weir_condition{name="sys.source_lag"}) > 0
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, source: "{{ $labels.object }}"}
         annotations:
-          summary: "Source {{ $labels.source }} is {{ $value | humanizeDuration }} behind."
+          summary: "Source {{ $labels.object }} lags."
           description: "Check the system that it reads, and sys.sources."
 
       - alert: WeirSourceHoldsWal
-        expr: max by (job, source) (weir_source_slot_bytes > weir_source_slot_limit_bytes)
+        expr: max by (job, object) (weir_condition{name="sys.source_slot"}) > 0
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, source: "{{ $labels.object }}"}
         annotations:
-          summary: "PostgreSQL keeps much WAL for source {{ $labels.source }}."
+          summary: "PostgreSQL keeps much WAL for source {{ $labels.object }}."
           description: "Its disk can fill. Resume or drop the source, or end the oldest transaction in PostgreSQL."
 
       - alert: WeirSinkWillMissEvents
-        expr: max by (job, sink) (weir_sink_retain_used_ratio) > 0.5
+        expr: max by (job, object) (weir_condition{name="sys.sink_retention"}) > 0
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: critical, sink: "{{ $labels.object }}"}
         annotations:
-          summary: "The backlog of sink {{ $labels.sink }} has used {{ $value | humanizePercentage }} of its stream's retention."
+          summary: "The backlog of sink {{ $labels.object }} has used half of its stream's retention."
           description: "Repair the sink, or raise RETAIN or MAX."
 
       - alert: WeirArchiveFailing
-        expr: max by (job) (weir_archive_failing) == 1
+        expr: max by (job) (weir_condition{name="sys.archive_failing", kind="error"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -166,53 +168,51 @@ groups:
           description: "sys.archive has the error."
 
       - alert: WeirArchiveLags
-        expr: max by (job) (weir_archive_lag_seconds) > 60
+        expr: max by (job) (weir_condition{name="sys.archive_failing", kind="lag"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The archive is {{ $value | humanizeDuration }} behind."
+          summary: "The archive is more than a minute behind."
           description: "Check its connection, and sys.archive."
 
       - alert: WeirArchiveGap
-        expr: increase(weir_archive_gaps_total[1h]) > 0
+        expr: weir_condition{name="sys.archive_gap", local="true"} > 0
         labels: {severity: warning}
         annotations:
           summary: "The archive has a gap, so some moments cannot be restored."
           description: "`weir archive ls` lists it. Raise storage.wal_keep to outlast longer outages."
 
       - alert: WeirOnHold
-        expr: max by (job, shard) (weir_cluster_shard_held) == 1
+        expr: max by (job, object) (weir_condition{name="sys.on_hold"}) > 0
         for: 30m
-        labels: {severity: warning}
+        labels: {severity: warning, shard: "{{ $labels.object }}"}
         annotations:
-          summary: "Shard {{ $labels.shard }} is on hold after a restore, and takes no events."
+          summary: "Shard {{ $labels.object }} is on hold after a restore, and takes no events."
           description: "Check its data, and run `weir archive resume` against one of its nodes."
 
       - alert: WeirSyslogDropped
-        expr: increase(weir_tcp_dropped_total[5m]) > 0
-        labels: {severity: warning}
+        expr: max by (job, object) (weir_condition{name="sys.syslog_dropped"}) > 0
+        labels: {severity: warning, listener: "{{ $labels.object }}"}
         annotations:
-          summary: "Listener {{ $labels.listener }} of {{ $labels.instance }} drops messages."
+          summary: "Listener {{ $labels.object }} drops messages."
           description: "The log line tcp_dropped says why."
 
       - alert: WeirKeyThrottled
-        expr: sum by (job, key) (rate(weir_key_throttled_total[2m])) > 0
-        for: 15m
-        labels: {severity: warning}
+        expr: max by (job, object) (weir_condition{name="sys.key_throttled"}) > 0
+        labels: {severity: warning, key: "{{ $labels.object }}"}
         annotations:
-          summary: "Key {{ $labels.key }} keeps reaching its rate limit."
+          summary: "Key {{ $labels.object }} keeps reaching its rate limit."
           description: "Check the sender, or raise the limit."
 
       - alert: WeirKeysRefused
-        expr: sum by (job) (rate(weir_auth_failures_total[5m])) > 1
-        for: 5m
+        expr: max by (job) (weir_condition{name="sys.keys_refused"}) > 0
         labels: {severity: warning}
         annotations:
           summary: "More than one request a second is refused for its key."
           description: "sys.audit has the addresses."
 
       - alert: WeirCertificateExpires
-        expr: weir_tls_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+        expr: weir_condition{name="sys.certificate", local="true"} > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -220,23 +220,23 @@ groups:
           description: "Replace its files; the server notices them."
 
       - alert: WeirClockJumped
-        expr: weir_append_clock_alert == 1
+        expr: max by (job) (weir_condition{name="sys.clock"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of {{ $labels.instance }} has jumped, so nothing expires."
+          summary: "The leader's clock differs from the log's time."
           description: "Check its time service."
 
       - alert: WeirAlertFiring
-        expr: max by (job, alert) (weir_alerts_firing) > 0
+        expr: max by (job, name) (weir_condition) > 0
         for: 1m
-        labels: {severity: warning}
+        labels: {severity: warning, alert: "{{ $labels.name }}"}
         annotations:
-          summary: "Weirhouse's own alert {{ $labels.alert }} is firing."
-          description: "SHOW ALERTS has its message."
+          summary: "Weirhouse's own alert {{ $labels.name }} is firing."
+          description: "SHOW CONDITIONS has its message."
 
       - alert: WeirAlertsUndelivered
-        expr: max by (job) (weir_alert_messages_waiting) > 0
+        expr: max by (job) (weir_condition{name="sys.alerts_undelivered"}) > 0
         for: 10m
         labels: {severity: critical}
         annotations:

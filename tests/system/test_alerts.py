@@ -219,6 +219,7 @@ def test_alerts_keep_the_scope_of_their_key_and_have_their_own_worker() -> None:
             server.sql("SILENCE ALERT sys.dead_letters ON 'pay' FOR 0"), send(server, "pay", 20, n="x")))
         server.key = "viewer"
         assert "pay" not in str(server.sql("SELECT * FROM sys.alerts"))
+        assert "pay" not in str(server.sql("SHOW CONDITIONS"))
         assert not {"pay", "other", "both"} & set(sum(server.sql("SELECT name, object FROM sys.alert_firings"), []))
 
         server.key = "ops"

@@ -175,6 +175,9 @@ def test_health_of_stopped_views_outlasts_a_restart_and_hides_its_cause_from_lim
         for table in "shop_t", "secret_t":
             ops.sql(too_many_pairs(table))
         wait_for(lambda: len(ops.sql("SHOW HEALTH")) == 3, "the views stop")
+        stopped = "SELECT object FROM sys.conditions WHERE name = 'sys.view_stopped' ORDER BY 1"
+        assert ops.sql(stopped) == [["secret_t_pairs"], ["shop_reads"], ["shop_t_pairs"]]
+        assert shop.sql(stopped) == [["shop_reads"], ["shop_t_pairs"]]
         created = json.loads(ops.attempt(f"CREATE MATERIALIZED VIEW shop_never AS {PAIRS.format('shop_t')}")[1])
         assert "shop_never has no rows to show" in created["warnings"][0], created
         before = ops.sql(EVERYTHING)

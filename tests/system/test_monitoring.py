@@ -20,42 +20,38 @@ from test_keys import Client
 
 RULES = os.path.join(ROOT, "config", "prometheus-rules.yml")
 DASHBOARD = os.path.join(ROOT, "config", "grafana-dashboard.json")
-LAG = "weir_query_lag_seconds_bucket"
-STREAM = 'weir_stream_events_total{{stream="s",result="{}"}}'
-# For each rule: series with their values when it should fire, and when it should not. A step is a minute.
+# For each rule except WeirNodeDown: the labels of weir_condition that make it fire.
 CASES = {
-    "WeirNodeDown": {'up{job="weir"}': ("0+0", "1+0")},
-    "WeirNoLeader": {"weir_cluster_has_leader": ("0+0", "1+0")},
-    "WeirNodeUnreachable": {'weir_cluster_node_up{node="n2"}': ("0+0", "1+0")},
-    "WeirNodeLags": {'weir_cluster_node_lag_seconds{node="n2"}': ("0+5", "2+0")},
-    "WeirFrequentElections": {"weir_cluster_elections_total": ("0+1", "9+0")},
-    "WeirDiskFull": {"weir_disk_full": ("1+0", "0+0")},
-    "WeirDiskFilling": {"weir_disk_free_bytes": ("1000-1", "100000-1")},
-    "WeirOverloaded": {"weir_requests_turned_away_total": ("0+1", "7+0")},
-    "WeirQueriesLag": {LAG + '{le="1"}': ("0+50", "0+100"), LAG + '{le="5"}': ("0+100", "0+100"),
-                       LAG + '{le="+Inf"}': ("0+100", "0+100")},
-    "WeirDeadLetters": {STREAM.format("dead_lettered"): ("0+50", "0+5"), STREAM.format("stored"): ("0+999", "0+999")},
-    "WeirLateEvents": {"weir_late_events_total": ("0+1", "9+0")},
-    "WeirConsumerLags": {'weir_group_lag_events{group="g",stream="s"}': ("0+1000", "900000-1000")},
-    "WeirSinkDown": {'weir_sink_up{sink="k"}': ("0+0", "1+0")},
-    "WeirSinkLags": {'weir_sink_lag_seconds{sink="k"}': ("0+60", "60+0")},
-    "WeirSinkDeadLetters": {'weir_sink_dead_letters{sink="k"}': ("1+0", "0+0")},
-    "WeirSourceDown": {'weir_source_up{source="k"}': ("0+0", "1+0")},
-    "WeirSourceLags": {'weir_source_lag_seconds{source="k"}': ("0+60", "2+0")},
-    "WeirSourceHoldsWal": {'weir_source_slot_bytes{source="k"}': ("9+0", "1+0"),
-                           'weir_source_slot_limit_bytes{source="k"}': ("5+0", "5+0")},
-    "WeirSinkWillMissEvents": {'weir_sink_retain_used_ratio{sink="k"}': ("0.6+0", "0.1+0")},
-    "WeirArchiveFailing": {"weir_archive_failing": ("1+0", "0+0")},
-    "WeirArchiveLags": {"weir_archive_lag_seconds": ("0+60", "2+0")},
-    "WeirArchiveGap": {"weir_archive_gaps_total": ("0+1", "1+0")},
-    "WeirOnHold": {'weir_cluster_shard_held{shard="0"}': ("1+0", "0+0")},
-    "WeirSyslogDropped": {'weir_tcp_dropped_total{listener="a"}': ("0+1", "9+0")},
-    "WeirKeyThrottled": {'weir_key_throttled_total{key="k"}': ("0+1", "9+0")},
-    "WeirKeysRefused": {'weir_auth_failures_total{reason="role"}': ("0+100", "0+1")},
-    "WeirCertificateExpires": {"weir_tls_certificate_expiry_timestamp_seconds": ("86400+0", "8640000+0")},
-    "WeirClockJumped": {"weir_append_clock_alert": ("1+0", "0+0")},
-    "WeirAlertFiring": {'weir_alerts_firing{alert="a"}': ("1+0", "0+0")},
-    "WeirAlertsUndelivered": {"weir_alert_messages_waiting": ("1+0", "0+0")},
+    "WeirNoLeader": 'name="sys.no_majority", local="true"',
+    "WeirNodeUnreachable": 'name="sys.node_down"',
+    "WeirNodeLags": 'name="sys.node_lag"',
+    "WeirFrequentElections": 'name="sys.elections"',
+    "WeirDiskFull": 'name="sys.disk_full", local="true"',
+    "WeirDiskHung": 'name="sys.disk_hung"',
+    "WeirDiskFilling": 'name="sys.disk_space", local="true"',
+    "WeirOverloaded": 'name="sys.overloaded", local="true"',
+    "WeirQueriesLag": 'name="sys.query_lag", local="true"',
+    "WeirDeadLetters": 'name="sys.dead_letters"',
+    "WeirLateEvents": 'name="sys.late_events"',
+    "WeirConsumerLags": 'name="sys.group_lag"',
+    "WeirSinkDown": 'name="sys.connector_failing", kind="sink"',
+    "WeirSinkLags": 'name="sys.sink_lag"',
+    "WeirSinkDeadLetters": 'name="sys.sink_dead_letters"',
+    "WeirSourceDown": 'name="sys.connector_failing", kind="source"',
+    "WeirSourceLags": 'name="sys.source_lag"',
+    "WeirSourceHoldsWal": 'name="sys.source_slot"',
+    "WeirSinkWillMissEvents": 'name="sys.sink_retention"',
+    "WeirArchiveFailing": 'name="sys.archive_failing", kind="error"',
+    "WeirArchiveLags": 'name="sys.archive_failing", kind="lag"',
+    "WeirArchiveGap": 'name="sys.archive_gap", local="true"',
+    "WeirOnHold": 'name="sys.on_hold"',
+    "WeirSyslogDropped": 'name="sys.syslog_dropped"',
+    "WeirKeyThrottled": 'name="sys.key_throttled"',
+    "WeirKeysRefused": 'name="sys.keys_refused"',
+    "WeirCertificateExpires": 'name="sys.certificate", local="true"',
+    "WeirClockJumped": 'name="sys.clock"',
+    "WeirAlertFiring": 'name="sys.disk_slow"',
+    "WeirAlertsUndelivered": 'name="sys.alerts_undelivered"',
 }
 
 
@@ -71,9 +67,11 @@ def test_monitoring_each_rule_fires_on_its_fault_and_none_without_one() -> None:
                 "promql_expr_test": [{"expr": 'count by (alertname) (ALERTS{alertstate="firing"})',
                                       "eval_time": "100m", "exp_samples": want}]}
 
-    assert re.findall(r"- alert: (\w+)", Path(RULES).read_text()) == list(CASES)
-    healthy = {name: values[1] for series in CASES.values() for name, values in series.items()}
-    tests = [case({name: values[0] for name, values in series.items()}, [rule]) for rule, series in CASES.items()]
+    assert re.findall(r"- alert: (\w+)", Path(RULES).read_text()) == ["WeirNodeDown", *CASES]
+    series = {rule: f'weir_condition{{{labels}, object="o"}}' for rule, labels in CASES.items()}
+    healthy = {'up{job="weir"}': "1+0", **dict.fromkeys(series.values(), "0+0")}
+    tests = [case({one: "1+0"}, sorted({rule, "WeirAlertFiring"})) for rule, one in series.items()]
+    tests.append(case({'up{job="weir"}': "0+0"}, ["WeirNodeDown"]))
     promtool("check", "rules", RULES)
     with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
         Path(file.name).write_text(json.dumps({"rule_files": [RULES], "evaluation_interval": "10m",
@@ -125,10 +123,10 @@ def test_monitoring_each_query_of_the_dashboard_has_data_in_prometheus() -> None
                 for variable in dashboard["templating"]["list"][1:]:
                     series, label = re.findall(r"label_values\((.*), (\w+)\)", variable["query"])[0]
                     assert ask(f"label/{label}/values", **{"match[]": series.replace("$job", "weir")}) != []
-                # The rules' own test makes its series up. These are the server's. Only HTTPS has a certificate,
-                # and only a mirror has a slot (test_mirrors.py).
-                for name in set(re.findall(r"weir_\w+", Path(RULES).read_text())):
-                    wait_for(lambda: name.startswith(("weir_tls_", "weir_source_slot_")) or has_numbers(name), name, 60)
+                # The rules' own test makes its series up. These are the server's.
+                for name in set(re.findall(r'name="sys\.\w+"', Path(RULES).read_text())):
+                    wait_for(lambda: has_numbers(f"weir_condition{{{name}}}"), name, 60)
+                wait_for(lambda: has_numbers(f'weir_condition{{{CASES["WeirSourceDown"]}, object="lost"}}'), "lost", 60)
 
 
 class JsonServer(Server):

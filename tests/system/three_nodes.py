@@ -19,6 +19,7 @@ from harness import wait_for
 PATIENCE = 60  # seconds; only a test that fails waits this long
 
 # Shifts the wall clock. Holds syncs for as long as the file WEIR_TEST_HANG exists, if their path contains its text.
+# If that text is a number, each sync takes so many milliseconds instead.
 FAULTS_SOURCE = r"""
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -42,6 +43,7 @@ static void hang(int fd) {
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     const int matches = read(in, part, 255) >= 0 && readlink(link, path, 4095) > 0 && strstr(path, part) != NULL;
     close(in);
+    if (*part != 0 && part[strspn(part, "0123456789")] == 0) return (void)usleep(atoi(part) * 1000);
     if (!matches) return;
     dprintf(2, "a sync hangs\n");
     while (access(gate, F_OK) == 0) usleep(5000);
@@ -129,6 +131,9 @@ class Node(harness.Server):
             yield
         finally:
             os.unlink(self.gate)
+
+    def slow_disk(self, sync_ms):
+        return self.hung_disk(str(sync_ms))
 
     def request(self, method, path, body=None, headers=None, timeout=PATIENCE):
         return super().request(method, path, body, {**self.headers, **(headers or {})}, timeout)

@@ -150,6 +150,8 @@ constexpr Shown shown_lists[] = {
     {Show::What::health, "HEALTH",
      "SELECT * FROM sys.health WHERE health <> 'current' ORDER BY health <> 'stopped', health <> 'incomplete', cause, "
      "name <> cause, name"},
+    {Show::What::conditions, "CONDITIONS",
+     "SELECT * FROM sys.conditions ORDER BY kind IS NOT 'source', kind IS NOT 'sink', name LIKE 'sys.%', name, object"},
 };
 
 Result<Statement> parse_show(Cursor& cursor) {
@@ -158,8 +160,8 @@ Result<Statement> parse_show(Cursor& cursor) {
         if (cursor.accept({list.word})) return Statement(Show{list.what});
     if (cursor.sees_any({"COLUMNS", "CREATE"}))
         return cursor.unsupported("DESCRIBE name lists columns; `weir stream info` and EXPLAIN VIEW show definitions");
-    return cursor.unexpected(
-        {"STREAMS", "VIEWS", "WATERMARKS", "QUERIES", "SINKS", "SOURCES", "ALERTS", "TABLES", "CONNECTIONS", "HEALTH"});
+    return cursor.unexpected({"STREAMS", "VIEWS", "WATERMARKS", "QUERIES", "SINKS", "SOURCES", "ALERTS", "TABLES",
+                              "CONNECTIONS", "HEALTH", "CONDITIONS"});
 }
 
 Result<Statement> parse_cancel(Cursor& cursor) {

@@ -29,7 +29,8 @@ struct Show {
         alerts,
         tables,
         connections,
-        health
+        health,
+        conditions
     };
     What what = What::streams;
 };

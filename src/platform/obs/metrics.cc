@@ -203,6 +203,7 @@ Metrics::Reading Metrics::read(const std::string& name, const Labels& labels) co
         if (!fits(one.labels)) continue;
         reading.found = true;
         if (one.counter) reading.value += one.counter->Value();
+        if (one.counter) reading.samples.push_back({one.labels, one.counter->Value()});
         if (one.gauge) reading.value += one.gauge->Value();
         if (!one.histogram) continue;
         const auto now = one.histogram->Collect().histogram;
@@ -219,6 +220,7 @@ Metrics::Reading Metrics::read(const std::string& name, const Labels& labels) co
             if (!fits(sample.labels)) continue;
             reading.found = true;
             reading.value += sample.value;
+            reading.samples.push_back(sample);
         }
     }
     return reading;

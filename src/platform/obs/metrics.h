@@ -76,6 +76,7 @@ class Metrics {
         double value = 0;         // of counters and gauges; of histograms the sum of what was observed
         std::uint64_t count = 0;  // of histograms: observations ...
         std::vector<std::pair<double, std::uint64_t>> buckets;  // ... and how many at or below each bound, ascending
+        std::vector<Sample> samples = {};                       // of counters: each series
     };
     Reading read(const std::string& name, const Labels& labels = {}) const;
 

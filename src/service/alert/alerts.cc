@@ -1,8 +1,10 @@
-// What operators see of alerts: sys.alerts and metrics. Every node computes them from its copy of the catalog.
+// What operators see of alerts: sys.alerts, sys.conditions and metrics. Every node computes them from its copy of the
+// catalog.
 #include "alert/alerts.h"
 
 #include "alert/detail/watcher.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "record/time.h"
 
 #include <algorithm>
@@ -152,11 +154,92 @@ query::OwnedRows alert_rows(const Parts& parts, const Watcher& watcher, const sq
     return rows;
 }
 
+// Something that is wrong now, and is not silenced.
+struct Condition {
+    std::string name;
+    const BuiltIn* built_in = nullptr;  // null: a user's alert
+    Finding finding;
+    std::string state = "firing", error = {};  // a connector has its own
+};
+
+void add_connector_state(const Health& health, Condition& condition) {
+    const auto connector = std::ranges::find(health.consumers, condition.finding.object, &Consumer::name);
+    if (condition.finding.kind.empty() || connector == health.consumers.end()) return;
+    if (condition.name == refused_rows_alert) {
+        condition.state = "incomplete";
+        condition.error = concat(people_count_of(connector->dead_letters, "refused row"),
+                                 " in sys.sink_dead_letters; weir sink resend ", connector->name);
+    } else if (!connector->state.empty()) {
+        condition.state = connector->state;
+        condition.error = connector->reason;
+    }
+}
+
+std::vector<Condition> current_conditions(const Parts& parts, const Watcher& watcher, const sql::StreamScope& scope) {
+    const std::int64_t now_ms = parts.statements.clock.wall_ms();
+    const auto objects = parts.statements.catalog.snapshot()->objects;
+    const auto silences_of = [&objects](const BuiltIn& one) {
+        return decode_silences(find_object(*objects, silence_kind, one.name).text);
+    };
+    std::vector<Condition> all;
+    for (const AlertStatus& status : visible_statuses(parts, watcher, scope)) {
+        if (status.built_in != nullptr && status.built_in->onset != Onset::lasting) continue;
+        const Silences silences = status.built_in != nullptr ? silences_of(*status.built_in) : status.silences;
+        for (const auto& [object, instance] : status.state.instances)
+            if (instance.is_firing && silenced_until_ms(silences, object) <= now_ms)
+                all.push_back({status.state.alert, status.built_in, instance.finding});
+    }
+    const Health health = current_health(parts, scope);
+    for (const BuiltIn& one : built_in_alerts()) {
+        if (one.onset == Onset::lasting) continue;
+        const Silences silences = silences_of(one);
+        for (Finding& finding : one.check(health, {}).value_or(std::vector<Finding>())) {
+            if (silenced_until_ms(silences, finding.object) > now_ms) continue;
+            all.push_back({one.name, &one, std::move(finding)});
+            add_connector_state(health, all.back());
+        }
+    }
+    return all;
+}
+
+query::OwnedRows condition_rows(const Parts& parts, const Watcher& watcher, const sql::StreamScope& scope) {
+    query::OwnedRows rows;
+    for (const Condition& one : current_conditions(parts, watcher, scope)) {
+        rows.push_back({text_or_null(one.name), text_or_null(one.finding.object), text_or_null(one.finding.kind),
+                        text_or_null(one.state), text_or_null(one.finding.text), text_or_null(one.error),
+                        text_or_null(one.built_in != nullptr ? one.built_in->about : "")});
+    }
+    return rows;
+}
+
+// The groups of a user's alert are only counted, because they are many and can have values of events.
+std::vector<obs::Metrics::Sample> condition_samples(const Parts& parts, const Watcher& watcher) {
+    std::map<obs::Labels, double> counts;
+    for (const BuiltIn& one : built_in_alerts())
+        counts[{{"name", one.name}}] = 0;
+    for (const Condition& one : current_conditions(parts, watcher, {})) {
+        obs::Labels labels{{"name", one.name}};
+        if (one.built_in != nullptr) labels["object"] = one.finding.object;
+        if (one.built_in != nullptr && one.built_in->subject == Subject::own_node && one.finding.object == parts.node)
+            labels["local"] = "true";
+        if (!one.finding.kind.empty()) labels["kind"] = one.finding.kind;
+        ++counts[labels];
+    }
+    std::vector<obs::Metrics::Sample> samples;
+    samples.reserve(counts.size());
+    for (const auto& [labels, count] : counts)
+        samples.push_back({labels, count});
+    return samples;
+}
+
 void register_alert_metrics(const Parts& parts, const Watcher& watcher) {
     using Samples = std::vector<obs::Metrics::Sample>;
     const auto statuses = [&parts, &watcher] {
         return alert_statuses(parts, watcher, *parts.statements.catalog.snapshot()->objects);
     };
+    parts.metrics.on_scrape("weir_condition",
+                            "Above 0 for each thing that is wrong and not silenced, as in sys.conditions.", false,
+                            [&parts, &watcher] { return condition_samples(parts, watcher); });
     parts.metrics.on_scrape("weir_alerts_firing", "Objects for which an alert fires.", false, [statuses] {
         Samples samples;
         for (const AlertStatus& status : statuses()) {
@@ -198,15 +281,22 @@ std::vector<query::ServerTable> Alerts::tables(const std::function<const Alerts&
     const auto firings = [alerts](const sql::StreamScope& scope) {
         return firing_rows(alerts().parts_, *alerts().watcher_, scope);
     };
-    return {{"sys.alerts", query::RowsFrom::every_shard,
-             query::typed_columns(
-                 "name TEXT, object TEXT, state TEXT, since TIMESTAMP, message TEXT, connection TEXT, silenced_until "
-                 "TIMESTAMP, undelivered INTEGER, delivery_error TEXT, about TEXT, key TEXT, statement TEXT, reads "
-                 "JSON, clauses JSON, warnings TEXT"),
-             [within] { return within({}); }, within},
-            {"sys.alert_firings", query::RowsFrom::every_shard,
-             query::typed_columns("name TEXT, object TEXT, since TIMESTAMP, resolved_at TIMESTAMP"),
-             [firings] { return firings({}); }, firings}};
+    const auto conditions = [alerts](const sql::StreamScope& scope) {
+        return condition_rows(alerts().parts_, *alerts().watcher_, scope);
+    };
+    return {
+        {"sys.alerts", query::RowsFrom::every_shard,
+         query::typed_columns(
+             "name TEXT, object TEXT, state TEXT, since TIMESTAMP, message TEXT, connection TEXT, silenced_until "
+             "TIMESTAMP, undelivered INTEGER, delivery_error TEXT, about TEXT, key TEXT, statement TEXT, reads "
+             "JSON, clauses JSON, warnings TEXT"),
+         [within] { return within({}); }, within},
+        {"sys.alert_firings", query::RowsFrom::every_shard,
+         query::typed_columns("name TEXT, object TEXT, since TIMESTAMP, resolved_at TIMESTAMP"),
+         [firings] { return firings({}); }, firings},
+        {"sys.conditions", query::RowsFrom::every_shard,
+         query::typed_columns("name TEXT, object TEXT, kind TEXT, state TEXT, message TEXT, error TEXT, about TEXT"),
+         [conditions] { return conditions({}); }, conditions}};
 }
 
 }  // namespace weir::alert

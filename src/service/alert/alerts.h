@@ -1,7 +1,8 @@
 // The alerts of one node: those that users define as queries, and the built-in ones. Both kinds produce findings, and
 // the same code turns findings into states and webhook messages (detail/transitions.h).
 //
-//   weir-alerts       owns the states, reads the node's health, and writes states to the log (detail/watcher.h)
+//   weir-alerts       owns the states, and writes them to the log (detail/watcher.h)
+//   weir-health       reads the health for one check, so that a hung disk holds up no message
 //   weir-alert-sql    runs one query
 //   weir-alert-post   sends one message; at most one for each connection
 //
@@ -84,7 +85,7 @@ class Alerts {
     void start();  // only once tables() can reach this object, because an alert may read sys.alerts
     void stop();
 
-    // sys.alerts and sys.alert_firings. `alerts` is called for each query that names one.
+    // sys.alerts, sys.alert_firings and sys.conditions. `alerts` is called for each query that names one.
     static std::vector<query::ServerTable> tables(const std::function<const Alerts&()>& alerts);
 
     // For an admin. Blocks until the change is applied, or the test message is answered. Errors: invalid_argument,

@@ -30,6 +30,43 @@ Health stream_history(std::int64_t checks, const std::function<Counts::Stream(st
     return health;
 }
 
+TEST_CASE("overload must go on to alert, and one dropped message alerts for a while") {
+    Health health;
+    double total = 0;
+    const auto pass = [&](int checks, double each) {
+        for (int i = 0; i < checks; ++i)
+            health.turned_away.add({{"n1", total += each}});
+        health.dropped_syslog = health.turned_away;
+        return std::pair(verdict("sys.overloaded", health) != "ok", verdict("sys.syslog_dropped", health) != "ok");
+    };
+    CHECK(pass(1, 1000) == std::pair(false, true));
+    CHECK(pass(30, 0) == std::pair(false, false));
+    CHECK(pass(100, 1) == std::pair(true, true));
+    CHECK(pass(6, 0) == std::pair(false, true));
+}
+
+TEST_CASE("each fault of a node has one condition") {
+    const auto conditions = [](const std::function<void(cluster::NodeState&)>& harm) {
+        Health health;
+        health.used_connections["lake"] = "sink out";
+        health.cluster.nodes.emplace_back().role = cluster::NodeRole::follower;
+        harm(health.cluster.nodes[0]);
+        std::string names;
+        for (const char* name :
+             {"sys.node_lag", "sys.node_problem", "sys.disk_full", "sys.disk_slow", "sys.connection_missing"})
+            if (verdict(name, health) != "ok") names += name;
+        return names;
+    };
+    CHECK(conditions([](auto& node) { node.disk = shard::DiskHealth::busy; }).empty());
+    CHECK(conditions([](auto& node) { node.lag_ms = 61'000; }) == "sys.node_lag");
+    CHECK(conditions([](auto& node) { node.warning = "its clock is wrong"; }) == "sys.node_problem");
+    CHECK(conditions([](auto& node) { node.connections.emplace(); }) == "sys.connection_missing");
+    CHECK(conditions([](auto& node) {
+              node.problem = "its disk is full";
+              node.is_disk_full = true;
+          }) == "sys.disk_full");
+}
+
 TEST_CASE("a disk alerts by its trend, but not for one large file") {
     const auto disk = [](double gib_a_check, double gib_once, const State& state = {}) {
         Health health;

@@ -131,22 +131,15 @@ TEST_CASE("status names failing connectors and firing alerts, if the server tell
     for (const int status : {200, 400, 403}) {  // 400: an older server does not know the statements
         test::FakeServer server([status](const test::FakeRequest& request) {
             test::FakeReply reply = answer(request);
-            const std::string connectors = R"({"columns":[{"name":"name"},{"name":"state"},{"name":"error"}],"rows":)";
-            if (request.body == "SHOW SOURCES") {
-                reply.body = connectors + R"([["in","retrying","no folder"],["idle","paused",null]]})";
-            } else if (request.body == "SHOW SINKS") {
-                reply.body = connectors + R"([["fine","running",null],["out","stopped",null]]})";
-            } else if (request.body == "SHOW ALERTS") {
-                reply.body = R"({"columns":[{"name":"name"},{"name":"object"},{"name":"state"},{"name":"message"},
-                    {"name":"silenced_until"}],"rows":[["rows",null,"firing","n=1\nn=2",null],
-                    ["quiet",null,"firing","n=1","2026-01-01T00:00:00Z"],["soon",null,"pending","n=1",null],
-                    ["long",null,"firing",")" +
-                             std::string(161, 'x') + R"(",null],
-                    ["sys.connector_failing","in","firing","again",null],["sys.dead_letters","a","firing","\u001b",null],
-                    ["sys.dead_letters","b","firing","many",null]]})";
-            } else {
-                return reply;
-            }
+            if (request.body != "SHOW CONDITIONS") return reply;
+            reply.body = R"({"columns":[{"name":"name"},{"name":"object"},{"name":"kind"},{"name":"state"},
+                {"name":"message"},{"name":"error"}],"rows":[
+                ["sys.connector_failing","in","source","retrying","again","no folder"],
+                ["sys.connector_failing","out","sink","stopped","again",null],
+                ["rows",null,null,"firing","n=1\nn=2",null],["long",null,null,"firing",")" +
+                         std::string(161, 'x') + R"(",null],
+                ["sys.dead_letters","a",null,"firing","\u001b",null],
+                ["sys.dead_letters","b",null,"firing","many",null]]})";
             reply.status = status;
             return reply;
         });
@@ -161,7 +154,7 @@ TEST_CASE("status names failing connectors and firing alerts, if the server tell
             "source in is retrying: no folder\nsink out has stopped\n"
             "alert rows is firing: n=1 ...\nalert long is firing: " +
             std::string(160, 'x') + " ...\nalert sys.dead_letters for a is firing: " + printable("\x1b") +
-            "\nand 1 more: see SHOW SOURCES, SHOW SINKS and SHOW ALERTS in weir sql\n";
+            "\nand 1 more: see SHOW CONDITIONS in weir sql\n";
         INFO(table.out() << json.out());
         CHECK(table.out().find(" ev/s\n" + (status == 200 ? lines : "") + "\nname ") != std::string::npos);
         CHECK(table.err().empty());

@@ -1,4 +1,4 @@
-// What needs attention: a sentence and a button for each alert that fires. The page has no thresholds of its own.
+// What needs attention: a sentence and a button for each row of sys.conditions. The page has no thresholds of its own.
 import { useSignal } from "@preact/signals";
 import { alertPath } from "../alerts/model.ts";
 import * as f from "../base/format.ts";
@@ -15,14 +15,8 @@ export interface Fault {
   message: string | null;
 }
 
-// A failing connector and a stopped view are shown at once, although their alerts fire only after some checks.
-export const loadFaults = (signal: AbortSignal) => rows<Fault>(`WITH a AS MATERIALIZED (SELECT name, about, object, state, message, silenced_until FROM sys.alerts),
-failing AS (SELECT 'sys.connector_failing' AS alert, name, 'Sink ' || name || ' is ' || state || coalesce(': ' || error, '') AS message FROM sys.sinks WHERE state IN ('retrying', 'stopped')
-  UNION ALL SELECT 'sys.connector_failing', name, 'Source ' || name || ' is ' || state || coalesce(': ' || error, '') FROM sys.sources WHERE state IN ('retrying', 'stopped')
-  UNION ALL SELECT 'sys.view_stopped', name, name || ' has ' || state FROM sys.views WHERE state LIKE 'stopped%')
-SELECT name, about, min(object) AS object, count(object) AS objects, message FROM a WHERE state = 'firing' AND silenced_until IS NULL GROUP BY name, iif(about IS NULL, '', a.object)
-UNION ALL SELECT alert, (SELECT max(about) FROM a WHERE a.name = alert), name, 1, message FROM failing
-  WHERE NOT EXISTS (SELECT 1 FROM a WHERE a.name = alert AND (a.object = failing.name OR a.object IS NULL AND a.silenced_until IS NOT NULL))`, { signal })
+export const loadFaults = (signal: AbortSignal) => rows<Fault>(`SELECT name, about, min(object) AS object, count(object) AS objects, message
+FROM sys.conditions c GROUP BY name, iif(about IS NULL, '', c.object)`, { signal })
   .then((all) => all.sort((a, b) => Number(a.about === null) - Number(b.about === null) || a.name.localeCompare(b.name) || String(a.object).localeCompare(String(b.object))));
 
 const firesFor = ({ object, objects }: Fault) => `is firing${objects > 1 ? ` for ${f.full(objects, "groups")}` : object === null ? "" : ` for ${object}`}`;
@@ -35,7 +29,7 @@ const shortened = (message: string) => (message.length <= 240 ? message : `${mes
 function nextStep({ name, object }: Fault): [icon: IconName, button: string, to: string] {
   const subject = object ?? "";
   switch (name) {
-    case "sys.disk_space":
+    case "sys.disk_space": case "sys.disk_full":
       return ["warn", "Show the largest streams", "/streams?sort=-bytes"];
     case "sys.dead_letters":
       return ["dead", "Show dead letters", `/dead-letters?stream=${encodeURIComponent(subject)}`];
@@ -47,9 +41,9 @@ function nextStep({ name, object }: Fault): [icon: IconName, button: string, to:
       return ["warn", "Show the view", viewPath(subject)];
     case "sys.stream_silent": case "sys.hot_partition":
       return ["warn", "Show the stream", streamPath(subject)];
-    case "sys.connector_failing": case "sys.sink_lag": case "sys.sink_retention": case "sys.sink_dead_letters": case "sys.source_slot":
+    case "sys.connector_failing": case "sys.sink_lag": case "sys.sink_retention": case "sys.sink_dead_letters": case "sys.source_slot": case "sys.source_lag":
       return ["warn", "Show connectors", "/connectors"];
-    case "sys.node_down": case "sys.no_majority": case "sys.damaged_data":
+    case "sys.node_down": case "sys.no_majority": case "sys.damaged_data": case "sys.disk_hung": case "sys.disk_slow": case "sys.node_lag": case "sys.node_problem": case "sys.elections":
       return ["warn", "Show the cluster", "/cluster"];
     case "sys.grpc_sender":
       return ["warn", "Show the settings", "/manual/senders#opentelemetry"];

@@ -13,8 +13,9 @@
 #include <algorithm>
 #include <optional>
 #include <poll.h>
+#include <set>
 #include <span>
-#include <tuple>
+#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -22,6 +23,8 @@ namespace {
 constexpr std::int64_t rate_over_ms = 1000;
 constexpr std::int64_t status_timeout_ms = 15'000;               // Ctrl-C is looked at between requests
 constexpr const char* streams_path = "/v1/streams?limit=10000";  // as many as the server lists at once
+constexpr std::int64_t unready_timeout_ms = 3'000;               // its disk may hang
+constexpr std::size_t terminal_rows_max = 15;                    // of streams, and of views
 constexpr std::size_t fault_lines_max = 5, fault_message_bytes_max = 160;
 
 std::string plain_text(const Json& value) {
@@ -71,7 +74,13 @@ StreamList streams_of(Client& client) {
     return {std::move(rows).value(), true, member(parse_json(answer.answer.body).value(), "missing_shards")};
 }
 
-// A connector that is retrying, has stopped or has dead letters, or an alert that fires and is not silenced.
+// "": NULL, or the server has no such column.
+std::string text_at(const RowSet& rows, const std::vector<Cell>& row, const char* name) {
+    const std::size_t at = rows.column(name);
+    return at < row.size() && row[at].kind != Cell::Kind::null ? row[at].text : std::string();
+}
+
+// A row of sys.conditions.
 struct Fault {
     std::string kind, name, object, state, message;
 };
@@ -79,28 +88,15 @@ struct Fault {
 // Nothing: the server does not say, because it is older or cannot answer now. Users' queries cannot hold up SHOW, as
 // they could a SELECT.
 std::optional<std::vector<Fault>> faults_of(Client& client) {
+    const std::optional<RowSet> shown = try_select(client, "SHOW CONDITIONS");
+    if (!shown) return std::nullopt;
     std::vector<Fault> faults;
-    for (const auto& [kind, statement, message] : {std::tuple{"source", "SHOW SOURCES", "error"},
-                                                   {"sink", "SHOW SINKS", "error"},
-                                                   {"alert", "SHOW ALERTS", "message"}}) {
-        const std::optional<RowSet> shown = try_select(client, statement);
-        if (!shown) return std::nullopt;
-        for (const std::vector<Cell>& row : shown->rows) {
-            const auto text = [&](const char* name) {
-                const std::size_t at = shown->column(name);
-                return at < row.size() ? row[at].text : std::string();
-            };
-            Fault fault{kind, text("name"), text("object"), text("state"), text(message)};
-            const auto of_connector = parse_enum<apply::ConnectorState>(fault.state);
-            const bool is_bad = (of_connector && apply::is_failing(*of_connector)) || fault.state == "firing";
-            const bool is_repeat = fault.name == "sys.connector_failing" || fault.name == "sys.sink_dead_letters";
-            if (const std::int64_t letters = std::strtoll(text("dead_letters").c_str(), nullptr, 10); letters > 0) {
-                faults.push_back({kind, fault.name, "", "incomplete",
-                                  people_count_of(letters, "refused row") +
-                                      " in sys.sink_dead_letters; weir sink resend " + fault.name});
-            }
-            if (is_bad && !is_repeat && text("silenced_until").empty()) faults.push_back(std::move(fault));
-        }
+    for (const std::vector<Cell>& row : shown->rows) {
+        const auto text = [&](const char* name) { return text_at(*shown, row, name); };
+        if (text("state") == "firing")
+            faults.push_back({"alert", text("name"), text("object"), "firing", text("message")});
+        else if (!text("kind").empty())
+            faults.push_back({text("kind"), text("object"), "", text("state"), text("error")});
     }
     return faults;
 }
@@ -131,7 +127,7 @@ std::string format_faults(const std::vector<Fault>& faults) {
     }
     if (faults.size() > fault_lines_max) {
         text += "and " + people_count(static_cast<std::int64_t>(faults.size() - fault_lines_max)) +
-                " more: see SHOW SOURCES, SHOW SINKS and SHOW ALERTS in weir sql\n";
+                " more: see SHOW CONDITIONS in weir sql\n";
     }
     return text;
 }
@@ -140,8 +136,7 @@ std::string format_faults(const std::vector<Fault>& faults) {
 std::string format_health(const RowSet& unhealthy) {
     constexpr std::size_t readers_named_max = 5;
     const auto text = [&unhealthy](const std::vector<Cell>& row, const char* name) {
-        const std::size_t at = unhealthy.column(name);
-        return at < row.size() && row[at].kind != Cell::Kind::null ? row[at].text : std::string();
+        return text_at(unhealthy, row, name);
     };
     std::string lines;
     auto row = unhealthy.rows.begin();
@@ -164,6 +159,32 @@ std::string format_health(const RowSet& unhealthy) {
     if (row != unhealthy.rows.end())
         lines += concat("and ", people_count(unhealthy.rows.end() - row), " more: see SHOW HEALTH in weir sql\n");
     return lines;
+}
+
+// A terminal gets only the first rows of a long list: those that need attention, and then the largest.
+std::string format_relations(const Console& console, RowSet list, const std::set<std::string>& troubled,
+                             const char* whole_list) {
+    if (list.rows.empty()) return {};
+    std::string rest;
+    if (console.out_is_terminal && list.rows.size() > terminal_rows_max) {
+        std::ranges::stable_sort(list.rows, std::greater(), [&](const std::vector<Cell>& row) {
+            return std::pair(troubled.contains(text_at(list, row, "name")),
+                             number_from<std::int64_t>(text_at(list, row, "bytes")).value_or(0));
+        });
+        rest = concat("and ", people_count(static_cast<std::int64_t>(list.rows.size() - terminal_rows_max)),
+                      " more: see ", whole_list, "\n");
+        list.rows.resize(terminal_rows_max);
+    }
+    return "\n" + format_table(list, 40, console.line_width_max()) + rest;
+}
+
+std::set<std::string> troubled_names(const std::vector<Fault>& faults, const RowSet& unhealthy) {
+    std::set<std::string> names;
+    for (const Fault& fault : faults)
+        names.insert(fault.object);
+    for (const std::vector<Cell>& row : unhealthy.rows)
+        names.insert(text_at(unhealthy, row, "name"));
+    return names;
 }
 
 // How many streams there are, also where `listed` has not all of them. -1: the server does not say.
@@ -296,6 +317,7 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
     client.set_read_timeout_ms(status_timeout_ms);
     const Client::Outcome ready = client.get("/readyz");
     if (!ready.answered || !ready.is_weir) return report(console, ready.problem);
+    if (!ready.ok()) client.set_read_timeout_ms(unready_timeout_ms);
     // Many programs answer /readyz; the list of streams tells weir from them. It wants a key, too, where there are
     // keys.
     const Client::Outcome list = client.get("/v1/streams?limit=1");
@@ -304,12 +326,12 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
     if (list.answered && !list.ok() && (!list.is_weir || has_no_key || is_elsewhere))
         return report(console, list.problem);
     const std::int64_t start_us = console.clock->monotonic_us();
-    const RowSet before = streams_of(client).rows;
+    const RowSet before = list.answered ? streams_of(client).rows : RowSet();
     pollfd stop{stop_fd, POLLIN, 0};
     ::poll(&stop, 1, static_cast<int>(rate_over_ms));
-    const StreamList listed = streams_of(client);
+    const StreamList listed = list.answered ? streams_of(client) : StreamList{};
     const RowSet& streams = listed.rows;
-    const std::optional<RowSet> shown_views = try_select(client, "SHOW VIEWS");
+    const std::optional<RowSet> shown_views = list.answered ? try_select(client, "SHOW VIEWS") : std::nullopt;
     const RowSet views = shown_views.value_or(RowSet());
     const double seconds = std::max(0.001, static_cast<double>(console.clock->monotonic_us() - start_us) / 1e6);
 
@@ -396,8 +418,9 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
                        " is not raised yet: ", printable(string_of(member(said, "format_waits_for"))), "\n");
     if (is_cluster) head += format_cluster(cluster.value(), console.line_width_max());
     console.write(head);
-    if (!streams.rows.empty()) console.write("\n" + format_table(streams, 40, console.line_width_max()));
-    if (!views.rows.empty()) console.write("\n" + format_table(views, 40, console.line_width_max()));
+    const auto troubled = troubled_names(faults.value_or(std::vector<Fault>()), unhealthy.value_or(RowSet()));
+    console.write(format_relations(console, streams, troubled, "weir stream ls"));
+    console.write(format_relations(console, views, troubled, "SHOW VIEWS in weir sql"));
     console.flush();
     say_there_are_more(console, streams);
     return exit;

@@ -28,6 +28,8 @@ constexpr std::int64_t bad_events_min = 10;  // and one in a hundred
 constexpr std::int64_t hot_factor = 4;       // times the average of the other partitions, and one event a millisecond
 constexpr double retain_used_max = 0.5;
 constexpr std::int64_t archive_lag_ms_max = 60'000;
+constexpr std::int64_t node_lag_ms_max = 60'000;
+constexpr double elections_max = 5, refused_keys_a_minute_max = 60;
 constexpr std::int64_t clock_distance_ms_max = 3'600'000;
 
 std::string duration_words(std::int64_t ms) {
@@ -52,6 +54,132 @@ Findings check_nodes(const Health& health, const State&) {
     add(health.cluster);
     std::ranges::for_each(health.leaderless, add);
     return found;
+}
+
+// Calls `describe(node)` for each node that is in reach. It returns "" if the node is well.
+template <class Describe>
+Findings check_each_node(const Health& health, Describe describe) {
+    Found found;
+    for (const cluster::NodeState& node : health.cluster.nodes) {
+        if (node.role == cluster::NodeRole::away) continue;
+        if (std::string text = describe(node); !text.empty()) found.push_back({node.name, std::move(text)});
+    }
+    return found;
+}
+
+Findings check_hung_disks(const Health& health, const State&) {
+    return check_each_node(health, [](const cluster::NodeState& node) {
+        if (node.disk != shard::DiskHealth::hung) return std::string();
+        return concat("The disk of ", node.name,
+                      " does not respond, so that node stores nothing. Check the device and its file system. The node "
+                      "recovers without a restart.");
+    });
+}
+
+Findings check_slow_disks(const Health& health, const State&) {
+    return check_each_node(health, [](const cluster::NodeState& node) {
+        if (node.disk != shard::DiskHealth::slow) return std::string();
+        return concat("Each sync of the disk of ", node.name, " takes more than ", shard::slow_sync_us / 1000,
+                      " ms. Check the device, its IOPS limit, and other programs that use it.");
+    });
+}
+
+Findings check_full_disks(const Health& health, const State&) {
+    return check_each_node(health, [](const cluster::NodeState& node) {
+        if (!node.is_disk_full) return std::string();
+        return concat("The disk of ", node.name,
+                      " is full, so that node refuses events. Add space, drop what you do not need, or lower a "
+                      "stream's RETAIN or MAX.");
+    });
+}
+
+Findings check_node_lag(const Health& health, const State&) {
+    return check_each_node(health, [](const cluster::NodeState& node) {
+        if (node.lag_ms <= node_lag_ms_max || node.change == cluster::NodeChange::joining) return std::string();
+        return concat("Node ", node.name, " is ", duration_words(node.lag_ms),
+                      " behind the leader. Check its disk, CPU and network.");
+    });
+}
+
+// Whatever else the list of nodes shows, so that a new kind of problem cannot go without an alert.
+Findings check_node_problems(const Health& health, const State&) {
+    return check_each_node(health, [](const cluster::NodeState& node) {
+        const bool is_explained = node.disk >= shard::DiskHealth::slow || node.is_disk_full ||
+                                  node.scrub.damaged_files > 0 || node.change != cluster::NodeChange::none;
+        const std::string& what = is_explained || node.problem.empty() ? node.warning : node.problem;
+        return what.empty() ? std::string() : concat("Node ", node.name, ": ", foreign(what), ". See `weir status`.");
+    });
+}
+
+Findings check_connections(const Health& health, const State&) {
+    return check_each_node(health, [&health](const cluster::NodeState& node) {
+        if (!node.connections || !node.is_voter) return std::string();  // a replica never leads
+        std::vector<std::string> missing;
+        for (const auto& [name, user] : health.used_connections)
+            if (std::ranges::count(*node.connections, name) == 0) missing.push_back(concat(name, " (for ", user, ')'));
+        if (missing.empty()) return std::string();
+        return concat("Node ", node.name,
+                      " lacks connections that it needs as the leader: ", foreign(join_with(missing, ", ")),
+                      ". Add them to its settings.");
+    });
+}
+
+// The objects whose count has risen by more than `rise_max` in each of the last `spans` spans of `checks` checks.
+Findings check_rises(const Tally& tally, std::size_t spans, std::size_t checks, double rise_max, const char* noun,
+                     const char* rest) {
+    Found found;
+    for (const auto& [object, total] : tally.totals.front()) {
+        std::size_t span = 0;
+        while (span < spans && tally.rise(object, (span + 1) * checks, span * checks) > rise_max)
+            ++span;
+        if (span == spans) found.push_back({object, concat(noun, ' ', object, ' ', rest)});
+    }
+    return found;
+}
+
+Findings check_elections(const Health& health, const State&) {
+    return check_rises(health.elections, 1, tally_checks, elections_max, "The",
+                       "keeps changing. The Cluster screen gives the reason for each election.");
+}
+
+Findings check_overload(const Health& health, const State&) {
+    return check_rises(health.turned_away, trend_checks / rate_checks, rate_checks, 0, "Node",
+                       "keeps refusing events with 503. Find the busiest key in sys.usage, and give it a rate limit.");
+}
+
+Findings check_refused_keys(const Health& health, const State&) {
+    return check_rises(health.refused_keys, trend_checks / rate_checks, rate_checks, refused_keys_a_minute_max, "Node",
+                       "keeps refusing requests because of their keys. sys.audit has the addresses.");
+}
+
+Findings check_throttled_keys(const Health& health, const State&) {
+    return check_rises(health.throttled_keys, tally_checks / rate_checks, rate_checks, 0, "The API key",
+                       "keeps reaching its rate limit. Check the sender, or raise the limit.");
+}
+
+Findings check_syslog(const Health& health, const State&) {
+    return check_rises(health.dropped_syslog, 1, trend_checks, 0, "The listener",
+                       "has dropped syslog messages. The log line tcp_dropped says why.");
+}
+
+Findings check_archive_gaps(const Health& health, const State&) {
+    return check_rises(health.archive_gaps, 1, tally_checks, 0, "Node",
+                       "has left a gap in the archive, which `weir archive ls` lists. Raise storage.wal_keep to "
+                       "outlast longer outages.");
+}
+
+Findings check_hold(const Health& health, const State&) {
+    if (!health.held) return Found();
+    return Found{
+        {std::to_string(health.held->value),
+         concat("Shard ", health.held->value,
+                " is on hold after a restore, and takes no events. Check its data, and run `weir archive resume`.")}};
+}
+
+Findings check_deliveries(const Health& health, const State&) {
+    if (health.undelivered.empty()) return Found();
+    return Found{{health.node, concat("Node ", health.node, " cannot deliver the messages of alerts: ",
+                                      foreign(health.undelivered), ". Check the webhook, and SHOW ALERTS.")}};
 }
 
 // Each node computes its views by itself, and versions of SQLite can differ in a last digit.
@@ -303,9 +431,10 @@ Finding consumer_finding(const Consumer& consumer, const std::string& problem) {
                 consumer.relation};
     }
     const bool is_sink = consumer.kind == Consumer::Kind::sink;
-    return {consumer.name,
-            concat(is_sink ? "Sink " : "Source ", consumer.name, problem, " Check the other system, and the state in ",
-                   is_sink ? "SHOW SINKS." : "SHOW SOURCES.")};
+    return {.object = consumer.name,
+            .text = concat(is_sink ? "Sink " : "Source ", consumer.name, problem,
+                           " Check the other system, and the state in ", is_sink ? "SHOW SINKS." : "SHOW SOURCES."),
+            .kind = is_sink ? "sink" : "source"};
 }
 
 template <Consumer::Kind kind>
@@ -314,7 +443,8 @@ Findings check_lag(const Health& health, const State&) {
     for (const Consumer& one : health.consumers) {
         if (one.kind == kind && one.lag_ms > health.reloadable.settings.lag_ms)
             found.push_back(
-                consumer_finding(one, concat(" is ", duration_words(one.lag_ms), " behind ", one.relation, ".")));
+                consumer_finding(one, concat(" is ", duration_words(one.lag_ms), " behind",
+                                             kind == Consumer::Kind::source ? "" : " " + one.relation, ".")));
     }
     return found;
 }
@@ -348,6 +478,7 @@ Findings check_sink_dead_letters(const Health& health, const State&) {
              concat("The target of sink ", one.name, " has refused ", people_count_of(one.dead_letters, "row"),
                     ". See why in sys.sink_dead_letters, correct the target, and run `weir sink resend ", one.name,
                     "`.")});
+        found.back().kind = "sink";
     }
     return found;
 }
@@ -387,33 +518,50 @@ Findings check_archive(const Health& health, const State&) {
     const shard::ArchiveState archive = health.cluster.archive.value_or(shard::ArchiveState());
     if (archive.error.empty() && archive.lag_ms < archive_lag_ms_max) return Found();
     if (archive.phase == shard::ArchiveState::Phase::running && archive.lag_ms < archive_lag_ms_max)
-        return Found{{"archive", concat("The archive needs attention: ", foreign(archive.error), ".")}};
+        return Found{{.object = "archive",
+                      .text = concat("The archive needs attention: ", foreign(archive.error), "."),
+                      .kind = "error"}};
     const std::string problem = archive.error.empty()
                                     ? concat("The archive is ", duration_words(archive.lag_ms), " behind.")
                                     : concat("Uploads to the archive fail: ", foreign(archive.error), ".");
     return Found{
-        {"archive",
-         problem + " Ingest goes on, but new events are not backed up. Check its connection, and sys.archive."}};
+        {.object = "archive",
+         .text = problem + " Ingest goes on, but new events are not backed up. Check its connection, and sys.archive.",
+         .kind = archive.error.empty() ? "lag" : "error"}};
 }
 
 constexpr std::array all_built_in{
     BuiltIn{"sys.node_down", "A node is down", Subject::server, check_nodes},
     BuiltIn{"sys.no_majority", "A node has no majority", Subject::own_node, check_majority},
+    BuiltIn{"sys.node_lag", "A node lags behind the leader", Subject::server, check_node_lag},
+    BuiltIn{"sys.node_problem", "A node has a problem", Subject::server, check_node_problems},
+    BuiltIn{"sys.elections", "The leader keeps changing", Subject::server, check_elections},
+    BuiltIn{"sys.connection_missing", "A node lacks a connection", Subject::server, check_connections},
     BuiltIn{"sys.sqlite_version", "Nodes have different versions of SQLite", Subject::server, check_sqlite},
     BuiltIn{"sys.damaged_data", "Data on a disk is damaged", Subject::server, check_damage},
     BuiltIn{"sys.archive_failing", "Uploads to the archive fail or lag", Subject::server, check_archive},
+    BuiltIn{"sys.archive_gap", "The archive has a gap", Subject::own_node, check_archive_gaps},
+    BuiltIn{"sys.on_hold", "A restored shard is on hold", Subject::server, check_hold, Onset::at_once},
+    BuiltIn{"sys.disk_hung", "A disk does not respond", Subject::own_node, check_hung_disks, Onset::urgent},
+    BuiltIn{"sys.disk_slow", "A disk is slow", Subject::own_node, check_slow_disks, Onset::urgent},
+    BuiltIn{"sys.disk_full", "A disk is full", Subject::own_node, check_full_disks, Onset::at_once},
     BuiltIn{"sys.disk_space", "A disk will be full", Subject::own_node, check_disk},
     BuiltIn{"sys.certificate", "A certificate expires", Subject::own_node, check_certificate},
     BuiltIn{"sys.key_expiry", "An API key expires", Subject::server, check_key_expiry},
     BuiltIn{"sys.clock", "The clock differs from the log's time", Subject::server, check_clock},
     BuiltIn{"sys.query_lag", "Views and queries lag behind ingest", Subject::own_node, check_query_lag},
+    BuiltIn{"sys.overloaded", "A node is overloaded", Subject::own_node, check_overload},
+    BuiltIn{"sys.keys_refused", "Many requests have wrong keys", Subject::own_node, check_refused_keys},
+    BuiltIn{"sys.key_throttled", "An API key is at its rate limit", Subject::own_node, check_throttled_keys},
+    BuiltIn{"sys.syslog_dropped", "Syslog messages are dropped", Subject::own_node, check_syslog},
+    BuiltIn{undelivered_alert, "Alerts are not delivered", Subject::own_node, check_deliveries},
     BuiltIn{"sys.grpc_sender", "A client sends gRPC", Subject::own_node, check_grpc},
     BuiltIn{"sys.stream_silent", "A stream went silent", Subject::relation, check_silence},
     BuiltIn{"sys.dead_letters", "Dead letters rise", Subject::relation, check_dead_letters},
     BuiltIn{"sys.late_events", "Late events rise", Subject::relation, check_late_events},
     BuiltIn{"sys.field_type", "A field changed its type", Subject::relation, check_types},
     BuiltIn{"sys.hot_partition", "One partition gets most events", Subject::relation, check_partitions},
-    BuiltIn{"sys.view_stopped", "A view has stopped", Subject::relation, check_stopped_views},
+    BuiltIn{"sys.view_stopped", "A view has stopped", Subject::relation, check_stopped_views, Onset::at_once},
     BuiltIn{"sys.view_limit", "A view or table is near a limit", Subject::relation, check_view_limits},
     BuiltIn{"sys.view_lag", "A view waits for a partition", Subject::relation, check_view_lag},
     BuiltIn{"sys.broken_sql", "A change has broken stored SQL", Subject::server, check_stored_sql},
@@ -424,9 +572,11 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.sink_lag", "A sink lags", Subject::server, check_lag<Consumer::Kind::sink>},
     BuiltIn{"sys.sink_retention", "A sink is about to miss events", Subject::server,
             check_retention<Consumer::Kind::sink>},
-    BuiltIn{"sys.sink_dead_letters", "A sink's target has refused rows", Subject::server, check_sink_dead_letters},
+    BuiltIn{refused_rows_alert, "A sink's target has refused rows", Subject::server, check_sink_dead_letters,
+            Onset::at_once},
+    BuiltIn{"sys.source_lag", "A source lags", Subject::server, check_lag<Consumer::Kind::source>},
     BuiltIn{"sys.source_slot", "PostgreSQL keeps much WAL for a source", Subject::server, check_slots},
-    BuiltIn{"sys.connector_failing", "A sink or source fails", Subject::server, check_connectors},
+    BuiltIn{"sys.connector_failing", "A sink or source fails", Subject::server, check_connectors, Onset::at_once},
 };
 
 }  // namespace

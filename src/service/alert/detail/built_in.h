@@ -1,4 +1,5 @@
-// The built-in alerts. Each finding names its object and the next step. No I/O.
+// The one list of conditions: what can be wrong with a server. Each is a built-in alert, and sys.conditions shows it to
+// `weir status`, the page and Prometheus. Each finding names its object and the next step. No I/O.
 #pragma once
 
 #include "alert/detail/health.h"
@@ -13,6 +14,9 @@ namespace weir::alert {
 // A built-in alert fires when it has had a finding for so many checks.
 inline constexpr std::int64_t pending_checks = 3;
 
+inline constexpr const char* undelivered_alert = "sys.alerts_undelivered";
+inline constexpr const char* refused_rows_alert = "sys.sink_dead_letters";
+
 // What the objects of an alert are.
 enum class Subject : std::uint8_t {
     own_node,  // each node checks it for itself, and sends its messages even if nothing can be written to the log
@@ -20,11 +24,19 @@ enum class Subject : std::uint8_t {
     relation,  // streams, views, and what belongs to one
 };
 
+// When a condition is shown. With the last two, its check must work with current_health().
+enum class Onset : std::uint8_t {
+    lasting,  // when its alert fires
+    at_once,  // on any node, as soon as it is true; its alert still waits
+    urgent,   // the same, and its alert fires at once. It reads only the nodes' disk health
+};
+
 struct BuiltIn {
     const char* name;
     const char* about;
     Subject subject;
     Findings (*check)(const Health& health, const State& state);
+    Onset onset = Onset::lasting;
 };
 
 std::span<const BuiltIn> built_in_alerts();

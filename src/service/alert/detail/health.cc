@@ -1,8 +1,11 @@
 #include "alert/detail/health.h"
 
+#include "alert/detail/model.h"
+#include "apply/archive_objects.h"
 #include "apply/connector_state.h"
 #include "apply/refresh.h"
 #include "cluster/shards.h"
+#include "cluster/token_secrets.h"
 #include "query/groups.h"
 #include "sql/statement.h"
 #include "statement/groups.h"
@@ -151,8 +154,9 @@ query::OwnedValue cell_of(const query::ServerTable& table, const std::vector<que
     return at == table.columns.end() ? query::OwnedValue() : row[static_cast<std::size_t>(at - table.columns.begin())];
 }
 
-void add_connectors(const query::ServerTable& table, Consumer::Kind kind, std::vector<Consumer>& consumers) {
-    for (const std::vector<query::OwnedValue>& row : table.rows()) {
+void add_connectors(const query::ServerTable& table, Consumer::Kind kind, const sql::StreamScope& scope,
+                    std::vector<Consumer>& consumers) {
+    for (const std::vector<query::OwnedValue>& row : table.rows_within(scope)) {
         const auto cell = [&](const char* name) { return cell_of(table, row, name); };
         Consumer connector{kind, cell("name").text, cell("relation").text, cell("lag_ms").integer,
                            cell("retain_used").real};
@@ -161,8 +165,12 @@ void add_connectors(const query::ServerTable& table, Consumer::Kind kind, std::v
         if (const auto* said = parsed ? std::get_if<sql::ChangeConnector>(&parsed.value()) : nullptr)
             connector.lag_ms -= said->every_ms;
         const std::string state = cell("state").text;
-        if (const auto known = parse_enum<apply::ConnectorState>(state); known && apply::is_failing(*known))
-            connector.error = state + ": " + cell("error").text;
+        if (const auto known = parse_enum<apply::ConnectorState>(state); known && apply::is_failing(*known)) {
+            connector.state = state;
+            connector.reason = cell("error").text;
+            connector.error = state + ": " + connector.reason;
+        }
+        connector.connection = cell("connection").text;
         connector.dead_letters = cell("dead_letters").integer;
         connector.slot_bytes = cell("slot_bytes").integer;
         connector.slot_limit = cell("slot_limit").integer;
@@ -184,6 +192,41 @@ void add_source_tables(const query::ServerTable& table, std::vector<Consumer>& c
             source->error = concat("changing or leaving out values of ", cell("target").text,
                                    " that do not fit. See sys.source_errors");
     }
+}
+
+void add_all_connectors(const Parts& parts, const sql::StreamScope& scope, std::vector<Consumer>& consumers) {
+    for (const query::ServerTable& table : parts.connector_tables) {
+        if (table.name == "sys.sinks") add_connectors(table, Consumer::Kind::sink, scope, consumers);
+        if (table.name == "sys.sources") add_connectors(table, Consumer::Kind::source, scope, consumers);
+        if (table.name == "sys.source_tables") add_source_tables(table, consumers);
+    }
+}
+
+std::map<std::string, std::string> connections_in_use(const Health& health, const apply::ObjectMap& objects) {
+    std::map<std::string, std::string> users;
+    for (const Consumer& one : health.consumers)
+        users.emplace(one.connection, (one.kind == Consumer::Kind::sink ? "sink " : "source ") + one.name);
+    for (const Definition& one : definitions_in(objects))
+        users.emplace(one.said.connection, "alert " + one.said.name);
+    users.emplace(health.reloadable.settings.to, "alerts.to");
+    users.erase("");
+    return users;
+}
+
+// By the values of `label`. Without one, the object is this node.
+std::map<std::string, double> counter_totals(const Parts& parts, const char* metric, const char* label = nullptr) {
+    std::map<std::string, double> totals;
+    for (const obs::Metrics::Sample& one : parts.metrics.read(metric).samples)
+        if (one.value > 0) totals[label != nullptr ? one.labels.at(label) : parts.node] += one.value;
+    return totals;
+}
+
+// Token secrets are compared among the nodes of all shards.
+void add_token_warnings(const cluster::Shards& shards, std::vector<cluster::NodeState>& nodes) {
+    for (const cluster::ShardState& shard : cluster::with_token_secret_warnings(*shards.states()))
+        for (const cluster::NodeState& warned : shard.cluster.nodes)
+            if (const auto own = std::ranges::find(nodes, warned.name, &cluster::NodeState::name); own != nodes.end())
+                own->warning = warned.warning;
 }
 
 std::set<std::string> copying_mirrors(const Parts& parts) {
@@ -239,6 +282,35 @@ void Health::add(Counts next) {
     if (counts.size() > rate_checks + 1) counts.pop_front();
 }
 
+void Tally::add(std::map<std::string, double> next) {
+    totals.push_front(std::move(next));
+    if (totals.size() > tally_checks + 1) totals.pop_back();
+}
+
+double Tally::rise(const std::string& object, std::size_t from_checks_ago, std::size_t to_checks_ago) const {
+    const auto total = [&](std::size_t checks_ago) {
+        const auto& then = totals[std::min(checks_ago, totals.size() - 1)];
+        const auto at = then.find(object);
+        return at == then.end() ? 0 : at->second;
+    };
+    return total(to_checks_ago) - total(from_checks_ago);
+}
+
+Health current_health(const Parts& parts, const sql::StreamScope& scope) {
+    const auto all = parts.statements.catalog.snapshot(), visible = catalog::within(all, scope);
+    Health health;
+    Counts& counts = health.counts.emplace_back();
+    for (const auto& [name, flow] : visible->views)
+        counts.views[static_cast<std::int64_t>(flow->id.packed())] = {flow->name, flow->state};
+    health.failed_refreshes = failed_refreshes_in(*all);
+    std::erase_if(health.failed_refreshes, [&visible](const auto& item) { return !visible->flow(item.first); });
+    add_all_connectors(parts, scope, health.consumers);
+    if (scope.is_limited()) return health;
+    health.cluster = parts.cluster();
+    if (apply::is_held(*all->objects)) health.held = parts.own_shard.id();
+    return health;
+}
+
 void read_node_health(const Parts& parts, Health& health) {
     Clock& clock = parts.statements.clock;
     const std::int64_t monotonic_ms = clock.monotonic_us() / 1000;
@@ -247,6 +319,7 @@ void read_node_health(const Parts& parts, Health& health) {
     health.reloadable = parts.reloadable();
     if (parts.own_shard.id() != ShardId()) health.reloadable.expiring_keys.clear();  // shard 0 reports them
     health.cluster = parts.cluster();
+    if (parts.statements.shards != nullptr) add_token_warnings(*parts.statements.shards, health.cluster.nodes);
     health.leaderless = leaderless_shards(parts.statements.shards);
     if (const auto free_bytes = parts.disk.free_bytes(parts.own_shard.data_dir())) {
         health.free_bytes.emplace_back(monotonic_ms, static_cast<double>(free_bytes.value()));
@@ -258,6 +331,12 @@ void read_node_health(const Parts& parts, Health& health) {
     }
     health.http2_refusals.push_back(parts.metrics.read("weir_http_refused_total", {{"reason", "http2"}}).value);
     if (health.http2_refusals.size() > trend_checks + 1) health.http2_refusals.pop_front();
+    health.elections.add({{"leader", static_cast<double>(health.cluster.election_count)}});
+    health.turned_away.add(counter_totals(parts, "weir_requests_turned_away_total"));
+    health.refused_keys.add(counter_totals(parts, "weir_auth_failures_total"));
+    health.throttled_keys.add(counter_totals(parts, "weir_key_throttled_total", "key"));
+    health.dropped_syslog.add(counter_totals(parts, "weir_tcp_dropped_total", "listener"));
+    health.archive_gaps.add(counter_totals(parts, "weir_archive_gaps_total"));
     auto& unapplied = health.unapplied;
     if (unapplied.size() < unapplied_max) unapplied.emplace_back(monotonic_ms, parts.own_shard.committed());
     while (!unapplied.empty() && unapplied.front().second <= parts.own_shard.visible())
@@ -294,13 +373,11 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
         [&health](const Row& row) { health.old_transactions.emplace(row[0].text, row[1].integer); },
         {store::Value::of(parts.own_shard.append_clock_ms()), store::Value::of(old_transaction_ms)}));
     reader->end_snapshot();
-    for (const query::ServerTable& table : parts.connector_tables) {
-        if (table.name == "sys.sinks") add_connectors(table, Consumer::Kind::sink, health.consumers);
-        if (table.name == "sys.sources") add_connectors(table, Consumer::Kind::source, health.consumers);
-        if (table.name != "sys.source_tables") continue;
-        add_source_tables(table, health.consumers);
-        drop_changes_of_mirrors(table, *parts.statements.catalog.snapshot(), health.type_changes);
-    }
+    add_all_connectors(parts, {}, health.consumers);
+    const auto present = parts.statements.catalog.snapshot();
+    health.used_connections = connections_in_use(health, *present->objects);
+    for (const query::ServerTable& table : parts.connector_tables)
+        if (table.name == "sys.source_tables") drop_changes_of_mirrors(table, *present, health.type_changes);
     return {};
 }
 

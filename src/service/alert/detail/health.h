@@ -25,6 +25,16 @@ namespace weir::alert {
 inline constexpr std::size_t rate_checks = 6;    // the span over which shares of events are measured
 inline constexpr std::size_t trend_checks = 30;  // the span of the disk's trend, and of http2_refusals
 
+inline constexpr std::size_t tally_checks = 90;  // the longest span of a Tally
+
+// A counter of this process at the last checks, for each object.
+struct Tally {
+    std::deque<std::map<std::string, double>> totals{1};  // newest first; it begins with those of the start
+
+    void add(std::map<std::string, double> next);
+    double rise(const std::string& object, std::size_t from_checks_ago, std::size_t to_checks_ago = 0) const;
+};
+
 // The counts of one check.
 struct Counts {
     struct Stream {
@@ -55,6 +65,8 @@ struct Consumer {
     std::string error = {};                       // why a connector is retrying or stopped
     std::int64_t dead_letters = 0;                // of a sink
     std::int64_t slot_bytes = 0, slot_limit = 0;  // of a PostgreSQL source
+    std::string connection = {};
+    std::string state = {}, reason = {};  // the two parts of `error`, if the whole connector fails
 };
 
 inline constexpr std::int64_t old_transaction_ms = 15 * 60'000;
@@ -70,6 +82,9 @@ struct Health {
     std::deque<std::pair<std::int64_t, LogIndex>> unapplied;  // what was committed at these times, and is not visible
     std::int64_t query_lag_ms = 0;
     std::deque<double> http2_refusals{0};  // the count at the start and at each check; oldest first
+    Tally elections, turned_away, refused_keys, throttled_keys, dropped_syslog, archive_gaps;
+    std::optional<ShardId> held;  // this shard, while it is on hold
+    std::string undelivered;      // why a message of this node has waited for longer than alerts.lag
 
     // The events of a stream since its last silence.
     struct Activity {
@@ -92,12 +107,15 @@ struct Health {
     std::int64_t log_ahead_ms = 0;  // the append clock minus the wall clock
     std::vector<TypeChange> type_changes;
     std::vector<Consumer> consumers;
+    std::map<std::string, std::string> used_connections;           // with one user each, such as "sink out"
     std::map<std::string, std::int64_t> old_transactions;          // their age, by transactional id
     std::optional<std::map<std::string, std::string>> sql_faults;  // of the last statement::SqlReview
 
     void add(Counts next);
 };
 
+// What needs no past, as a key with that scope sees it. Any thread.
+Health current_health(const Parts& parts, const sql::StreamScope& scope);
 void read_node_health(const Parts& parts, Health& health);
 // Errors: those of reading view.db and the journals.
 Status read_shard_health(const Parts& parts, bool leads, Health& health);

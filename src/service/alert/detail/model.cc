@@ -60,6 +60,7 @@ OrderedJson instance_json(const Instance& instance, std::size_t& details_bytes) 
                      {"rows", needs_rows && !is_brief ? finding.rows : "[]"},
                      {"since_ms", instance.since_ms}};
     if (!finding.relation.empty()) json["relation"] = finding.relation;
+    if (!finding.kind.empty()) json["kind"] = finding.kind;
     if (finding.is_failure) json["failure"] = true;
     if (instance.is_firing) json["firing"] = true;
     if (instance.told != Told::nothing) json[instance.told == Told::in_summary ? "in_summary" : "announced"] = true;
@@ -74,6 +75,7 @@ Instance instance_of(const OrderedJson& json) {
                        is("failure")},
                       integer_in(json, "since_ms"),
                       is("firing")};
+    instance.finding.kind = text_in(json, "kind");
     if (is("announced")) instance.told = is("outdated") ? Told::outdated : Told::alone;
     if (is("in_summary")) instance.told = Told::in_summary;
     for (const OrderedJson& checksum : member_of(json, "named"))

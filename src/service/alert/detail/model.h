@@ -70,6 +70,7 @@ struct Finding {
     std::string rows = "[]";           // JSON
     bool is_failure = false;           // of the query, or its rows are stopped or incomplete
     std::vector<Finding> groups = {};  // of the result, if the alert has no EACH
+    std::string kind = {};             // where a condition has several: "sink" or "source"; "error" or "lag"
 };
 
 // Nothing: the check could not tell, and the state stays as it is.

@@ -130,6 +130,7 @@ class Advancer {
         if (is_new || fires || finding.is_failure != instance.finding.is_failure ||
             (finding.text != instance.finding.text && take_refresh())) {
             instance.finding = {finding.object, finding.text, finding.relation, finding.rows, finding.is_failure};
+            instance.finding.kind = finding.kind;
         }
         if (fires) {
             instance.is_firing = true;

@@ -14,6 +14,7 @@ namespace weir::alert {
 namespace {
 
 constexpr std::int64_t step_every_us = 200'000;
+constexpr std::int64_t urgent_every_us = 1'000'000;
 constexpr std::int64_t review_gap_us = 1'000'000;
 constexpr std::int64_t write_retry_us = 1'000'000;
 constexpr std::int64_t send_retry_us_min = 250'000, send_retry_us_max = 60'000'000;
@@ -81,6 +82,7 @@ void Watcher::run() {
         bell_->wait_for(std::chrono::microseconds(wake_at_us_ - parts_.statements.clock.monotonic_us()));
     }
     if (!watched_.empty()) parts_.feed.watch(subscriber_, parts_.statements.catalog.home(), {});
+    reading_.reset();
     check_.reset();
     review_.reset();
     sending_.clear();
@@ -97,7 +99,7 @@ void Watcher::step() {
     wake_at_us_ = now_us_ + step_every_us;
     reloadable_ = parts_.reloadable();
     moment_ = {parts_.statements.clock.wall_ms(), parts_.node, reloadable_.label};
-    const bool is_built_in_due = has_come(built_in_checked_us_ + reloadable_.settings.every_ms * 1000);
+    const bool is_built_in_due = !reading_ && has_come(built_in_checked_us_ + reloadable_.settings.every_ms * 1000);
     const bool is_ready = parts_.own_shard.ready();  // first, so that the snapshot has everything
     const auto before = std::exchange(catalog_, parts_.statements.catalog.snapshot());
     const bool is_held = apply::is_held(*catalog_->objects);  // a restored copy must not alert production's people
@@ -114,7 +116,9 @@ void Watcher::step() {
         alert.state.has_groups = alert.definition && !alert.definition->said.each.empty();
     }
     review_stored_sql(is_built_in_due);
-    if (is_built_in_due) check_built_in();
+    check_urgent();
+    finish_reading();
+    if (is_built_in_due) begin_reading();
     finish_check();
     finish_deliveries();
     for (auto& [name, alert] : tracked_)
@@ -208,28 +212,70 @@ void Watcher::watch_views() {
 
 void Watcher::take(Tracked& alert, const std::vector<Finding>& findings, std::int64_t for_ms, bool may_resolve) {
     const Advanced advanced = advance(alert.state, findings, for_ms, moment_, may_resolve);
-    log_transitions(alert.state, advanced.transitions);
+    // The server's log may be on the same disk.
+    if (!parts_.own_shard.disk_hangs()) log_transitions(alert.state, advanced.transitions);
     alert.has_fired = alert.has_fired || !advanced.transitions.empty();
     alert.is_dirty = true;
     if (advanced.check_again_ms)
         alert.check_at_us = std::min(alert.check_at_us, now_us_ + (*advanced.check_again_ms - moment_.now_ms) * 1000);
 }
 
-void Watcher::check_built_in() {
+void Watcher::check_built_in(Tracked& alert, const Health& health) {
+    const Onset onset = alert.built_in->onset;
+    Findings findings = alert.built_in->check(health, alert.state);
+    if (!findings) return;
+    if (alert.is_of_node() && onset != Onset::lasting)  // the other nodes send their own messages
+        std::erase_if(*findings, [this](const Finding& one) { return one.object != parts_.node; });
+    // Half a check less, because one reading takes longer than another.
+    const std::int64_t every_ms = reloadable_.settings.every_ms;
+    take(alert, *findings, onset == Onset::urgent ? 0 : pending_checks * every_ms - every_ms / 2);
+}
+
+// It does not rely on the cluster's state, whose thread may be waiting for the disk.
+void Watcher::check_urgent() {
+    if (now_us_ < urgent_at_us_) return;
+    urgent_at_us_ = now_us_ + urgent_every_us;
+    Health health;
+    cluster::NodeState& own = health.cluster.nodes.emplace_back();
+    own.name = parts_.node;
+    own.role = leads_ ? cluster::NodeRole::leader : cluster::NodeRole::follower;
+    own.disk = parts_.own_shard.disk_health();
+    for (auto& [name, alert] : tracked_)
+        if (alert.built_in != nullptr && alert.built_in->onset == Onset::urgent) check_built_in(alert, health);
+}
+
+void Watcher::begin_reading() {
     built_in_checked_us_ = now_us_;
-    (void)has_come(now_us_ + reloadable_.settings.every_ms * 1000);
-    read_node_health(parts_, health_);
-    bool knows_shard = parts_.statements.catalog.home().ready();
-    if (const Status read = knows_shard ? read_shard_health(parts_, leads_, health_) : Status(); !read) {
-        knows_shard = false;
-        obs::log(obs::Level::warning, "built_in_alerts_not_checked", {{"error", read.error().detail}});
+    reading_ = std::make_unique<Job<bool>>("weir-health", *bell_, [this, leads = leads_] {
+        read_node_health(parts_, health_);
+        if (!parts_.statements.catalog.home().ready()) return false;
+        const Status read = read_shard_health(parts_, leads, health_);
+        if (!read) obs::log(obs::Level::warning, "built_in_alerts_not_checked", {{"error", read.error().detail}});
+        return leads && read.has_value();
+    });
+}
+
+void Watcher::finish_reading() {
+    if (!reading_ || reading_->result() == nullptr) return;
+    const bool knows_shard = *reading_->result() && leads_;
+    reading_.reset();
+    wake_at_us_ = std::min(wake_at_us_, built_in_checked_us_ + reloadable_.settings.every_ms * 1000);
+    health_.sql_faults = sql_faults_;
+    health_.undelivered = overdue_delivery();
+    if (knows_shard) log_flow_faults();
+    for (auto& [name, alert] : tracked_)
+        if (alert.built_in != nullptr && alert.built_in->onset != Onset::urgent && (knows_shard || alert.is_of_node()))
+            check_built_in(alert, health_);
+}
+
+// The message about this fault does not count, or the fault would keep itself going.
+std::string Watcher::overdue_delivery() const {
+    for (const auto& [name, alert] : tracked_) {
+        const State& state = alert.state;
+        if (state.alert == undelivered_alert || state.outbox.empty() || state.delivery_error.empty()) continue;
+        if (moment_.now_ms - state.outbox.front().at_ms > reloadable_.settings.lag_ms) return state.delivery_error;
     }
-    if (knows_shard && leads_) log_flow_faults();
-    for (auto& [name, alert] : tracked_) {
-        if (alert.built_in == nullptr || !(knows_shard || alert.is_of_node())) continue;
-        if (const Findings findings = alert.built_in->check(health_, alert.state))
-            take(alert, *findings, pending_checks * reloadable_.settings.every_ms);
-    }
+    return {};
 }
 
 // One check is not enough, because partitions overtake each other while old events are loaded. The next check repeats
@@ -244,10 +290,10 @@ void Watcher::log_flow_faults() {
 
 // The leader binds what was saved before its tables or before format 7, and finds what fails.
 void Watcher::review_stored_sql(bool is_built_in_due) {
-    if (!leads_) health_.sql_faults.reset();
+    if (!leads_) sql_faults_.reset();
     if (!leads_ || (is_built_in_due && cluster::is_sharded(parts_.statements.shards))) reviewed_.reset();
     if (const statement::SqlReview* found = review_ != nullptr ? review_->result() : nullptr) {
-        health_.sql_faults = found->faults;
+        sql_faults_ = found->faults;
         if (!found->rebindings.empty()) reviewed_.reset();  // a proposal may be lost
         for (const log::ObjectPut& put : found->rebindings)
             if (leads_ && !parts_.statements.catalog.home().disk_full())

@@ -81,7 +81,11 @@ class Watcher {
     void reconcile();
     void watch_views();
     void take(Tracked& alert, const std::vector<Finding>& findings, std::int64_t for_ms, bool may_resolve = true);
-    void check_built_in();
+    void check_built_in(Tracked& alert, const Health& health);
+    void check_urgent();
+    void begin_reading();
+    void finish_reading();
+    std::string overdue_delivery() const;
     void log_flow_faults();
     void review_stored_sql(bool is_built_in_due);
     void finish_check();
@@ -103,7 +107,7 @@ class Watcher {
     const obs::Counter checks_ok_, checks_failed_, delivered_, failed_, dropped_;
 
     // Owner: the thread weir-alerts.
-    std::int64_t now_us_ = 0, wake_at_us_ = 0, built_in_checked_us_ = 0;
+    std::int64_t now_us_ = 0, wake_at_us_ = 0, built_in_checked_us_ = 0, urgent_at_us_ = 0;
     Moment moment_;
     Reloadable reloadable_;
     bool leads_ = false;
@@ -111,7 +115,9 @@ class Watcher {
     std::map<std::string, Tracked> tracked_;  // by the name of the state
     std::multimap<ObjectId, Flag> watched_;
     std::set<std::string> dropped_silences_;  // of alerts that are gone; proposed under this leadership
-    Health health_;
+    Health health_;                           // belongs to reading_ while that exists
+    std::unique_ptr<Job<bool>> reading_;      // true: it has also read the shard's health, as the leader
+    std::optional<Texts> sql_faults_;
     std::optional<Check> check_;
     std::unique_ptr<Job<statement::SqlReview>> review_;
     std::optional<std::uint32_t> reviewed_;  // its checksum; nothing: another review is due

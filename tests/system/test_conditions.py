@@ -1,0 +1,163 @@
+"""One list of what is wrong, with hung and slow disks in it."""
+import contextlib
+import ctypes
+import http.client
+import json
+import os
+import pty
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+from collections.abc import Iterator
+
+import harness
+from harness import Server, Skip, becomes_true, children_of, wait_for
+from test_alerts import QUICK, Chat
+from test_rules import DEAF
+from three_nodes import PATIENCE, Cluster
+
+
+@contextlib.contextmanager
+def loop_disk() -> Iterator[str]:
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
+        image, point = folder + "/image", folder + "/mount"
+        os.mkdir(point)
+        for words in (["fsfreeze", "--version"], ["truncate", "-s", "1G", image], ["mkfs.ext4", "-q", image],
+                      ["mount", "-o", "loop", image, point]):
+            if shutil.which(words[0]) is None or subprocess.run(words, capture_output=True).returncode != 0:
+                raise Skip(f"cannot run {words[0]}")
+        try:
+            yield point
+        finally:
+            subprocess.run(["umount", "--lazy", point], check=True)
+
+
+@contextlib.contextmanager
+def frozen(point: str) -> Iterator[None]:
+    """Another process thaws it: at the end, if this one dies, or after 90 seconds."""
+    loop_major = 7
+    assert os.path.ismount(point) and os.major(os.stat(point).st_dev) == loop_major, "this would freeze the machine"
+    script = 'fsfreeze -f "$0" || exit; trap \'fsfreeze -u "$0"\' EXIT; echo frozen; read -t 90'
+    with subprocess.Popen(["bash", "-c", script, point], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          start_new_session=True) as keeper:
+        assert keeper.stdout and keeper.stdout.readline() == b"frozen\n"
+        yield
+
+
+def shows(server: Server, name: str) -> list[str]:
+    """The objects of a condition, once SQL, the metric and the status agree on them."""
+    objects = [row[1] for row in server.sql("SHOW CONDITIONS") if row[0] == name]
+    metrics = server.request("GET", "/metrics")[2].decode()
+    assert re.findall(rf'weir_condition.*name="{name}",object="(\w+)"}} 1', metrics) == objects
+    faults = json.loads(server.cli("status", "-o", "json").stdout)["faults"]
+    assert [one["object"] for one in faults if one["name"] == name] == objects
+    return objects
+
+
+def test_conditions_a_frozen_single_node_is_not_ready_alerts_and_recovers() -> None:
+    with Chat() as chat, loop_disk() as point, contextlib.ExitStack() as stack:
+        env = {**chat.env(), "WEIR_ALERTS_TO": "ops"}
+        servers = {name: stack.enter_context(Server(f"{point}/{name}", ["--node-id", name], env))
+                   for name in ("idle", "busy")}
+        assert servers["busy"].post("s", '{"n":1}')[0] == 200
+        with frozen(point), contextlib.closing(http.client.HTTPConnection("127.0.0.1", servers["busy"].port)) as sender:
+            sender.request("POST", "/v1/streams/s/events", '{"n":2}')
+            assert not becomes_true(lambda: chat.attempts("sys.disk_hung"), 5)
+            assert servers["busy"].request("GET", "/readyz")[0] == 200
+            wait_for(lambda: all(chat.told("sys.disk_hung", name) for name in servers), "both alerts", 25)
+            for name, server in servers.items():
+                assert [server.request("GET", path)[0] for path in ("/readyz", "/livez")] == [503, 200]
+                assert server.metric(f'weir_condition{{local="true",name="sys.disk_hung",object="{name}"}}') == 1
+            status = servers["busy"].cli("status")
+            assert status.returncode == 1 and b"the disk does not respond" in status.stdout, status
+        for name, server in servers.items():
+            chat.resolves("sys.disk_hung", name)
+            assert server.request("GET", "/readyz")[0] == 200 and server.post("s", '{"n":3}')[0] == 200
+        assert servers["busy"].sql("SELECT count(*) FROM s") == [[3]]
+
+
+def test_conditions_name_the_frozen_node_of_a_cluster() -> None:
+    with Chat() as chat, loop_disk() as point:
+        disks = [point, chat.folder + "/n2", chat.folder + "/n3"]
+        with Cluster({**chat.env(), "WEIR_ALERTS_TO": "ops"}, disks=disks) as cluster:
+            cluster.start()
+            sick, *others = cluster.nodes
+            cluster.make_leader(sick)
+            with frozen(point):
+                chat.fires("sys.disk_hung", "n1", "Check the device")
+                assert cluster.leader(others).post("s", "{}")[0] == 200 and not sick.is_ready()
+                assert shows(others[0], "sys.disk_hung") == ["n1"]
+            chat.resolves("sys.disk_hung", "n1")
+            cluster.wait_until_whole()
+            assert chat.states("sys.disk_hung", "n1") == ["firing", "resolved"]
+
+
+def test_conditions_a_slow_leader_hands_over_only_to_a_quick_disk() -> None:
+    with Chat() as chat, Cluster({**chat.env(), "WEIR_ALERTS_TO": "ops"}, with_faults=True) as cluster:
+        cluster.start()
+        leader, second, third = cluster.roles()
+        assert leader.post("s", "{}")[0] == 200
+        with leader.slow_disk(700), second.slow_disk(700):
+            with third.slow_disk(700):
+                for node in cluster.nodes:
+                    chat.fires("sys.disk_slow", node.name, "IOPS", lambda: leader.post("s", "{}"))
+                assert cluster.leader() is leader and all(node.is_ready() for node in cluster.nodes)
+            wait_for(lambda: cluster.leader() is third, "the quick node leads", PATIENCE)
+            assert shows(third, "sys.disk_slow") == sorted([leader.name, second.name])
+            assert "its disk is slow" in third.output()
+        chat.resolves("sys.disk_slow", leader.name)
+
+
+def test_conditions_name_a_follower_that_lacks_a_connection() -> None:
+    name = "sys.connection_missing"
+    with Chat() as chat, Cluster() as cluster:
+        first, second, bare = cluster.nodes
+        for node in first, second:
+            node.env.update({**chat.env(lake=f"file://{chat.folder}"), **QUICK})
+        cluster.start()
+        cluster.make_leader(first)
+        chat.fires(name, "n3", "ops (for alerts.to)")
+        first.sql("CREATE STREAM s (n INTEGER)")
+        first.sql("CREATE SINK out FROM s INTO lake('out')")
+        assert shows(bare, name) == ["n3"]
+        second.stop()
+        second.env.update(chat.env())
+        cluster.start()
+        chat.fires(name, "n2", "lake (for sink out)")
+        first.sql(f"SILENCE ALERT {name} ON 'n3' FOR 1h")
+        assert shows(first, name) == ["n2"]
+        first.sql("DROP SINK out")
+        chat.resolves(name, "n2")
+
+
+def test_conditions_come_first_in_a_short_status_on_a_terminal() -> None:
+    with Server(env={"WEIR_ALERTS_EVERY": "50ms"}) as server:
+        for n in range(20):
+            assert server.post(f"s{n:02}", json.dumps({"pad": harness.noise(1000 * n)}))[0] == 200
+        server.sql("CREATE ALERT small AS SELECT 's01' AS stream EACH (stream)")
+        wait_for(lambda: "small" in str(server.sql("SHOW CONDITIONS")), "the alert")
+        screen, terminal = pty.openpty()
+        with subprocess.Popen([str(harness.WEIR), "status", "--server", f"127.0.0.1:{server.port}"], stdout=terminal):
+            os.close(terminal)
+            text = ""
+            with contextlib.suppress(OSError), open(screen) as lines:
+                for line in lines:
+                    text += line
+        assert re.findall(r"^s(\d\d)", text, re.M) == [f"{n:02}" for n in (1, *range(19, 5, -1))], text
+        assert "and 5 more: see weir stream ls" in text
+        assert len(re.findall(rb"^s\d\d", server.cli("status").stdout, re.M)) == 20
+
+
+def test_a_worker_that_is_slow_to_die_is_reaped() -> None:
+    ptrace_seize = 0x4206  # its parent learns of its end only after the tracer has
+    with Server() as server:
+        server.sql("SELECT count(*) FROM sys.streams")
+        worker, = children_of(server.pid())
+        if ctypes.CDLL(None).ptrace(ptrace_seize, worker, None, None) != 0:
+            raise Skip("cannot trace a process")
+        assert server.sql_answer(DEAF, timeout_ms=100)[0] == 408
+        assert not becomes_true(lambda: not os.path.exists(f"/proc/{worker}"), 5)
+        assert os.WTERMSIG(os.waitpid(worker, 0)[1]) == signal.SIGKILL
+        wait_for(lambda: not os.path.exists(f"/proc/{worker}"), "the worker is reaped", 5)
