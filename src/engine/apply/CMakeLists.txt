@@ -20,6 +20,7 @@ room(apply LEVEL 5
           upkeep.cc flows/row_layout.cc flows/stored_layout.cc
           refresh.cc flows/refreshed.cc flows/overlong_texts.cc
           protection.cc
+          flows/wide_rows.cc
   DECODERS checkpoint.cc group_store.cc object_store.cc
   USES types base record schemas obs os log dedup store sql stream
   LIBS json)

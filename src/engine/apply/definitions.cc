@@ -576,6 +576,7 @@ Status Applier::drop_view(ObjectId id) {
         TRY(view.table->stored_rows()->drop());
         checkpoint_wanted_ = checkpoint_wanted_ || format() >= Format::v7;  // only then does its room come back
     } else {
+        view.wide_rows.reset(*database_, view_table(id));
         drop_later(view_table(id));
     }
     std::string removal = concat("DELETE FROM _sizes WHERE view = ", id.packed());

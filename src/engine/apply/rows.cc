@@ -209,6 +209,7 @@ Status Applier::prepare_row_statements(View& view) {
 Status Applier::store_row(View& view, std::string_view key, std::span<const Value> columns) {
     TRY(database_->begin());
     TRY(prepare_row_statements(view));
+    view.wide_rows.count(key, columns);
     store::Statement& statement = columns.empty() ? *view.delete_row : *view.put_row;
     statement.bind(1, Value::of_blob(key));
     for (std::size_t i = 0; i < columns.size(); i++)

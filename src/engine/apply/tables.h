@@ -101,7 +101,7 @@ inline std::string view_table(ObjectId id) {
 inline std::string late_table(ObjectId id) {
     return "l" + id.file_text();
 }
-// Before view_table(): a copy that is being filled, and will replace it (flows/stored_layout.cc).
+// Before view_table(): a copy that is being filled, and will replace it (flows/wide_rows.h).
 constexpr std::string_view compacted_prefix = "compacted_";
 // While a DELETE runs: the keys that a flow has state of, in the columns of its rows (flows/erase.cc).
 inline std::string keys_table(ObjectId id) {

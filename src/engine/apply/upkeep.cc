@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::int64_t shrunk_pages_max = 512;  // in one slice, whose writes must fit into the disk's reserve
 constexpr std::int64_t emptied_rows_max = 64;   // in one statement
+constexpr std::uint64_t compacted_view_bytes_min = limits::mib;
 constexpr std::int64_t upkeep_pause_us_min = 1000, upkeep_pause_us_max = 100'000;
 constexpr std::int64_t measure_every_us = 1'000'000, measure_for_us = 5000, measured_pages_max = 256;
 
@@ -141,11 +142,24 @@ Result<bool> Applier::Upkeep::empty_table(const std::string& name, std::int64_t&
     return false;
 }
 
+// False: it has no such work.
+Result<bool> Applier::Upkeep::compact_view(View& view, std::uint64_t spare_bytes) {
+    if (view.stored_bytes < compacted_view_bytes_min && !view.wide_rows.is_copying()) return false;
+    const std::string table = view_table(view.id);
+    if (!TRY(view.wide_rows.is_due(*self_.database_, table, view.stored_bytes, spare_bytes))) return false;
+    if (TRY(view.wide_rows.copy_slice(*self_.database_, table, self_.options_.slice_rows))) {
+        obs::log(obs::Level::info, "view_compacted", {{"view", view.name}});
+        note_written(view.id);
+    }
+    return true;
+}
+
 // False: none has work.
 Result<bool> Applier::Upkeep::work_on_tables(std::uint64_t free_bytes) {
     using Work = StoredRows::Work;
     const std::uint64_t spare_bytes = free_bytes - std::min(free_bytes, 2 * self_.options_.disk_reserve_bytes);
     for (const auto& [id, view] : self_.views_) {
+        if (view->kind == FlowKind::view && TRY(compact_view(*view, spare_bytes))) return true;
         StoredRows* const stored = view->table ? view->table->stored_rows() : nullptr;
         const Work work = stored != nullptr ? TRY(stored->due_work(spare_bytes)) : Work::none;
         if (work == Work::none) continue;
@@ -184,6 +198,7 @@ Status Applier::Upkeep::measure() {
             // Damage is reported by those who need the rows.
             if (const auto measured = tree_bytes(database, tree, rows); measured && rows > 0) bytes += measured.value();
         }
+        self_.views_.at(id)->stored_bytes = static_cast<std::uint64_t>(bytes);
         if (bytes == TRY(database.integer("SELECT bytes FROM _sizes WHERE view = ?1", id.packed()))) continue;
         self_.exec_later(concat("REPLACE INTO _sizes VALUES (", id.packed(), ", ", bytes, ')'));
         self_.unsettled_ = true;

@@ -1,5 +1,5 @@
 // The work on view.db that no entry waits for: emptying dropped tables, giving free pages back to the disk, erasing
-// dropped columns, compacting tables, and measuring sizes. Private to the room.
+// dropped columns, compacting wide rows, and measuring sizes. Private to the room.
 //
 // It changes no row that a query or a flow can read, so each node works at its own pace. A slice is committed like any
 // change of rows, and view.db itself says what is left. So a start, a copy and a restored backup simply go on.
@@ -35,6 +35,7 @@ class Applier::Upkeep {
     Status shrink();
     Result<bool> empty_table(const std::string& name, std::int64_t& rows_left);
     Result<bool> work_on_tables(std::uint64_t free_bytes);
+    Result<bool> compact_view(View& view, std::uint64_t spare_bytes);
 
     Applier& self_;
     std::optional<std::uint64_t> checkpoints_;  // as find_dropped() last counted them

@@ -11,6 +11,7 @@
 #include "apply/flows/joins.h"
 #include "apply/flows/row_flow.h"
 #include "apply/flows/table.h"
+#include "apply/flows/wide_rows.h"
 #include "record/json.h"
 #include "record/overflows.h"
 #include "store/database.h"
@@ -208,6 +209,8 @@ struct Applier::View {
     bool state_changed = false;   // `state`, since the last row commit
     std::unique_ptr<store::Statement> put_row, delete_row, put_late;
     WaitingRows waiting_rows;
+    WideRows wide_rows;                 // of a view
+    std::uint64_t stored_bytes = 0;     // in view.db, as last measured
     std::shared_ptr<Build> build;       // until the entry "view live", stopped on the way or not
     std::vector<stream::LateRow> late;  // of the batch that it is being fed
     std::optional<std::pair<double, const char*>> written_limit;  // its share and unit in _limits

@@ -164,7 +164,16 @@ Result<std::function<Status()>> ViewDatabase::pin_copy(const std::string& path) 
 Status ViewDatabase::rewrite(std::uint64_t free_bytes, Format in_force) {
     CHECK(!in_transaction_);
     TRY(end_reading());
-    return in_force >= Format::v7 ? connection_->rewrite_for_erasure(free_bytes) : connection_->rewrite(free_bytes);
+    std::string triggers;  // a rewrite loses the temporary ones (flows/wide_rows.h)
+    auto listed = TRY(prepare("SELECT replace(sql, 'TRIGGER', 'TEMP TRIGGER IF NOT EXISTS') FROM sqlite_temp_schema"));
+    while (TRY(listed->step()))
+        append_all(triggers, listed->column(0).text, ';');
+    listed.reset();
+    Status done =
+        in_force >= Format::v7 ? connection_->rewrite_for_erasure(free_bytes) : connection_->rewrite(free_bytes);
+    // Callers go on after any other error, and the copy would then miss changes.
+    if (const Status restored = exec(triggers); !restored) return Error{Errc::corrupt, restored.error().detail};
+    return done;
 }
 
 Result<bool> ViewDatabase::truncate_log() {

@@ -72,6 +72,7 @@ Status Applier::Flows::rebuild_view(View& view) {
     TRY(open_in_place(view, TRY(plan_again(view))));
     view.put_row.reset();
     view.delete_row.reset();
+    view.wide_rows.reset(*self_.database_, view_table(view.id));
     view.changed = view.touched = true;
     self_.exec_later(concat("DROP TABLE ", store::quote_name(view_table(view.id)), "; ",
                             view_rows_ddl(view, TRY(sql::stored_view(view.statement)))));

@@ -8,9 +8,6 @@
 //   _x            see sql_row.h
 //   d<place>      a dropped column that may still have values
 //   e<place>      a dropped column that is NULL in all rows
-//
-// SQLite keeps at most 1,000 bytes of a row in a page of a table WITHOUT ROWID, and gives the rest a whole page. So a
-// table with such rows gets row ids, which raise that to 4,000 bytes and cost one more index.
 #pragma once
 
 #include "base/result.h"
@@ -31,7 +28,7 @@ struct RowLayout {
     std::vector<Field> fields;
     std::vector<std::size_t> places;  // in `fields`, of each column; ascending
     std::size_t extra_place = 0;      // of `_x`; 0: it has none
-    bool has_row_ids = false;
+    bool has_row_ids = false;         // wide_rows.h
 
     // Also of a view's SQL table. Errors: corrupt, io.
     static Result<RowLayout> read(store::Database& database, const std::string& table);

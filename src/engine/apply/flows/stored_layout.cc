@@ -16,8 +16,6 @@ namespace {
 
 constexpr std::size_t layout_fields_max = 2 * limits::columns_max;  // each dropped one takes a byte of every row
 constexpr std::uint64_t pass_slice_bytes = 2 * limits::mib, sampled_rows_max = 1000;
-constexpr std::uint64_t sql_page_bytes = 4096, inline_row_bytes_max = 990;
-constexpr std::uint64_t wasted_bytes_min = 256 * limits::kib, recently_written_bytes = 16 * limits::mib;
 
 std::vector<std::uint32_t> key_column_numbers(const record::Stream& table) {
     std::vector<std::uint32_t> numbers(table.primary_key.size());
@@ -103,7 +101,7 @@ Result<bool> StoredRows::alter_in_place(const record::StreamPtr& table, const Co
     TRY(prepare());
     const std::optional<RowLayout> next = TRY(altered_layout(*table, convert));
     if (!next) return false;
-    TRY(cancel_pass());
+    cancel_work();
     bytes_ = TRY(converted_bytes(convert));
     cache_.clear();
     table_ = table;
@@ -118,66 +116,30 @@ Result<bool> StoredRows::alter_in_place(const record::StreamPtr& table, const Co
 
 // ---- Between entries
 
-void StoredRows::count_overflow(std::string_view key, const std::vector<store::Value>& fields) {
-    std::uint64_t bytes = key.size();
-    for (const store::Value& value : fields)
-        bytes += value.is_number() ? 1 + sizeof(double) : 1 + value.text.size();
-    written_bytes_ += bytes;
-    if (bytes > inline_row_bytes_max && bytes < sql_page_bytes) wasted_bytes_ += sql_page_bytes - bytes;
-    if (written_bytes_ < recently_written_bytes) return;
-    written_bytes_ /= 2;
-    wasted_bytes_ /= 2;
-}
-
-// For the rows that were written before the start.
-Status StoredRows::sample_overflow() {
-    const auto last =
-        TRY(options_.database->prepare(concat("SELECT * FROM ", name_, " ORDER BY _k DESC LIMIT ", sampled_rows_max)));
-    std::vector<store::Value> fields(layout_.fields.size());
-    while (written_bytes_ < pass_slice_bytes && TRY(last->step())) {
-        for (std::size_t place = 0; place < fields.size(); ++place)
-            fields[place] = last->column(static_cast<int>(place) + 1);
-        count_overflow(last->column(0).text, fields);
-    }
-    return {};
-}
-
 Result<StoredRows::Work> StoredRows::due_work(std::uint64_t spare_bytes) {
     // Until then a start would restore the earlier layout, which needs the rows as they are.
     if (is_migrating() || !options_.database->undo().is_checkpointed(layout_undo_end_)) return Work::none;
     TRY(prepare());
     if (layout_.has_dropped_values()) return Work::erase_columns;
-    if (layout_.has_row_ids) return Work::none;
-    if (pass_ && spare_bytes == 0) TRY(cancel_pass());
-    if (!std::exchange(has_sampled_, true)) (void)sample_overflow();  // damage stops only those who need the rows
-    const bool is_wasteful = wasted_bytes_ > std::max(wasted_bytes_min, written_bytes_ / 2);
-    return pass_ || (is_wasteful && spare_bytes / 3 > bytes_) ? Work::compact : Work::none;
-}
-
-Status StoredRows::begin_pass(Work work) {
-    ViewDatabase& database = *options_.database;
-    pass_ = Pass();
-    if (work == Work::compact) {
-        const std::string copy = concat(compacted_prefix, name_);
-        RowLayout next = layout_;
-        next.has_row_ids = true;
-        TRY(database.exec(concat(next.table_ddl(copy), "; ", key_index_ddl(copy, table_->primary_key))));
-        pass_->put_copy = TRY(database.prepare(upsert_sql(copy)));
-        pass_->remove_copy = TRY(database.prepare(concat("DELETE FROM ", copy, " WHERE _k = ?1")));
-    }
-    const auto last = TRY(database.prepare(concat("SELECT max(_k) FROM ", name_)));
-    TRY(last->step());
-    pass_->last = last->column(0).text;
-    return {};
+    return TRY(wide_rows_.is_due(*options_.database, name_, 3 * bytes_, spare_bytes)) ? Work::compact : Work::none;
 }
 
 Result<bool> StoredRows::work_slice(Work work, std::size_t rows_max) {
+    if (work == Work::erase_columns) return erase_slice(rows_max);
+    layout_.has_row_ids = TRY(wide_rows_.copy_slice(*options_.database, name_, rows_max));
+    return layout_.has_row_ids;
+}
+
+Result<bool> StoredRows::erase_slice(std::size_t rows_max) {
     ViewDatabase& database = *options_.database;
     TRY(database.begin());
-    if (!pass_) TRY(begin_pass(work));
-    const std::string after = pass_->after,
-                      range = concat("SELECT * FROM ", name_, " WHERE _k > ?1 AND _k <= ?2 ORDER BY _k");
-    const auto next = TRY(database.prepare(range));
+    if (!pass_) {
+        const auto last = TRY(database.prepare(concat("SELECT max(_k) FROM ", name_)));
+        TRY(last->step());
+        pass_ = Pass{"", std::string(last->column(0).text)};
+    }
+    const std::string after = pass_->after;
+    const auto next = TRY(database.prepare(concat("SELECT * FROM ", name_, " WHERE _k > ?1 AND _k <= ?2 ORDER BY _k")));
     next->bind(1, store::Value::of_blob(after));
     next->bind(2, store::Value::of_blob(pass_->last));
     std::vector<std::pair<std::string, std::string>> stale;  // keys and items
@@ -192,42 +154,23 @@ Result<bool> StoredRows::work_slice(Work work, std::size_t rows_max) {
             bytes += sizeof(double) + value.text.size();
             has_values |= value.type != store::ValueType::null && !layout_.fields[place].is_column();
         }
-        if (work == Work::erase_columns && has_values)
-            TRY(read_item(*table_, layout_, *next, stale.emplace_back(pass_->after, "").second));
+        if (has_values) TRY(read_item(*table_, layout_, *next, stale.emplace_back(pass_->after, "").second));
     }
     next->reset();
     for (const auto& [key, item] : stale)
         TRY(write(key, item));
-    if (work == Work::compact)
-        TRY(database.run(concat("INSERT INTO ", compacted_prefix, name_, ' ', range), store::Value::of_blob(after),
-                         store::Value::of_blob(pass_->after)));
-    if (!has_more) TRY(finish_pass(work));
-    return !has_more;
+    if (has_more) return false;
+    pass_.reset();
+    RowLayout erased = layout_;
+    for (std::size_t place = 0; place < erased.fields.size(); ++place)
+        if (erased.fields[place].has_dropped_values()) erased.fields[place] = {concat('e', place), ""};
+    TRY(set_layout(erased));  // with an undo record, because earlier records can bring values back
+    return true;
 }
 
-Status StoredRows::finish_pass(Work work) {
+void StoredRows::cancel_work() {
     pass_.reset();
-    if (work == Work::erase_columns) {
-        RowLayout next = layout_;
-        for (std::size_t place = 0; place < next.fields.size(); ++place)
-            if (next.fields[place].has_dropped_values()) next.fields[place] = {concat('e', place), ""};
-        return set_layout(next);  // with an undo record, because earlier records can bring values back
-    }
-    // Both have the same fields, so the undo records fit either.
-    ViewDatabase& database = *options_.database;
-    statements_ = {};
-    TRY(database.rename_table(name_, "sparse_" + name_));
-    TRY(database.rename_table(concat(compacted_prefix, name_), name_));
-    TRY(database.drop_table("sparse_" + name_));
-    return prepare();
-}
-
-Status StoredRows::cancel_pass() {
-    const bool has_copy = pass_ && pass_->put_copy;
-    pass_.reset();
-    if (!has_copy) return {};
-    TRY(options_.database->begin());
-    return options_.database->drop_table(concat(compacted_prefix, name_));
+    wide_rows_.reset(*options_.database, name_);
 }
 
 }  // namespace weir::apply

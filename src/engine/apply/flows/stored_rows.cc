@@ -98,7 +98,7 @@ Result<std::unique_ptr<StoredRows>> StoredRows::create(const record::StreamPtr& 
 
 // SQLite rewrites the index by key if a statement sets one of its columns. Only a key without a type can change under
 // one `_k`, from 1 to '1'.
-std::string StoredRows::upsert_sql(const std::string& name) const {
+std::string StoredRows::upsert_sql() const {
     std::string values = "?", updates;
     int column = 0;
     for (const RowLayout::Field& field : layout_.fields) {
@@ -107,7 +107,7 @@ std::string StoredRows::upsert_sql(const std::string& name) const {
         if (!is_key || field.type.empty())
             append_all(updates, updates.empty() ? "" : ", ", field.name, " = excluded.", field.name);
     }
-    return concat("INSERT INTO ", name, " VALUES (", values, ") ON CONFLICT DO UPDATE SET ", updates);
+    return concat("INSERT INTO ", name_, " VALUES (", values, ") ON CONFLICT DO UPDATE SET ", updates);
 }
 
 Status StoredRows::prepare() {
@@ -119,7 +119,7 @@ Status StoredRows::prepare() {
     statements_.find = TRY(database.prepare(concat("SELECT * FROM ", name_, " WHERE _k = ?1")));
     statements_.find_before =
         TRY(database.prepare(concat("SELECT * FROM ", name_, " WHERE _k BETWEEN ?1 AND ?2 ORDER BY _k DESC LIMIT 1")));
-    statements_.put = TRY(database.prepare(upsert_sql(name_)));
+    statements_.put = TRY(database.prepare(upsert_sql()));
     statements_.remove = TRY(database.prepare(concat("DELETE FROM ", name_, " WHERE _k = ?1")));
     return {};
 }
@@ -128,15 +128,11 @@ Status StoredRows::write(std::string_view key, std::string_view item) {
     CHECK(options_.database->in_transaction());  // a row is committed together with its undo record
     row_.values.clear();
     if (!item.empty()) TRY(row_.read_item(*table_, layout_, item));
-    count_overflow(key, row_.values);
-    const auto run = [&](store::Statement& statement) {
-        for (std::size_t c = 0; c < row_.values.size(); ++c)
-            statement.bind(static_cast<int>(c) + 2, row_.values[c]);
-        return statement.run(store::Value::of_blob(key));
-    };
-    TRY(run(item.empty() ? *statements_.remove : *statements_.put));
-    const bool is_in_copy = pass_ && pass_->put_copy && (key <= pass_->after || key > pass_->last);
-    return is_in_copy ? run(item.empty() ? *pass_->remove_copy : *pass_->put_copy) : Status();
+    wide_rows_.count(key, row_.values);
+    store::Statement& statement = item.empty() ? *statements_.remove : *statements_.put;
+    for (std::size_t c = 0; c < row_.values.size(); ++c)
+        statement.bind(static_cast<int>(c) + 2, row_.values[c]);
+    return statement.run(store::Value::of_blob(key));
 }
 
 Status StoredRows::read_item(const record::Stream& table, const RowLayout& layout, const store::Statement& row,
@@ -168,7 +164,7 @@ Status StoredRows::for_each(const OnItem& on_item) {
 Status StoredRows::rewrite(record::StreamPtr table, const Convert& convert) {
     CHECK(table->id == table_->id);
     TRY(flush());
-    TRY(cancel_pass());
+    cancel_work();
     TRY(prepare());
     const RowLayout old_layout = layout_;
     cache_.clear();
@@ -193,7 +189,7 @@ Status StoredRows::rewrite(record::StreamPtr table, const Convert& convert) {
 }
 
 Status StoredRows::drop() {
-    TRY(cancel_pass());
+    cancel_work();
     TRY(options_.database->begin());
     return options_.database->undo().add_retired(name_, name_);
 }

@@ -18,6 +18,7 @@
 
 #include "apply/flows/row_cache.h"
 #include "apply/flows/sql_row.h"
+#include "apply/flows/wide_rows.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "record/stream.h"
@@ -106,7 +107,6 @@ class StoredRows {
     // A walk over the keys that the table had at its beginning.
     struct Pass {
         std::string after, last;
-        std::unique_ptr<store::Statement> put_copy, remove_copy;  // null unless it compacts
     };
     struct EarlierRows {
         std::string bytes;
@@ -129,18 +129,15 @@ class StoredRows {
     Result<std::string_view> old_item(std::string_view key);
     Status read_item(const record::Stream& table, const RowLayout& layout, const store::Statement& row,
                      std::string& item);
-    std::string upsert_sql(const std::string& name) const;
+    std::string upsert_sql() const;
     static std::uint64_t counted_bytes(std::string_view key, std::string_view item);
 
     // stored_layout.cc
     Result<std::optional<RowLayout>> altered_layout(const record::Stream& table, const Convert& convert);
     Result<std::uint64_t> converted_bytes(const Convert& convert);
     Status set_layout(const RowLayout& layout);
-    void count_overflow(std::string_view key, const std::vector<store::Value>& fields);
-    Status sample_overflow();
-    Status begin_pass(Work work);
-    Status finish_pass(Work work);
-    Status cancel_pass();
+    Result<bool> erase_slice(std::size_t rows_max);
+    void cancel_work();  // before the next begin() of the database
 
     record::StreamPtr table_;
     const Options options_;
@@ -149,9 +146,7 @@ class StoredRows {
     RowLayout layout_;                   // prepare() reads it
     std::uint64_t layout_undo_end_ = 0;  // the undo record after the last change of layout_
     std::optional<Pass> pass_;
-    // Of recently written rows: their bytes, and what their overflow pages leave unused.
-    std::uint64_t written_bytes_ = 0, wasted_bytes_ = 0;
-    bool has_sampled_ = false;
+    WideRows wide_rows_;
     RowCache cache_;
     std::uint64_t allowed_bytes_ = 0;  // taken from the shared cache
     std::uint64_t rows_ = 0, bytes_ = 0;

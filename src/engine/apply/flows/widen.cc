@@ -138,6 +138,7 @@ void Applier::Flows::retype_rows(View& view, const record::Stream& before) {
     if (!has_reals) return;
     view.put_row.reset();
     view.delete_row.reset();
+    view.wide_rows.reset(*self_.database_, view_table(view.id));
     const std::string copy = concat("CREATE TABLE _widened AS SELECT * FROM ", table, "; DROP TABLE ", table, "; ",
                                     rows_table_ddl(view.id, view.plan.columns, {}), " INSERT INTO ", table, " SELECT ",
                                     values, " FROM _widened; DROP TABLE _widened");
