@@ -5,7 +5,8 @@
 //   n INTEGER DEFAULT (2) WAS (NULL) BEFORE (40, 0) WAS (1) BEFORE (75, 3) NUMBER 7
 //
 // NUMBER is left out where it follows that of the column before. BEFORE has an offset for each partition, or is BEFORE
-// NOW in the entry that apply completes.
+// NOW in the entry that apply completes. ALWAYS before it marks a forced DEFAULT, whose value is left out if it is
+// still the present one.
 #include "sql/alter_columns.h"
 
 #include "base/reason.h"
@@ -269,8 +270,10 @@ Status parse_column_history(Cursor& cursor, record::Column& column) {
         column.number = static_cast<std::uint32_t>(TRY(cursor.integer("NUMBER", 1, INT32_MAX)));
         return {};
     }
-    record::EarlierDefault earlier{cursor.text(TRY(cursor.parenthesised("WAS")))};
+    record::EarlierDefault earlier{column.default_sql};
+    if (!cursor.sees({"ALWAYS"})) earlier.sql = cursor.text(TRY(cursor.parenthesised("WAS")));
     if (earlier.sql == "NULL") earlier.sql.clear();
+    earlier.is_forced = cursor.accept({"ALWAYS"});
     TRY(cursor.expect({"BEFORE"}));
     if (!cursor.accept({"NOW"})) {
         TRY(cursor.expect_op("(", "BEFORE"));
@@ -287,7 +290,10 @@ std::string column_history_text(const record::Schema& schema, std::size_t column
     const record::Column& own = schema.columns[column];
     std::string out;
     for (const record::EarlierDefault& earlier : own.earlier_defaults) {
-        append_all(out, " WAS (", earlier.sql.empty() ? "NULL" : earlier.sql, ") BEFORE ");
+        out += " WAS";
+        if (!earlier.is_forced || earlier.sql != own.default_sql)
+            append_all(out, " (", earlier.sql.empty() ? "NULL" : earlier.sql, ')');
+        out += earlier.is_forced ? " ALWAYS BEFORE " : " BEFORE ";
         for (const std::int64_t& offset : earlier.end_offsets)
             append_all(out, &offset == earlier.end_offsets.data() ? "(" : ", ", offset);
         out += earlier.end_offsets.empty() ? "NOW" : ")";

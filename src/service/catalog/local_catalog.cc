@@ -663,10 +663,18 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
     constexpr std::array<std::string_view, 5> known = {"true", "false", "rowid", "oid", "_rowid_"};
     const std::int64_t now_ms =
         std::max(shard_->append_clock_ms(), clock_ != nullptr ? clock_->wall_ms() : os::RealClock().wall_ms());
+    // `_deleted` has no number.
+    const bool has_dropped_columns =
+        next.is_table && !next.query && next.schema.last_number >= next.schema.columns.size();
     for (record::Column& column : next.schema.columns) {
         // Stored events get the time at which the column was added, as in PostgreSQL.
         if (record::has_now_default(column) && column.number > stream.schema.last_number && !next.query)
             column.earlier_defaults = {{sql::quote_string(record::format_rfc3339(now_ms))}};
+        // The table's stored changes may have a dropped column's values at the new column's path.
+        if (has_dropped_columns && column.number > stream.schema.last_number && snapshot()->format >= Format::v7)
+            column.earlier_defaults = {
+                {.sql = record::has_now_default(column) ? column.earlier_defaults[0].sql : column.default_sql,
+                 .is_forced = true}};
         const std::string& name = column.name;
         if (stream.schema.column(name) >= 0) continue;
         if (std::ranges::any_of(known, [&](std::string_view word) { return sql::same_word(name, word); }))

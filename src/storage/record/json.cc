@@ -149,6 +149,13 @@ void put_absent(ColumnBatch& batch, std::size_t c, std::size_t row, const Planne
     column.slice[row] = takes_default ? column.fallback : Slice{};
 }
 
+// Only a new column gets a forced DEFAULT, so that is its first.
+bool has_forced_default(const Column& column, const StoredEvent& event) {
+    const EarlierDefault& first = column.earlier_defaults.front();
+    const auto partition = static_cast<std::size_t>(event.partition);
+    return first.is_forced && partition < first.end_offsets.size() && event.offset < first.end_offsets[partition];
+}
+
 // Returns the DEFAULT that the column had when the event was stored.
 const detail::DefaultValue& default_of_event(const Column& column, const PlannedColumn& planned,
                                              const StoredEvent& event) {
@@ -1096,6 +1103,10 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
                 floor_milliseconds(exact.number) == event.time_ms)
                 time = exact;
             put_value(column, sliced, row, time);
+            continue;
+        }
+        if (!planned_column.earlier_fallbacks.empty() && has_forced_default(schema.columns[c], event)) {
+            put_absent(out, c, row, planned_column, planned_column.earlier_fallbacks.front(), !event.is_null);
             continue;
         }
         if ((is_of_value && event.is_null) || put_shared(out, c, planned_column, row)) continue;

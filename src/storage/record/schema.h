@@ -87,6 +87,8 @@ struct EarlierDefault {
     std::string sql;  // empty: there was none
     // By partition; one that is not listed has no such events. Empty until apply has come to the change.
     std::vector<std::int64_t> end_offsets = {};
+    // Those events have it even if they have a value, which may be that of a dropped column. Format 7.
+    bool is_forced = false;
     bool operator==(const EarlierDefault&) const = default;
 };
 
