@@ -45,7 +45,8 @@ struct CatalogKind {
     // Whether `next` may take the place of `present` (null: there is none); may be null. It runs in apply, so it must
     // depend on nothing else. If it says no, the put ends with `conflict`.
     bool (*may_follow)(const ObjectBody* present, const ObjectBody& next) = nullptr;
-    bool is_claimed = false;  // it lives in any shard, and its name is unique among all of them (claims.h)
+    bool is_claimed = false;      // it lives in any shard, and its name is unique among all of them (claims.h)
+    bool is_bookkeeping = false;  // its old versions are no reason to rewrite the state store (purge.h)
 };
 
 std::span<const CatalogKind> catalog_kinds();

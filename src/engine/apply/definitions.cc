@@ -115,7 +115,7 @@ void rebucket(std::vector<dedup::RunPtr>& runs, std::int64_t from_ms, std::int64
 
 Status Applier::change_objects(Result<RowWrite> change) {
     write_later(TRY(std::move(change)));
-    purge_->note_stale_state();  // the state of a connector or an alert can quote values
+    if (objects_.take_has_replaced()) purge_->note_stale_state();
     definitions_changed_ = true;
     return {};
 }

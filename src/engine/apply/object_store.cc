@@ -146,6 +146,7 @@ Result<RowWrite> ObjectStore::put(const log::ObjectPut& section, std::int64_t ap
                           kind->bytes_max / limits::mib, " MiB: drop some first");
     }
     total = {others + 1, bytes};
+    has_replaced_ |= present != nullptr && !kind->is_bookkeeping;
     objects_.put({name, std::make_shared<const CatalogObject>(std::move(object))});
     return changed(name);
 }
@@ -157,6 +158,7 @@ Result<RowWrite> ObjectStore::drop(const log::ObjectDrop& section) {
     if (at == objects_.end()) return no_object(*kind, section.name);
     totals_[section.kind].count--;
     totals_[section.kind].bytes -= object_bytes(name, at->second->body);
+    has_replaced_ |= !kind->is_bookkeeping;
     objects_.erase(name);
     return changed(name);
 }

@@ -22,6 +22,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::apply {
@@ -44,6 +45,8 @@ class ObjectStore {
     Result<RowWrite> put(const log::ObjectPut& section, std::int64_t append_ms);
     Result<RowWrite> drop(const log::ObjectDrop& section);
     RowWrite raise_format(Format to);
+    // Says whether an object that may quote values was replaced or dropped since the last call.
+    bool take_has_replaced() { return std::exchange(has_replaced_, false); }
     // For a checkpoint: what changed since the last one.
     Status collect(stream::StateChanges& changes);
     const ObjectMap& all() const { return objects_; }
@@ -62,6 +65,7 @@ class ObjectStore {
 
     Format format_ = Format::v2;
     ObjectMap objects_;
+    bool has_replaced_ = false;
     std::map<std::string, Total> totals_;        // by kind
     std::shared_ptr<const ObjectMap> snapshot_;  // null: outdated
     std::set<ObjectName> changed_;               // since the last checkpoint

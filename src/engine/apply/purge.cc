@@ -2,6 +2,7 @@
 
 #include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
+#include "apply/flows/table_item.h"
 #include "apply/kinds/kinds.h"
 #include "apply/tables.h"
 #include "apply/upkeep.h"
@@ -34,7 +35,8 @@ CatalogKinds deletion_kinds() {
                          {.name = "deleted", .bytes_max = 20},
                          {.name = "stream", .bytes_max = 20}},  // the id under which sys.changes lists it
              .count_max = 100,
-             .bytes_max = 16 * limits::mib}};
+             .bytes_max = 16 * limits::mib,
+             .is_bookkeeping = true}};
 }
 
 void Applier::Purge::recover() {
@@ -43,11 +45,32 @@ void Applier::Purge::recover() {
     const auto marker = os::read_file(self_.disk_, marker_path(), limits::kib);
     const std::uint64_t erased = marker ? leading_number<std::uint64_t>(marker.value()) : 0;
     self_.counters_.erased_index = std::min(erased, wanted_.value);
-    has_stale_state_ = self_.applied_.value > 0;
     if (!self_.options_.erases_leftovers) return;
+    const Result<bool> is_clean = self_.disk_.exists(clean_marker_path());
+    has_clean_marker_ = !is_clean || is_clean.value();
+    if (has_stale_state_ || (self_.applied_.value > 0 && (!is_clean || !is_clean.value()))) note_stale_state();
     if (const auto has_leftovers = self_.disk_.exists(leftovers_path());
         !has_leftovers || has_leftovers.value() || erased < wanted_.value)
-        note_removed();
+        note_removed_rows();
+}
+
+// It goes before a checkpoint has the entry that leaves old values.
+void Applier::Purge::update_clean_marker() {
+    const bool is_clean = !has_stale_state_ && !left_.in_state && !in_round_.in_state;
+    if (!self_.options_.erases_leftovers || is_clean == has_clean_marker_) return;
+    if (!is_clean) {
+        const Status removed = self_.disk_.remove(clean_marker_path());
+        has_clean_marker_ =
+            (!removed && removed.error().code != Errc::not_found) || !self_.disk_.sync_dir(self_.options_.dir);
+    } else if (self_.format() >= Format::v7) {
+        (void)self_.disk_.open(clean_marker_path(), os::OpenMode::create);  // without it, a start costs one rewrite
+        has_clean_marker_ = true;
+    }
+}
+
+void Applier::Purge::note_stale_state() {
+    has_stale_state_ = true;
+    update_clean_marker();
 }
 
 void Applier::Purge::note(Leftovers more) {
@@ -57,18 +80,27 @@ void Applier::Purge::note(Leftovers more) {
         (void)self_.disk_.sync_dir(self_.options_.dir);
     if (!left_.any()) left_since_us_ = self_.clock_.monotonic_us();
     left_ = {left_.in_state || more.in_state, left_.in_rows || more.in_rows, left_.in_log || more.in_log};
+    update_clean_marker();
+}
+
+// Free pages count too, so this goes by what a flow can keep, and not by what it has now. As deep as a chain is long.
+bool Applier::Purge::may_be_in_state(const Stream& stream) {
+    if (const View* const own = stream.flow) {
+        const auto has_items = [](const stream::Timeline* state) { return state->items() > 0; };
+        if (own->waiting || own->stopped() || own->sources().size() > 1 || !own->followed.empty() ||
+            !own->readers.empty() || (own->table && goes_by_time(*stream.def)) ||
+            std::ranges::any_of(own->timelines, has_items))
+            return true;
+    }
+    return !stream.joined_by.empty() || std::ranges::any_of(stream.views, [&stream](const View* reader) {
+        return reader->output == nullptr || (reader->output != &stream && may_be_in_state(*reader->output));
+    });
 }
 
 void Applier::Purge::note_removed(ObjectId relation) {
     const auto found = self_.streams_.find(relation);
-    if (found == self_.streams_.end() || self_.format() < Format::v7) return note_removed();
-    const Stream& stream = *found->second;
-    const View* const own = stream.flow;
-    const bool is_stateless =
-        own == nullptr ||
-        (own->table && !own->deriver && own->readers.empty() &&
-         std::ranges::all_of(own->timelines, [](const stream::Timeline* state) { return state->items() == 0; }));
-    if (!is_stateless || !stream.views.empty() || !stream.joined_by.empty()) return note_removed();
+    if (found == self_.streams_.end() || self_.format() < Format::v7 || may_be_in_state(*found->second))
+        return note_removed();
     note_removed_rows();
 }
 
@@ -79,13 +111,11 @@ void Applier::Purge::note_expired(std::int64_t append_ms) {
 
 Status Applier::Purge::add(log::ObjectPut record, std::int64_t append_ms) {
     const CatalogKind& kind = *find_catalog_kind(deletion_kind_name);
-    const bool had_stale_state = has_stale_state_;  // these records have no values
     if (const auto records = objects_of(self_.objects_.all(), kind); records.size() >= kind.count_max)
         TRY(self_.change_objects(self_.objects_.drop({kind.name, std::string(records.front().first)})));
     record.name = std::to_string(self_.applied_.value);
     record.name.insert(0, deletion_name_digits - record.name.size(), '0');
     TRY(self_.change_objects(self_.objects_.put(record, append_ms)));
-    has_stale_state_ = had_stale_state;
     wanted_ = self_.applied_;
     if (leading_number<std::uint64_t>(record.body[3]) > 0) note_removed_rows();
     if (!self_.writes_rows()) return {};
@@ -206,6 +236,7 @@ Result<bool> Applier::Purge::step(std::int64_t now_us) {
         if (!is_deletion_ && step_ != Step::checkpoint && (is_wanted || may_clean)) begin_round(is_wanted);
         goes_on = now_us >= retry_us_ && TRY(take_step(now_us));
     }
+    update_clean_marker();
     return is_deletion_;
 }
 

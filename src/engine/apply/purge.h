@@ -5,9 +5,10 @@
 // A DELETE begins a round at once, and deletions that come meanwhile share the next.
 // Any other round waits for a pause in the events, or for an hour, and holds up neither readers nor absent nodes.
 //
-// Two files in the shard's folder outlast a restart. `erased` has the index of the last deletion that is done. No copy
-// takes it along, so a node that gets a copy or is restored does one round, as does one that stopped in the middle of
-// a round. The other (leftovers_file in copy.h) exists while any store has old bytes.
+// Three files in the shard's folder outlast a restart. `erased` has the index of the last deletion that is done. No
+// copy takes it along, so a node that gets a copy or is restored does one round, as does one that stopped in the middle
+// of a round. leftovers_file (copy.h) exists while any store has old bytes. From format 7 on, `state.clean` exists
+// while the state store has no old values except those of present flows and connectors. No copy has that either.
 //
 // Owner: the apply thread.
 #pragma once
@@ -32,7 +33,7 @@ class Applier::Purge {
     void note_removed_rows() { note({.in_rows = true, .in_log = true}); }  // the state store never had it
     void note_removed(ObjectId relation);  // one of the two, for events or rows of this stream, table or view
     // The state store may have old values that no present flow accounts for. The next round of the stores rewrites it.
-    void note_stale_state() { has_stale_state_ = true; }
+    void note_stale_state();
     // Events have left their segments. The newest may have been appended at this time.
     void note_expired(std::int64_t append_ms);
     // Goes on as far as it can. True: a DELETE waits for more. Errors end the process.
@@ -49,6 +50,8 @@ class Applier::Purge {
     };
 
     void note(Leftovers more);
+    static bool may_be_in_state(const Stream& stream);
+    void update_clean_marker();
     bool is_due(std::int64_t now_us);
     void begin_round(bool is_deletion);
     Status end_round();
@@ -60,6 +63,7 @@ class Applier::Purge {
     void remove_old_column_files();
     std::vector<std::string> copies_under_way() const;
     std::string marker_path() const { return self_.options_.dir + "/erased"; }
+    std::string clean_marker_path() const { return self_.options_.dir + "/state.clean"; }
     std::string leftovers_path() const { return concat(self_.options_.dir, '/', leftovers_file); }
 
     Applier& self_;
@@ -68,7 +72,7 @@ class Applier::Purge {
     Leftovers left_, in_round_;
     LogIndex round_, cleared_at_;  // the entries that the present round is for, and at which it clears the log
     bool is_deletion_ = false;     // the present round is for one
-    bool has_stale_state_ = false;
+    bool has_stale_state_ = false, has_clean_marker_ = false;
     Step step_ = Step::none;
     std::int64_t retry_us_ = 0, left_since_us_ = 0, last_events_us_ = 0;
     std::uint64_t records_ = 0;             // applied up to last_events_us_

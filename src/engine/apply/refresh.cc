@@ -51,7 +51,8 @@ CatalogKinds refresh_kinds() {
              .since = Format::v7,
              .members = {{.name = "state", .bytes_max = 64 * limits::kib}},
              .count_max = 3 * limits::views_max,
-             .bytes_max = limits::gib}};
+             .bytes_max = limits::gib,
+             .is_bookkeeping = true}};
 }
 
 ObjectName RefreshState::name_of(ObjectId view) {

@@ -188,7 +188,10 @@ Result<Applier::Stream*> Applier::Rewrites::stream_to_change(ObjectId id) const 
 
 Status Applier::Rewrites::remove(const log::Remove& remove, std::int64_t append_ms) {
     // Without offsets, it only says that something has left the stores.
-    remove.offsets.empty() ? self_.purge_->note_removed() : self_.purge_->note_removed(remove.stream);
+    if (remove.offsets.empty()) self_.purge_->note_removed();
+    // No flow reads dead letters.
+    remove.partition == dead_letter_partition ? self_.purge_->note_removed_rows()
+                                              : self_.purge_->note_removed(remove.stream);
     Stream& stream = *TRY(stream_to_change(remove.stream));
     log::PartitionLog* const partition = find({remove.stream, remove.partition});
     std::int64_t end = 0;

@@ -18,7 +18,7 @@ namespace weir::apply {
 
 Status Applier::Flows::erase(View& view, const log::Erase& erase) {
     if (erase.step == log::Erase::Step::list_keys) return self_.writes_rows() ? list_keys(view) : Status();
-    self_.purge_->note_removed(view.id);
+    erase.step == log::Erase::Step::late_rows ? self_.purge_->note_removed_rows() : self_.purge_->note_removed(view.id);
     if (erase.step != log::Erase::Step::late_rows) self_.rewrites_->note_removal(view.id);
     const stream::IsErased is_erased = [&](std::string_view key) {
         return std::ranges::binary_search(erase.keys, record::fingerprint(self_.options_.fingerprint_key, key));

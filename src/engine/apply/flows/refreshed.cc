@@ -90,7 +90,7 @@ Status Applier::Flows::end_run(View& view, const log::Refresh& run, RefreshState
 Status Applier::Flows::refresh(const log::Refresh& refresh) {
     using Step = log::Refresh::Step;
     const auto refuse = [&](Errc code, const char* why) {
-        if (!refresh.changes.empty()) self_.purge_->note_removed();  // the log may have erased values again
+        if (!refresh.changes.empty()) self_.purge_->note_removed_rows();  // the log may have erased values again
         return Error{code, why};
     };
     const auto found = self_.views_.find(refresh.view);

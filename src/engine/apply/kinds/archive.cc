@@ -13,7 +13,8 @@ CatalogKinds archive_kinds() {
              .since = Format::v5,
              .members = {{.name = "history", .bytes_max = 64}, {.name = "log", .bytes_max = 20}},
              .count_max = 2,
-             .bytes_max = 4 * limits::kib}};
+             .bytes_max = 4 * limits::kib,
+             .is_bookkeeping = true}};
 }
 
 log::ObjectPut ArchiveHistory::section() const {

@@ -49,9 +49,12 @@ CatalogKinds revised_kinds() {
         .since = Format::v7,
         .members = {{.name = "stream", .bytes_max = 20}, {.name = "partition", .bytes_max = 20}},
         .count_max = 100'000,
-        .bytes_max = 64 * limits::mib};
+        .bytes_max = 64 * limits::mib,
+        .is_bookkeeping = true};
+    CatalogKind connector_state = revised_kind("connector_state", "connector's state", "states of connectors", 20'000);
+    connector_state.is_bookkeeping = true;  // it can quote rows, but a DELETE of those asks for the rewrite itself
     return {connector,
-            revised_kind("connector_state", "connector's state", "states of connectors", 20'000),
+            connector_state,
             alert,
             revised_kind("alert_state", "state of an alert", "states of alerts", 2'000),
             revised_kind("alert_silence", "silence", "alerts with silences", 1'000),

@@ -62,8 +62,7 @@ class Deletion {
         TRY(search_below());
         TRY(search_answers());
         TRY(search_transactions());
-        const auto goes = [](const Part& part) { return part.doomed.count > 0 || !part.doomed.keys.empty(); };
-        if (Status checked = search_.check_names(std::ranges::any_of(parts_, goes)); !checked) {
+        if (Status checked = search_.check_names(std::ranges::any_of(parts_, &Part::has_matches)); !checked) {
             const Reason reason = checked.error().reason;
             if (!statement_.is_explained || (reason != Reason::no_such_column && reason != Reason::ambiguous_column))
                 return checked.error();
@@ -99,6 +98,7 @@ class Deletion {
         Doomed doomed;
         bool is_row_view = false;            // its rows follow from state, so they are counted again afterwards
         std::function<Status()> erase = {};  // of a sink or source
+        bool has_matches() const { return doomed.count > 0 || !doomed.keys.empty(); }
     };
 
     // A row of the answer about something that the statement does not change.
@@ -545,6 +545,16 @@ class Deletion {
         return {};
     }
 
+    // An earlier error or position may have quoted what goes. The entry makes each node rewrite its state store, as any
+    // DELETE in a view does.
+    Status erase_old_connector_states(const Part& part) {
+        const Doomed& of = part.doomed;
+        if ((part.has_matches() || !of.offsets.empty()) && !of.id.is_null() &&
+            catalog::find_stream(*all_, {}, of.id) != nullptr && !sinks_of(of.id).empty())
+            TRY(log_entry(log::Remove{of.id, dead_letter_partition, {}}));
+        return {};
+    }
+
     Status erase_refreshed(ObjectId view) {
         TRY(log_entry(log::Refresh{view, log::Refresh::Step::erase}));
         for (const ConnectorCopies& sink : sinks_of(view)) {
@@ -575,6 +585,7 @@ class Deletion {
             TRY(log_entry(fault));
         // The target is last, and its events before its rows: a second try finds each by what is left of the other.
         for (auto part = parts_.rbegin(); part != parts_.rend(); ++part) {
+            TRY(erase_old_connector_states(*part));
             TRY(log_offsets(part->doomed));
             TRY(log_keys(part->doomed));
             if (part->erase) TRY(part->erase());
