@@ -198,6 +198,7 @@ class Applier::Sections {
             if (erase.flow == log::staging_stream) TRY(self_.trim_staging(append_ms_, true));
             return answer(self_.rewrites_->remove_hidden(erase.flow, append_ms_));
         }
+        if (!erase.row_keys.empty()) self_.purge_->note_removed_rows();  // the log has them even if this is refused
         View* view = find_view(erase.flow);
         if (view == nullptr) return answer(Error{Errc::not_found, "the flow was dropped or replaced"});
         // A build reads tables and views as they were earlier, and how far it is differs between replicas.
