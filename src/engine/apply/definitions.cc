@@ -11,6 +11,7 @@
 #include "apply/tables.h"
 #include "base/limits.h"
 #include "base/reason.h"
+#include "record/time.h"
 #include "sql/alter_columns.h"
 #include "sql/stream_statements.h"
 #include "sql/tokens.h"
@@ -584,7 +585,7 @@ Status Applier::drop_view(ObjectId id) {
          {"_objects WHERE id", "_views WHERE view", "_watermarks WHERE view", "_windows WHERE view",
           "_view_windows WHERE view", "_erased_rows WHERE view", "_removed_rows WHERE view", "_flows WHERE id",
           "_overflows WHERE view", "_sources WHERE flow", "_row_views WHERE view", "_costs WHERE view",
-          "_overlong_texts WHERE view", "_limits WHERE view", "_waits WHERE view"})
+          "_overlong_texts WHERE view", "_limits WHERE view", "_waits WHERE view", "_unknown_zones WHERE view"})
         append_all(removal, "; DELETE FROM ", rows, " = ", id.packed());
     exec_later(std::move(removal));
     flows_->overlong_texts.forget(id);
@@ -672,6 +673,12 @@ void Applier::tell_view(const View& view) {
     told.as_table = named.as_table;
     told.created_at_ms = named.created_at_ms;
     told.kept_before_ms = named.history.kept_before_ms;
+    told.wrong_results = named.wrong_results;
+    if (named.unknown_zone_ms != 0)
+        told.wrong_results.push_back(
+            concat("it has computed NULL for an unknown time zone, last in the hour from ",
+                   record::format_rfc3339(named.unknown_zone_ms), ". Correct the zone's name, then ",
+                   named.kind == FlowKind::view ? "REBUILD the view" : "create the flow again"));
     if (const auto since_ms = flows_->overlong_texts.since_ms(named.id); since_ms && !named.build)
         told.oversized.push_back({"", *since_ms, true});
     if (named.rows && !named.build) {

@@ -53,6 +53,8 @@ struct ViewDefinition {
     std::int64_t kept_before_ms = INT64_MIN;
     std::vector<OversizedColumn> oversized = {};
     bool is_refreshed = false;  // the leader queries its sources, and apply does not feed it (refresh.h)
+    // Why some of its values may be wrong. Readers are warned, and its health stays as it is.
+    std::vector<std::string> wrong_results = {};
 };
 using ViewPtr = std::shared_ptr<const ViewDefinition>;
 

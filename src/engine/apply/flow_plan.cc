@@ -76,6 +76,7 @@ Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::Find
     }
     plan.printed = rows.printed;
     plan.warnings = rows.warnings;
+    plan.warnings.insert(plan.warnings.end(), rows.wrong_results.begin(), rows.wrong_results.end());
     plan.view.aggregation.lateness_ms = stream::never_late_ms;
     plan.view.row_per_group = false;
     const sql::TableShape shape = sql::view_shape(statement, {});

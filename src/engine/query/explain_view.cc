@@ -264,6 +264,8 @@ Status CatalogReader::explain_rows(ObjectId id, const sql::CreateView& view, std
             concat("expensive changes: ", row[0].integer, ", which have visited ", row[1].integer, " rows"));
     for (const std::string& warning : plan.warnings)
         lines.push_back("warning: " + warning);
+    for (const std::string& why : plan.wrong_results)
+        lines.push_back("warning: " + why);
     return {};
 }
 

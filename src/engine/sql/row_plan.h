@@ -171,7 +171,8 @@ struct RowPlan {
     std::vector<RowStep> steps;    // the last one gives the view's rows
     std::vector<Printed> printed;  // its expressions, columns and key, as the definition stores them
     std::vector<std::string> warnings;
-    std::vector<record::Expiry> expiries = {};  // of the view's rows
+    std::vector<record::Expiry> expiries = {};    // of the view's rows
+    std::vector<std::string> wrong_results = {};  // warnings of its older SEMANTICS, which its readers get too
 };
 
 // Whether an expression over such rows compiles. Errors have positions in it.

@@ -23,4 +23,8 @@ void count_overlong_text() {
     if (overflows_of_thread != nullptr) ++overflows_of_thread->texts;
 }
 
+void count_unknown_zone() {
+    if (overflows_of_thread != nullptr) ++overflows_of_thread->zones;
+}
+
 }  // namespace weir::record

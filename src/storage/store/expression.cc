@@ -355,6 +355,7 @@ class SqliteExpression final : public Expression {
                 Error failure{Errc::invalid_argument, sqlite3_errmsg(db_.get())};
                 detail::classify(code, failure.detail, failure);
                 if (failure.reason == Reason::decimal_overflow) record::count_overflow();
+                if (failure.reason == Reason::no_such_time_zone) record::count_unknown_zone();
                 if ((code & 0xff) == SQLITE_TOOBIG) record::count_overlong_text();
                 if (out.failure.empty()) {
                     out.failure = failure.detail;
@@ -511,6 +512,7 @@ Status check_constants(const record::Schema& schema, const std::string& sql, Use
     const auto expression =
         std::make_unique<SqliteExpression>(schema, std::vector{sql}, use, ResultBounds(), semantics);
     TRY(expression->compile());
+    const record::OverflowScope uncounted(nullptr);  // these values are made up
     TRY(check_row_numbers(schema, sql));
     // What SQLite says of a path and of an escape could also be of the event's own text: this is sound JSON, then one
     // character.

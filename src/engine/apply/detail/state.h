@@ -203,10 +203,12 @@ struct Applier::View {
     bool is_refreshed = false;
     std::vector<Queried> queried;
     FlowHistory history;
-    record::Overflows overflows;  // since the last row commit
-    bool changed = true;          // since the last checkpoint
-    bool touched = false;         // since the last row commit
-    bool state_changed = false;   // `state`, since the last row commit
+    std::vector<std::string> wrong_results;  // see sql::RowPlan
+    std::int64_t unknown_zone_ms = 0;        // see _unknown_zones; 0: it has no row there
+    record::Overflows overflows;             // since the last row commit
+    bool changed = true;                     // since the last checkpoint
+    bool touched = false;                    // since the last row commit
+    bool state_changed = false;              // `state`, since the last row commit
     std::unique_ptr<store::Statement> put_row, delete_row, put_late;
     WaitingRows waiting_rows;
     WideRows wide_rows;                 // of a view

@@ -181,7 +181,8 @@ class Applier::Flows {
     Status keep_saved_rows(View& view);  // once it is built
 
     OverlongTexts overlong_texts;
-    void note_overlong_texts(View& view);  // that its operator has counted
+    void note_overlong_texts(View& view);    // that its operator has counted
+    Status write_unknown_zones(View& view);  // in a row commit
 
   private:
     Result<std::string> take_saved_rows(const View& view);

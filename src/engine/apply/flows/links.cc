@@ -110,6 +110,7 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
         view.reorders = plan.stream_join.has_value();
     }
     unlink(view);
+    view.wrong_results = plan.rows ? plan.rows->wrong_results : std::vector<std::string>();
     TRY(open_follower(view, plan));
     plan.as_table.id = view.id;
     if (view.kind == FlowKind::view) view.as_table = std::make_shared<const record::Stream>(std::move(plan.as_table));

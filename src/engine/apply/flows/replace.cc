@@ -224,7 +224,10 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
         if (old.op) old.op->release_rows();
         TRY(make_seed(old_rows, old));
         note_overlong_texts(old);
-        if (next.plan.revision > 0 || next.history.has_kept_rows()) overlong_texts.inherit(next.id, old.id);
+        if (next.plan.revision > 0 || next.history.has_kept_rows()) {
+            overlong_texts.inherit(next.id, old.id);
+            if (old.unknown_zone_ms != 0 || old.overflows.zones > 0) next.overflows.zones++;
+        }
         if (next.plan.revision > 0)
             TRY(carry_columns(old, next, old_rows));
         else if (next.history.has_kept_rows())

@@ -81,6 +81,16 @@ void Applier::Flows::note_overlong_texts(View& view) {
     overlong_texts.add(view.id, append_ms, until_ms);
 }
 
+// By the hour, because each change publishes the definitions. The name is not kept, because DELETE could not find it.
+Status Applier::Flows::write_unknown_zones(View& view) {
+    constexpr std::int64_t zone_hour_ms = 3'600'000;
+    if (std::exchange(view.overflows.zones, 0) == 0) return {};
+    const std::int64_t from_ms = self_.last_append_ms_ / zone_hour_ms * zone_hour_ms;
+    if (std::exchange(view.unknown_zone_ms, from_ms) == from_ms) return {};
+    self_.tell_view(view);
+    return self_.database_->run("REPLACE INTO _unknown_zones VALUES (?1, ?2)", view.id.packed(), from_ms);
+}
+
 Status Applier::Flows::run(View& view, Entry& entry) {
     view.changed = view.touched = true;
     for (const View* source : view.followed) {

@@ -100,12 +100,12 @@ Result<bool> RowViewPlanner::add_join_key(JoinSides& sides, const Placed& left, 
     if (stored_type(type) == "JSON") look_up_json(look_up, name, true);
     if (!look_up.warning.empty()) plan_.warnings.push_back(look_up.warning);
     if (expressions_.semantics() < 7 && compares_any_with_text(terms))
-        plan_.warnings.push_back(concat(
+        plan_.wrong_results.push_back(concat(
             "the join on ", name, " compares values from JSON with TEXT, and with SEMANTICS ", expressions_.semantics(),
             " the number 7 does not match '7'. To match them, run CREATE OR REPLACE MATERIALIZED VIEW with "
             "SEMANTICS 7 at its end, which needs data format 6"));
     if (!is_eighth && is_whole_key && (are_untyped || is_converted_for(terms[1].type, terms[0].type)))
-        plan_.warnings.push_back(concat(
+        plan_.wrong_results.push_back(concat(
             "with SEMANTICS ", expressions_.semantics(), ", the join on ", name.empty() ? "an expression" : name,
             " loses rows if an id has several spellings, such as 3 and '3'. To find them all, run CREATE OR REPLACE "
             "MATERIALIZED VIEW with SEMANTICS 8 at its end, which needs data format 7"));

@@ -49,8 +49,10 @@ Result<RowPlan> RowViewPlanner::plan(const syntax::Query& query) {
         note(concat(printed_key, name, is_taken ? concat("_key", part + 1) : ""),
              is_shown ? std::to_string(shown - rows.columns.begin()) : "");
     }
-    std::ranges::sort(plan_.warnings);  // a subquery may be planned several times
-    plan_.warnings.erase(std::unique(plan_.warnings.begin(), plan_.warnings.end()), plan_.warnings.end());
+    for (auto* texts : {&plan_.warnings, &plan_.wrong_results}) {  // a subquery may be planned several times
+        std::ranges::sort(*texts);
+        texts->erase(std::unique(texts->begin(), texts->end()), texts->end());
+    }
     plan_.printed.insert(plan_.printed.end(), expressions_.used().begin(), expressions_.used().end());
     return std::move(plan_);
 }
@@ -82,7 +84,7 @@ Result<TypedTerm> RowViewPlanner::bind(const RowRelation& rows, const Placed& te
     BoundExpression bound = TRY(expressions_.bind(text, rows.shape(), role));
     TRY(with_origin(check_(rows.schema(), bound.text.sql), bound.text.places));
     if (expressions_.semantics() < 8 && with_untyped_columns_hidden(bound.text, rows.shape()).sql != bound.text.sql)
-        plan_.warnings.push_back(
+        plan_.wrong_results.push_back(
             concat("with SEMANTICS ", expressions_.semantics(),
                    ", comparing a REAL with a value that has no declared type, such as a sum of members, gives a wrong "
                    "result. "

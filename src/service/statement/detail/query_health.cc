@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 #include <variant>
 
@@ -40,7 +41,25 @@ void keep_columns_read(const catalog::CatalogSnapshot& present, const query::Que
     });
 }
 
+// Adds those of the relation, and of the flows that it is computed from.
+void add_wrong_results(const catalog::CatalogSnapshot& present, std::string_view relation, std::vector<Fault>& faults) {
+    const auto* const read = present.views.find(relation);
+    if (read == nullptr) return;
+    std::set<ObjectId> upstream{read->value->id};
+    for (std::size_t known = 0; std::exchange(known, upstream.size()) != upstream.size();)  // as long as a chain is
+        for (const auto& [name, flow] : present.views)
+            if (upstream.contains(flow->id)) upstream.insert(flow->sources.begin(), flow->sources.end());
+    for (const auto& [name, flow] : present.views)
+        for (const std::string& why : flow->wrong_results)
+            if (upstream.contains(flow->id))
+                faults.push_back({.relation = read->value->name, .why = concat(name, " may have wrong values: ", why)});
+}
+
 std::string message_for(const Run& run, const Fault& fault) {
+    if (fault.health == Health::current)
+        return run.request.hides_causes || run.caller.streams.is_limited()
+                   ? "some of these values may be wrong. An administrator who runs this query sees the cause"
+                   : fault.why;
     return run.request.hides_causes ? fault.anonymous_message() : fault.message_for(run.caller.streams);
 }
 
@@ -67,13 +86,18 @@ Status check_fault(const Run& run, const Fault& fault, std::vector<std::string>&
 
 std::vector<Fault> faults_of_query(const Context& context, const query::QueryRequest& query) {
     const catalog::HealthReport::Ptr report = context.catalog.health();
-    if (report->is_all_current()) return {};
+    const auto& flows = report->definitions()->views;
+    const bool has_wrong_results =
+        std::any_of(flows.begin(), flows.end(), [](const auto& flow) { return !flow.value->wrong_results.empty(); });
+    if (report->is_all_current() && !has_wrong_results) return {};
     // EXPLAIN and DESCRIBE read no rows, and the worker says what is wrong with any other text that does not parse.
     const auto reads = sql::query_reads(query.sql, [](std::string_view) { return nullptr; });
     if (!reads) return {};
     std::vector<Fault> faults;
-    for (const std::string& table : reads.value().tables)
+    for (const std::string& table : reads.value().tables) {
         std::ranges::copy(report->faults_of(catalog::relation_of_table(table)), std::back_inserter(faults));
+        if (has_wrong_results) add_wrong_results(*report->definitions(), catalog::relation_of_table(table), faults);
+    }
     if (faults.empty()) return faults;
     const auto visible = catalog::within(report->definitions(), query.scope);
     std::erase_if(faults, [&visible](const Fault& fault) { return !has_name(*visible, fault.relation); });
@@ -108,6 +132,7 @@ Status check_health(const Run& run, const query::QueryRequest& query, Freshness&
         if (freshness.warnings.size() < health_warnings_max && std::ranges::count(freshness.warnings, message) == 0)
             freshness.warnings.push_back(std::move(message));
     }
+    std::erase_if(faults, [](const Fault& fault) { return fault.health == Health::current; });
     return {};
 }
 

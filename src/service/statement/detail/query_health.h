@@ -13,6 +13,7 @@ namespace weir::statement {
 
 // Returns the faults of this shard's relations that the query reads, and that its scope has. A fault of a column counts
 // only if the query reads that column. `query.sql` has no plain views left.
+// A wrong result of a flow (apply::ViewDefinition) travels as a fault whose health is `current`.
 std::vector<catalog::Fault> faults_of_query(const Context& context, const query::QueryRequest& query);
 
 // Every query of a statement is checked, by the rules in its request. This returns the request of a statement whose
