@@ -73,7 +73,8 @@ Result<std::optional<std::set<ObjectId>>> flows_reached(archive::Reader& reader,
         if (!entry.is_command || entry.index <= moment || has_ended) return {};
         const log::Entry decoded = TRY(log::decode_entry(entry.payload));
         for (const log::Section& section : decoded.sections) {
-            if (const auto* erase = std::get_if<log::Erase>(&section); erase && erase->step == log::Erase::Step::rows)
+            if (const auto* erase = std::get_if<log::Erase>(&section);
+                erase && (erase->step == log::Erase::Step::rows || erase->step == log::Erase::Step::keyed_rows))
                 reached.insert(erase->flow);
             if (const auto* remove = std::get_if<log::Remove>(&section); remove && remove->partition >= 0)
                 reached.insert(remove->stream);
