@@ -673,6 +673,7 @@ void Applier::tell_view(const View& view) {
     told.as_table = named.as_table;
     told.created_at_ms = named.created_at_ms;
     told.kept_before_ms = named.history.kept_before_ms;
+    told.has_row_per_group = named.op && named.plan.row_per_group;
     told.wrong_results = named.wrong_results;
     if (named.unknown_zone_ms != 0)
         told.wrong_results.push_back(

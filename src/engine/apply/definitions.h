@@ -52,7 +52,8 @@ struct ViewDefinition {
     std::int64_t created_at_ms = 0;
     std::int64_t kept_before_ms = INT64_MIN;
     std::vector<OversizedColumn> oversized = {};
-    bool is_refreshed = false;  // the leader queries its sources, and apply does not feed it (refresh.h)
+    bool is_refreshed = false;       // the leader queries its sources, and apply does not feed it (refresh.h)
+    bool has_row_per_group = false;  // see ViewPlan
     // Why some of its values may be wrong. Readers are warned, and its health stays as it is.
     std::vector<std::string> wrong_results = {};
 };

@@ -125,7 +125,8 @@ Result<RowFate> fate_of_rows(const Run& run, const sql::Statement& statement) {
                     statement);
 }
 
-void announce(const Run& run, const sql::Statement& statement, RowFate fate, Outcome& outcome) {
+void announce(const Run& run, const catalog::CatalogSnapshot& before, const sql::Statement& statement, RowFate fate,
+              Outcome& outcome) {
     outcome.notice = std::move(fate.notice);
     std::vector<std::string>& warnings = outcome.summary.value().warnings;
     warnings.insert(warnings.end(), fate.warnings.begin(), fate.warnings.end());
@@ -133,7 +134,7 @@ void announce(const Run& run, const sql::Statement& statement, RowFate fate, Out
         for (std::string& warning : partial_column_warnings(run, *alter))
             warnings.push_back(std::move(warning));
     if (!run.caller.streams.is_limited()) add_source_warnings(run.context, statement, warnings);
-    warn_of_wait(run, *run.context.catalog.snapshot(), statement, warnings);
+    warn_of_wait(run, before, *run.context.catalog.snapshot(), statement, warnings);
     warn_of_protected_alias(run, statement, warnings);
     // A loss is also a warning, because some formats have no notice. A port that shows notices removes the warning.
     if (fate.kind == RowFate::Kind::lost) warnings.push_back(outcome.notice);
@@ -167,6 +168,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     const std::int64_t began_us = context.clock.monotonic_us();
     RowFate fate = TRY(fate_of_rows(run, parsed));
     SqlWatch stored_sql(run, parsed);
+    const auto before = context.catalog.snapshot();
     Outcome outcome = std::visit(
         [&](auto& one) {
             if constexpr (requires { one.sent; }) one.sent = {caller.name, request.text, request.owner};
@@ -179,7 +181,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
         if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
     if (!outcome.summary && std::holds_alternative<sql::CreateView>(parsed))
         outcome.summary = with_refresh_advice(context, caller, request.text, outcome.summary.error());
-    if (outcome.has_changed && outcome.summary) announce(run, parsed, std::move(fate), outcome);
+    if (outcome.has_changed && outcome.summary) announce(run, *before, parsed, std::move(fate), outcome);
     stored_sql.finish(outcome);
     account(run, parsed, outcome, began_us);
     return outcome;

@@ -269,12 +269,13 @@ class Planner {
                                   ", and this file describes shard ", own.value, ": move it to that shard's file");
         }
         fate = TRY(row_fate(*context_.catalog.snapshot(), past_of_, parsed));
+        const auto before = context_.catalog.snapshot();
         Outcome outcome = std::visit([&run](const auto& one) { return perform(run, one); }, parsed);
         if (!outcome.summary && std::holds_alternative<sql::CreateView>(parsed))
             return with_refresh_advice(context_, caller_, proposal.statement, outcome.summary.error());
         // The trial has no events or rows to count.
         if (outcome.summary && outcome.has_changed)
-            warn_of_wait({running_, caller_, request, none}, *context_.catalog.snapshot(), parsed,
+            warn_of_wait({running_, caller_, request, none}, *before, *context_.catalog.snapshot(), parsed,
                          outcome.summary.value().warnings);
         if (const auto* alter = std::get_if<sql::AlterStream>(&parsed); alter != nullptr && outcome.summary)
             for (std::string& warning : warnings_of_new_paths({running_, caller_, request, none}, *alter))

@@ -7,6 +7,7 @@
 #include "apply/schema_columns.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "obs/log.h"
 #include "sql/alter_columns.h"
 #include "sql/reads.h"
 #include "sql/tokens.h"
@@ -152,6 +153,7 @@ Status Applier::Flows::extend_topic_tables(const Stream& stream) {
             continue;
         const std::string text = concat("CREATE OR REPLACE TABLE ", sql::quoted_if_needed(def->name), " FROM TOPIC ",
                                         sql::quoted_if_needed(stream.def->name));
+        const std::int64_t began_us = self_.clock_.monotonic_us();
         Status extended = [&]() -> Status {
             const sql::CreateStream present = TRY(stored_stream(def->name, def->statement));
             const auto sent = TRY(sql::parse_as<sql::CreateStream>(text));
@@ -161,6 +163,9 @@ Status Applier::Flows::extend_topic_tables(const Stream& stream) {
             return self_.alter_stream(*table->output, define);
         }();
         if (ends_apply(extended)) return extended;
+        // A column that comes with a registered schema has no statement whose answer could say this.
+        if (const std::int64_t wait_ms = (self_.clock_.monotonic_us() - began_us) / 1000; wait_ms >= 1000)
+            obs::log(obs::Level::warning, "flows_waited", {{"table", def->name}, {"ms", std::to_string(wait_ms)}});
         if (extended || extended.error().code == Errc::building) continue;
         log::Author author;
         author.text = cut_utf8(concat("-- table ", def->name, " did not get the new columns of ", stream.def->name,

@@ -20,6 +20,7 @@
 #include "statement/detail/plain_views.h"
 #include "statement/detail/protection.h"
 #include "statement/detail/table_edit.h"
+#include "statement/detail/wait_warning.h"
 
 #include <algorithm>
 #include <chrono>
@@ -71,6 +72,7 @@ class Deletion {
             append_all(note, note.empty() ? "this" : ". This", " DELETE would be refused: see the warning");
         }
         if (!search_.is_wanted()) return Error{Errc::cancelled, "the statement was cancelled"};
+        warn_of_erasing_wait(run_, scanned_, warnings_);
         LogIndex index = home_.visible();
         if (!statement_.is_explained) {
             TRY(check_names_unchanged());
@@ -249,6 +251,9 @@ class Deletion {
         if (!relation.primary_key.empty() && !relation.view) TRY(search_.find_changes(relation, doomed));
         if (all_->flow(relation.name) != nullptr && !follows_only(relation.name) && !statement_.is_explained)
             TRY(search_state(relation, doomed));
+        const bool goes_by_keys = doomed.kind == "table" && (statement_.is_explained || doomed.row_keys);
+        if (all_->flow(relation.name) != nullptr && !follows_only(relation.name) && !goes_by_keys)
+            scanned_.insert(relation.id);
         doomed.note = TRY(search_.mask_note(relation, doomed.count == 0));
         if (doomed.count > 0 && keeps_first_events(relation.name))
             doomed.note = "older events do not take the places of these rows. For that, create the view again";
@@ -275,6 +280,7 @@ class Deletion {
             if (std::ranges::count(streams_, grouping.stream->name) > 0) {
                 if (!std::exchange(is_listed, true) && !statement_.is_explained)
                     TRY(log_entry(log::Erase{view.id, log::Erase::Step::list_keys}));
+                scanned_.insert(view.id);
                 search_.turn_to(grouping.stream->id);
                 found = search_.find_groups(grouping, view);
                 search_.turn_to(view.id);
@@ -686,6 +692,7 @@ class Deletion {
     std::vector<Part> parts_;             // the target's is the first
     std::vector<ObjectId> reached_;       // the target, and the flows below it
     std::vector<ObjectId> refreshed_;     // the views among those that lose all rows
+    std::set<ObjectId> scanned_;          // the flows whose rows and state apply goes through
     std::optional<log::Trim> trim_;       // frees whole files of dead letters, where a rewrite may have no room
     std::vector<std::string> streams_;    // that lose events or dead letters
     std::string mark_;                    // for the next entry

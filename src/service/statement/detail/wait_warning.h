@@ -3,14 +3,18 @@
 
 #include "statement/detail/run.h"
 
+#include <set>
 #include <string>
 #include <vector>
 
 namespace weir::statement {
 
-// Adds a warning if the statement makes them wait for a second or more. `after` has the definitions that it has made,
-// perhaps in a trial, and `run` is on the shard that has the rows.
-void warn_of_wait(const Run& run, const catalog::CatalogSnapshot& after, const sql::Statement& statement,
-                  std::vector<std::string>& warnings);
+// Adds a warning if the statement makes them wait for a second or more. `before` and `after` have the definitions
+// around it, perhaps in a trial, and `run` is on the shard that has the rows.
+void warn_of_wait(const Run& run, const catalog::CatalogSnapshot& before, const catalog::CatalogSnapshot& after,
+                  const sql::Statement& statement, std::vector<std::string>& warnings);
+
+// The same for a DELETE that goes through all rows and state of these flows.
+void warn_of_erasing_wait(const Run& run, const std::set<ObjectId>& flows, std::vector<std::string>& warnings);
 
 }  // namespace weir::statement
