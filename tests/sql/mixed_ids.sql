@@ -16,9 +16,12 @@ SELECT a.q AS joined, b.q AS by_text, c.q AS correlated FROM joined a, by_text b
 -- An older view keeps its plan, and names the cure.
 CREATE MATERIALIZED VIEW older AS SELECT g, sum(q) AS q FROM cu JOIN codes ON code = id GROUP BY g SEMANTICS 7;
 --> warning: SEMANTICS 8 at its end
+SELECT count(*) AS n FROM older;
+--> warning: older may have wrong values: with SEMANTICS 7, the join on code loses rows
 CREATE OR REPLACE MATERIALIZED VIEW older AS
   SELECT g, sum(q) AS q FROM cu JOIN codes ON code = id GROUP BY g SEMANTICS 8;
 SELECT q FROM older;
+--> no warnings
 --> q
 --> 11
 

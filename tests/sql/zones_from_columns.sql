@@ -14,6 +14,13 @@ SELECT id, a.m, f.m AS followed, d FROM on_arrival a JOIN followed f USING (id) 
 --> 2  | 2024-03-01 05:00 | 2024-03-01 05:00 | 2024-03-31
 --> 3  | NULL             | NULL             | NULL
 
+SELECT id FROM on_arrival;
+--> warning: on_arrival may have wrong values: it has computed NULL for an unknown time zone
+SELECT id FROM followed;
+--> warning: followed may have wrong values: it has computed NULL for an unknown time zone
+SELECT id FROM dated;
+--> warning: dated may have wrong values: it has computed NULL for an unknown time zone
+
 UPDATE c SET zone = 'Europe/Berlin' WHERE id = 3;
 SELECT m FROM followed WHERE id = 3;
 --> m

@@ -88,6 +88,93 @@ def test_table_upkeep_stores_wide_rows_compactly_and_shows_sizes():
         check_doctor(server)
 
 
+def test_table_upkeep_compacts_views_while_their_rows_change():
+    chance, notes = random.Random(1), {}
+    views = {"each_group": "SELECT k, last(note) AS note FROM s GROUP BY k",
+             "some_groups": "SELECT k, last(note) AS note FROM s GROUP BY k HAVING last(note) <> ''",
+             "of_rows": "SELECT k, note FROM each_group WHERE note <> ''"}
+
+    def change(keys):
+        notes.update({k: chance.choice(["", *"abcdefghi"]) for k in keys})
+        send(server, "s", ({"k": k, "note": notes[k] * 1000} for k in keys))
+
+    def check():
+        for name in views:
+            rows = [[k, note] for k, note in sorted(notes.items()) if note or name == "each_group"]
+            query = f"SELECT k, left(note, 1) FROM {name} ORDER BY k"
+            wait_for(lambda query=query, rows=rows: server.sql(query) == rows, name, PATIENCE)
+
+    with Server() as server:
+        server.sql("CREATE STREAM s (k INTEGER, note TEXT) PARTITIONS 1")
+        for name, query in views.items():
+            server.sql(f"CREATE MATERIALIZED VIEW {name} AS {query}")
+        change(range(0, 6000, 2))
+        wait_for(lambda: change(chance.sample(range(6000), 20)) or log_of(server).count("view_compacted") == 3,
+                 "the compactions", PATIENCE)
+        check()
+        change(range(50))
+        server.kill()
+        server.start()
+        check()
+        wait_for(lambda: server.sql("SELECT max(bytes / rows) < 2000 FROM sys.views") == [[True]], "sizes", PATIENCE)
+        server.sql("DELETE FROM s WHERE note LIKE 'a%' CASCADE", timeout_ms=60_000)
+        for name in ("each_group", "some_groups"):
+            server.sql(f"DELETE FROM {name} WHERE note LIKE 'a%'", timeout_ms=60_000)
+        wait_until_done(server)
+        assert files_with(server, "a" * 100) == []
+        check_doctor(server)
+
+
+def test_table_upkeep_copies_the_state_only_if_it_may_have_the_values():
+    def copies_state(*statements):
+        with open(server.data + "/d/shards/0/state/data.mdb") as old:
+            for statement in statements:
+                server.sql(statement, timeout_ms=60_000)
+            wait_until_done(server)
+            return os.fstat(old.fileno()).st_nlink == 0
+
+    def restart():
+        assert server.stop() == 0
+        server.start()
+
+    with Server() as server:
+        for statement in ["CREATE TABLE t (k INTEGER PRIMARY KEY)", "INSERT INTO t VALUES (1), (2), (3), (4)",
+                          "CREATE STREAM s (k TEXT)", "CREATE STREAM copied AS SELECT k FROM s",
+                          "CREATE STREAM counted (k TEXT NOT NULL)",
+                          "CREATE MATERIALIZED VIEW v AS SELECT k, count(*) AS n FROM counted GROUP BY k",
+                          "INSERT INTO s VALUES ('s-secret')", "INSERT INTO counted VALUES ('v-secret')",
+                          "CREATE VIEW plain AS SELECT 'plain-text' AS k"]:
+            server.sql(statement)
+        server.post("counted", '{"other": "dead-secret"}')
+        restart()
+        assert not copies_state("DELETE FROM t WHERE k = 1")
+        assert not copies_state("DELETE FROM s WHERE k = 's-secret' CASCADE")
+        assert not copies_state("DELETE FROM counted_dead_letters WHERE raw LIKE '%secret%'")
+        assert not copies_state("DROP STREAM s CASCADE", "DELETE FROM t WHERE k = 2")
+        assert copies_state("DELETE FROM counted WHERE k = 'v-secret' CASCADE")
+        assert files_with(server, "-secret") == []
+        server.sql("DROP VIEW plain")
+        restart()
+        assert copies_state("DELETE FROM t WHERE k = 3")
+        assert not copies_state("DELETE FROM t WHERE k = 4")
+
+
+def test_table_upkeep_erases_the_logged_keys_on_every_node():
+    with Cluster() as cluster:
+        cluster.start()
+        leader, _, away = cluster.roles()
+        leader.sql("CREATE TABLE t (mail TEXT PRIMARY KEY)")
+        send(leader, "t", [{"mail": ANN}, {"mail": "kept"}])
+        assert cluster.same_rows("SELECT count(*) FROM t") == [[2]]
+        away.kill()
+        leader.sql("DELETE FROM t WHERE mail <> 'kept'", timeout_ms=60_000)
+        cluster.start()
+        assert cluster.same_rows("SELECT * FROM t") == [["kept"]]
+        wait_until_done(leader)
+        for node in cluster.nodes:
+            assert files_with(node) == files_with(node, ANN.encode().hex().upper()) == []
+
+
 def test_table_upkeep_drop_frees_a_full_disk():
     with small_disk("480m") as point, Server(data=point, env={"WEIR_ALERTS_EVERY": "100ms"}) as server:
         server.sql("CREATE STREAM kept (text TEXT)")
@@ -219,3 +306,21 @@ def test_table_upkeep_says_how_long_other_flows_wait():
         assert warning not in str(server.sql_answer("ALTER TABLE t ADD COLUMN m INTEGER"))
         answer = server.sql_answer(view)
         assert warning in str(answer), answer
+
+
+def test_table_upkeep_says_how_long_a_topic_column_and_a_delete_in_a_view_take():
+    with Server() as server:
+        server.sql("CREATE STREAM s (id INTEGER) PARTITIONS 1 BY id")
+        server.sql("CREATE TABLE t FROM TOPIC s")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT max(n) AS n FROM (SELECT count(*) AS n FROM s GROUP BY id)")
+        assert "other flows" not in str(server.sql_answer("EXPLAIN DELETE FROM v WHERE n = 2"))
+        for first in range(0, 170_000, 10_000):
+            send(server, "s", ({"id": k} for k in range(first, first + 10_000)))
+        wait_for(lambda: server.sql("SELECT max(rows) FROM sys.views") == [[170_000]], "the rows", PATIENCE)
+        for statement, warns in [("EXPLAIN DELETE FROM v WHERE n = 2", True),
+                                 ("EXPLAIN DELETE FROM s WHERE id = 1 CASCADE", True),
+                                 ("EXPLAIN DELETE FROM s WHERE id = 1", False),
+                                 ("ALTER STREAM s SET RETAIN 30d", False),
+                                 ("ALTER STREAM s ADD COLUMN n INTEGER", True)]:
+            answer = server.sql_answer(statement, timeout_ms=60_000)
+            assert ("other flows about" in str(answer)) == warns, (statement, answer)
