@@ -29,6 +29,7 @@ import { Choice } from "../ui/choice.tsx";
 import { cliOf, CopyAs, type CopyForms, curlOf, formsOf, shell } from "../ui/copy.tsx";
 import { Dropdown } from "../ui/dropdown.tsx";
 import { HealthNotice } from "../ui/health.tsx";
+import { Protection } from "../ui/protection.tsx";
 import type { PageProps } from "../ui/pages.ts";
 import type { Pick } from "../ui/payload.tsx";
 import { Empty, Failed, Loading, Nowhere, Shown } from "../ui/states.tsx";
@@ -115,6 +116,7 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
     <>
       <div class="page-head stream-head">
         <h1>{name}</h1>
+        <Protection key={name} name={name} kind={info.data.value?.settings.table ? "table" : "stream"} isEditable={tab === "settings"} />
         <nav class="tabs" aria-label={`Parts of ${name}`}>
           {tabs.filter(([id]) => id !== "send" || may("write")).map(([id, title]) => <Link key={id} to={streamPath(name, id) + (id === "" || id === "chart" ? scopeQuery() : "")} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}
         </nav>

@@ -9,6 +9,7 @@ import { Folded } from "../ui/bytes.tsx";
 import { Copy, CopyAs, curlOf, formsOf } from "../ui/copy.tsx";
 import { Opener } from "../ui/form.tsx";
 import { HealthNotice } from "../ui/health.tsx";
+import { Protection } from "../ui/protection.tsx";
 import type { PageProps } from "../ui/pages.ts";
 import { Empty, Nowhere, Shown } from "../ui/states.tsx";
 import { Says, Tile, Time } from "../ui/values.tsx";
@@ -43,6 +44,7 @@ function One({ name, tab }: { name: string; tab: string }) {
       <div class="page-head">
         <h1>{name}</h1>
         {view && <span class="dim below">{kindOf(view)}{view.stream !== name && <> over <Link to={streamPath(view.stream)}>{view.stream}</Link></>}</span>}
+        {view && <Protection key={name} name={name} kind={view.kind} isEditable={tab === "definition"} />}
         <span class="spring" />
         <CopyAs forms={() => forms(name, view?.kind === "stream" && !tab ? "definition" : tab, view?.windows !== null)} />
       </div>
