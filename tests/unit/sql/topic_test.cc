@@ -147,12 +147,12 @@ TEST_CASE("topic: its clauses wait for format 3") {
 }
 
 TEST_CASE("topic: a max.message.bytes that is too large is refused, unless the stream has it already") {
-    CreateStream stream = topic_from("CREATE STREAM s (a TEXT) WITH ('max.message.bytes' = '10000001')");
+    CreateStream stream = topic_from("CREATE STREAM s (a TEXT) WITH ('max.message.bytes' = '10485761')");
     CHECK(settle_stream(stream, nullptr, Format::v4).error().code == Errc::invalid_argument);
     const record::Stream stored = stream_of(stream, "");
     CHECK(settle_stream(stream, &stored.schema, Format::v4));
     for (const TopicConfig& config : topic_configs(stored))
-        if (config.name == "max.message.bytes") CHECK(config.value == "10000000");
+        if (config.name == "max.message.bytes") CHECK(config.value == "10485760");
 }
 
 }  // namespace
