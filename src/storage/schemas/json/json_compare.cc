@@ -1,5 +1,5 @@
 // Whether the reader's JSON Schema accepts every value that the writer's accepts. The answer errs towards no: the
-// keywords of JsonKeyword must stay as they are, except anyOf and oneOf, which are compared branch by branch.
+// writer must have each JsonKeyword of the reader, except anyOf and oneOf, which are compared branch by branch.
 #include "base/utf8.h"
 #include "schemas/json/json_schema.h"
 #include "schemas/json_tree.h"
@@ -17,6 +17,14 @@ const JsonKeyword* union_of(const JsonRule& rule) {
         return keyword.kind == JsonKeyword::Kind::any_of || keyword.kind == JsonKeyword::Kind::one_of;
     });
     return found == rule.keywords.end() ? nullptr : &*found;
+}
+
+// Returns the types of the values that a keyword can refuse.
+unsigned types_of(JsonKeyword::Kind kind) {
+    using enum JsonKeyword::Kind;
+    if (kind == pattern) return json_string;
+    if (kind == multiple_of) return json_number | json_integer;
+    return kind >= pattern_property ? json_object : kind >= unique_items ? json_array : json_any;
 }
 
 class JsonComparison {
@@ -41,6 +49,14 @@ class JsonComparison {
         if (!assumed_.insert(pair).second) return;
         const std::size_t before = findings_.count(), assumed_before = assumed_order_.size();
         assumed_order_.push_back(pair);
+        // The writer's values satisfy each part of its allOf, so it is enough that the reader accepts one of them.
+        for (const JsonKeyword& keyword : writer.rule().keywords) {
+            if (keyword.kind > JsonKeyword::Kind::all_of) break;
+            for (const std::size_t part : keyword.rules)
+                if (findings_.passes(
+                        [&] { accepts(reader, writer.at(part).of_types(writer.types()), path, depth + 1); }))
+                    return;
+        }
         const JsonKeyword* const written_union = union_of(writer.rule());
         const auto compare_own = [&] { compare_rules(reader, writer, path, depth); };
         if (written_union == nullptr) compare_own();
@@ -194,23 +210,32 @@ class JsonComparison {
     }
 
     void compare_keywords(Side reader, Side writer, const std::string& path, std::size_t depth) {
-        const auto others_of = [](const JsonRule& rule) {
-            std::vector<const JsonKeyword*> others;
-            for (const JsonKeyword& keyword : rule.keywords)
-                others.push_back(&keyword);
-            std::erase(others, union_of(rule));
-            return others;
+        using Kind = JsonKeyword::Kind;
+        const std::vector<JsonKeyword>&read = reader.rule().keywords, &written = writer.rule().keywords;
+        const auto require = [&](const JsonKeyword& keyword, const std::vector<JsonKeyword>& among,
+                                 const auto& matches) {
+            if ((types_of(keyword.kind) & writer.types()) == 0 || !findings_.may_go_on(depth, 1 + among.size() / 16))
+                return;
+            if (std::ranges::none_of(among, matches))
+                findings_.add(path, "KEYWORD_CHANGED",
+                              keyword.name + " differs, and a change of this keyword counts as incompatible");
         };
-        if (!findings_.may_go_on(depth, reader.rule().keywords.size() + writer.rule().keywords.size())) return;
-        const std::vector<const JsonKeyword*> read = others_of(reader.rule()), written = others_of(writer.rule());
-        const auto key = [](const JsonKeyword* keyword) { return std::tie(keyword->kind, keyword->text); };
-        const auto [a, b] = std::ranges::mismatch(read, written, [&](const JsonKeyword* x, const JsonKeyword* y) {
-            return is_same(reader, *x, writer, *y, depth);
-        });
-        if (a == read.end() && b == written.end()) return;
-        const JsonKeyword* changed = b == written.end() || (a != read.end() && key(*a) <= key(*b)) ? *a : *b;
-        findings_.add(path, "KEYWORD_CHANGED",
-                      changed->name + " differs, and a change of this keyword counts as incompatible");
+        for (const JsonKeyword& own : read) {
+            const auto accepts_by_each_part = [&] {
+                for (const std::size_t part : own.rules)
+                    accepts(reader.at(part), writer, path, depth + 1);
+            };
+            if (&own == union_of(reader.rule()) || (own.kind <= Kind::all_of && findings_.passes(accepts_by_each_part)))
+                continue;
+            require(own, written, [&](const JsonKeyword& other) { return is_same(reader, own, writer, other, depth); });
+        }
+        // Without these two, `items` and `additionalProperties` apply to more values. Any other may be removed.
+        for (const JsonKeyword& own : written) {
+            if ((own.kind == Kind::tuple && reader.rule().items != rule_true) ||
+                (own.kind == Kind::pattern_property && reader.rule().other_properties != rule_true))
+                require(own, read,
+                        [&own](const JsonKeyword& other) { return other.kind == own.kind && other.text == own.text; });
+        }
     }
 
     Findings& findings_;
