@@ -4,5 +4,5 @@ room(server LEVEL 10
           activity_writer.cc tracer.cc server_tables.cc health_table.cc node_metrics.cc sampler.cc resume.cc test_node.cc
           protected_table.cc
   DECODERS text_file.cc config_file.cc setting_values.cc file_settings.cc settings.cc
-  USES base record obs os tls log dedup consensus store sql stream replica apply query shard catalog cluster intake auth connection statement login connect alert feed http tcp kafka postgres
+  USES base record schemas obs os tls log dedup consensus store sql stream replica apply query shard catalog cluster intake auth connection statement login connect alert feed http tcp kafka postgres
   LIBS json tomlplusplus)

@@ -1,5 +1,6 @@
 #include "server/health_table.h"
 
+#include "apply/undecoded.h"
 #include "apply/undo_step.h"
 #include "catalog/health.h"
 
@@ -29,7 +30,30 @@ query::OwnedRows health_rows(const catalog::HealthReport& report, const sql::Str
     return rows;
 }
 
+query::OwnedRows undecoded_rows(const catalog::Catalog& catalog, const sql::StreamScope& scope) {
+    using query::number_or_null, query::text_or_null;
+    const auto present = catalog.snapshot();
+    const auto visible = catalog::within(present, scope);
+    query::OwnedRows rows;
+    for (const auto& [name, stream] : visible->streams) {
+        const auto binding = apply::StreamBinding::of(*present->objects, stream->id);
+        for (const apply::Undecoded& one : binding.undecoded)
+            rows.push_back({text_or_null(name),
+                            number_or_null(one.id != 0 ? std::optional<std::int64_t>(one.id) : std::nullopt),
+                            text_or_null(enum_name(apply::cause_of(one, binding, *present->objects))),
+                            number_or_null(one.records), number_or_null(one.since_ms)});
+    }
+    return rows;
+}
+
 }  // namespace
+
+query::ServerTable undecoded_table(const catalog::Catalog& catalog) {
+    const auto rows_within = [&catalog](const sql::StreamScope& scope) { return undecoded_rows(catalog, scope); };
+    return {"sys.undecoded", query::RowsFrom::every_shard,
+            query::typed_columns("stream TEXT, schema_id INTEGER, cause TEXT, records INTEGER, since TIMESTAMP"),
+            [rows_within] { return rows_within({}); }, rows_within};
+}
 
 query::ServerTable health_table(const catalog::Catalog& catalog) {
     const auto rows_within = [&catalog](const sql::StreamScope& scope) {
@@ -50,6 +74,16 @@ void register_health_metrics(obs::Metrics& metrics, const catalog::Catalog& cata
                 samples.push_back({{{"health", enum_name(health)}}, static_cast<double>(report->count(health))});
             return samples;
         });
+    metrics.on_scrape("weir_undecoded_records",
+                      "Stored records of this shard that have a schema id and are not decoded.", false, [&catalog] {
+                          const auto present = catalog.snapshot();
+                          double count = 0;
+                          for (const auto& named : present->streams)
+                              for (const apply::Undecoded& one :
+                                   apply::StreamBinding::of(*present->objects, named.value->id).undecoded)
+                                  count += static_cast<double>(one.records);
+                          return std::vector<obs::Metrics::Sample>{{{}, count}};
+                      });
     metrics.on_scrape(
         "weir_undos_unfinished", "Dropped objects that an undo has begun to restore, and that are not visible yet.",
         false, [&catalog] {

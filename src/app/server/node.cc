@@ -316,6 +316,7 @@ void Node::make_pools(const Opening& opening) {
                           shards_table([this] { return shard_states(); }),
                           metrics_table(*metrics_),
                           health_table(*catalog_),
+                          undecoded_table(*catalog_),
                           keys_table([this] { return keyring_->now(); }),
                           hooks_table([this] { return settings_.now()->settings.door.hooks; }, *metrics_),
                           history_table(*history_, clock(), last_hour),

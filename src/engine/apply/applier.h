@@ -320,7 +320,13 @@ class Applier {
     Status add_partitions(Stream& stream, const record::Stream& next);
     // stream_schemas.cc
     Status put_in_registry(const log::ObjectPut& put, std::int64_t append_ms);
-    Status bind_schemas(Stream& stream, std::int64_t append_ms);
+    Status bind_schemas(Stream& stream, std::int64_t append_ms, std::vector<std::string> other_subjects = {},
+                        bool is_upgrade = false);
+    // undecoded.cc
+    Status count_undecoded(const Stream& stream, const log::BatchSection& section, std::int64_t append_ms);
+    Status expire_undecoded(ObjectId id, std::int64_t append_ms);
+    Status run_schema_command(const log::ObjectPut& put, std::int64_t append_ms);
+    Status decode_again(Stream& stream, bool is_counted, std::int64_t append_ms);
     // definitions.cc
     Status define_view(const log::DefineView& define, std::int64_t append_ms, const FlowStart* start = nullptr);
     Status finish_replacement(View& view);

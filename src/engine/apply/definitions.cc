@@ -624,7 +624,7 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
     removed_.push_back({object_key('s', id), std::nullopt});
     producers_.forget(id);
     fields_->forget(id);
-    if (const ObjectName binding = StreamBinding::name_of(id); stream.def->schema.registered)
+    if (const ObjectName binding = StreamBinding::name_of(id); objects_.all().contains(binding))
         TRY(change_objects(objects_.drop({binding.first, binding.second})));
     std::string removal = concat("DELETE FROM _objects WHERE id = ", id.packed());
     for (const char* table : {"_ends", "_rewrites", "_journals", "_known_ids", "_counters", "_bad_times",

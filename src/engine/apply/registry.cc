@@ -2,6 +2,9 @@
 //   versions                [[version, id, created_at, deleted, owner if it has one], ...]
 //   references, imports     [[name, subject, version, id], ...]
 //   ids                     [[id, retired, offset of partition 0, ...], ...]
+//   changes                 [[subject, version, since, kind, old type, new type, what, old step, new step, ...], ...]
+//   undecoded               [[end of partition 0, ...], [id, invalid, records, since], ...]
+//   adjustments             [[id, record, name, default] for a filled field, or [id, number] for a NULL column, ...]
 #include "apply/registry.h"
 
 #include "apply/kinds/kinds.h"
@@ -19,7 +22,8 @@
 namespace weir::apply {
 namespace {
 
-constexpr std::size_t misfits_member = 3;  // of a stream's binding
+// Of a stream's binding.
+constexpr std::size_t misfits_member = 3, changes_member = 4, undecoded_member = 5, adjustments_member = 6;
 
 using ListRow = std::vector<std::string>;
 
@@ -62,6 +66,75 @@ std::string references_text(const std::vector<SchemaReference>& references) {
     return list;
 }
 
+std::vector<ListRow> rows_of_member(const CatalogObject& object, std::size_t member, std::size_t columns_min) {
+    return member < object.body.size() ? read_list(object.body[member], columns_min) : std::vector<ListRow>();
+}
+
+void read_resolved_members(const CatalogObject& object, StreamBinding& binding) {
+    constexpr std::size_t change_cells = 7;
+    for (const ListRow& row : rows_of_member(object, changes_member, change_cells)) {
+        const auto kind = static_cast<schemas::PathChange::Kind>(leading_number<int>(row[3]));
+        SchemaChange change{{kind, {}, {}, row[4], row[5], row[6]},
+                            row[0],
+                            leading_number<std::int32_t>(row[1]),
+                            leading_number<std::int64_t>(row[2])};
+        for (std::size_t i = change_cells; i + 1 < row.size(); i += 2) {
+            change.old_path.push_back(row[i]);
+            change.new_path.push_back(row[i + 1]);
+        }
+        binding.changes.push_back(std::move(change));
+    }
+    const std::vector<ListRow> undecoded = rows_of_member(object, undecoded_member, 0);
+    for (const ListRow& row : undecoded) {
+        if (&row == undecoded.data())
+            for (const std::string& end : row)
+                binding.undecoded_ends.push_back(leading_number<std::int64_t>(end));
+        else if (row.size() == 4)
+            binding.undecoded.push_back({leading_number<std::int32_t>(row[0]), row[1] == "1",
+                                         leading_number<std::int64_t>(row[2]), leading_number<std::int64_t>(row[3])});
+    }
+    auto version = binding.versions.begin();
+    for (const ListRow& row : rows_of_member(object, adjustments_member, 4)) {
+        version = std::ranges::find(version, binding.versions.end(), leading_number<std::int32_t>(row[0]),
+                                    &StreamBinding::Version::id);
+        if (version == binding.versions.end()) break;
+        if (row[2].empty())
+            version->null_columns.push_back(leading_number<std::uint32_t>(row[1]));
+        else
+            version->filled.push_back({leading_number<std::size_t>(row[1]), row[2], row[3]});
+    }
+}
+
+void write_resolved_members(const StreamBinding& binding, ObjectBody& members) {
+    const auto cell = [](std::string_view text) {
+        std::string json;
+        record::append_json_string(text, json);
+        return json;
+    };
+    for (const SchemaChange& change : binding.changes) {
+        std::string cells =
+            concat(cell(change.subject), ",", change.version, ",", change.since_ms, ",", static_cast<int>(change.kind),
+                   ",", cell(change.old_type), ",", cell(change.new_type), ",", cell(change.what));
+        for (std::size_t s = 0; s < change.old_path.size(); ++s)
+            append_all(cells, ",", cell(change.old_path[s]), ",", cell(change.new_path[s]));
+        append_list_row(members[changes_member], cells);
+    }
+    std::string ends;
+    for (const std::int64_t end : binding.undecoded_ends)
+        append_all(ends, ends.empty() ? "" : ",", end);
+    if (!binding.undecoded.empty()) append_list_row(members[undecoded_member], ends);
+    for (const Undecoded& one : binding.undecoded)
+        append_list_row(members[undecoded_member],
+                        concat(one.id, one.is_invalid ? ",1," : ",0,", one.records, ",", one.since_ms));
+    for (const StreamBinding::Version& version : binding.versions) {
+        for (const schemas::FilledField& field : version.filled)
+            append_list_row(members[adjustments_member],
+                            concat(version.id, ",", field.record, ",", cell(field.name), ",", cell(field.json)));
+        for (const std::uint32_t column : version.null_columns)
+            append_list_row(members[adjustments_member], concat(version.id, ",", column));
+    }
+}
+
 CatalogKind::Member registry_member(const char* name, std::size_t bytes_max = 256 * limits::kib) {
     return {.name = name, .bytes_max = bytes_max};
 }
@@ -91,7 +164,10 @@ CatalogKinds registry_kinds() {
              .members = {registry_member("subject"),
                          registry_member("latest"),
                          registry_member("ids"),
-                         {.name = "misfits", .bytes_max = SIZE_MAX, .since = Format::v6}},
+                         {.name = "misfits", .bytes_max = SIZE_MAX, .since = Format::v6},
+                         {.name = "changes", .bytes_max = SIZE_MAX, .since = Format::v7},
+                         {.name = "undecoded", .bytes_max = SIZE_MAX, .since = Format::v7},
+                         {.name = "adjustments", .bytes_max = SIZE_MAX, .since = Format::v7}},
              .count_max = limits::streams_max,
              .bytes_max = SIZE_MAX}};
 }
@@ -197,8 +273,24 @@ ObjectName StreamBinding::name_of(ObjectId stream) {
     return {stream_schemas_kind_name, std::to_string(stream.packed())};
 }
 
-bool has_misfits(const CatalogObject& binding) {
-    return binding.body.size() > misfits_member && !binding.body[misfits_member].empty();
+bool has_findings(const CatalogObject& binding) {
+    for (const std::size_t member : {misfits_member, changes_member, undecoded_member})
+        if (member < binding.body.size() && !binding.body[member].empty()) return true;
+    return false;
+}
+
+StreamBinding StreamBinding::of(const ObjectMap& objects, ObjectId stream) {
+    const auto found = objects.find(name_of(stream));
+    return of(found == objects.end() ? nullptr : found->second.get());
+}
+
+log::ObjectPut StreamBinding::put(ObjectId stream) const {
+    return {stream_schemas_kind_name, name_of(stream).second, body()};
+}
+
+const StreamBinding::Version* StreamBinding::find(std::int32_t id) const {
+    const auto found = std::ranges::find(versions, id, &Version::id);
+    return found == versions.end() ? nullptr : &*found;
 }
 
 StreamBinding StreamBinding::of(const CatalogObject* object) {
@@ -213,8 +305,8 @@ StreamBinding StreamBinding::of(const CatalogObject* object) {
             version.from.push_back(leading_number<std::int64_t>(row[i]));
     }
     constexpr std::size_t misfit_cells = 8;
-    if (!has_misfits(*object)) return binding;
-    for (const ListRow& row : read_list(object->body[misfits_member], misfit_cells)) {
+    read_resolved_members(*object, binding);
+    for (const ListRow& row : rows_of_member(*object, misfits_member, misfit_cells)) {
         ColumnMisfit& misfit = binding.misfits.emplace_back(
             ColumnMisfit{leading_number<std::uint32_t>(row[0]), leading_number<std::int32_t>(row[1]),
                          static_cast<ColumnMisfit::Kind>(leading_number<int>(row[2])),
@@ -236,7 +328,7 @@ ObjectBody StreamBinding::body() const {
         append_list_row(list, cells);
     }
     ObjectBody members{subject, std::to_string(latest), list};
-    if (!misfits.empty()) members.emplace_back();
+    members.resize(adjustments_member + 1);
     for (const ColumnMisfit& misfit : misfits) {
         std::string cells = concat(misfit.column, ",", misfit.version, ",", static_cast<int>(misfit.kind), ",",
                                    static_cast<int>(misfit.state), ",", misfit.since_ms, ",", misfit.events);
@@ -244,8 +336,11 @@ ObjectBody StreamBinding::body() const {
             record::append_json_string(*text, cells += ',');
         for (const ObjectId flow : misfit.flows)
             append_all(cells, ",", flow.packed());
-        append_list_row(members.back(), cells);
+        append_list_row(members[misfits_member], cells);
     }
+    write_resolved_members(*this, members);
+    while (members.size() > misfits_member && members.back().empty())
+        members.pop_back();
     return members;
 }
 
@@ -288,7 +383,9 @@ Result<std::shared_ptr<const record::RegisteredSchemas>> schemas_of_stream(const
         const StoredSchema stored = TRY(StoredSchema::load(find_once, version.id));
         schemas::Source source = TRY(stored.source(find_once));
         source.mapping = version.mapping;
-        versions.push_back({version.id, std::move(source), std::move(version.from), version.is_retired});
+        source.filled = std::move(version.filled);
+        versions.push_back({version.id, std::move(source), std::move(version.from), version.is_retired,
+                            std::move(version.null_columns)});
     }
     return schemas::make_stream_schemas(std::move(binding.subject), binding.latest, std::move(versions));
 }

@@ -13,7 +13,9 @@
 #include "apply/catalog_kind.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "log/entry.h"
 #include "record/registered_schemas.h"
+#include "schemas/resolution.h"
 #include "schemas/schema.h"
 #include "sql/stream_scope.h"
 #include "store/database.h"
@@ -90,7 +92,9 @@ struct StoredSchema {
 
 // A column that cannot read its field in a later version of the subject (schema_columns.h).
 struct ColumnMisfit {
-    enum class Kind : std::uint8_t { type, path, member };  // `member`: of a JSON column, see add_member_misfits()
+    // The last three are always `mended`. `member` is of format 6 (early_misfits.h). The flows of `undecoded` have read
+    // records before DECODE AGAIN, and those of `expired` have read undecoded records that are gone.
+    enum class Kind : std::uint8_t { type, path, member, undecoded, expired };
     // `waiting` is tried again after a build. `mended` fits by now, but `flows` may have missed values until then.
     enum class State : std::uint8_t { waiting, blocked, mended };
     std::uint32_t column = 0;  // its number
@@ -105,6 +109,21 @@ struct ColumnMisfit {
     bool operator==(const ColumnMisfit&) const = default;
 };
 
+// A change that no admin has accepted yet (schema_changes.h).
+struct SchemaChange : schemas::PathChange {
+    std::string subject = {};
+    std::int32_t version = 0;
+    std::int64_t since_ms = 0;
+};
+
+// The records of a stream that have one schema id, and are not decoded (undecoded.h).
+struct Undecoded {
+    std::int32_t id = 0;      // 0: all ids beyond undecoded_ids_max
+    bool is_invalid = false;  // the stream had their schema, and their bytes do not fit it
+    std::int64_t records = 0;
+    std::int64_t since_ms = 0;
+};
+
 // The versions that a stream has got.
 struct StreamBinding {
     struct Version {
@@ -112,17 +131,26 @@ struct StreamBinding {
         std::vector<std::int64_t> from;  // schemas::StreamVersion::from
         bool is_retired = false;         // schemas::StreamVersion::is_retired
         schemas::Mapping mapping = schemas::Mapping::first;
+        std::vector<schemas::FilledField> filled = {};  // from format 7 on
+        std::vector<std::uint32_t> null_columns = {};   // schemas::StreamVersion::null_columns
     };
     std::string subject;
     std::int32_t latest = 0;
     std::vector<Version> versions;
     std::vector<ColumnMisfit> misfits = {};  // from format 6 on
+    // From format 7 on:
+    std::vector<SchemaChange> changes = {};
+    std::vector<Undecoded> undecoded = {};
+    std::vector<std::int64_t> undecoded_ends = {};  // by partition: no undecoded record is at or after this offset
 
     static ObjectName name_of(ObjectId stream);
     static StreamBinding of(const CatalogObject* object);
+    static StreamBinding of(const ObjectMap& objects, ObjectId stream);
     ObjectBody body() const;
+    log::ObjectPut put(ObjectId stream) const;
+    const Version* find(std::int32_t id) const;  // null: the stream does not have it
 };
-bool has_misfits(const CatalogObject& binding);  // without decoding it
+bool has_findings(const CatalogObject& binding);  // misfits, changes or undecoded records, without decoding it
 
 // The ids that no subject, stream or other such schema needs. They are dropped when the registry is full. The highest
 // id is never among them, so that none is given out twice.

@@ -1,16 +1,13 @@
 #include "apply/schema_columns.h"
 
-#include "apply/detail/state.h"
 #include "apply/widening.h"
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "record/json.h"
 #include "record/path.h"
-#include "schemas/exact_types.h"
 #include "schemas/json_tree.h"
 #include "sql/alter_columns.h"
 #include "sql/column_paths.h"
-#include "sql/member_reads.h"
 #include "sql/row_plan.h"
 #include "sql/tokens.h"
 
@@ -21,7 +18,6 @@
 #include <variant>
 
 namespace weir::apply {
-namespace {
 
 std::vector<record::PathStep> steps_of_field(const std::string& name) {
     return {{name, -1}};
@@ -31,19 +27,11 @@ std::string path_of_field(const std::string& name) {
     return "$" + schemas::member_step(name);
 }
 
-std::string path_of_steps(const std::vector<record::PathStep>& steps) {
-    std::string text = "$";
-    for (const record::PathStep& step : steps)
-        text += step.index < 0 ? schemas::member_step(step.name) : concat('[', step.index, ']');
-    return text;
-}
-
 const TypedField* find_field(const VersionFields& fields, const std::string& name) {
     const auto found = std::ranges::find_if(fields, [&name](const TypedField& one) { return one.field.name == name; });
     return found == fields.end() ? nullptr : &*found;
 }
 
-// Returns the field of the previous version that this one continues under another name, or null.
 const TypedField* renamed_from(const TypedField& now, const VersionChange& change) {
     if (find_field(change.previous, now.field.name) != nullptr) return nullptr;
     for (const TypedField& old : change.previous) {
@@ -82,6 +70,23 @@ std::vector<record::ColumnPath> earlier_paths(const record::Schema& schema, cons
     return paths;
 }
 
+bool is_hidden_field(const record::Schema& schema, const std::string& name) {
+    const int same = schema.column(name);
+    if (same < 0) return false;
+    const record::Column& column = schema.columns[static_cast<std::size_t>(same)];
+    return column.path.empty() && column.source != record::ColumnSource::match;
+}
+
+const record::Column* hidden_field_column(const record::Schema& schema, const record::Column& built_in) {
+    if (!schema.registered || !is_hidden_field(schema, built_in.name)) return nullptr;
+    const int index = schema.column(built_in.name + "_field");
+    if (index < 0) return nullptr;
+    const record::Column& column = schema.columns[static_cast<std::size_t>(index)];
+    return column.path.size() == 1 && sql::same_word(column.path[0].name, built_in.name) ? &column : nullptr;
+}
+
+namespace {
+
 // Returns the field's default as a literal of its column. Empty: it has none, or none that the column can hold.
 std::string default_literal(const schemas::Field& field) {
     schemas::JsonTree tree;
@@ -99,7 +104,7 @@ std::string default_literal(const schemas::Field& field) {
 }
 
 // Returns the name of a field's new column. Empty: it has one already, or its name is taken.
-std::string name_for(const record::Schema& present, const TypedField& typed, std::int32_t version) {
+std::string name_for(const record::Schema& present, const TypedField& typed, const VersionChange& change) {
     const schemas::Field& field = typed.field;
     const auto reads_field = [&field](const record::Column& column) {
         return column.source == record::ColumnSource::value && column.path == steps_of_field(field.name);
@@ -115,10 +120,12 @@ std::string name_for(const record::Schema& present, const TypedField& typed, std
         if (sql::same_word(field.name, word)) return "";
     const auto is_control = [](char c) { return static_cast<unsigned char>(c) < ' '; };
     if (std::ranges::any_of(present.columns, is_its_column) || std::ranges::any_of(field.name, is_control)) return "";
-    const int same = present.column(field.name);
-    if (same < 0) return field.name;
+    const bool is_hidden = change.adds_hidden_fields && is_hidden_field(present, field.name);
+    std::string name = is_hidden ? field.name + "_field" : field.name;
+    const int same = present.column(name);
+    if (same < 0) return name;
     const bool reads_it = present.columns[static_cast<std::size_t>(same)].has_path(steps_of_field(field.name));
-    return reads_it ? concat(field.name, "_v", version) : "";
+    return reads_it || is_hidden ? concat(name, "_v", change.version) : "";
 }
 
 // False: no column can be like this.
@@ -152,58 +159,6 @@ bool holds_values_of(const record::Column& column, const record::Column& field) 
            field.precision - field.scale <= column.precision - column.scale;
 }
 
-std::shared_ptr<const schemas::MemberNames> member_names_of(const schemas::Source& source) {
-    schemas::MemberNames names;
-    if (source.type == schemas::Type::avro) names = schemas::avro_member_names(source);
-    if (source.type == schemas::Type::protobuf) names = schemas::protobuf_member_names(source);
-    return std::make_shared<const schemas::MemberNames>(std::move(names));
-}
-
-// Returns the new paths that a column needs because it reads a nested value, and a field on the way was renamed.
-std::vector<std::string> renamed_nested_paths(const record::Column& column, const VersionChange& change,
-                                              const std::vector<ColumnMisfit>& misfits) {
-    if (change.previous.empty() || change.fields.empty() || column.source != record::ColumnSource::value) return {};
-    std::vector<std::vector<record::PathStep>> known;
-    for (const record::ColumnPath& path : column.paths())
-        known.push_back(path.steps);
-    for (const ColumnMisfit& misfit : misfits) {
-        if (misfit.column != column.number || misfit.kind != ColumnMisfit::Kind::path) continue;
-        if (auto steps = record::parse_path(misfit.wanted)) known.push_back(std::move(steps).value());
-    }
-    std::vector<std::string> paths;
-    for (const std::vector<record::PathStep>& steps : known) {
-        if (steps.size() < 2) continue;
-        const auto renamed = schemas::renamed_path(*change.previous.front().names, *change.fields.front().names, steps);
-        if (renamed != steps) paths.push_back(path_of_steps(renamed));
-    }
-    return paths;
-}
-
-std::vector<sql::MemberRead> member_reads_of(const Definitions& present, const ViewDefinition& flow) {
-    const sql::FindStream find = [&present](std::string_view name) { return present.source(name); };
-    if (flow.kind == FlowKind::view) {
-        Result<sql::CreateView> view = sql::stored_view(flow.statement);
-        return view ? sql::member_reads(std::move(view).value(), find) : std::vector<sql::MemberRead>();
-    }
-    const Result<sql::CreateStream> create = stored_stream(flow.name, flow.statement);
-    if (!create || !create.value().query) return {};
-    return sql::member_reads(*create.value().query, find);
-}
-
-// Returns the read that gets the same member of `column` in the new version.
-sql::MemberRead renamed_read(const record::Column& column, const VersionChange& change, sql::MemberRead read) {
-    for (const record::ColumnPath& path : column.paths()) {
-        std::vector<record::PathStep> steps = path.steps;
-        steps.insert(steps.end(), read.steps.begin(), read.steps.end());
-        steps = schemas::renamed_path(*change.previous.front().names, *change.fields.front().names, std::move(steps));
-        steps.erase(steps.begin(), steps.begin() + std::ssize(path.steps));
-        if (steps == read.steps) continue;
-        read.steps = std::move(steps);
-        break;
-    }
-    return read;
-}
-
 }  // namespace
 
 Result<VersionFields> fields_of_version(const FindObject& find, std::int32_t id, schemas::Mapping mapping,
@@ -215,13 +170,15 @@ Result<VersionFields> fields_of_version(const FindObject& find, std::int32_t id,
     VersionFields fields;
     if (!schema) return fields;
     std::map<std::string, std::string> exact_types;
-    if (in_force >= Format::v4) exact_types = schemas::exact_types_of(source);
-    const auto names = in_force >= Format::v6 ? member_names_of(source) : nullptr;
+    const auto graph = std::make_shared<const schemas::TypeGraph>(schema.value()->graph());
+    for (const std::size_t branch : graph->branches_of(graph->root))
+        for (const schemas::TypeGraph::Member& member : graph->nodes[branch].members)
+            if (in_force >= Format::v4) exact_types.emplace(member.name, graph->nodes[member.type].exact_type);
     for (schemas::Field& field : schema.value()->fields()) {
         const std::string& exact = exact_types[field.name];
         std::string type = exact.empty() ? std::string(field.is_untyped ? "ANY" : record::type_name(field.type))
                                          : concat(exact, in_force >= Format::v5 ? " EXACT" : "");
-        fields.push_back({std::move(field), std::move(type), names});
+        fields.push_back({std::move(field), std::move(type), graph});
     }
     return fields;
 }
@@ -229,7 +186,7 @@ Result<VersionFields> fields_of_version(const FindObject& find, std::int32_t id,
 void add_field_columns(sql::CreateStream& topic, const VersionChange& change, std::string& clauses) {
     for (const TypedField& typed : change.fields) {
         if (topic.schema.columns.size() >= limits::columns_max) return;
-        const std::string name = name_for(topic.schema, typed, change.version);
+        const std::string name = name_for(topic.schema, typed, change);
         if (name.empty()) continue;
         std::string column = concat(sql::quoted_if_needed(name), " ", typed.type, " FROM ",
                                     sql::quote_string(path_of_field(typed.field.name)));
@@ -244,107 +201,40 @@ void add_field_columns(sql::CreateStream& topic, const VersionChange& change, st
     }
 }
 
-void add_misfits(const record::Schema& schema, const VersionChange& change, const ColumnMisfit& blank,
-                 std::vector<ColumnMisfit>& misfits) {
-    const auto add = [&](const record::Column& column, ColumnMisfit::Kind kind, const std::string& wanted) {
-        ColumnMisfit misfit = blank;
-        misfit.column = column.number;
-        misfit.version = change.version;
-        misfit.kind = kind;
-        misfit.wanted = wanted;
-        const auto earlier = std::ranges::find_if(misfits, [&](const ColumnMisfit& one) {
-            return one.column == column.number && one.kind == kind && one.state != ColumnMisfit::State::mended &&
-                   (kind == ColumnMisfit::Kind::type || one.wanted == wanted);
-        });
-        if (earlier == misfits.end()) {
-            if (!fits_now(column, misfit)) misfits.push_back(std::move(misfit));
-            return;
-        }
-        // The latest type counts, but values have been missed since the first one.
-        misfit.since_ms = earlier->since_ms;
-        misfit.events = earlier->events;
-        *earlier = std::move(misfit);
-    };
-    // A stream that gets several versions at once has not yet followed the earlier ones.
-    const auto has_or_wants = [&misfits](const record::Column& column, const std::string& name) {
-        return column.has_path(steps_of_field(name)) || std::ranges::any_of(misfits, [&](const ColumnMisfit& one) {
-                   return one.column == column.number && one.state != ColumnMisfit::State::mended &&
-                          one.wanted == path_of_field(name);
-               });
-    };
-    for (const record::Column& column : schema.columns)
-        for (const std::string& path : renamed_nested_paths(column, change, misfits))
-            add(column, ColumnMisfit::Kind::path, path);
-    for (const TypedField& now : change.previous.empty() ? VersionFields() : change.fields) {
-        const TypedField* const renamed = renamed_from(now, change);
-        const TypedField* const old = renamed != nullptr ? renamed : find_field(change.previous, now.field.name);
-        for (const record::Column& column : schema.columns) {
-            const bool follows_name = renamed != nullptr && has_or_wants(column, renamed->field.name);
-            if (column.path == steps_of_field(now.field.name) && column.paths().size() == sql::column_paths_max)
-                for (const record::ColumnPath& path : earlier_paths(schema, now, change))
-                    add(column, ColumnMisfit::Kind::path, path.text);
-            if (follows_name) add(column, ColumnMisfit::Kind::path, path_of_field(now.field.name));
-            if (schema.keeps_all() && (follows_name || column.has_path(steps_of_field(now.field.name))) &&
-                (old == nullptr || old->type != now.type))
-                add(column, ColumnMisfit::Kind::type, column_of_field_type(now.type).declared_type());
-        }
+void add_misfit(const record::Column& column, ColumnMisfit::Kind kind, const std::string& wanted,
+                const ColumnMisfit& blank, std::vector<ColumnMisfit>& misfits) {
+    ColumnMisfit misfit = blank;
+    misfit.column = column.number;
+    misfit.kind = kind;
+    misfit.wanted = kind == ColumnMisfit::Kind::type ? column_of_field_type(wanted).declared_type() : wanted;
+    const auto earlier = std::ranges::find_if(misfits, [&](const ColumnMisfit& one) {
+        return one.column == column.number && one.kind == kind && one.state != ColumnMisfit::State::mended &&
+               (kind == ColumnMisfit::Kind::type || one.wanted == wanted);
+    });
+    if (earlier == misfits.end()) {
+        if (!fits_now(column, misfit)) misfits.push_back(std::move(misfit));
+        return;
     }
+    // The latest type counts, but values have been missed since the first one.
+    misfit.since_ms = earlier->since_ms;
+    misfit.events = earlier->events;
+    *earlier = std::move(misfit);
 }
 
-void add_member_misfits(const Definitions& present, const record::Stream& stream, const VersionChange& change,
-                        std::int64_t since_ms, std::vector<ColumnMisfit>& misfits) {
-    if (change.previous.empty() || change.fields.empty()) return;
-    for (const auto& named : present.views) {
-        const ViewDefinition& flow = *named.value;
-        const auto is_known = [&flow](const ColumnMisfit& one) {
-            return one.kind == ColumnMisfit::Kind::member && std::ranges::count(one.flows, flow.id) > 0;
-        };
-        if (std::ranges::count(flow.sources, stream.id) == 0 || std::ranges::any_of(misfits, is_known)) continue;
-        const std::vector<sql::MemberRead> reads = member_reads_of(present, flow);
-        for (const sql::MemberRead& read : reads) {
-            const int index = read.table == stream.name ? stream.schema.column(read.column) : -1;
-            if (index < 0) continue;
-            const record::Column& column = stream.schema.columns[static_cast<std::size_t>(index)];
-            if (column.source != record::ColumnSource::value) continue;
-            const sql::MemberRead renamed = renamed_read(column, change, read);
-            if (std::ranges::count(reads, renamed) > 0) continue;
-            misfits.push_back({.column = column.number,
-                               .version = change.version,
-                               .kind = ColumnMisfit::Kind::member,
-                               .state = ColumnMisfit::State::mended,
-                               .since_ms = since_ms,
-                               .wanted = path_of_steps(renamed.steps),
-                               .obstacle = path_of_steps(read.steps),
-                               .flows = {flow.id}});
-            break;
-        }
+std::vector<std::vector<record::PathStep>> present_and_wanted_paths(const record::Column& column,
+                                                                    const std::vector<ColumnMisfit>& misfits) {
+    std::vector<std::vector<record::PathStep>> known;
+    for (const record::ColumnPath& path : column.paths())
+        known.push_back(path.steps);
+    for (const ColumnMisfit& misfit : misfits) {
+        if (misfit.column != column.number || misfit.kind != ColumnMisfit::Kind::path) continue;
+        if (auto steps = record::parse_path(misfit.wanted)) known.push_back(std::move(steps).value());
     }
+    return known;
 }
 
-Status note_earlier_misfits(const Definitions& present, const std::shared_ptr<const ObjectMap>& objects,
-                            const std::function<Status(const log::ObjectPut&)>& put) {
-    const FindObject find = find_in(objects);
-    for (const auto& named : present.streams) {
-        const record::Stream& stream = *named.value;
-        const ObjectName name = StreamBinding::name_of(stream.id);
-        const auto object = TRY(find(name));
-        StreamBinding binding = StreamBinding::of(object.get());
-        if (binding.versions.size() < 2) continue;
-        const ColumnMisfit blank{.state = ColumnMisfit::State::blocked,
-                                 .since_ms = object->updated_at_ms,
-                                 .obstacle = "the schema was registered before the upgrade"};
-        VersionChange change;
-        for (const SubjectVersion& version :
-             Subject::of(TRY(find({subject_kind_name, binding.subject})).get()).versions) {
-            const auto bound = std::ranges::find(binding.versions, version.id, &StreamBinding::Version::id);
-            if (bound == binding.versions.end()) continue;
-            change = {version.version, TRY(fields_of_version(find, version.id, bound->mapping, Format::v6)),
-                      std::move(change.fields)};
-            add_misfits(stream.schema, change, blank, binding.misfits);
-        }
-        if (!binding.misfits.empty()) TRY(put({name.first, name.second, binding.body()}));
-    }
-    return {};
+bool holds_type(const record::Column& column, const std::string& type) {
+    return type.empty() || holds_values_of(column, column_of_field_type(type));
 }
 
 std::vector<ObjectId> readers_of_column(const Definitions& present, const record::Stream& stream,

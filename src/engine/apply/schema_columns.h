@@ -8,12 +8,11 @@
 #include "base/result.h"
 #include "log/entry.h"
 #include "record/schema.h"
-#include "schemas/member_names.h"
 #include "schemas/schema.h"
+#include "schemas/type_graph.h"
 #include "sql/stream_statements.h"
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -22,8 +21,8 @@ namespace weir::apply {
 
 struct TypedField {
     schemas::Field field;
-    std::string type;                                   // of its column, as a stored definition has it
-    std::shared_ptr<const schemas::MemberNames> names;  // of its whole version; null before format 6
+    std::string type;                                 // of its column, as a stored definition has it
+    std::shared_ptr<const schemas::TypeGraph> graph;  // of its whole version
 };
 using VersionFields = std::vector<TypedField>;
 
@@ -34,25 +33,34 @@ Result<VersionFields> fields_of_version(const FindObject& find, std::int32_t id,
 struct VersionChange {
     std::int32_t version = 0;
     VersionFields fields;
-    VersionFields previous = {};  // empty: it is the first version, or the data format is older than 6
+    VersionFields previous = {};      // empty: it is the first version, or the data format is older than 6
+    bool adds_hidden_fields = false;  // from format 7 on
 };
 
 // Gives `topic` a column for each new field, and appends the clauses that did it to `clauses`.
 void add_field_columns(sql::CreateStream& topic, const VersionChange& change, std::string& clauses);
 
-// Adds the columns that cannot read their fields in the new version. Each starts as a copy of `blank`. Only a stream
-// with ON ERROR KEEP gets misfits of types, because any other rejects a value that does not fit.
-void add_misfits(const record::Schema& schema, const VersionChange& change, const ColumnMisfit& blank,
-                 std::vector<ColumnMisfit>& misfits);
+// Returns the column for the field that `built_in` hides, such as `key_field` for `key`. Null: it hides none.
+const record::Column* hidden_field_column(const record::Schema& schema, const record::Column& built_in);
+// Whether the field's name belongs to a column that reads another part of the record.
+bool is_hidden_field(const record::Schema& schema, const std::string& name);
 
-// Adds a misfit for each flow that reads a member of a JSON column only by a name that the new version has changed.
-// The column itself fits, so such a misfit is `mended`. Its `obstacle` is the member's old path, and `wanted` the new.
-void add_member_misfits(const Definitions& present, const record::Stream& stream, const VersionChange& change,
-                        std::int64_t since_ms, std::vector<ColumnMisfit>& misfits);
+std::vector<record::PathStep> steps_of_field(const std::string& name);
+std::string path_of_field(const std::string& name);
+const TypedField* find_field(const VersionFields& fields, const std::string& name);  // null: there is none
+// Returns the field of the previous version that this one continues under another name, or null.
+const TypedField* renamed_from(const TypedField& now, const VersionChange& change);
+std::vector<record::ColumnPath> earlier_paths(const record::Schema& schema, const TypedField& now,
+                                              const VersionChange& change);
 
-// Before format 6 no column followed its schema. This finds the misfits of that time, and gives `put` the bindings.
-Status note_earlier_misfits(const Definitions& present, const std::shared_ptr<const ObjectMap>& objects,
-                            const std::function<Status(const log::ObjectPut&)>& put);
+// Notes that the column needs this path or type, unless it has it. The misfit starts as a copy of `blank`.
+void add_misfit(const record::Column& column, ColumnMisfit::Kind kind, const std::string& wanted,
+                const ColumnMisfit& blank, std::vector<ColumnMisfit>& misfits);
+// A stream that gets several versions at once has not yet followed the earlier ones.
+std::vector<std::vector<record::PathStep>> present_and_wanted_paths(const record::Column& column,
+                                                                    const std::vector<ColumnMisfit>& misfits);
+// Whether the column reads each value of a field of this SQL type as what it is. An empty type has no values.
+bool holds_type(const record::Column& column, const std::string& type);
 
 // Returns the flows that read the column of this stream themselves.
 std::vector<ObjectId> readers_of_column(const Definitions& present, const record::Stream& stream,

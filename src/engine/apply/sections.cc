@@ -6,12 +6,12 @@
 #include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
 #include "apply/detail/undo.h"
+#include "apply/early_misfits.h"
 #include "apply/flows/flows.h"
 #include "apply/protection.h"
 #include "apply/purge.h"
 #include "apply/registry.h"
 #include "apply/resent.h"
-#include "apply/schema_columns.h"
 #include "apply/tables.h"
 #include "base/limits.h"
 
@@ -52,6 +52,7 @@ class Applier::Sections {
         Stream* stream = find_stream(batch.stream);
         if (stream == nullptr) return {};  // an earlier entry dropped it, and its events go with it
         TRY(self_.apply_batch(batch, part_, append_ms_));
+        TRY(self_.count_undecoded(*stream, batch, append_ms_));
         if (batch.stream.is_null()) mark_resent(batch);
         auto at = std::ranges::find_if(journal_, [stream](const auto& item) {
             return item.first == stream->def->id && item.second.kind == log::JournalKind::data;
@@ -131,6 +132,7 @@ class Applier::Sections {
 
     Status operator()(const log::Retain& retain) {
         TRY(self_.apply_retain(retain));
+        TRY(self_.expire_undecoded(retain.stream, append_ms_));
         return answer({});
     }
 
@@ -156,7 +158,10 @@ class Applier::Sections {
 
     Status operator()(const log::NewProducer&) { return answer({}); }
 
-    Status operator()(const log::Trim& trim) { return answer(self_.trim(trim, append_ms_)); }
+    Status operator()(const log::Trim& trim) {
+        TRY(answer(self_.trim(trim, append_ms_)));
+        return self_.expire_undecoded(trim.stream, append_ms_);
+    }
 
     Status operator()(const log::Remove& remove) {
         Status removed = self_.rewrites_->remove(remove, append_ms_);
@@ -219,6 +224,7 @@ class Applier::Sections {
             TRY(self_.purge_->add(put, append_ms_));
             return answer({});
         }
+        if (put.kind == stream_schemas_kind_name) return answer(self_.run_schema_command(put, append_ms_));
         if (put.kind == schema_kind_name || put.kind == subject_kind_name)
             return answer_or_stop(self_.put_in_registry(put, append_ms_));
         return answer_or_stop(self_.put_object(put, append_ms_));
@@ -300,7 +306,12 @@ class Applier::Sections {
             }));
         if (self_.present_.format < Format::v6 && raise.to >= Format::v6) TRY(self_.flows_->migrate_tables());
         if (self_.present_.format < Format::v7 && raise.to >= Format::v7) TRY(self_.flows_->catch_up_row_builds());
+        const bool resolves_schemas = self_.present_.format < Format::v7 && raise.to >= Format::v7;
         self_.present_.format = raise.to;
+        for (const auto& [id, stream] : self_.streams_) {
+            Status bound = resolves_schemas ? self_.bind_schemas(*stream, append_ms_, {}, true) : Status();
+            if (!bound && (bound.error().code == Errc::io || bound.error().code == Errc::disk_full)) return bound;
+        }
         return change_objects(self_.objects_.raise_format(raise.to));
     }
 

@@ -3,8 +3,10 @@
 // applies from the stream's end offsets at that entry, and raises the version of the stream's definition as ALTER does.
 #include "apply/applier.h"
 #include "apply/detail/state.h"
+#include "apply/early_misfits.h"
 #include "apply/flows/flows.h"
 #include "apply/registry.h"
+#include "apply/schema_changes.h"
 #include "apply/schema_columns.h"
 #include "apply/tables.h"
 #include "base/utf8.h"
@@ -12,7 +14,7 @@
 #include "sql/tokens.h"
 
 #include <algorithm>
-#include <map>
+#include <iterator>
 #include <set>
 #include <utility>
 #include <variant>
@@ -31,20 +33,140 @@ Status check_ids(const log::ObjectPut& put, const std::shared_ptr<const ObjectMa
     return {};
 }
 
-// Returns the ids in the subjects of the stream's record types. They decode its records, but add no columns, because
-// the types have different fields.
-std::set<std::int32_t> record_schema_ids(const ObjectMap& objects, const record::Stream& stream, Format in_force) {
-    std::set<std::int32_t> ids;
-    if (in_force < Format::v6 || !stream.schema.subject.empty()) return ids;
+// Returns the subjects of the stream's record types. They decode its records, but add no columns, because the types
+// have different fields.
+std::vector<std::string> record_subjects(const ObjectMap& objects, const record::Stream& stream, Format in_force) {
+    std::vector<std::string> subjects;
+    if (in_force < Format::v6 || !stream.schema.subject.empty()) return subjects;
     const std::string prefix = stream.name + '-';
     for (auto at = objects.lower_bound({subject_kind_name, prefix});
-         at != objects.end() && at->first.first == subject_kind_name && at->first.second.starts_with(prefix); ++at) {
-        if (topic_of_record_subject(at->first.second) != stream.name) continue;
-        for (const SubjectVersion& version : Subject::of(at->second.get()).versions)
-            ids.insert(version.id);
-    }
-    return ids;
+         at != objects.end() && at->first.first == subject_kind_name && at->first.second.starts_with(prefix); ++at)
+        if (topic_of_record_subject(at->first.second) == stream.name) subjects.push_back(at->first.second);
+    return subjects;
 }
+
+// Brings a stream's binding and its columns up to date with the registry.
+struct Rebinding {
+    const Definitions& present;
+    const record::Stream& stream;
+    FindObject find;
+    StreamBinding binding;
+    sql::CreateStream next;
+    ColumnMisfit blank;
+    std::vector<std::int64_t> ends = {};
+    bool is_upgrade = false;  // to format 7: the versions that it has are resolved, and decode as they did
+    std::string clauses = {};
+    std::set<std::int32_t> listed = {};
+
+    schemas::Mapping mapping_of(std::int32_t id) const {
+        if (const StreamBinding::Version* known = binding.find(id)) return known->mapping;
+        return present.format >= Format::v4 ? schemas::Mapping::json_form : schemas::Mapping::first;
+    }
+
+    // Returns whether the stream lacked it.
+    bool add_version(std::int32_t id) {
+        if (!listed.insert(id).second || binding.find(id) != nullptr) return false;
+        binding.versions.push_back({id, ends, false, mapping_of(id)});
+        return true;
+    }
+
+    Result<schemas::TypeGraph> graph_of(const StreamBinding::Version& version) const {
+        schemas::Source source = TRY(TRY(StoredSchema::load(find, version.id)).source(find));
+        source.mapping = version.mapping;
+        source.filled = version.filled;
+        const auto schema = schemas::Schema::compile(source);
+        return schema ? schema.value()->graph() : schemas::TypeGraph();
+    }
+
+    Status resolve(const std::string& subject, const SubjectVersion& version, std::int32_t previous_id) {
+        const StreamBinding::Version* const previous = binding.find(previous_id);
+        if (previous == nullptr || present.format < Format::v7) return {};
+        StreamBinding::Version& bound = *std::ranges::find(binding.versions, version.id, &StreamBinding::Version::id);
+        const schemas::TypeGraph before = TRY(graph_of(*previous)), after = TRY(graph_of(bound));
+        schemas::Resolution resolution = schemas::resolve(before, after, !is_upgrade);
+        const std::int64_t since_ms = is_upgrade ? version.created_at_ms : blank.since_ms;
+        std::vector<SchemaChange> changes;
+        changes.reserve(resolution.changes.size());
+        for (schemas::PathChange& change : resolution.changes)
+            changes.push_back({std::move(change), subject, version.version, since_ms});
+        if (!is_upgrade) {
+            bound.filled = std::move(resolution.filled);
+            bound.null_columns = null_columns_of(next.schema, changes, previous->null_columns);
+            blank.version = version.version;
+            // In another record type, the new name may be that of an unrelated field.
+            if (subject == binding.subject) add_followed_changes(next.schema, changes, blank, binding.misfits);
+        }
+        std::size_t bytes = 0;
+        for (SchemaChange& change : changes)
+            if (!change.what.empty()) binding.changes.push_back(std::move(change));
+        for (const SchemaChange& change : binding.changes)
+            bytes += schemas::pattern_text(change.old_path).size() + schemas::pattern_text(change.new_path).size();
+        if (binding.changes.size() > schemas::path_changes_max || bytes > schemas::text_bytes_max)
+            binding.changes = {{schemas::change_of_everything(), subject, version.version, since_ms}};
+        return {};
+    }
+
+    Status add_columns(const SubjectVersion& version, const SubjectVersion* previous) {
+        const bool follows = present.format >= Format::v6 && previous != nullptr;
+        if (version.is_deleted || (!stream.schema.keeps_all() && !follows)) return {};
+        const auto fields_of = [this](std::int32_t id) {
+            return fields_of_version(find, id, mapping_of(id), present.format);
+        };
+        VersionChange change{version.version, TRY(fields_of(version.id)),
+                             follows ? TRY(fields_of(previous->id)) : VersionFields(), present.format >= Format::v7};
+        if (is_upgrade)
+            std::erase_if(change.fields,
+                          [this](const auto& one) { return !is_hidden_field(next.schema, one.field.name); });
+        if (stream.schema.keeps_all()) add_field_columns(next, change, clauses);
+        if (present.format >= Format::v7) return {};
+        add_misfits(next.schema, change, blank, binding.misfits);
+        add_member_misfits(present, stream, change, blank.since_ms, binding.misfits);
+        return {};
+    }
+
+    Status add_own_subject() {
+        const Subject subject = Subject::of(TRY(find({subject_kind_name, binding.subject})).get());
+        std::set<std::int32_t> known;
+        for (const StreamBinding::Version& version : binding.versions)
+            known.insert(version.id);
+        // The first version of a subject that was deleted or exchanged continues the last one that the stream got.
+        const std::int32_t last = is_upgrade || known.empty() ? 0 : binding.versions.back().id;
+        const SubjectVersion* previous = nullptr;
+        for (const SubjectVersion& version : subject.versions) {
+            const bool is_added = add_version(version.id);
+            // A schema that is registered again has its old id, and got no columns if it was deleted at the time.
+            const bool is_back = &version == subject.latest() && version.id != binding.latest;
+            if (!known.contains(version.id) || is_back || is_upgrade) TRY(add_columns(version, previous));
+            if (is_added || is_upgrade)
+                TRY(resolve(binding.subject, version, previous != nullptr ? previous->id : last));
+            previous = &version;
+        }
+        binding.latest = subject.latest() != nullptr ? subject.latest()->id : 0;
+        return {};
+    }
+
+    Status add_other_subjects(const std::vector<std::string>& names) {
+        const auto known = std::ssize(binding.versions);
+        for (const std::string& name : names) {
+            std::int32_t previous = 0;
+            const Subject subject = Subject::of(TRY(find({subject_kind_name, name})).get());
+            for (const SubjectVersion& version : subject.versions) {
+                if (add_version(version.id) || is_upgrade) TRY(resolve(name, version, previous));
+                previous = version.id;
+            }
+        }
+        std::ranges::sort(binding.versions.begin() + known, binding.versions.end(), {}, &StreamBinding::Version::id);
+        return {};
+    }
+
+    void retire_unlisted() {
+        for (StreamBinding::Version& version : binding.versions)
+            version.is_retired = !listed.contains(version.id);
+        // No stored event can need a version that came and went while the stream got none.
+        if (present.format >= Format::v4)
+            std::erase_if(binding.versions, [this](const auto& one) { return one.is_retired && one.from == ends; });
+    }
+};
 
 }  // namespace
 
@@ -75,66 +197,45 @@ Status Applier::put_in_registry(const log::ObjectPut& put, std::int64_t append_m
     return {};
 }
 
-Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms) {
+Status Applier::bind_schemas(Stream& stream, std::int64_t append_ms, std::vector<std::string> other_subjects,
+                             bool is_upgrade) {
     const record::StreamPtr def = stream.def;
     if (def->id.is_null() || def->is_derived || def->is_table() || is_restoring(def->name)) return {};
-    const FindObject find = find_in(objects_.snapshot());
-    const ObjectName name = StreamBinding::name_of(def->id);
-    const auto before = TRY(find(name));
-    StreamBinding binding = StreamBinding::of(before.get());
-    binding.subject = subject_of(def->name, def->schema);
-    const Subject subject = Subject::of(TRY(find({subject_kind_name, binding.subject})).get());
-    const std::set<std::int32_t> of_records = record_schema_ids(*objects_.snapshot(), *def, format());
-    if (before == nullptr && subject.versions.empty() && of_records.empty() && def->schema.subject.empty()) return {};
-    const auto parsed = sql::parse_as<sql::CreateStream>(def->statement);
+    const StreamBinding before = StreamBinding::of(objects_.all(), def->id);
+    std::ranges::move(record_subjects(objects_.all(), *def, format()), std::back_inserter(other_subjects));
+    const std::string subject = subject_of(def->name, def->schema);
+    const bool is_unbound = before.subject.empty() && def->schema.subject.empty();
+    if (is_unbound && other_subjects.empty() && !objects_.all().contains({subject_kind_name, subject})) return {};
+    auto parsed = sql::parse_as<sql::CreateStream>(def->statement);
     if (!parsed) return {};
 
-    sql::CreateStream next = parsed.value();
-    std::string clauses;
-    std::vector<std::int64_t> ends;
-    ends.reserve(stream.partitions.size());
+    Rebinding change{present_,
+                     *def,
+                     find_in(objects_.snapshot()),
+                     before,
+                     std::move(parsed).value(),
+                     {.since_ms = append_ms, .events = stream.events_ever()}};
+    StreamBinding& binding = change.binding;
+    binding.subject = subject;
+    change.is_upgrade = is_upgrade;
     for (const auto& partition : stream.partitions)
-        ends.push_back(partition->end_offset());
-    while (!ends.empty() && ends.back() == 0)
-        ends.pop_back();
-    const auto newest = present_.format >= Format::v4 ? schemas::Mapping::json_form : schemas::Mapping::first;
-    std::map<std::int32_t, schemas::Mapping> known;
-    std::set<std::int32_t> listed;
-    for (const StreamBinding::Version& version : binding.versions)
-        known[version.id] = version.mapping;
-    for (const SubjectVersion& version : subject.versions) {
-        const bool is_new = !known.contains(version.id);
-        if (listed.insert(version.id).second && is_new) binding.versions.push_back({version.id, ends, false, newest});
-        // A schema that is registered again has its old id, and got no columns if it was deleted at the time.
-        const bool is_back = &version == subject.latest() && version.id != binding.latest;
-        const SubjectVersion* const previous = &version == subject.versions.data() ? nullptr : &version - 1;
-        const bool follows = format() >= Format::v6 && previous != nullptr;
-        if (version.is_deleted || (!def->schema.keeps_all() && !follows) || (!is_new && !is_back)) continue;
-        const auto fields_of = [&](std::int32_t id) {
-            return fields_of_version(find, id, known.contains(id) ? known.at(id) : newest, format());
-        };
-        const VersionChange change{version.version, TRY(fields_of(version.id)),
-                                   follows ? TRY(fields_of(previous->id)) : VersionFields()};
-        if (def->schema.keeps_all()) add_field_columns(next, change, clauses);
-        add_misfits(next.schema, change, {.since_ms = append_ms, .events = stream.events_ever()}, binding.misfits);
-        add_member_misfits(present_, *def, change, append_ms, binding.misfits);
-    }
-    for (const std::int32_t id : of_records)
-        if (listed.insert(id).second && !known.contains(id)) binding.versions.push_back({id, ends, false, newest});
-    for (StreamBinding::Version& version : binding.versions)
-        version.is_retired = !listed.contains(version.id);
-    // No stored event can need a version that came and went while the stream got none.
-    if (format() >= Format::v4)
-        std::erase_if(binding.versions, [&ends](const auto& one) { return one.is_retired && one.from == ends; });
-    binding.latest = subject.latest() != nullptr ? subject.latest()->id : 0;
-    if (before != nullptr && StreamBinding::of(before.get()).body() == binding.body())
-        return flows_->follow_schema(stream, append_ms);
-    TRY(change_objects(objects_.put({name.first, name.second, binding.body()}, append_ms)));
+        change.ends.push_back(partition->end_offset());
+    while (!change.ends.empty() && change.ends.back() == 0)
+        change.ends.pop_back();
+    if (is_upgrade)
+        std::erase_if(binding.misfits, [](const auto& one) { return one.kind == ColumnMisfit::Kind::member; });
+    TRY(change.add_own_subject());
+    TRY(change.add_other_subjects(other_subjects));
+    if (is_unbound && change.listed.empty()) return {};
+    change.retire_unlisted();
+    const std::string& clauses = change.clauses;
+    if (before.body() == binding.body() && clauses.empty()) return flows_->follow_schema(stream, append_ms);
+    TRY(change_objects(objects_.put(binding.put(def->id), append_ms)));
 
     log::DefineStream define{def->id, def->version + 1, def->name, def->statement};
     if (!clauses.empty()) {
         log::DefineStream wider = define;
-        wider.statement = sql::definition(std::move(next));
+        wider.statement = sql::definition(std::move(change.next));
         wider.author.text = cut_utf8(concat("ALTER STREAM ", sql::quoted_if_needed(def->name), clauses,
                                             " -- fields of subject ", binding.subject),
                                      log::Author::text_bytes_max);

@@ -290,7 +290,7 @@ Status Applier::Undo::show_stream(const std::string& name, const UndoRecord& rec
 
     // The stream has its name by now, so a failure cannot be the step's answer.
     const auto announce = [&]() -> Status {
-        if (def->schema.registered)
+        if (def->schema.registered || has_findings(*binding))
             TRY(self_.change_objects(self_.objects_.put(
                 {binding_name.first, binding_name.second, StreamBinding::of(binding.get()).body()}, append_ms_)));
         stream.def = def;

@@ -33,6 +33,13 @@ class AlterParser {
         if (alter_.protects) return std::move(alter_);
         alter_.compacts = cursor_.accept({"COMPACT"});
         if (alter_.compacts) return std::move(alter_);
+        if (const bool accepts = cursor_.accept({"ACCEPT"}); accepts || cursor_.accept({"DECODE"})) {
+            if (accepts ? !cursor_.accept({"SCHEMA", "CHANGES"}) : !cursor_.accept({"AGAIN"}))
+                return cursor_.unexpected({accepts ? "SCHEMA CHANGES" : "AGAIN"});
+            using Step = AlterStream::SchemaStep;
+            alter_.schema_step = Step{accepts ? Step::Kind::accept : Step::Kind::decode};
+            return std::move(alter_);
+        }
         alter_.is_swap = cursor_.accept({"SWAP", "WITH"});
         if (alter_.is_swap || cursor_.accept({"RENAME", "TO"})) {
             alter_.new_name = TRY(parse_new_name(cursor_, alter_.is_swap ? "SWAP WITH" : "RENAME TO")).first;
@@ -460,6 +467,7 @@ Status settle_stream(AlterStream& statement, Format in_force) {
     if (statement.follows_migrations) TRY(require_format(in_force, Format::v6, "FOLLOW MIGRATIONS"));
     if (statement.protects) TRY(require_format(in_force, Format::v7, "PROTECTED"));
     if (statement.trusts_clocks) TRY(require_format(in_force, Format::v7, "SET CLOCKS"));
+    if (statement.schema_step) TRY(require_format(in_force, Format::v7, "DECODE AGAIN or ACCEPT SCHEMA CHANGES"));
     if (statement.compacts) TRY(require_format(in_force, Format::v4, "COMPACT"));
     if (statement.masks) TRY(require_format(in_force, Format::v4, "MASK"));
     if (statement.dedup_key) TRY(require_format(in_force, Format::v5, "SET DEDUP KEY"));

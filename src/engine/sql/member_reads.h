@@ -19,4 +19,9 @@ struct MemberRead {
 std::vector<MemberRead> member_reads(FlowQuery query, const FindStream& find);
 std::vector<MemberRead> member_reads(CreateView view, const FindStream& find);
 
+// These return each read of a column once, with the longest constant path. No steps: it takes the whole value.
+std::vector<MemberRead> path_reads(FlowQuery query, const FindStream& find);
+std::vector<MemberRead> path_reads(CreateView view, const FindStream& find);
+std::vector<MemberRead> path_reads(std::string_view query, const FindShape& find);
+
 }  // namespace weir::sql

@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <utility>
 
 namespace weir::sql {
@@ -222,7 +223,9 @@ bool takes_a_member(const syntax::Expr& value) {
            (value.is(syntax::Op::member) || value.is(syntax::Op::member_value) || value.is_call("json_extract"));
 }
 
-void add_member_reads(const syntax::Tree& tree, const Reads& reads, std::vector<MemberRead>& members) {
+// Calls `take` with the read of a column and a constant path in it, also for each shorter path that is written.
+template <class Take>
+void for_each_member(const syntax::Tree& tree, const Reads& reads, const Take& take) {
     for (const syntax::Expr& outer : tree.exprs) {
         std::vector<record::PathStep> steps;
         const syntax::Expr* value = &outer;
@@ -233,40 +236,85 @@ void add_member_reads(const syntax::Tree& tree, const Reads& reads, std::vector<
         }
         if (steps.empty() || value->kind != syntax::Kind::column) continue;
         for (const ColumnRead& read : reads.columns)
-            if (read.by == By::name && read.name.to == tree.end(value->span))
-                members.push_back({read.table, read.column, steps});
+            if (read.by == By::name && read.name.to == tree.end(value->span)) take(read, steps);
     }
 }
 
-void add_member_reads(std::string_view text, std::span<const NamedShape> sources, std::vector<MemberRead>& members) {
+void add_member_reads(const syntax::Tree& tree, const Reads& reads, std::vector<MemberRead>& members) {
+    for_each_member(tree, reads, [&members](const ColumnRead& read, const std::vector<record::PathStep>& steps) {
+        members.push_back({read.table, read.column, steps});
+    });
+}
+
+void add_path_reads(const syntax::Tree& tree, const Reads& reads, std::vector<MemberRead>& members) {
+    std::map<const ColumnRead*, std::vector<record::PathStep>> longest;
+    for_each_member(tree, reads, [&longest](const ColumnRead& read, const std::vector<record::PathStep>& steps) {
+        if (steps.size() > longest[&read].size()) longest[&read] = steps;
+    });
+    for (const ColumnRead& read : reads.columns) {
+        MemberRead& found = members.emplace_back(MemberRead{read.table, read.column, longest[&read]});
+        if (!found.steps.empty() || read.member.empty()) continue;
+        if (auto dotted = record::parse_path("$." + read.member)) found.steps = std::move(dotted).value();
+    }
+}
+
+using AddMembers = void(const syntax::Tree&, const Reads&, std::vector<MemberRead>&);
+
+void add_members_of(std::string_view text, std::span<const NamedShape> sources, AddMembers& add,
+                    std::vector<MemberRead>& members) {
     const auto parsed = stored_expression(text);
     if (!parsed) return;
     const syntax::Tree& tree = parsed.value().tree;
-    add_member_reads(tree, binder::expression_reads(tree, *parsed.value().root, sources), members);
+    add(tree, binder::expression_reads(tree, *parsed.value().root, sources), members);
+}
+
+std::vector<MemberRead> members_of_flow(FlowQuery& query, const FindStream& find, AddMembers& add) {
+    std::vector<MemberRead> members;
+    for (FlowQuery* select : query.selects()) {
+        const std::vector<NamedShape> sources = flow_sources(select->stream, select->alias, select->joins, find);
+        for (const std::string* text : texts_of(*select))
+            add_members_of(*text, sources, add, members);
+    }
+    return members;
+}
+
+std::vector<MemberRead> members_of_flow(CreateView& view, const FindStream& find, AddMembers& add) {
+    std::vector<MemberRead> members;
+    if (!view.is_row_view) {
+        const std::vector<NamedShape> sources = flow_sources(view.stream, view.alias, view.joins, find);
+        for (const std::string* text : texts_of(view))
+            add_members_of(*text, sources, add, members);
+    } else if (const auto parsed = read_query(view.query.sql, syntax::Grammar::weir)) {
+        const syntax::Tree& tree = parsed.value().tree;
+        const std::vector<TableShape> shapes = planned_shapes(view, find);
+        add(tree, binder::query_reads(tree, *parsed.value().root, finder_of(shapes), true), members);
+    }
+    return members;
 }
 
 }  // namespace
 
 std::vector<MemberRead> member_reads(FlowQuery query, const FindStream& find) {
-    std::vector<MemberRead> members;
-    for (FlowQuery* select : query.selects()) {
-        const std::vector<NamedShape> sources = flow_sources(select->stream, select->alias, select->joins, find);
-        for (const std::string* text : texts_of(*select))
-            add_member_reads(*text, sources, members);
-    }
-    return members;
+    return members_of_flow(query, find, add_member_reads);
 }
 
 std::vector<MemberRead> member_reads(CreateView view, const FindStream& find) {
+    return members_of_flow(view, find, add_member_reads);
+}
+
+std::vector<MemberRead> path_reads(FlowQuery query, const FindStream& find) {
+    return members_of_flow(query, find, add_path_reads);
+}
+
+std::vector<MemberRead> path_reads(CreateView view, const FindStream& find) {
+    return members_of_flow(view, find, add_path_reads);
+}
+
+std::vector<MemberRead> path_reads(std::string_view query, const FindShape& find) {
     std::vector<MemberRead> members;
-    if (!view.is_row_view) {
-        const std::vector<NamedShape> sources = flow_sources(view.stream, view.alias, view.joins, find);
-        for (const std::string* text : texts_of(view))
-            add_member_reads(*text, sources, members);
-    } else if (const auto parsed = read_query(view.query.sql, syntax::Grammar::weir)) {
+    if (const auto parsed = read_query(query, syntax::Grammar::weir)) {
         const syntax::Tree& tree = parsed.value().tree;
-        const std::vector<TableShape> shapes = planned_shapes(view, find);
-        add_member_reads(tree, binder::query_reads(tree, *parsed.value().root, finder_of(shapes), true), members);
+        add_path_reads(tree, binder::query_reads(tree, *parsed.value().root, find, false), members);
     }
     return members;
 }

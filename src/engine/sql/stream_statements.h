@@ -121,6 +121,18 @@ struct AlterStream {
     };
     std::optional<Migration> migration = {};
     std::optional<bool> protects = {};  // SET PROTECTED, which stands alone
+    // ACCEPT SCHEMA CHANGES or DECODE AGAIN, which stand alone (apply/undecoded.h).
+    struct SchemaStep {
+        enum class Kind : std::uint8_t { accept, decode, count } kind = Kind::accept;  // `count` follows `decode`
+        struct Count {
+            std::int32_t id = 0;
+            std::int64_t records = 0;
+        };
+        std::vector<Count> counted = {};  // the undecoded records that a query has found
+        bool is_counted = false;          // the query has found all
+        bool uses_any_subject = false;    // the caller may read the whole registry
+    };
+    std::optional<SchemaStep> schema_step = {};
 };
 
 // The statement again, canonical: what the log's entry carries. parse(canonical(x)) == x in meaning.

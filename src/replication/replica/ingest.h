@@ -145,6 +145,7 @@ struct ClientBatch {
     // By DecodedEvents::index. Empty: the stream takes any record as it is, and the request has no events.
     std::vector<record::Record> records;
     record::RecordIterator reader;  // has the bytes that they point into, if the body is compressed
+    bool has_schema_ids = false;
 
     std::size_t memory_bytes() const {
         return records.capacity() * sizeof(record::Record) + (reader.inflated() ? reader.bytes().size() : 0);

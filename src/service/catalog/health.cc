@@ -112,14 +112,17 @@ HealthReport::Ptr HealthReport::of(std::shared_ptr<const apply::Definitions> pre
     std::vector<Fault>& faults = findings.faults;
     own_faults(*present, faults);
     add_flow_faults(*present, faults);
-    add_schema_faults(*present, faults);
-    add_refresh_faults(*present, faults);
+    const bool has_same_relations = last != nullptr && has_same_values(last->present_->views, present->views) &&
+                                    has_same_values(last->present_->streams, present->streams);
     auto report = std::make_shared<HealthReport>();
+    report->schemas_ = has_same_relations && last->schemas_->holds_for(*present)
+                           ? last->schemas_
+                           : std::make_shared<const SchemaFaults>(*present);
+    faults.insert(faults.end(), report->schemas_->of_relations().begin(), report->schemas_->of_relations().end());
+    add_refresh_faults(*present, faults);
     if (!faults.empty()) {
-        const bool is_same = last != nullptr && last->origins_.faults == faults &&
-                             last->origins_.links == findings.links &&
-                             has_same_values(last->present_->views, present->views) &&
-                             has_same_values(last->present_->streams, present->streams);
+        const bool is_same =
+            has_same_relations && last->origins_.faults == faults && last->origins_.links == findings.links;
         report->by_relation_ =
             is_same ? last->by_relation_ : std::make_shared<const ByRelation>(follow_lineage(*present, findings));
     }

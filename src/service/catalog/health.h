@@ -72,6 +72,8 @@ struct Findings {
     std::vector<Link> links = {};
 };
 
+class SchemaFaults;
+
 class HealthReport {
   public:
     using Ptr = std::shared_ptr<const HealthReport>;
@@ -82,6 +84,7 @@ class HealthReport {
                   const HealthReport* last = nullptr);
 
     const std::shared_ptr<const apply::Definitions>& definitions() const { return present_; }
+    const SchemaFaults& schemas() const { return *schemas_; }
     bool is_all_current() const { return by_relation_ == nullptr; }
     // The worst comes first. At most one of them has no column. The name may be in any letter case.
     std::span<const Fault> faults_of(std::string_view relation) const;
@@ -95,6 +98,7 @@ class HealthReport {
 
     std::shared_ptr<const apply::Definitions> present_;
     Findings origins_;
+    std::shared_ptr<const SchemaFaults> schemas_;
     std::shared_ptr<const ByRelation> by_relation_;  // null: there is no fault
 };
 

@@ -8,6 +8,7 @@
 #include "apply/replace_view.h"
 #include "apply/restate.h"
 #include "apply/schema_columns.h"
+#include "apply/undecoded.h"
 #include "apply/view_inputs.h"
 #include "base/ascii.h"
 #include "base/crc32c.h"
@@ -773,6 +774,8 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
     if (as_written.follows_migrations && !stream->is_table())
         return make_error(Errc::not_found, "there is no table named ", stream->name,
                           "; it is a stream, and FOLLOW MIGRATIONS is only for mirrors");
+    if (as_written.schema_step)
+        return change(apply::schema_command(*stream, *as_written.schema_step, author_of(as_written.sent, "")));
     if (as_written.compacts) return change(log::Compact{stream->id});
     if (!as_written.new_name.empty()) return rename(*stream, as_written);
     auto next = TRY(sql::altered(TRY(stream_of(*stream)), as_written));

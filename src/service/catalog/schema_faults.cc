@@ -1,16 +1,28 @@
 #include "catalog/schema_faults.h"
 
 #include "apply/registry.h"
+#include "apply/restate.h"
+#include "apply/schema_changes.h"
 #include "apply/schema_columns.h"
+#include "apply/undecoded.h"
+#include "base/ascii.h"
+#include "sql/column_paths.h"
+#include "sql/row_plan.h"
+#include "sql/statement.h"
 #include "sql/tokens.h"
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 namespace weir::catalog {
 namespace {
 
 using apply::ColumnMisfit;
+
+std::string accept_statement(const record::Stream& stream) {
+    return concat("ALTER STREAM ", sql::quoted_if_needed(stream.name), " ACCEPT SCHEMA CHANGES");
+}
 
 std::string schema_change_text(const ColumnMisfit& misfit, const std::string& subject, const std::string& column) {
     return concat("version ", misfit.version, " of subject ", subject, " has ",
@@ -52,33 +64,229 @@ void add_misfit_faults(const apply::Definitions& present, const record::Stream& 
     }
     for (const auto& [name, flow] : present.views) {
         if (std::ranges::count(misfit.flows, flow->id) == 0) continue;
-        if (misfit.kind == ColumnMisfit::Kind::member) {
-            faults.push_back(
-                {name, Health::incomplete, misfit.since_ms, renamed_member_text(misfit, subject, column, name)});
-            continue;
-        }
-        faults.push_back({name, Health::incomplete, misfit.since_ms,
-                          concat(change, " could not read at first, so ", name, " may have missed some. ",
-                                 flow->kind == apply::FlowKind::view
-                                     ? concat("Run ALTER MATERIALIZED VIEW ", sql::quoted_if_needed(name), " REBUILD")
-                                     : "Drop it, and create it again")});
+        std::string why =
+            concat(change, " could not read at first, so ", name, " may have missed some. ", rebuild_advice(*flow));
+        if (misfit.kind == ColumnMisfit::Kind::member) why = renamed_member_text(misfit, subject, column, name);
+        if (misfit.kind == ColumnMisfit::Kind::undecoded)
+            why = concat(name, " has read records of ", stream.name, " before they were decoded. ",
+                         rebuild_advice(*flow));
+        if (misfit.kind == ColumnMisfit::Kind::expired)
+            why = concat(name, " has read records of ", stream.name,
+                         " that expired before they were decoded. To keep its rows, run ", accept_statement(stream));
+        faults.push_back({name, Health::incomplete, misfit.since_ms, std::move(why)});
     }
+}
+
+// Returns a sentence that says how the reader can follow, or nothing.
+std::string advice_on_missed(const apply::MissedChange& missed, const record::Stream& stream) {
+    using Kind = schemas::PathChange::Kind;
+    const record::Column& column = *missed.read.column;
+    const std::string name = sql::quoted_if_needed(column.name);
+    const apply::PathSteps &within = missed.read.within, &other = missed.other_path;
+    const bool is_column = missed.read.by == apply::ValueRead::By::column;
+    if (missed.change->kind == Kind::added)
+        return concat("Records of earlier versions have NULL there, so use ",
+                      is_column ? "a DEFAULT. " : "coalesce(). ");
+    if (other.empty()) return {};
+    if (within.empty() && column.paths().size() == sql::column_paths_max)
+        return concat("A column has at most ", sql::column_paths_max,
+                      " paths, so read the other name from its own column. ");
+    if (within.empty())
+        return concat("Run ALTER STREAM ", sql::quoted_if_needed(stream.name), " ALTER COLUMN ", name, " ADD FROM ",
+                      sql::quote_string(apply::path_of_steps(other)), ", and rebuild its readers. ");
+    return concat("Read coalesce(", name, " ->> ",
+                  sql::quote_string(apply::path_of_steps({other.end() - std::ssize(within), other.end()})), ", ", name,
+                  " ->> ", sql::quote_string(apply::path_of_steps(within)), ") instead. ");
+}
+
+std::string missed_change_text(const apply::MissedChange& missed, const record::Stream& stream,
+                               const std::string& reader) {
+    const apply::SchemaChange& change = *missed.change;
+    return concat("version ", change.version, " of subject ", change.subject, " has ", change.what, ", which affects ",
+                  reader, ". ", advice_on_missed(missed, stream), "When its readers are right, run ",
+                  accept_statement(stream));
+}
+
+std::vector<apply::NamedObject> bindings_with_findings(const apply::ObjectMap& objects) {
+    std::vector<apply::NamedObject> found;
+    for (auto at = objects.lower_bound({apply::stream_schemas_kind_name, ""});
+         at != objects.end() && at->first.first == apply::stream_schemas_kind_name; ++at)
+        if (apply::has_findings(*at->second)) found.push_back(*at);
+    return found;
+}
+
+bool hides_a_field(const record::Schema& schema) {
+    return std::ranges::any_of(schema.columns, [&schema](const record::Column& column) {
+        return column.path.empty() && apply::hidden_field_column(schema, column) != nullptr;
+    });
 }
 
 }  // namespace
 
-void add_schema_faults(const apply::Definitions& present, std::vector<Fault>& faults) {
-    if (present.objects == nullptr) return;
-    const apply::CatalogKind& kind = *apply::find_catalog_kind(apply::stream_schemas_kind_name);
-    for (const auto& [name, object] : apply::objects_of(*present.objects, kind)) {
-        if (!apply::has_misfits(*object)) continue;
-        const apply::StreamBinding binding = apply::StreamBinding::of(object);
-        for (const auto& stream : present.streams) {
-            if (apply::StreamBinding::name_of(stream.value->id).second != name) continue;
-            for (const ColumnMisfit& misfit : binding.misfits)
-                add_misfit_faults(present, *stream.value, binding.subject, misfit, faults);
-        }
+SchemaFaults::SchemaFaults(const apply::Definitions& present) : bindings_(bindings_with_findings(*present.objects)) {
+    for (const auto& [name, stream] : present.streams) {
+        has_hidden_fields_ = has_hidden_fields_ || (stream->schema.registered && hides_a_field(stream->schema));
+        if (bindings_.empty()) continue;
+        const auto object = present.objects->find(apply::StreamBinding::name_of(stream->id));
+        if (object == present.objects->end() || !apply::has_findings(*object->second)) continue;
+        apply::StreamBinding binding = apply::StreamBinding::of(object->second.get());
+        for (const ColumnMisfit& misfit : binding.misfits)
+            add_misfit_faults(present, *stream, binding.subject, misfit, faults_);
+        if (!binding.changes.empty()) add_changes(stream, std::move(binding.changes));
+        if (binding.undecoded.empty()) continue;
+        awaits_schema_ = true;
+        const std::string why = undecoded_text(present, *stream, binding);
+        for (const record::Column& column : stream->schema.columns)
+            if (column.needs_value())
+                faults_.push_back(lost_column(name, column.name, binding.undecoded[0].since_ms, why));
     }
+    if (changed_.empty()) return;
+    for (const apply::ViewPtr& flow : present.flows_in_order())
+        if (!flow->is_refreshed) add_flow(present, *flow);  // each run of a refreshed view is a query
+}
+
+bool SchemaFaults::holds_for(const apply::Definitions& present) const {
+    return !awaits_schema_ && bindings_ == bindings_with_findings(*present.objects);
+}
+
+void SchemaFaults::add_changes(const record::StreamPtr& stream, std::vector<apply::SchemaChange> changes) {
+    for (const record::Column& column : stream->schema.columns) {
+        const auto is_its_misfit = [&](const Fault& one) {
+            return one.relation == stream->name && one.column == column.name;
+        };
+        const apply::MissedChange missed =
+            apply::missed_change(changes, {{.column = &column}}, stream->schema.keeps_all());
+        if (missed.change == nullptr || std::ranges::any_of(faults_, is_its_misfit)) continue;
+        faults_.push_back(
+            lost_column(stream->name, column.name, missed.change->since_ms,
+                        missed_change_text(missed, *stream, concat("column ", column.name, " of ", stream->name))));
+    }
+    changed_.emplace(
+        stream->name,
+        Changed{stream, stream, std::make_shared<const std::vector<apply::SchemaChange>>(std::move(changes))});
+    changed_ids_.insert(stream->id);
+}
+
+// A flow that copies whole events computes nothing with their JSON, so its own readers are checked instead.
+void SchemaFaults::add_flow(const apply::Definitions& present, const apply::ViewDefinition& flow) {
+    if (std::ranges::none_of(flow.sources, [this](ObjectId id) { return changed_ids_.contains(id); })) return;
+    const sql::FindStream find = [&present](std::string_view name) { return present.source(name); };
+    if (flow.kind == apply::FlowKind::view) {
+        if (auto view = sql::stored_view(flow.statement))
+            add_missed(sql::path_reads(std::move(view).value(), find), flow.name, faults_);
+        return;
+    }
+    const auto create = sql::parse_as<sql::CreateStream>(flow.statement);
+    const record::StreamPtr output = present.stream(flow.name);
+    if (!create || !create.value().query || output == nullptr) return;
+    const sql::FlowQuery& query = *create.value().query;
+    const bool keeps_bytes = query.is_whole_event() && flow.kind == apply::FlowKind::stream;
+    std::vector<sql::MemberRead> reads = sql::path_reads(query, find);
+    if (query.is_from_topic || query.is_whole_event()) {
+        std::map<ObjectId, Changed> copied;  // by the stream that has the changes
+        for (const sql::FlowQuery* select : query.selects())
+            for (auto [at, end] = changed_.equal_range(select->stream); at != end; ++at)
+                copied.emplace(at->second.stream->id, at->second);
+        for (const auto& [id, source] : copied)
+            changed_.emplace(flow.name, Changed{source.stream, keeps_bytes ? output : source.columns, source.changes});
+        changed_ids_.insert(flow.id);
+    } else if (const auto all = sql::flow_reads(query, find)) {
+        for (const sql::ColumnRead& read : all.value())
+            if (read.by == sql::ColumnRead::By::star) reads.push_back({read.table, read.column, {}});
+    }
+    if (!query.is_from_topic) add_missed(reads, flow.name, faults_);
+}
+
+void SchemaFaults::add_missed(const std::vector<sql::MemberRead>& reads, const std::string& flow,
+                              std::vector<Fault>& faults) const {
+    using By = apply::ValueRead::By;
+    for (const auto& [name, changed] : changed_) {
+        const record::Schema& schema = changed.columns->schema;
+        std::vector<apply::ValueRead> values;
+        for (const sql::MemberRead& read : reads) {
+            const int index = same_text(relation_of_table(read.table), name) ? schema.column(read.column) : -1;
+            const record::Column* column = index < 0 ? nullptr : &schema.columns[static_cast<std::size_t>(index)];
+            if (column != nullptr && column->type == record::ColumnType::json)
+                values.push_back({flow.empty() ? By::query : By::flow, column, read.steps});
+        }
+        const apply::MissedChange missed = apply::missed_change(*changed.changes, values, true);
+        if (missed.change == nullptr) continue;
+        faults.push_back({flow.empty() ? name : flow, Health::incomplete, missed.change->since_ms,
+                          missed_change_text(missed, *changed.stream, flow.empty() ? "this query" : flow)});
+    }
+}
+
+bool SchemaFaults::concerns(const apply::Definitions& present, std::string_view table) const {
+    const record::StreamPtr stream = present.source(relation_of_table(table));
+    return stream != nullptr && (changed_ids_.contains(stream->id) || hides_a_field(stream->schema));
+}
+
+std::vector<Fault> SchemaFaults::of_query(const apply::Definitions& present, std::string_view query) const {
+    sql::TableShape shape;
+    const sql::FindShape find = apply::query_shapes(present, shape);
+    std::vector<Fault> faults;
+    if (has_hidden_fields_)
+        if (const auto reads = sql::query_reads(query, find))
+            faults = hidden_field_notes(present, reads.value().columns);
+    if (!changed_.empty()) add_missed(sql::path_reads(query, find), "", faults);
+    return faults;
+}
+
+std::vector<Fault> hidden_field_notes(const apply::Definitions& present, std::span<const sql::ColumnRead> reads) {
+    std::vector<Fault> notes;
+    for (const sql::ColumnRead& read : reads) {
+        const record::StreamPtr stream = present.stream(read.table);
+        const int index =
+            stream != nullptr && read.by == sql::ColumnRead::By::name ? stream->schema.column(read.column) : -1;
+        if (index < 0 || present.format < Format::v7) continue;
+        const record::Column& built_in = stream->schema.columns[static_cast<std::size_t>(index)];
+        const record::Column* const field = apply::hidden_field_column(stream->schema, built_in);
+        const auto reads_field = [&](const sql::ColumnRead& other) {
+            return other.by == read.by && other.table == read.table && same_text(other.column, field->name);
+        };
+        if (field == nullptr || std::ranges::any_of(reads, reads_field)) continue;
+        using enum record::ColumnSource;
+        const char* const part = built_in.source == timestamp ? "timestamp"
+                                 : built_in.source == key     ? "key"
+                                 : built_in.source == header  ? "header"
+                                                              : "whole value";
+        Fault note{.relation = stream->name,
+                   .why = concat("column ", built_in.name, " of ", stream->name, " is the record's ", part,
+                                 ". For the schema's field of that name, read ", sql::quoted_if_needed(field->name)),
+                   .column = built_in.name};
+        if (std::ranges::count(notes, note) == 0) notes.push_back(std::move(note));
+    }
+    return notes;
+}
+
+std::string rebuild_advice(const apply::ViewDefinition& flow) {
+    if (flow.kind != apply::FlowKind::view) return "Drop it, and create it again";
+    return concat("Run ALTER MATERIALIZED VIEW ", sql::quoted_if_needed(flow.name), " REBUILD");
+}
+
+// It has no count, so that a tail is not told again at each record.
+std::string undecoded_text(const apply::Definitions& present, const record::Stream& stream,
+                           const apply::StreamBinding& binding) {
+    const auto curable = std::ranges::find(binding.undecoded, false, &apply::Undecoded::is_invalid);
+    const apply::Undecoded& records = curable == binding.undecoded.end() ? binding.undecoded.front() : *curable;
+    const std::string decode = concat("ALTER STREAM ", sql::quoted_if_needed(stream.name), " DECODE AGAIN");
+    const std::string head = concat("some records of ", stream.name,
+                                    " are not decoded, so their columns are NULL; sys.undecoded counts them. ");
+    const std::string subject = apply::subject_of(stream.name, stream.schema);
+    switch (apply::cause_of(records, binding, *present.objects)) {
+        case apply::UndecodedCause::unknown_id:
+            return concat(head, "The registry has no schema with id ", records.id, ". Import it into subject ", subject,
+                          ", then run ", decode);
+        case apply::UndecodedCause::late_schema:
+            return concat(head, "They arrived before the schema with id ", records.id, ". Run ", decode);
+        case apply::UndecodedCause::other_subject:
+            return concat(head, "Their schema id ", records.id, " is not a version of subject ", subject,
+                          ". If it is their schema, run ", decode);
+        case apply::UndecodedCause::invalid:
+            break;
+    }
+    return concat(head, "They do not fit the schema with id ", records.id, ". Correct their producer, then run ",
+                  accept_statement(stream));
 }
 
 }  // namespace weir::catalog

@@ -9,5 +9,6 @@ room(statement LEVEL 8 SOURCES detail/column_warnings.cc copy_in.cc execute.cc f
   detail/wait_warning.cc
   refresher.cc detail/refresh_run.cc detail/refreshed_views.cc
   detail/protection.cc
+  detail/schema_steps.cc
   USES base record schemas obs os log dedup consensus store syntax sql stream replica apply query shard catalog cluster auth
   LIBS json)

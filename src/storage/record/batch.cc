@@ -170,7 +170,7 @@ void BatchBuilder::reset() {
     out_.clear();
     packed_.clear();
     is_packed_ = false;
-    count_ = gaps_ = 0;
+    count_ = gaps_ = marks_ = 0;
     base_ms_ = min_ms_ = max_ms_ = 0;
 }
 
@@ -248,7 +248,7 @@ std::string_view BatchBuilder::finish(std::int64_t base_offset, std::int32_t lea
         CHECK(packed.has_value());
     }
     BatchHeader header = own_header(base_offset, leader_epoch);
-    header.attributes = static_cast<std::int16_t>(static_cast<int>(codec) | static_cast<int>(reader) << 8);
+    header.attributes = static_cast<std::int16_t>(static_cast<int>(codec) | static_cast<int>(reader) << 8 | marks_);
     header.last_offset_delta = count_ + gaps_ - 1;
     header.base_timestamp_ms = base_ms_;
     header.max_timestamp_ms = max_ms_;
@@ -291,9 +291,10 @@ Status check_crc(const BatchView& batch) {
     return {};
 }
 
-void adopt_batch(std::string& batch, std::int64_t max_timestamp_ms, ReaderVersion reader) {
+void adopt_batch(std::string& batch, std::int64_t max_timestamp_ms, ReaderVersion reader, bool has_undecoded) {
     BatchHeader header = header_in(batch);
-    header.attributes = static_cast<std::int16_t>((header.attributes & 7) | static_cast<int>(reader) << 8);
+    header.attributes = static_cast<std::int16_t>((header.attributes & 7) | static_cast<int>(reader) << 8 |
+                                                  (has_undecoded ? undecoded_bit : 0));
     header.max_timestamp_ms = max_timestamp_ms;
     put_header(header, batch);
 }

@@ -29,7 +29,7 @@ struct BatchHeader {
     be32 leader_epoch;
     std::int8_t magic;  // 2
     beu32 crc;          // of everything after this field
-    // Bits 0-2 codec, 3 timestamp type, 4 transactional, 5 control. Ours: 8-11 ReaderVersion, 12 server_compressed_bit.
+    // Bits 0-2 codec, 3 timestamp type, 4 transactional, 5 control. Ours: 8-11 ReaderVersion, 12 and 13 below.
     be16 attributes;
     be32 last_offset_delta;
     be64 base_timestamp_ms;
@@ -44,6 +44,7 @@ static_assert(sizeof(BatchHeader) == 61 && alignof(BatchHeader) == 1);
 constexpr int log_append_time_bit = 0x08;  // of `attributes`
 constexpr int transactional_bit = 0x10;
 constexpr int server_compressed_bit = 0x1000;  // see compress_batch()
+constexpr int undecoded_bit = 0x2000;          // a value may have a schema id and not decode, so apply has to look
 constexpr std::size_t batch_header_bytes = sizeof(BatchHeader);
 // Where batches that we build are closed: Kafka's consumers ask for this much of a partition at a time.
 constexpr std::size_t batch_bytes_target = std::size_t{1} << 20;
@@ -75,6 +76,7 @@ class BatchBuilder {
     void add_record(const Record& record, std::int64_t timestamp_ms);  // its key, value and headers
     // Leaves a gap: the next record gets this offset, less the base offset. Without another, the batch ends there.
     void skip_to(std::int32_t offset_delta) { gaps_ = offset_delta - count_; }
+    void mark_undecoded() { marks_ = undecoded_bit; }
     // Sets lengths, counts, offsets, epoch and CRC; returns the batch, valid until the next call on this object.
     // `codec` none, lz4 or zstd compresses the records part; the other two are CHECKed. Precondition: !empty().
     // `reader`: by whose rules the events were accepted.
@@ -90,6 +92,7 @@ class BatchBuilder {
     std::string out_;     // header, then the records uncompressed
     std::string packed_;  // the last finish() with a codec wrote here
     bool is_packed_ = false;
+    int marks_ = 0;
     std::int32_t count_ = 0, gaps_ = 0;
     std::int64_t base_ms_ = 0, min_ms_ = 0, max_ms_ = 0;
 };
@@ -108,7 +111,7 @@ Result<BatchView> read_batch(std::string_view bytes);
 // The CRC over a batch from read_batch. Errors: corrupt.
 Status check_crc(const BatchView& batch);
 // Makes a client's valid batch one of ours: it names its reader, and its records' real latest time. The CRC follows.
-void adopt_batch(std::string& batch, std::int64_t max_timestamp_ms, ReaderVersion reader);
+void adopt_batch(std::string& batch, std::int64_t max_timestamp_ms, ReaderVersion reader, bool has_undecoded = false);
 // Says that the records' time is that of their arrival (Kafka's LogAppendTime). The CRC follows.
 void mark_append_time(std::string& batch);
 // Sets the fields that the CRC does not cover.

@@ -908,6 +908,8 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
                                                 batch.bytes, scratch, cell)
                            : parts.read(schema.columns[c], planned_column, call.record, batch.bytes, cell);
             }
+            if (!call.encoded.empty() && schema.registered->would_misread(call.encoded, schema.columns[c].number))
+                read = read == Read::value ? Read::wrong_type : read;
             if (read == Read::value) {
                 put_value(batch.columns[c], is_sliced(planned_column.type), row, cell);
                 if (cell.has_more_places || cell.has_more_digits) count_extra_digits(*call.out, c, cell);
@@ -1115,6 +1117,9 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
                                              out.bytes, scratch, cell)
                                 : parts.read(schema.columns[c], planned_column, event, out.bytes, cell);
         if (read == Read::value && detail::is_refused_time(schema, c, cell, event.time_ms)) read = Read::wrong_type;
+        if (read == Read::value && schema.registered &&
+            schema.registered->would_misread(event.bytes, schema.columns[c].number))
+            read = Read::wrong_type;
         if (read == Read::value)
             put_value(column, sliced, row, cell);
         else

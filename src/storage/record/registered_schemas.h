@@ -5,8 +5,10 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/wire.h"
 
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
 
@@ -17,19 +19,28 @@ constexpr bool has_schema_id(std::string_view value) {
     return value.size() >= 5 && value[0] == '\0';
 }
 
+inline std::int32_t schema_id_of(std::string_view value) {
+    be32 id;
+    std::memcpy(&id, value.data() + 1, sizeof id);
+    return id;
+}
+
 class RegisteredSchemas {
   public:
     virtual ~RegisteredSchemas() = default;
 
     // Replaces `json` with the JSON of `value`, and leaves room for JsonDecoder::padding_bytes after it. A version
-    // applies only to records from the offsets at which the stream got it, so the result for a stored record never
-    // changes. `partition` -1: the record arrives now.
+    // applies only to records from the offsets at which the stream got it, so the result for a stored record changes
+    // only with DECODE AGAIN. `partition` -1: the record arrives now.
     // Errors: not_found (no id, or none of this subject), invalid_argument, too_large.
     virtual Status to_json(std::string_view value, std::int32_t partition, std::int64_t offset,
                            std::string& json) const = 0;
 
     // Whether the id that `value` begins with is a version of the subject now.
     virtual bool has_version(std::string_view value) const = 0;
+
+    // Whether the column of this number is a time, and the version of `value` has another kind of number in its place.
+    virtual bool would_misread(std::string_view value, std::uint32_t column) const = 0;
 
     // Whether `json`, which is valid JSON, satisfies the version that `value` names, or else the latest one.
     // Errors: invalid_argument, with the path of the fault.
@@ -38,5 +49,14 @@ class RegisteredSchemas {
     // Whether events without an id can be validated. Errors: unsupported (the latest version is Avro or Protobuf).
     virtual Status takes_plain_json() const = 0;
 };
+
+// `fine`: also a value that names no schema, such as a small big-endian integer. `schemas` may be null.
+enum class Decoding : std::uint8_t { fine, no_schema, invalid };
+inline Decoding try_decoding(const RegisteredSchemas* schemas, std::string_view value, std::string& scratch) {
+    if (!has_schema_id(value) || schema_id_of(value) <= 0) return Decoding::fine;
+    if (schemas == nullptr) return Decoding::no_schema;
+    const Status decoded = schemas->to_json(value, -1, 0, scratch);
+    return decoded ? Decoding::fine : decoded.error().code == Errc::not_found ? Decoding::no_schema : Decoding::invalid;
+}
 
 }  // namespace weir::record

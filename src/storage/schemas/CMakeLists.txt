@@ -1,5 +1,5 @@
 set(schemas_sources
-    json_tree.cc member_names.cc schema.cc stream_schemas.cc detail/json_output.cc
+    json_tree.cc resolution.cc schema.cc stream_schemas.cc detail/json_output.cc
     avro/avro_compare.cc avro/avro_parse.cc avro/avro_read.cc
     json/json_compare.cc json/json_parse.cc json/json_validate.cc
     protobuf/protobuf_compare.cc protobuf/protobuf_parse.cc protobuf/protobuf_read.cc)

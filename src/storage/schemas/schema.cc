@@ -45,6 +45,8 @@ Result<std::shared_ptr<const Schema>> Schema::compile(const Source& source) {
         model->text_bytes += import.text->size();
     if (model->text_bytes > 4 * text_bytes_max)
         return Error{Errc::too_large, "a schema with its references is limited to 1 MiB"};
+    for (const FilledField& field : source.filled)
+        model->text_bytes += field.name.size() + field.json.size();
     if (source.type == Type::avro) model->parsed = TRY(parse_avro(source));
     if (source.type == Type::json) model->parsed = TRY(parse_json_schema(source));
     if (source.type == Type::protobuf) model->parsed = TRY(parse_protobuf(source));
@@ -67,6 +69,10 @@ bool Schema::has_indexes_of(const Schema& other) const {
 
 std::vector<Field> Schema::fields() const {
     return std::visit([](const auto& parsed) { return fields_of(parsed); }, model_->parsed);
+}
+
+TypeGraph Schema::graph() const {
+    return std::visit([](const auto& parsed) { return graph_of(parsed); }, model_->parsed);
 }
 
 Status Schema::to_json(std::string_view body, std::string& json) const {

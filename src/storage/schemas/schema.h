@@ -37,11 +37,18 @@ enum class Mapping : std::uint8_t {
     json_form,  // from format 4: those as Protobuf's JSON has them, and an integer above 2^63 - 1 as a string
 };
 
+// A field that an Avro version has dropped. Its records get the field's default, as an earlier consumer reads them.
+struct FilledField {
+    std::size_t record = 0;  // into TypeGraph::nodes
+    std::string name, json;
+};
+
 struct Source {
     Type type = Type::avro;
     std::shared_ptr<const std::string> text;
     std::vector<Import> imports = {};  // each after those that it refers to
     Mapping mapping = Mapping::json_form;
+    std::vector<FilledField> filled = {};
 };
 
 // A top-level field, and the type of the column that reads it.
@@ -54,6 +61,8 @@ struct Field {
     std::string default_json = {};          // its default as a record's JSON would have it; empty: none
     bool operator==(const Field&) const = default;
 };
+
+struct TypeGraph;
 
 class Schema {
   public:
@@ -68,6 +77,7 @@ class Schema {
     // entry types of maps, and that text does not show where they stand.
     bool has_indexes_of(const Schema& other) const;
     std::vector<Field> fields() const;
+    TypeGraph graph() const;
 
     // Replaces `json` with the JSON of a value, given the bytes after its schema id. Stored events are read this way
     // again and again, so another mapping needs a new Mapping. A JSON body is copied unchecked.

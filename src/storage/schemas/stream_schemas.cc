@@ -1,9 +1,8 @@
 #include "schemas/stream_schemas.h"
 
-#include "base/wire.h"
 #include "record/json.h"
 
-#include <cstring>
+#include <algorithm>
 #include <map>
 #include <mutex>
 #include <utility>
@@ -15,32 +14,40 @@ class StreamSchemas final : public record::RegisteredSchemas {
   public:
     StreamSchemas(std::string subject, std::int32_t latest, std::vector<StreamVersion> versions)
         : subject_(std::move(subject)), latest_(latest) {
-        for (StreamVersion& version : versions)
+        for (StreamVersion& version : versions) {
+            has_null_columns_ = has_null_columns_ || !version.null_columns.empty();
             versions_[version.id].stored = std::move(version);
+        }
     }
 
     Status to_json(std::string_view value, std::int32_t partition, std::int64_t offset,
                    std::string& json) const override {
         if (!record::has_schema_id(value))
             return make_error(Errc::not_found, "the value has no schema id; use a serializer with subject ", subject_);
-        const auto at = versions_.find(id_of(value));
+        const auto at = versions_.find(record::schema_id_of(value));
         const auto p = static_cast<std::size_t>(partition);
         if (at == versions_.end() || (p < at->second.stored.from.size() && offset < at->second.stored.from[p]))
-            return Error{Errc::not_found, not_a_version(id_of(value))};
+            return Error{Errc::not_found, not_a_version(record::schema_id_of(value))};
         TRY(TRY(at->second.compiled())->to_json(value.substr(1 + sizeof(be32)), json));
         json.reserve(json.size() + record::JsonDecoder::padding_bytes);
         return {};
     }
 
     bool has_version(std::string_view value) const override {
-        const auto at = versions_.find(id_of(value));
+        const auto at = versions_.find(record::schema_id_of(value));
         return at != versions_.end() && !at->second.stored.is_retired;
+    }
+
+    bool would_misread(std::string_view value, std::uint32_t column) const override {
+        if (!has_null_columns_ || !record::has_schema_id(value)) return false;
+        const auto at = versions_.find(record::schema_id_of(value));
+        return at != versions_.end() && std::ranges::count(at->second.stored.null_columns, column) > 0;
     }
 
     Status validate(std::string_view value, std::string_view json) const override {
         const bool has_id = record::has_schema_id(value);
         if (!has_id) TRY(takes_plain_json());
-        const auto at = versions_.find(has_id ? id_of(value) : latest_);
+        const auto at = versions_.find(has_id ? record::schema_id_of(value) : latest_);
         if (at == versions_.end())
             return make_error(Errc::invalid_argument, "subject ", subject_, " has no version; register one");
         if (at->second.stored.is_retired) return Error{Errc::invalid_argument, not_a_version(at->first)};
@@ -71,14 +78,9 @@ class StreamSchemas final : public record::RegisteredSchemas {
         return concat("schema id ", id, " is not a version of subject ", subject_);
     }
 
-    static std::int32_t id_of(std::string_view value) {
-        be32 id;
-        std::memcpy(&id, value.data() + 1, sizeof id);
-        return id;
-    }
-
     std::string subject_;
     std::int32_t latest_;
+    bool has_null_columns_ = false;
     std::map<std::int32_t, Version> versions_;
 };
 

@@ -17,6 +17,7 @@ struct StreamVersion {
     // By partition: the first offset that it applies to. Partitions beyond the list begin at 0.
     std::vector<std::int64_t> from = {};
     bool is_retired = false;  // the stream's subject no longer has it: it decodes records, but none is valid by it
+    std::vector<std::uint32_t> null_columns = {};  // by their numbers: see RegisteredSchemas::would_misread()
 };
 
 // `latest`: the id that validates events which name none; 0: all versions were deleted.

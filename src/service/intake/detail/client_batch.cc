@@ -53,6 +53,14 @@ bool has_unknown_id(const record::Schema& schema, std::span<const record::Record
     });
 }
 
+bool has_undecoded(const record::Schema& schema, record::RecordIterator& records) {
+    std::string json;
+    records.rewind();
+    for (record::Record one; schema.keeps_all() && records.next(one).value();)  // they are valid
+        if (record::try_decoding(schema.registered.get(), one.value, json) != record::Decoding::fine) return true;
+    return false;
+}
+
 // Whether it is a table whose key a record has even without a value.
 bool null_deletes_row(const record::Stream& stream) {
     return !stream.primary_key.empty() && std::ranges::none_of(stream.primary_key, [&stream](int c) {
@@ -166,6 +174,7 @@ Step Decoder::decode_batch(Work& work) {
         batch->min_time_ms = std::min(batch->min_time_ms, record.timestamp_ms);
         batch->max_time_ms = std::max(batch->max_time_ms, record.timestamp_ms);
         has_null |= !record.has_value;
+        batch->has_schema_ids |= record::has_schema_id(record.value);
         has_keyless |= !record.has_key;
         value_bytes = std::max(value_bytes, record.value.size());
     });
@@ -232,6 +241,7 @@ Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> ba
                                   " ahead of the server's clock (message.timestamp.after.max.ms)",
                               BatchFault::invalid_timestamp);
     }
+    const bool is_undecoded = batch->has_schema_ids && has_undecoded(schema, batch->reader);
     record::EventsPtr events = events_.take();
     if (schema.keeps_all() && keeps_times && schema.dedup_key.empty() && batch->min_time_ms >= 0 && !is_ahead) {
         (void)std::exchange(batch->reader, {});  // frees what was inflated
@@ -271,7 +281,7 @@ Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> ba
         if (has_null || !schema.reads_only_value() || events->memory_bytes() > replica::carried_bytes_max)
             events->drop_columns();
     }
-    record::adopt_batch(work.body, batch->max_time_ms, events->reader);
+    record::adopt_batch(work.body, batch->max_time_ms, events->reader, is_undecoded);
     work.held_bytes = work.body.capacity() + batch->memory_bytes();
     replica::IngestRequest& request = work.request.emplace();
     request.stream = work.stream;

@@ -20,6 +20,7 @@
 #include "statement/detail/refreshed_views.h"
 #include "statement/detail/replacing.h"
 #include "statement/detail/run.h"
+#include "statement/detail/schema_steps.h"
 #include "statement/detail/untyped_columns.h"
 #include "statement/detail/view_renames.h"
 #include "statement/freshness.h"
@@ -339,6 +340,7 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     if (as_written.query && as_written.query->is_from_topic) warn_of_keyless_records(run, create.name, outcome);
     if (!as_written.query || as_written.query->is_from_topic) return outcome;
     warn_of_plan(run, create.name, outcome);
+    warn_of_hidden_fields(run, create.name, outcome);
     if (const record::StreamPtr source = present->stream(create.query->stream);
         outcome.summary && create.is_table && source != nullptr && source->schema.needs_keys()) {
         outcome.summary.value().warnings.push_back(concat(
@@ -380,6 +382,7 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     const Result<sql::CreateView> stored = made == nullptr ? create : sql::stored_view(latest_statement(*made));
     const bool is_row_view = stored && stored.value().is_row_view;
     warn_of_plan(run, create.name, outcome);
+    warn_of_hidden_fields(run, create.name, outcome);
     if (writes) warn_of_untyped_columns(run, create.name, create.query.sql, outcome);
     if (is_row_view) {
         if (writes) warn_of_members_in_query(run, create.query.sql, outcome);
@@ -444,6 +447,7 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     if (const record::StreamPtr named = run.context.catalog.snapshot()->stream(alter.name))
         alter.is_table = alter.is_table && named->is_table();  // on a stream, ALTER TABLE means ALTER STREAM
     TRY(sql::settle_stream(alter, run.context.catalog.snapshot()->format));
+    if (alter.schema_step) return perform_schema_step(run, std::move(alter));
     TRY(check_subject(run, alter.subject.value_or("")));
     TRY(check_rewrites(run, alter));
     if (auto refused = alter.new_name.empty() ? std::nullopt : check_rename(run, alter)) return std::move(*refused);

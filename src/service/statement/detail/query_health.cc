@@ -1,8 +1,10 @@
 #include "statement/detail/query_health.h"
 
 #include "apply/restate.h"
+#include "apply/widening.h"
 #include "base/ascii.h"
 #include "base/reason.h"
+#include "catalog/schema_faults.h"
 #include "sql/reads.h"
 #include "statement/other_shards.h"
 
@@ -56,6 +58,7 @@ void add_wrong_results(const catalog::CatalogSnapshot& present, std::string_view
 }
 
 std::string message_for(const Run& run, const Fault& fault) {
+    if (fault.health == Health::current && !fault.column.empty()) return fault.why;  // it names only what is read
     if (fault.health == Health::current)
         return run.request.hides_causes || run.caller.streams.is_limited()
                    ? "some of these values may be wrong. An administrator who runs this query sees the cause"
@@ -86,10 +89,11 @@ Status check_fault(const Run& run, const Fault& fault, std::vector<std::string>&
 
 std::vector<Fault> faults_of_query(const Context& context, const query::QueryRequest& query) {
     const catalog::HealthReport::Ptr report = context.catalog.health();
+    const catalog::SchemaFaults& schemas = report->schemas();
     const auto& flows = report->definitions()->views;
     const bool has_wrong_results =
         std::any_of(flows.begin(), flows.end(), [](const auto& flow) { return !flow.value->wrong_results.empty(); });
-    if (report->is_all_current() && !has_wrong_results) return {};
+    if (report->is_all_current() && !has_wrong_results && !schemas.concerns_queries()) return {};
     // EXPLAIN and DESCRIBE read no rows, and the worker says what is wrong with any other text that does not parse.
     const auto reads = sql::query_reads(query.sql, [](std::string_view) { return nullptr; });
     if (!reads) return {};
@@ -98,6 +102,9 @@ std::vector<Fault> faults_of_query(const Context& context, const query::QueryReq
         std::ranges::copy(report->faults_of(catalog::relation_of_table(table)), std::back_inserter(faults));
         if (has_wrong_results) add_wrong_results(*report->definitions(), catalog::relation_of_table(table), faults);
     }
+    const auto is_concerned = [&](const std::string& table) { return schemas.concerns(*report->definitions(), table); };
+    if (std::ranges::any_of(reads.value().tables, is_concerned))
+        std::ranges::move(schemas.of_query(*report->definitions(), query.sql), std::back_inserter(faults));
     if (faults.empty()) return faults;
     const auto visible = catalog::within(report->definitions(), query.scope);
     std::erase_if(faults, [&visible](const Fault& fault) { return !has_name(*visible, fault.relation); });
@@ -128,6 +135,7 @@ Status check_health(const Run& run, const query::QueryRequest& query, Freshness&
         return not_current(
             "this node is behind, so the result may lack the newest events; send the query again, or to another node");
     for (const Fault& fault : faults) {
+        if (fault.health == Health::current && !fault.column.empty() && run.request.hides_causes) continue;
         std::string message = message_for(run, fault);
         if (freshness.warnings.size() < health_warnings_max && std::ranges::count(freshness.warnings, message) == 0)
             freshness.warnings.push_back(std::move(message));
@@ -140,6 +148,16 @@ void warn_if_stopped(const Run& run, const std::string& name, Outcome& outcome) 
     if (!outcome.summary || !outcome.has_changed) return;
     if (const Fault fault = run.context.catalog.health()->worst_of(name); fault.health == Health::stopped)
         outcome.summary.value().warnings.push_back(message_for(run, fault));
+}
+
+void warn_of_hidden_fields(const Run& run, const std::string& name, Outcome& outcome) {
+    const auto present = run.context.catalog.snapshot();
+    const apply::ViewPtr flow = present->flow(name);
+    if (!outcome.summary || !outcome.has_changed || flow == nullptr) return;
+    const auto reads = apply::reads_of(*flow, [&present](std::string_view source) { return present->source(source); });
+    if (!reads) return;
+    for (Fault& note : catalog::hidden_field_notes(*present, reads.value()))
+        outcome.summary.value().warnings.push_back(std::move(note.why));
 }
 
 }  // namespace weir::statement

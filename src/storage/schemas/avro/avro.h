@@ -5,6 +5,7 @@
 #include "schemas/detail/findings.h"
 #include "schemas/detail/json_output.h"
 #include "schemas/schema.h"
+#include "schemas/type_graph.h"
 
 #include <array>
 #include <cstddef>
@@ -59,7 +60,9 @@ struct AvroType {
     std::vector<std::string> aliases;      // also without it
     std::vector<AvroField> fields;
     std::vector<std::string> symbols;
-    bool has_default = false;        // of an enum
+    std::string default_symbol;  // of an enum; empty: none
+    std::string annotation;  // its logical type or its name in Kafka Connect, also one that is read as the plain type
+    std::vector<FilledField> filled;
     std::size_t size = 0;            // of a fixed
     std::vector<std::size_t> parts;  // the items of an array, the values of a map, the branches of a union
 };
@@ -72,6 +75,7 @@ struct AvroSchema {
 
 Result<AvroSchema> parse_avro(const Source& source);
 std::vector<Field> fields_of(const AvroSchema& schema);
+TypeGraph graph_of(const AvroSchema& schema);
 Status read_avro(const AvroSchema& schema, std::string_view body, JsonOutput& out);
 void compare(const AvroSchema& reader, const AvroSchema& writer, Findings& findings);
 

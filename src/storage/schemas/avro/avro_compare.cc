@@ -80,7 +80,7 @@ class AvroComparison {
         if (!findings_.may_go_on(depth, written.symbols.size() + read.symbols.size() + written.fields.size())) return;
         const std::set<std::string_view> symbols(read.symbols.begin(), read.symbols.end());
         for (const std::string& symbol : written.symbols) {
-            if (read.has_default || symbols.contains(symbol)) continue;
+            if (!read.default_symbol.empty() || symbols.contains(symbol)) continue;
             findings_.add(
                 path, "MISSING_ENUM_SYMBOLS",
                 concat("the reader's ", described(read), " lacks the symbol ", symbol, ", and has no default"));

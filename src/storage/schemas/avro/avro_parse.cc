@@ -4,9 +4,7 @@
 #include "base/varint.h"
 #include "record/json_string.h"
 #include "schemas/avro/avro.h"
-#include "schemas/exact_types.h"
 #include "schemas/json_tree.h"
-#include "schemas/member_names.h"
 
 #include <algorithm>
 #include <cmath>
@@ -52,6 +50,7 @@ std::vector<std::string> aliases_of(const JsonNode& node) {
 // The specification says to ignore a logical type that is unknown or invalid.
 void set_logical(const JsonNode& node, AvroType& type) {
     std::string_view name = node.text_of("logicalType");
+    type.annotation = name.empty() ? node.text_of("connect.name") : name;
     if (name == "date" && type.kind == AvroKind::int32) type.logical = AvroLogical::date;
     if (name == "decimal" && (type.kind == AvroKind::bytes || type.kind == AvroKind::fixed)) {
         type.precision = count_attribute(node, "precision").value_or(0);
@@ -227,8 +226,8 @@ class AvroParser {
                     concat("the symbol ", shown(symbol.text), " of enum ", made.name, " is invalid or repeated"));
             made.symbols.emplace_back(symbol.text);
         }
-        made.has_default = node.find("default") != nullptr;
-        if (made.has_default && !seen.contains(node.text_of("default")))
+        made.default_symbol = node.text_of("default");
+        if (node.find("default") != nullptr && !seen.contains(node.text_of("default")))
             return wrong("the default of enum " + made.name + " is not one of its symbols");
         return {};
     }
@@ -358,6 +357,23 @@ std::string default_as_read(const AvroSchema& schema, const AvroField& field) {
     return read_avro({{type}, 0, {}}, body + bytes, out) ? json : "";
 }
 
+std::string avro_meaning(const AvroType& type) {
+    constexpr std::array<const char*, 5> of_logical = {"", "number", "date", "timestamp", "local timestamp"};
+    if (type.logical != AvroLogical::none) return of_logical.at(static_cast<std::size_t>(type.logical));
+    if (type.kind >= AvroKind::int32 && type.kind <= AvroKind::float64)
+        return type.annotation.empty() ? "number" : type.annotation;
+    return std::string(avro_kind_names[static_cast<std::size_t>(type.kind)]);
+}
+
+// Whether a default of this type is the JSON that a record would have. One of a record may leave out fields, and
+// default_as_read() converts nothing inside an array or a map.
+bool has_plain_default(const AvroSchema& schema, const AvroField& field) {
+    const AvroType& type = schema.types[field.default_type];
+    if (type.parts.empty() || field.default_text.size() == 2) return type.kind != AvroKind::record;
+    const AvroType& item = schema.types[type.parts[0]];
+    return item.logical == AvroLogical::none && (item.kind < AvroKind::bytes || item.kind == AvroKind::string);
+}
+
 // The first of each name. A union at the top is how a topic gets several types of events.
 std::vector<const AvroField*> top_fields(const AvroSchema& schema) {
     const AvroType& root = schema.types[schema.root];
@@ -377,7 +393,10 @@ Result<AvroSchema> parse_avro(const Source& source) {
     for (const Import& import : source.imports)
         TRY(prefixed(parser.parse(*import.text), "reference ", import.name, ": "));
     TRY(parser.parse(*source.text));
-    return parser.take();
+    AvroSchema schema = parser.take();
+    for (const FilledField& field : source.filled)
+        if (field.record < schema.types.size()) schema.types[field.record].filled.push_back(field);
+    return schema;
 }
 
 std::vector<Field> fields_of(const AvroSchema& schema) {
@@ -390,26 +409,40 @@ std::vector<Field> fields_of(const AvroSchema& schema) {
     return fields;
 }
 
-MemberNames avro_member_names(const Source& source) {
-    const Result<AvroSchema> parsed = parse_avro(source);
-    if (!parsed) return {};
-    MemberNames names{{}, parsed.value().root};
-    for (const AvroType& type : parsed.value().types) {
-        names.types.push_back({.parts = type.parts, .is_map = type.kind == AvroKind::map});
-        for (const AvroField& field : type.fields)
-            names.types.back().members.push_back({field.name, field.type, field.aliases});
+TypeGraph graph_of(const AvroSchema& schema) {
+    using Kind = TypeGraph::Kind;
+    TypeGraph graph{{}, schema.root};
+    for (const AvroType& type : schema.types) {
+        TypeGraph::Node node{.meaning = avro_meaning(type),
+                             .column_type = std::string(record::type_name(column_type(schema, type))),
+                             .exact_type = exact_type(schema, type),
+                             .parts = type.parts,
+                             .default_symbol = type.default_symbol};
+        if (type.kind == AvroKind::record) node.kind = Kind::object;
+        if (type.kind == AvroKind::array) node.kind = Kind::array;
+        if (type.kind == AvroKind::map) node.kind = Kind::map;
+        if (type.kind == AvroKind::one_of || type.kind == AvroKind::null) {
+            node.kind = Kind::choice;
+            std::erase_if(node.parts,
+                          [&schema](std::size_t part) { return schema.types[part].kind == AvroKind::null; });
+        }
+        if (type.kind == AvroKind::record || type.kind == AvroKind::enumeration) {
+            node.names = type.aliases;
+            node.names.insert(node.names.begin(), type.name);
+        }
+        for (const std::string& symbol : type.symbols)
+            node.symbols.emplace(symbol, symbol);
+        for (const AvroField& field : type.fields) {
+            const std::string json = field.default_text == "null" ? "" : default_as_read(schema, field);
+            node.members.push_back(
+                {field.name, field.type, field.aliases, 0, json, !json.empty() && has_plain_default(schema, field)});
+        }
+        for (const FilledField& field : type.filled)
+            node.members.push_back({field.name, schema.types.size(), {}, 0, field.json, true});
+        graph.nodes.push_back(std::move(node));
     }
-    return names;
-}
-
-std::map<std::string, std::string> exact_types_of(const Source& source) {
-    if (source.type != Type::avro) return {};
-    const Result<AvroSchema> parsed = parse_avro(source);
-    if (!parsed) return {};
-    std::map<std::string, std::string> types;
-    for (const AvroField* field : top_fields(parsed.value()))
-        types.emplace(field->name, exact_type(parsed.value(), parsed.value().types[field->type]));
-    return types;
+    graph.nodes.push_back({.kind = Kind::unknown, .column_type = ""});  // of the filled fields
+    return graph;
 }
 
 }  // namespace weir::schemas

@@ -117,6 +117,12 @@ class AvroReader {
             if (!value(schema_.types[field.type], depth)) return out_.fault.in_member(field.name);
             out_.raw(',');
         }
+        for (const FilledField& field : type.filled) {
+            if (!out_.string(field.name)) return false;
+            out_.raw(':');
+            out_.raw(field.json);
+            out_.raw(',');
+        }
         return out_.close('}');
     }
 

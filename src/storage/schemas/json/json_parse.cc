@@ -363,6 +363,25 @@ record::ColumnType column_type(const JsonSchema& schema, const JsonRule& rule) {
     return types == json_boolean ? record::ColumnType::boolean : record::ColumnType::json;
 }
 
+// Returns the rules that a rule without a type of its own consists of, other than null. None: it has such a type.
+std::vector<std::size_t> branches_of_rule(const JsonSchema& schema, const JsonRule& rule) {
+    std::vector<std::size_t> branches;
+    for (const JsonKeyword& keyword : rule.keywords) {
+        if (keyword.kind > KeywordKind::one_of || rule.types != json_any || !rule.properties.empty()) break;
+        for (const std::size_t branch : keyword.rules)
+            if (schema.rules[schema.resolved(branch)].types != json_null) branches.push_back(schema.resolved(branch));
+    }
+    return branches;
+}
+
+// A JSON Schema does not name its objects, but those of a union usually have a member with a constant value.
+std::string discriminator_of(const JsonSchema& schema, const JsonRule& rule) {
+    for (const auto& [name, property] : rule.properties)
+        if (const auto& values = schema.rules[schema.resolved(property)].values; values && values->size() == 1)
+            return name + *values->begin();
+    return {};
+}
+
 }  // namespace
 
 std::string json_types_text(unsigned types) {
@@ -392,6 +411,37 @@ std::vector<Field> fields_of(const JsonSchema& schema) {
         fields.push_back({name, column_type(schema, schema.rules[schema.resolved(root.properties.at(name))])});
     }
     return fields;
+}
+
+TypeGraph graph_of(const JsonSchema& schema) {
+    using Kind = TypeGraph::Kind;
+    TypeGraph graph{{}, schema.resolved(schema.root)};
+    for (const JsonRule& rule : schema.rules) {
+        const record::ColumnType type = column_type(schema, rule);
+        TypeGraph::Node node{.column_type = std::string(record::type_name(type)),
+                             .parts = branches_of_rule(schema, rule)};
+        const unsigned types = rule.types & ~json_null;
+        if (!node.parts.empty()) {
+            node.kind = Kind::choice;
+        } else if (!rule.properties.empty()) {
+            node = {.kind = Kind::object, .meaning = "record", .names = {discriminator_of(schema, rule)}};
+            for (const auto& [name, property] : rule.properties)
+                node.members.push_back({name, schema.resolved(property)});
+        } else if (types == json_array) {
+            node = {.kind = Kind::array, .meaning = "array", .parts = {schema.resolved(rule.items)}};
+        } else if (types == json_object && rule.other_properties > rule_false) {
+            node = {.kind = Kind::map, .meaning = "map", .parts = {schema.resolved(rule.other_properties)}};
+        } else if (types == json_object) {
+            node = {.kind = Kind::object, .meaning = "record"};
+        } else if (type == record::ColumnType::json) {
+            node.kind = Kind::unknown;
+        } else {
+            const bool is_number = type == record::ColumnType::integer || type == record::ColumnType::real;
+            node.meaning = is_number ? "number" : type == record::ColumnType::boolean ? "boolean" : "string";
+        }
+        graph.nodes.push_back(std::move(node));
+    }
+    return graph;
 }
 
 }  // namespace weir::schemas

@@ -5,6 +5,7 @@
 #include "base/result.h"
 #include "schemas/detail/findings.h"
 #include "schemas/schema.h"
+#include "schemas/type_graph.h"
 
 #include <array>
 #include <cstddef>
@@ -99,6 +100,7 @@ struct JsonSchema {
 
 Result<JsonSchema> parse_json_schema(const Source& source);
 std::vector<Field> fields_of(const JsonSchema& schema);
+TypeGraph graph_of(const JsonSchema& schema);
 Status validate_json(const JsonSchema& schema, std::string_view json);
 void compare(const JsonSchema& reader, const JsonSchema& writer, Findings& findings);
 

@@ -2,7 +2,6 @@
 #include "base/check.h"
 #include "base/encodings.h"
 #include "base/utf8.h"
-#include "schemas/member_names.h"
 #include "schemas/protobuf/common_types.h"
 #include "schemas/protobuf/protobuf_schema.h"
 
@@ -357,6 +356,22 @@ std::string implicit_default(const ProtobufSchema& schema, const ProtobufField& 
     return name == schema.enums[field.type].end() ? "" : concat('"', name->second, '"');
 }
 
+// Returns the type of one value of a field that is no object. A signed integer is misread as an unsigned one, and the
+// reverse, so only a varint's width may differ.
+TypeGraph::Node protobuf_scalar(const ProtobufSchema& schema, ProtobufField field) {
+    using enum ProtobufKind;
+    field.is_repeated = false;
+    TypeGraph::Node node{.meaning = field.type_name};
+    if (field.kind == int32 || field.kind == int64) node.meaning = "number";
+    if (field.kind == uint32 || field.kind == uint64) node.meaning = "unsigned number";
+    if (field.kind == sint32 || field.kind == sint64) node.meaning = "zigzag number";
+    node.column_type = needs_untyped_column(schema, field) ? "ANY" : record::type_name(column_type(schema, field));
+    if (field.kind == enumeration)
+        for (const auto& [number, name] : schema.enums[field.type])
+            node.symbols.emplace(std::to_string(number), name);
+    return node;
+}
+
 }  // namespace
 
 Result<ProtobufSchema> parse_protobuf(const Source& source) {
@@ -396,33 +411,38 @@ std::vector<Field> fields_of(const ProtobufSchema& schema) {
     return fields;
 }
 
-MemberNames protobuf_member_names(const Source& source) {
-    const Result<ProtobufSchema> parsed = parse_protobuf(source);
-    if (!parsed) return {};
-    const ProtobufSchema& schema = parsed.value();
-    const std::size_t scalar = schema.messages.size();
-    const auto type_of = [scalar](const ProtobufField& field) {
-        return field.kind == ProtobufKind::message ? field.type : scalar;
+TypeGraph graph_of(const ProtobufSchema& schema) {
+    using Kind = TypeGraph::Kind;
+    TypeGraph graph{std::vector<TypeGraph::Node>(schema.messages.size())};
+    const auto add = [&graph](TypeGraph::Node node) {
+        graph.nodes.push_back(std::move(node));
+        return graph.nodes.size() - 1;
     };
-    MemberNames names{std::vector<MemberNames::Shape>(scalar + 1), scalar + 1};
-    for (std::size_t index = 0; index < scalar; ++index) {
+    std::map<std::pair<std::string_view, std::size_t>, std::size_t> scalars;  // so that an enum is copied only once
+    const auto type_of = [&](const ProtobufField& field) {
+        std::size_t one = field.type;
+        if (field.kind != ProtobufKind::message || schema.messages[one].shape != ProtobufMessage::Shape::object) {
+            const auto [known, is_new] = scalars.try_emplace({field.type_name, field.type});
+            if (is_new) known->second = add(protobuf_scalar(schema, field));
+            one = known->second;
+        }
+        return field.is_repeated && !field.is_map ? add({.kind = Kind::array, .meaning = "array", .parts = {one}})
+                                                  : one;
+    };
+    for (std::size_t index = 0; index < schema.messages.size(); ++index) {
         const ProtobufMessage& message = schema.messages[index];
-        if (message.is_map_entry)
-            names.types[index] = {.parts = {type_of(message.fields.back())}, .is_map = true};
+        TypeGraph::Node node{.kind = Kind::object, .meaning = "record", .names = {message.name}};
+        if (message.is_map_entry && !message.fields.empty())
+            node = {.kind = Kind::map,
+                    .meaning = "map by " + protobuf_scalar(schema, message.fields.front()).meaning,
+                    .parts = {type_of(message.fields.back())}};
         else if (message.shape == ProtobufMessage::Shape::object)
             for (const ProtobufField& field : message.fields)
-                names.types[index].members.push_back({field.name, type_of(field), {}, field.number});
+                node.members.push_back({field.name, type_of(field), {}, field.number, implicit_default(schema, field)});
+        graph.nodes[index] = std::move(node);
     }
-    const std::vector<std::size_t> roots = root_messages(schema);
-    names.types.push_back({.parts = roots});
-    // Each of several messages numbers its own fields, so a number says nothing at the top of a record.
-    if (roots.size() < 2) return names;
-    MemberNames::Shape top;
-    for (const std::size_t index : roots)
-        for (const MemberNames::Member& member : names.types[index].members)
-            top.members.push_back({member.name, member.type});
-    names.types.back() = std::move(top);
-    return names;
+    graph.root = add({.kind = Kind::choice, .parts = root_messages(schema)});
+    return graph;
 }
 
 std::map<std::vector<std::size_t>, std::string_view> indexed_names(const ProtobufSchema& schema) {

@@ -8,6 +8,7 @@
 #include "schemas/detail/findings.h"
 #include "schemas/detail/json_output.h"
 #include "schemas/schema.h"
+#include "schemas/type_graph.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -83,6 +84,7 @@ struct ProtobufSchema {
 
 Result<ProtobufSchema> parse_protobuf(const Source& source);
 std::vector<Field> fields_of(const ProtobufSchema& schema);
+TypeGraph graph_of(const ProtobufSchema& schema);
 // Of the file's messages other than map entries, by message index.
 std::map<std::vector<std::size_t>, std::string_view> indexed_names(const ProtobufSchema& schema);
 Status read_protobuf(const ProtobufSchema& schema, std::string_view body, JsonOutput& out);
