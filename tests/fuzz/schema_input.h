@@ -4,6 +4,7 @@
 
 #include "require.h"
 #include "schemas/json_tree.h"
+#include "schemas/resolution.h"
 #include "schemas/schema.h"
 
 #include <algorithm>
@@ -24,6 +25,7 @@ inline int feed_schema(schemas::Type type, const std::uint8_t* data, std::size_t
     const schemas::Schema& schema = *compiled.value();
     (void)schema.fields();
     (void)schema.cannot_read(schema);
+    (void)schemas::resolve(schema.graph(), schema.graph(), true);
     std::string json;
     if (!schema.to_json(value, json)) return 0;
     const bool is_json = schemas::JsonTree().parse(json).has_value();

@@ -98,6 +98,7 @@ SHARED_STATEMENTS = [
 NEW_STATEMENTS = [
     "CREATE MATERIALIZED VIEW {}refreshed AS SELECT id FROM {}latest EXCEPT SELECT 1 REFRESH EVERY 1h",
     "ALTER MATERIALIZED VIEW {}sums ACCEPT DELETED EVENTS",
+    "ALTER STREAM {}prices ACCEPT SCHEMA CHANGES",
     "CREATE MATERIALIZED VIEW {}listed AS SELECT json_agg(id ORDER BY id) AS ids FROM {}latest",
     "CREATE ALERT {}formed AS SELECT 1 WHERE false FORM '{ }'",
     '''CREATE DASHBOARD {}formed AS '{"title": "a", "tiles": [{"title": "a", "sql": "SELECT 1", "form": { }}]}' ''',

@@ -287,7 +287,7 @@ def test_renaming_a_field_beyond_the_limit_of_paths_is_incomplete():
                 assert server.sql("SELECT sum(f8) FROM t") == [[8]] and warnings_of(server, "SELECT f8 FROM t") == ""
         assert server.sql("SELECT sum(f9) FROM t") == [[8]]
         warning = warnings_of(server, "SELECT f9 FROM t")
-        assert "$.f1, which column f9" in warning and "at most 8 paths" in warning, warning
+        assert "$.f1 to $.f2, which affects column f9" in warning and "at most 8 paths" in warning, warning
 
 
 def test_renaming_a_masked_column_warns_of_clear_values():

@@ -63,7 +63,7 @@ TEST_CASE("a topic gets the same columns whether it or its subject came first") 
         register_fields(b, R"({"name":"amount","type":"long"},{"name":"from","type":"string"})");
         register_fields(b, R"({"name":"amount","type":"double"})");
         if (!is_topic_first) b.make(log::ObjectKind::stream, "t", schema_topic_sql);
-        CHECK(topic_columns(b) == "key TEXT, payload JSON, amount REAL, from TEXT, amount_v3 REAL");
+        CHECK(topic_columns(b) == "key TEXT, payload JSON, amount REAL, KEY_field INTEGER, from TEXT, amount_v3 REAL");
     }
 }
 
@@ -113,6 +113,23 @@ TEST_CASE("a column does not follow its schema before format 6, and is a misfit 
     REQUIRE(binding.misfits.size() == 1);
     CHECK(binding.misfits[0].state == ColumnMisfit::State::blocked);
     CHECK(binding.misfits[0].wanted == "REAL");
+}
+
+TEST_CASE("format 6 keeps its rules for schemas, and format 7 finds what they have missed") {
+    Bench b;
+    REQUIRE(b.add({log::RaiseFormat{Format::v6}}));
+    const ObjectId topic = b.make(log::ObjectKind::stream, "t", schema_topic_sql);
+    register_fields(b, R"({"name":"key","type":"int"},{"name":"qty","type":"int","default":1})");
+    register_fields(b, R"({"name":"key","type":"int"})");
+    CHECK(topic_columns(b) == "key TEXT, payload JSON, qty INTEGER");
+    CHECK(StreamBinding::of(*b.definitions->objects, topic).body().size() == 3);
+    REQUIRE(b.add({log::RaiseFormat{Format::v7}}));
+    b.settle();
+    CHECK(topic_columns(b) == "key TEXT, payload JSON, qty INTEGER, key_field INTEGER");
+    const auto binding = StreamBinding::of(*b.definitions->objects, topic);
+    REQUIRE(binding.changes.size() == 1);
+    CHECK(binding.changes[0].what == "dropped $.qty");
+    CHECK(binding.versions.back().filled.empty());
 }
 
 TEST_CASE("a record that came before its schema stays undecoded: live, in a build and after a restart") {

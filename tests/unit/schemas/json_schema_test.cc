@@ -109,6 +109,19 @@ TEST_CASE("JSON Schema: compatibility") {
     f(R"({"properties":{"a":{"type":"null"}}})", "{}", "$.a PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL");
     f(closed, "{}", "$ ADDITIONAL_PROPERTIES_NARROWED");
     f(R"({"pattern":"a"})", R"({"pattern":"b"})", "$ KEYWORD_CHANGED");
+    const std::string code = R"({"type":"string","pattern":"a"})";
+    const auto or_null = [](const std::string& rule) {
+        return R"({"anyOf":[)" + rule + R"(,{"type":"null"}],"default":null})";
+    };
+    f(R"({"type":"string"})", code, "");
+    f(code, R"({"type":"string"})", "$ KEYWORD_CHANGED");
+    f(or_null(code), code, "");
+    f(or_null(R"({"type":"string"})"), or_null(code), "");
+    f(or_null(code), or_null(R"({"type":"string"})"), "$ KEYWORD_CHANGED");
+    f(R"({"type":["string","null"],"pattern":"a"})", or_null(code), "");
+    f(R"({"minimum":0})", R"({"minimum":0,"multipleOf":2,"uniqueItems":true,"not":{"const":4}})", "");
+    f(closed, R"({"additionalProperties":false,"patternProperties":{"a":{}}})", "$ KEYWORD_CHANGED");
+    f(R"({"items":false})", R"({"items":false,"prefixItems":[{}]})", "$ KEYWORD_CHANGED");
     const std::string any_of = R"({"anyOf":[{"$ref":"#/$defs/a"}],"$defs":{"a":{"type":)";
     f(any_of + R"("null","title":"t"}}})", any_of + R"("null"}}})", "");
     f(any_of + R"("null"}}})", any_of + R"("string"}}})", "$ BRANCH_MISSING");
