@@ -12,7 +12,7 @@ import { Opener } from "../ui/form.tsx";
 import { Failed, Shown } from "../ui/states.tsx";
 import { Count, Time, Wide } from "../ui/values.tsx";
 import { ColumnDialog, RetentionDialog } from "./alter.tsx";
-import { Drift } from "./drift.tsx";
+import { Drift, Undecoded } from "./drift.tsx";
 
 interface Fault {
   reason: string;
@@ -59,6 +59,7 @@ export function Schema({ info, declare, reload }: { info: StreamInfo; declare: C
           </table>
         </Wide>
       </section>
+      <Undecoded key={`undecoded ${info.name}`} stream={info.name} />
       <Drift key={info.name} stream={info.name} hasPayload={info.columns.some((c) => c.name === "payload" && c.path === "$")} />
       {faults.error.value && !faults.data.value && <Failed problem={faults.error.value} what="Counting dead letters" />}
       <section class="panel">

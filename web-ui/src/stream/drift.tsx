@@ -34,6 +34,24 @@ export function Drift({ stream, hasPayload }: { stream: string; hasPayload: bool
   );
 }
 
+export function Undecoded({ stream }: { stream: string }) {
+  const statement = `SELECT schema_id, cause, records FROM sys.undecoded WHERE stream = ${quote(stream)} ORDER BY records DESC`;
+  const counts = useResource((s) => rows<{ schema_id: number | null; cause: string; records: number }>(statement, { signal: s }), 10_000).data.value;
+  if (!counts?.length) return null;
+  return (
+    <section class="panel">
+      <div class="panel-head">
+        <h2>Undecoded records</h2>
+        <span class="dim">their columns are NULL</span>
+      </div>
+      <table class="table">
+        <thead><tr><th>Schema id</th><th>Cause</th><th class="right">Records</th></tr></thead>
+        <tbody>{counts.map((x) => <tr key={`${x.schema_id} ${x.cause}`}><td>{x.schema_id ?? "others"}</td><td>{x.cause.replace("_", " ")}</td><td class="right">{f.full(x.records)}</td></tr>)}</tbody>
+      </table>
+    </section>
+  );
+}
+
 function FieldView({ stream, close }: { stream: string; close: () => void }) {
   const field = useFields();
   const write = () => {
