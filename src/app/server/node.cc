@@ -21,6 +21,7 @@
 #include "server/first_key.h"
 #include "server/health_table.h"
 #include "server/identity.h"
+#include "server/protected_table.h"
 #include "server/resume.h"
 #include "server/root_key.h"
 #include "server/server_tables.h"
@@ -212,6 +213,7 @@ Status Node::open_directory(Opening& opening) {
     opening.identity = TRY(load_identity(*disk_, settings.data_dir, settings.is_clustered() ? settings.node_id : ""));
     catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
     catalog_->set_clock(clock_);
+    catalog_->set_default_retain(settings.default_retain_ms);
     catalog_->set_fault_finder(
         [this, sources = std::make_shared<connect::SourceFaults>()](const catalog::CatalogSnapshot& present) {
             return sources->find(present, settings_.now()->settings.alerts.lag_ms);
@@ -312,6 +314,7 @@ void Node::make_pools(const Opening& opening) {
     pool.worker_threads = opening.settings.query_threads;
     pool.spill = make_spill_budget(*metrics_, opening.settings);
     pool.server_tables = {config_table([this] { return settings_.now()->effective; }),
+                          protected_table(*catalog_),
                           nodes_table([this] { return shard_states(); }),
                           shards_table([this] { return shard_states(); }),
                           metrics_table(*metrics_),

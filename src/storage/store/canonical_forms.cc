@@ -3,6 +3,7 @@
 //
 //   json_canonical(j)             members sorted by name, no blanks, only the escapes that JSON needs, and 1.0 as 1.
 //                                 Text that is no JSON stays as it is
+//   connect_payload(j)            see schemas/connect_envelope.h
 //   weir_uuid(text)               a UUID as a column of that type holds it. Other values stay as they are
 //   weir_read_time(text, format)  the format is that of a column's FORMAT, or without a % one of PostgreSQL. Text that
 //                                 does not fit is NULL, with a warning
@@ -12,6 +13,7 @@
 #include "record/json_string.h"
 #include "record/subtypes.h"
 #include "record/time_rule.h"
+#include "schemas/connect_envelope.h"
 #include "schemas/json_tree.h"
 #include "store/detail/function_table.h"
 
@@ -80,6 +82,15 @@ void make_json_canonical(sqlite3_context* context, int count, sqlite3_value** ar
     append_canonical_json(*root.value(), text);
     give_string(context, text);
     sqlite3_result_subtype(context, 'J');  // SQLite's own mark for JSON
+}
+
+void give_connect_payload(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const Result<std::string> payload = schemas::connect_payload(argument_text(arguments[0]));
+    if (!payload && payload.error().code == Errc::too_large) return sqlite3_result_error_toobig(context);
+    if (!payload) return sqlite3_result_value(context, arguments[0]);
+    give_string(context, payload.value());
+    sqlite3_result_subtype(context, 'J');
 }
 
 void make_uuid_canonical(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -160,7 +171,8 @@ void read_formatted_time(sqlite3_context* context, int count, sqlite3_value** ar
 }  // namespace
 
 Status register_canonical_forms(sqlite3* db, Warnings* warnings) {
-    constexpr ScalarFunction json[] = {{"json_canonical", 1, make_json_canonical}};
+    constexpr ScalarFunction json[] = {{"json_canonical", 1, make_json_canonical},
+                                       {"connect_payload", 1, give_connect_payload}};
     TRY(register_scalars(db, json, nullptr, gives_subtype));
     constexpr ScalarFunction others[] = {{"weir_read_time", 2, read_formatted_time},
                                          {"weir_uuid", 1, make_uuid_canonical}};

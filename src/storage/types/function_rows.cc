@@ -197,6 +197,8 @@ constexpr Function all[] = {
     // JSON
     {"json", of(document), to_json, since_1, "text",
      "the text as JSON, without extra whitespace; a query fails if the text is not valid JSON"},
+    {"connect_payload", of(document), to_json, since_8, "json",
+     "the payload of Kafka Connect's envelope, with the dates, times and decimals of its schema as text"},
     {"json_array", many(0, of(json_value)), to_json, since_1, "a, b, ...", "a JSON array of the arguments"},
     {"json_array_length", at_least(1, of(document, text)), to_integer, since_1, "json [, path]",
      "the number of elements in the array"},
