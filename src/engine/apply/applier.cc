@@ -205,7 +205,12 @@ Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBu
                           " of ", stream.def->name, ", which has fewer partitions");
     }
     auto& log = stream.partition(section.partition);
-    if (log.end_offset() == 0 && format() >= Format::v7) log.begin_at(section.base_offset);
+    if (section.count == 0) {
+        log.begin_at(section.base_offset);
+        touch(stream);
+        stream.touched_partitions.insert(section.partition);
+        return {};
+    }
     CHECK(section.base_offset == log.end_offset());
     const auto records = static_cast<std::uint32_t>(std::int32_t{TRY(record::read_batch(section.batch)).header.count});
     TRY(prefixed(

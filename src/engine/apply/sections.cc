@@ -52,6 +52,7 @@ class Applier::Sections {
         Stream* stream = find_stream(batch.stream);
         if (stream == nullptr) return {};  // an earlier entry dropped it, and its events go with it
         TRY(self_.apply_batch(batch, part_, append_ms_));
+        if (batch.count == 0) return {};
         TRY(self_.count_undecoded(*stream, batch, append_ms_));
         if (batch.stream.is_null()) mark_resent(batch);
         auto at = std::ranges::find_if(journal_, [stream](const auto& item) {

@@ -418,7 +418,7 @@ Status Admission::store_batch(StreamState& state, IngestRequest& request, Ingest
     PartitionTail& tail = state.partitions[static_cast<std::size_t>(batch.partition)];
     const auto [base_offset, end_offset] =
         batch.offsets.value_or(log::OffsetRange{tail.next_offset, tail.next_offset + batch.count});
-    if (base_offset != tail.next_offset && tail.next_offset != 0)
+    if (tail.next_offset != (end_offset == base_offset ? 0 : base_offset))
         return make_error(Errc::conflict, "partition ", batch.partition, " of ", state.stream->name, " ends at offset ",
                           tail.next_offset, ", but its copy goes on at ", base_offset);
     std::vector<std::uint32_t> chosen;

@@ -140,7 +140,7 @@ struct ClientBatch {
     bool follows_unstored = false;  // the producer's batch before it was refused, or has no outcome yet
     std::shared_ptr<const log::TransactionPart> transaction;  // null: it is neither staged nor released
     // Of a mirrored topic, from format 7 on: the batch covers these offsets, and may have gaps. It is refused unless
-    // the partition ends where they begin, or has never had a batch.
+    // the partition ends where they begin. An empty range gives a new partition its first offset.
     std::optional<log::OffsetRange> offsets = std::nullopt;
     // By DecodedEvents::index. Empty: the stream takes any record as it is, and the request has no events.
     std::vector<record::Record> records;

@@ -18,6 +18,7 @@
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "catalog/flow_faults.h"
+#include "catalog/mirrored_topics.h"
 #include "catalog/stars.h"
 #include "catalog/undo.h"
 #include "log/entry.h"
@@ -660,6 +661,9 @@ Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
 // The stream by another definition. Errors: conflict, also where another statement changed it first; invalid_argument.
 Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::CreateStream next, const sql::Sent& sent,
                                        bool ids_from_now, const sql::AlterStream::Migration* migration) {
+    if (const char* const obstacle = obstacle_to_mirroring(next.schema))
+        if (const Status open = check_topic_is_open(*snapshot(), stream.name); !open)
+            return make_error(Errc::conflict, "a mirror cannot have ", obstacle, ", and ", open.error().detail);
     // Without such a column SQLite reads these as something else, and so do the views and CHECKs that are there.
     constexpr std::array<std::string_view, 5> known = {"true", "false", "rowid", "oid", "_rowid_"};
     const std::int64_t now_ms =
@@ -733,6 +737,9 @@ Result<Changed> LocalCatalog::replace(const record::Stream& stream, const sql::C
 
 Result<Changed> LocalCatalog::rename(const record::Stream& stream, const sql::AlterStream& statement) {
     const auto before = snapshot();
+    for (const std::string& name : {stream.name, std::string(before->declared_name(statement.new_name))})
+        if (const Status open = check_topic_is_open(*before, name); !open)
+            return Error{Errc::conflict, "a mirror keeps its name, and " + open.error().detail};
     log::RenameStream entry{stream.id, stream.version, statement.new_name};
     entry.author = author_of(statement.sent, "");
     if (statement.is_swap) {

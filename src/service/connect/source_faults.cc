@@ -1,6 +1,7 @@
 #include "connect/source_faults.h"
 
 #include "apply/archive_objects.h"
+#include "catalog/mirrored_topics.h"
 #include "connect/detail/model.h"
 #include "connect/detail/renamed_columns.h"
 #include "sql/tokens.h"
@@ -90,6 +91,21 @@ std::optional<Fault> fault_of_source(const SourceView& source, const record::Str
     return std::nullopt;
 }
 
+std::optional<Fault> fault_of_topic(const SourceView& source, const record::Stream& filled,
+                                    const MirroredTopic& topic) {
+    if (topic.state == TopicState::promoted) return std::nullopt;
+    std::optional<Fault> fault = fault_of_source(source, filled, nullptr);
+    const auto own = [&](Health health, const std::string& what) {
+        return Fault{filled.name, health, topic.since_ms,
+                     concat("the mirror ", filled.name, " of source ", source.name(), what)};
+    };
+    if (topic.state == TopicState::stopped) return own(Health::stopped, " has stopped: " + topic.error);
+    if (fault || topic.state != TopicState::copying) return fault;
+    Fault copying = own(Health::behind, " is copying its topic. It will catch up by itself");
+    copying.is_copying = true;
+    return copying;
+}
+
 void add_dropped_columns(const SourceTable& table, const record::Stream& mirror, std::vector<Fault>& faults) {
     for (const MirroredColumn& column : table.columns) {
         if (!column.is_dropped) continue;
@@ -132,6 +148,7 @@ struct SourceFaults::Connector {
     DecodedObject<Definition> definition;
     DecodedObject<Progress> progress = {};
     std::vector<DecodedObject<SourceTable>> tables = {};
+    std::vector<DecodedObject<MirroredTopic>> topics = {};
 
     // Brings the state of a source up to date.
     void refresh(const apply::ObjectMap& objects) {
@@ -142,6 +159,11 @@ struct SourceFaults::Connector {
             if (now.epoch != source.epoch) now = {};
             progress = {std::move(object), std::make_shared<const Progress>(std::move(now))};
         }
+        const auto stored = catalog::states_with_prefix(objects, state_name(source.id, topic_part("")));
+        topics.resize(stored.size());
+        for (std::size_t at = 0; at < stored.size(); at++)
+            if (const ObjectPtr& object = stored[at].second; topics[at].object != object)
+                topics[at] = {object, std::make_shared<const MirroredTopic>(decode_topic(object->body[2]))};
         for (std::size_t index = 0; !source.slot.empty(); index++) {
             ObjectPtr object = state_object(objects, source, table_part(index));
             if (index < tables.size() && tables[index].object == object) continue;
@@ -174,6 +196,10 @@ struct SourceFaults::Connector {
             add(filled_relation(present, source.said.relation, source.relation_id), nullptr);
         for (const DecodedObject<SourceTable>& table : tables)
             add(filled_relation(present, table.value->relation, table.value->relation_id), table.value.get());
+        for (const DecodedObject<MirroredTopic>& topic : topics)
+            if (const auto* const filled = filled_relation(present, topic.value->name, topic.value->stream_id))
+                if (std::optional<Fault> fault = fault_of_topic(view, *filled, *topic.value))
+                    faults.push_back(std::move(*fault));
     }
 };
 

@@ -32,6 +32,8 @@ Result<std::string> work(const Channel& channel, const FileReaders& readers) {
     connection.set_options(order.text(2));
     if (order.kind == Message::Kind::test) return target::test_connection(connection);
     if (order.kind == Message::Kind::archive) return run_archive_job(channel, connection, order.text(3));
+    if (order.kind == Message::Kind::describe && connection.kind == connection::Kind::kafka)
+        return describe_topics(connection, order.text(3));
     if (order.kind == Message::Kind::describe)
         return describe_postgres_source(connection, order.text(3), !order.text(4).empty());
     if (order.kind == Message::Kind::drop_slot)
@@ -47,6 +49,7 @@ Result<std::string> work(const Channel& channel, const FileReaders& readers) {
     if (job.definition.makes_calls() || (is_http && !job.definition.is_keyed)) return run_call_sink(job);
     if (!job.definition.said.is_source) return run_sink(job);
     if (!job.definition.slot.empty()) return run_slot(channel, order, job);
+    if (job.definition.mirrors_topics) return run_topic_mirror(job);
     if (job.definition.said.follows) return run_follow_source(job, readers);
     return job.connection.kind == connection::Kind::kafka ? run_kafka_source(job) : run_file_source(job, readers);
 }

@@ -146,10 +146,8 @@ Result<std::vector<TopicRecord>> TopicReader::read(int timeout_ms, std::size_t c
             bytes += one.key.size() + one.value.size();
     }
     // Once its queue was full, librdkafka 2.0 sleeps for up to a second. Only this call wakes a consumer's threads.
-    if (count_max > 1 && (records.size() == count_max || bytes >= bytes_max))
-        CLIENT(rd_kafka_error_destroy)
-        (CLIENT(rd_kafka_sasl_set_credentials)(state_->client.handle(), state_->user.c_str(),
-                                               state_->password.c_str()));
+    if (count_max > 1 && (records.size() == count_max || bytes >= bytes_max)) CLIENT(rd_kafka_error_destroy)
+    (CLIENT(rd_kafka_sasl_set_credentials)(state_->client.handle(), state_->user.c_str(), state_->password.c_str()));
     return records;
 }
 

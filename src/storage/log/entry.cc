@@ -320,7 +320,7 @@ Result<Section> read_batch_section(std::string_view body, const std::string* bat
     BatchSection s;
     std::uint32_t ids = 0;
     batch_head_fields(in, s, ids);
-    if (!in.ok() || s.count == 0 || s.base_offset < 0 || s.partition < dead_letter_partition ||
+    if (!in.ok() || (s.count == 0 && s.base_offset == 0) || s.base_offset < 0 || s.partition < dead_letter_partition ||
         (ids != 0 && ids != s.count)) {
         return Error{Errc::corrupt, "a batch section of an entry has an invalid header"};
     }

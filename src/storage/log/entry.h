@@ -88,7 +88,7 @@ struct BatchSection {
     std::uint32_t version = 0;
     PartitionNo partition = 0;
     std::uint32_t count = 0;       // of offsets. From format 7 on, the batch may have fewer records
-    std::int64_t base_offset = 0;  // the end of the partition. From format 7 on, its first batch may have any
+    std::int64_t base_offset = 0;  // the end of the partition. With count 0 (format 7): where a new one begins
     std::int64_t min_time_ms = 0, max_time_ms = 0;
     std::vector<record::Fingerprint> fingerprints;  // empty: the stream has no dedup
     std::string_view batch;                         // into the entry's bytes

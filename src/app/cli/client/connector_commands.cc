@@ -186,7 +186,7 @@ void declare_sink(Command& weir) {
 }
 
 void declare_source(Command& weir) {
-    Command& source = weir.add("source", "compare a source's mirrors with their tables in PostgreSQL");
+    Command& source = weir.add("source", "compare a source's mirrors with PostgreSQL or Kafka");
     source.help = {"verify NAME", "  weir source verify shop\n",
                    "Sources are created and listed in SQL: weir sql 'SHOW SOURCES'. Exit code 7: a mirror differs.\n"
                    "RESUME SOURCE name FROM BEGINNING repairs it.\n"};

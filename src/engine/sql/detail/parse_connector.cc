@@ -297,7 +297,7 @@ Result<ChangeConnector> parse_alter_connector(Cursor& cursor) {
         change.verb = ChangeConnector::Verb::promote;
         if (cursor.accept({"ALL"}))
             change.promoted = {"*"};
-        else if (cursor.peek().kind == TokenKind::string || cursor.peek().is_op("("))
+        else if (cursor.peek().kind == TokenKind::string || cursor.peek().is("("))
             TRY(parse_more_targets(cursor, change.promoted));
         else
             return cursor.error_near("expected ALL, or a topic in single quotes, after PROMOTE");

@@ -40,6 +40,19 @@
 //   keeps_member  stream of changes, member of `after`                "yes" or "" (source_readers.h)
 //   copying       "yes" while it copies into a stream, or ""          -
 //
+// The process that mirrors a Kafka cluster saves its topics with store_tables, and also asks:
+//
+//   topics         -                                                  all MirroredTopics
+//   open_topic     a MirroredTopic                                    the same, after open_topic()
+//   forget_topic   its name                                           (once its stream is open)
+//   store_topics   progress; then for each batch: topic, id of its stream, partition, end offset, earliest time, bytes
+//   import_schema  subject, version, id, type, text, "deleted" or ""; why not, or ""
+//                  then for each reference: name, subject, version
+//   import_level   subject, compatibility                             -
+//   commit_group   an encoded log::GroupCommit                        "refused", or nothing
+//   requests       their prefix (catalog/mirrored_topics.h)           name and text of each open one
+//   end_request    its name, why it has failed or ""                  -
+//
 // The process of the archive gets `archive` (url, secret, options, history), and then answers the server. The kinds
 // from `find_end` to `put_lineage` are the calls of archive::Writer. An answer has its result and the bytes that were
 // uploaded. A `note` before it says why a request is repeated.
@@ -94,7 +107,16 @@ struct Message {
         end_base,
         expire,
         put_lineage,
-        store_answers
+        store_answers,
+        topics,
+        open_topic,
+        forget_topic,
+        store_topics,
+        import_schema,
+        import_level,
+        commit_group,
+        requests,
+        end_request
     } kind = Kind::answer;
     std::vector<std::string> texts = {};
 

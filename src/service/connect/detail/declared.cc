@@ -40,6 +40,10 @@ std::vector<std::string> created_tables_of(const catalog::CatalogSnapshot& prese
                 names.push_back(mirror->name);
         }
     };
+    for (const MirroredTopic& topic : topics_of(*present.objects, source))
+        if (const record::StreamPtr stream = present.stream(topic.name);
+            stream && stream->id.packed() == topic.stream_id && topic.is_created)
+            names.push_back(topic.name);
     add_created(source.tables);
     add_created(source.added_tables);
     if (!source.slot.empty()) add_created(tables_of(*present.objects, source));

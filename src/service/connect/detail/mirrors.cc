@@ -337,7 +337,8 @@ void mark_created_mirrors(const Parts& parts, const Definition& source, const sq
 }
 
 bool fills_relation(const apply::ObjectMap& objects, const Definition& source, ObjectId relation) {
-    return std::ranges::count(tables_of(objects, source), relation.packed(), &SourceTable::relation_id) > 0;
+    return std::ranges::count(tables_of(objects, source), relation.packed(), &SourceTable::relation_id) > 0 ||
+           std::ranges::count(topics_of(objects, source), relation.packed(), &MirroredTopic::stream_id) > 0;
 }
 
 }  // namespace weir::connect

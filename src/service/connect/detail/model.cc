@@ -3,6 +3,7 @@
 #include "base/encodings.h"
 #include "base/ids.h"
 #include "base/json.h"
+#include "catalog/mirrored_topics.h"
 #include "record/time.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
@@ -30,6 +31,7 @@ void members_of_definition(auto& d, const auto& visit) {
     visit("publication", d.said.publication), visit("continues_on_error", d.said.continues_on_error);
     visit("shares_slot", d.shares_slot), visit("log_ends", d.log_ends), visit("run_base", d.run_base);
     visit("deletes_on_tombstone", d.said.deletes_on_tombstone), visit("replaces_files", d.replaces_files);
+    visit("mirrors_topics", d.mirrors_topics), visit("with_groups", d.said.with_groups);
 }
 
 // sys.lineage reads `answers_id` and `relation_id` (query/stored_tables.cc).
@@ -72,6 +74,18 @@ void members_of_mirrored_column(auto& c, const auto& visit) {
     visit("number", c.number), visit("name", c.name), visit("type_id", c.type_id), visit("type", c.type);
     visit("path", c.path), visit("own_number", c.own_number), visit("is_dropped", c.is_dropped);
     visit("dropped_ms", c.dropped_ms), visit("former_names", c.former_names);
+}
+
+void members_of_topic(auto& t, const auto& visit) {
+    visit("name", t.name), visit("partitions", t.partitions), visit("configs", t.configs);
+    visit("stream_id", t.stream_id), visit("is_created", t.is_created), visit("state", t.state);
+    visit("since_ms", t.since_ms), visit("error", t.error), visit("warning", t.warning), visit("copied", t.copied);
+    visit("lag", t.lag), visit("lost", t.lost), visit("promoted_at", t.promoted_at);
+    visit("diverged_revision", t.diverged_revision);
+}
+
+void members_of_group(auto& g, const auto& visit) {
+    visit("name", g.name), visit("state", g.state), visit("reason", g.reason), visit("partitions", g.partitions);
 }
 
 void members_of_progress(auto& p, const auto& visit) {
@@ -198,6 +212,7 @@ std::string Definition::statement() const {
                                 : here + " INTO " + there);
     text += call_clauses_text(said.call);
     if (!said.excepted.empty()) text += " EXCEPT " + quoted_targets(said.excepted);
+    if (said.with_groups) text += " WITH GROUPS";
     if (!said.prefix.empty()) text += " PREFIX " + sql::quoted_if_needed(said.prefix);
     if (!said.format.empty()) text += " FORMAT " + said.format;
     if (said.follows) text += " FOLLOW";
@@ -348,6 +363,59 @@ std::vector<SourceTable> tables_of(const apply::ObjectMap& objects, const Defini
     while (std::optional<SourceTable> table = table_at(objects, source, tables.size()))
         tables.push_back(std::move(*table));
     return tables;
+}
+
+std::string encode_topic(const MirroredTopic& topic) {
+    Json json;
+    members_of_topic(topic, PutMember{json});
+    return json_text(json);
+}
+
+MirroredTopic decode_topic(std::string_view text) {
+    MirroredTopic topic;
+    members_of_topic(topic, GetMember{Json::parse(text, nullptr, false)});
+    return topic;
+}
+
+std::string encode_topics(const std::vector<MirroredTopic>& topics) {
+    Json json;
+    for (const MirroredTopic& topic : topics)
+        members_of_topic(topic, PutMember{json["topics"].emplace_back()});
+    return json_text(json);
+}
+
+std::vector<MirroredTopic> decode_topics(std::string_view text) {
+    std::vector<MirroredTopic> topics;
+    const Json json = Json::parse(text, nullptr, false);
+    for (const Json& topic : list_member(json, "topics"))
+        members_of_topic(topics.emplace_back(), GetMember{topic});
+    return topics;
+}
+
+std::string topic_part(std::string_view topic) {
+    return concat("topic.", topic);
+}
+
+std::vector<MirroredTopic> topics_of(const apply::ObjectMap& objects, const Definition& source) {
+    std::vector<MirroredTopic> topics;
+    for (const auto& [name, object] : catalog::states_with_prefix(objects, state_name(source.id, topic_part(""))))
+        topics.push_back(decode_topic(object->body[2]));
+    return topics;
+}
+
+std::string encode_groups(const std::vector<MovingGroup>& groups) {
+    Json json;
+    for (const MovingGroup& group : groups)
+        members_of_group(group, PutMember{json["groups"].emplace_back()});
+    return json_text(json);
+}
+
+std::vector<MovingGroup> decode_groups(std::string_view text) {
+    std::vector<MovingGroup> groups;
+    const Json json = Json::parse(text, nullptr, false);
+    for (const Json& group : list_member(json, "groups"))
+        members_of_group(groups.emplace_back(), GetMember{group});
+    return groups;
 }
 
 bool was_copied_before_tables(const Definition& source, const Progress& progress, const SourceTable& table) {

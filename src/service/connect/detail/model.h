@@ -5,6 +5,8 @@
 //                          cID.errors      the last refusals
 //                          cID.files.N     the files that a source has read (worker/file_source.cc)
 //                          cID.table.N     a SourceTable of a PostgreSQL source
+//                          cID.topic.NAME  a MirroredTopic; see also catalog/mirrored_topics.h
+//                          cID.groups      the MovingGroups of such a source
 //                          cID.verified    the last Verification
 //                          cID.verify      the number of the last ALTER ... VERIFY, which writes it
 //                          cID.fixed_types  the types that a sink cannot widen (apply/fixed_sinks.h)
@@ -18,6 +20,7 @@
 #include "sql/connector_statements.h"
 #include "target/target.h"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -36,6 +39,8 @@ inline constexpr const char* errors_part = "errors";
 inline constexpr const char* table_part_prefix = "table.";
 inline constexpr const char* request_part = "verify";
 inline constexpr const char* verification_part = "verified";
+inline constexpr const char* groups_part = "groups";
+inline constexpr std::size_t mirrored_topics_max = 2000;  // of one source
 inline constexpr std::size_t refusals_kept = 100;
 inline constexpr std::size_t slot_tables_max = 1000;             // of all sources of a replication slot
 inline constexpr std::int64_t every_ms_default = 60'000;         // of a sink that writes files
@@ -45,6 +50,12 @@ using apply::ConnectorState, apply::MirrorState, apply::VerificationState;
 using catalog::find_object, catalog::put_revised, catalog::Revised;
 std::string state_name(const std::string& id, std::string_view part);
 Revised find_state(const apply::ObjectMap& objects, const std::string& id, std::string_view part);
+
+// Whether the catalog would refuse the same change again.
+constexpr bool is_lasting(Errc code) {
+    return code == Errc::invalid_argument || code == Errc::conflict || code == Errc::too_large ||
+           code == Errc::already_exists || code == Errc::unsupported;
+}
 
 // A table of PostgreSQL as CREATE SOURCE has found it.
 struct FoundTable {
@@ -75,6 +86,7 @@ struct Definition {
     Format created_in = Format::v3;      // the data format that was in force then
     std::string slot;                    // of a PostgreSQL source: the name of its replication slot and publication
     bool shares_slot = false;            // later sources may use that slot too
+    bool mirrors_topics = false;         // it is a source of Kafka without INTO
     std::vector<FoundTable> tables;
     std::vector<FoundTable> added_tables;  // by ALTER SOURCE, for the run that gives them their places
     // The time of the last rename that KEEP COLUMN has accepted, by the id of a mirror and the path of its column.
@@ -186,6 +198,50 @@ std::string table_part(std::size_t index);
 std::vector<SourceTable> tables_of(const apply::ObjectMap& objects, const Definition& source);
 // Returns one of them, or nothing if the source has fewer.
 std::optional<SourceTable> table_at(const apply::ObjectMap& objects, const Definition& source, std::size_t index);
+
+enum class TopicState : std::uint8_t { copying, running, promoted, stopped, skipped };
+constexpr auto enum_names(TopicState /*unused*/) {
+    return std::array{"copying", "running", "promoted", "stopped", "skipped"};
+}
+
+// One topic of a source that mirrors a Kafka cluster. Its stream has the same name.
+struct MirroredTopic {
+    std::string name;
+    std::int32_t partitions = 0;
+    std::map<std::string, std::string> configs = {};  // that its stream has got from Kafka
+    std::uint64_t stream_id = 0;                      // packed; 0: it is skipped
+    bool is_created = false;                          // by the source
+    TopicState state = TopicState::copying;
+    std::int64_t since_ms = 0;  // in that state
+    std::string error = {}, warning = {};
+    std::int64_t diverged_revision = 0;          // of the definition under which Kafka had other records than the copy
+    std::int64_t copied = 0, lag = 0, lost = 0;  // offsets, of all partitions
+    std::vector<std::int64_t> promoted_at = {};  // the end of each partition
+
+    void warn(std::string_view text) { append_all(warning, warning.empty() ? "" : "; ", text); }
+    bool operator==(const MirroredTopic&) const = default;
+};
+std::string encode_topic(const MirroredTopic& topic);
+MirroredTopic decode_topic(std::string_view text);
+std::string encode_topics(const std::vector<MirroredTopic>& topics);
+std::vector<MirroredTopic> decode_topics(std::string_view text);
+std::string topic_part(std::string_view topic);
+std::vector<MirroredTopic> topics_of(const apply::ObjectMap& objects, const Definition& source);  // by name
+
+// A group is active while it has members in Kafka, and has moved once it has committed here.
+enum class GroupState : std::uint8_t { ready, active, waiting, moved };
+constexpr auto enum_names(GroupState /*unused*/) {
+    return std::array{"ready", "active", "waiting", "moved"};
+}
+
+struct MovingGroup {
+    std::string name;
+    GroupState state = GroupState::ready;
+    std::string reason = {};      // why it is waiting
+    std::int64_t partitions = 0;  // in which it has a position
+};
+std::string encode_groups(const std::vector<MovingGroup>& groups);
+std::vector<MovingGroup> decode_groups(std::string_view text);
 
 struct Progress {
     ConnectorState state = ConnectorState::running;

@@ -309,6 +309,7 @@ Result<Message> Runner::answer(Message& question, News& news) {
     }
     if (question.kind >= Message::Kind::tables && question.kind <= Message::Kind::copying)
         return answer_about_tables(question);
+    if (question.kind >= Message::Kind::topics) return answer_about_topics(question);
     question.texts.resize(3);
     if (question.kind == Message::Kind::load) {
         // A statement writes it.

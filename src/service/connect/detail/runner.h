@@ -83,6 +83,9 @@ class Runner {
     Result<Message> answer_about_tables(Message& question);
     Error stop_sources_into(const record::Stream& stream, const Error& refusal);
     Result<Message> store_tables(Message& question);
+    // runner_topics.cc
+    Result<Message> answer_about_topics(Message& question);
+    Status store_topics(Message& question);
 
     const Parts& parts_;
     shard::Handle& shard_;

@@ -15,9 +15,7 @@ namespace {
 
 // The answer about a mirror: why it was refused, and whether that may pass.
 Message refusal_of(const Error& why) {
-    const bool lasts = why.code == Errc::invalid_argument || why.code == Errc::conflict ||
-                       why.code == Errc::too_large || why.code == Errc::already_exists || why.code == Errc::unsupported;
-    return {Message::Kind::answer, {why.detail, lasts ? "" : "passing"}};
+    return {Message::Kind::answer, {why.detail, is_lasting(why.code) ? "" : "passing"}};
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "connect/detail/restored.h"
 #include "connect/detail/runner.h"
 #include "connect/detail/source_lists.h"
+#include "connect/detail/topic_mirrors.h"
 #include "os/bell.h"
 #include "record/exact_number.h"
 #include "record/json.h"
@@ -58,7 +59,9 @@ Status check_endpoint(const Change& said, Kind kind) {
     };
     if (said.is_source && kind != Kind::s3 && kind != Kind::folder && kind != Kind::kafka && kind != Kind::postgresql)
         return invalid_connector(of_kind + " cannot be a source: sources read files, Kafka or PostgreSQL");
-    if (said.is_source && kind != Kind::postgresql && !said.tables.empty())
+    if (said.with_groups && (kind != Kind::kafka || said.tables.empty()))
+        return invalid_connector("WITH GROUPS is only for a source of Kafka without INTO, which keeps the offsets");
+    if (said.is_source && kind != Kind::postgresql && kind != Kind::kafka && !said.tables.empty())
         return invalid_connector("a source of " + of_kind + " reads one target, and needs INTO and a stream");
     if (said.is_source && kind != Kind::postgresql &&
         (!said.publication.empty() || said.stops_on_error || said.continues_on_error || said.copies_replaced))
@@ -156,6 +159,7 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
                      std::vector<std::string>& warnings) {
     Change& said = definition.said;
     if (said.is_source && kind == Kind::postgresql) warnings = TRY(prepare_postgres_source(parts, ask, definition));
+    if (kind == Kind::kafka && !definition.has_into()) warnings = TRY(prepare_topic_mirror(parts, ask, definition));
     shard::Handle& home = parts.catalog.home();
     definition.index = TRY(home.read_index(leader_patience)).value;
     definition.log = current_log(home.logs());
@@ -310,6 +314,7 @@ std::vector<std::string> warnings_of_record_parts(const Parts& parts, const Defi
 
 // Returns a warning if a sink that takes the place of this one would write its rows a second time.
 std::vector<std::string> warnings_of_drop(const apply::ObjectMap& objects, const Definition& sink) {
+    if (sink.mirrors_topics) return warnings_of_unfinished_move(objects, sink);
     if (sink.said.is_source || sink.is_keyed || !sink.said.key.empty() || sink.makes_calls()) return {};
     if (decode_progress(find_state(objects, sink.id, progress_part).text).position.written == 0) return {};
     return {concat("the target keeps what sink ", sink.said.name,
@@ -329,6 +334,8 @@ Status alter_sink(const Parts& parts, const Change& statement, Definition& sink)
 
 Status check_format(const Change& statement, Format in_force) {
     if (statement.writes_in_parts) return require_format(in_force, Format::v7, "IN PARTS");
+    if (statement.with_groups || statement.verb == Change::Verb::promote)
+        return require_format(in_force, Format::v7, "a source that mirrors Kafka topics");
     if (statement.copies_migrated || !statement.kept_columns.empty())
         return require_format(in_force, Format::v7, "a source's ON MIGRATION or KEEP COLUMN");
     if (statement.copies_replaced || statement.verb == Change::Verb::alter)
@@ -353,8 +360,9 @@ Status check_format(const Change& statement, Format in_force) {
 Result<catalog::Changed> request_verification(const Parts& parts, const Definition& definition) {
     const Kind kind = TRY(kind_of_endpoint(parts, definition.said));
     const record::StreamPtr filled = parts.catalog.snapshot()->stream(definition.said.relation);
-    if (definition.said.is_source && (definition.slot.empty() || (filled != nullptr && !filled->is_table())))
-        return invalid_connector("only a source that mirrors tables of PostgreSQL can be verified");
+    if (definition.said.is_source && !definition.mirrors_topics &&
+        (definition.slot.empty() || (filled != nullptr && !filled->is_table())))
+        return invalid_connector("only a source that mirrors tables of PostgreSQL or topics of Kafka can be verified");
     if (!definition.said.is_source && !target::traits_of(kind, definition.file_format()).can_verify())
         return invalid_connector("only sinks to PostgreSQL, MongoDB, Redis, ClickHouse and Iceberg can be verified");
     if (definition.is_paused)
@@ -452,6 +460,7 @@ Status await_position(const Parts& parts, const Definition& definition) {
 // Waits briefly until a new sink has read its target, and returns what it has to say. A target that is down says
 // nothing.
 std::vector<std::string> warnings_of_target(const Parts& parts, const Definition& sink) {
+    if (sink.mirrors_topics) return await_topics(parts, sink);
     const Result<Kind> kind = kind_of_endpoint(parts, sink.said);
     if (sink.said.is_source || !kind || !sink.traits(kind.value()).can_verify()) return {};
     const std::int64_t until_us = parts.clock.monotonic_us() + target_wait_us_max;
@@ -506,6 +515,11 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
                           statement.name);
     } else if (statement.verb == Change::Verb::alter && !statement.is_source) {
         TRY(alter_sink(parts, statement, definition));
+    } else if (statement.verb == Change::Verb::promote) {
+        return promote_topics(parts, definition, statement.promoted);
+    } else if (statement.verb == Change::Verb::alter && definition.mirrors_topics) {
+        TRY(alter_topic_lists(definition.said, statement));
+        TRY(kind_of_endpoint(parts, definition.said));
     } else if (statement.verb == Change::Verb::alter) {
         const Definition before = definition;
         warnings = TRY(alter_source(parts, ask, statement, definition));

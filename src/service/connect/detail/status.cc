@@ -128,6 +128,20 @@ void add_table_states(const Definition& source, const std::vector<SourceTable>& 
     }
 }
 
+// The same for the topics of a Kafka cluster.
+void add_topic_states(const std::vector<MirroredTopic>& topics, Progress& progress) {
+    constexpr std::size_t warning_bytes_max = 2000;
+    for (const MirroredTopic& topic : topics) {
+        const std::string warning =
+            topic.error.empty() ? topic.warning : concat(enum_name(topic.state), ": ", topic.error);
+        if (!warning.empty() && progress.warning.size() < warning_bytes_max)
+            append_all(progress.warning, progress.warning.empty() ? "" : "; ", topic.name, ": ", warning);
+    }
+    const bool is_copying =
+        !progress.has_begun || std::ranges::count(topics, TopicState::copying, &MirroredTopic::state) > 0;
+    if (progress.state == ConnectorState::running && is_copying) progress.state = ConnectorState::copying;
+}
+
 // A connector falls behind for as long as it makes no progress. A stream's sink has its exact lag already.
 void add_stall(ConnectorStatus& status, std::int64_t now_ms) {
     const Progress& progress = status.progress;
@@ -155,6 +169,8 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
         const bool has_slot = !definition.slot.empty();
         const std::vector<SourceTable> tables = shown_tables(*present->objects, definition);
         if (has_slot) add_table_states(definition, tables, progress);
+        const std::vector<MirroredTopic> topics = topics_of(*present->objects, definition);
+        if (definition.mirrors_topics) add_topic_states(topics, progress);
         if (apply::is_held(*present->objects) && !definition.is_paused && progress.state != ConnectorState::stopped) {
             progress.state = ConnectorState::held;
             progress.error = progress.node = "";
@@ -163,6 +179,8 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
         const bool reads_stream = stream && stream->id.packed() == definition.relation_id && progress.start;
         ConnectorStatus status{std::move(definition), std::move(progress)};
         status.dead_letters = std::ssize(dead_letters_of(*present->objects, status.definition));
+        if (status.definition.mirrors_topics)
+            status.stopped_tables = std::ranges::count(topics, TopicState::stopped, &MirroredTopic::state);
         if (has_slot) status.stopped_tables = std::ranges::count(tables, MirrorState::stopped, &SourceTable::state);
         if (has_slot)
             status.lag_ms = status.progress.state == ConnectorState::running
@@ -280,6 +298,41 @@ query::ServerTable source_tables_table(const Parts& parts) {
                              "BOOLEAN, copies INTEGER, copied_rows INTEGER, estimated_rows INTEGER, refused INTEGER, "
                              "follows_migrations BOOLEAN"),
         rows_now};
+}
+
+query::ServerTable source_topics_table(const Parts& parts) {
+    const auto rows_now = [parts] {
+        const auto objects = parts.catalog.snapshot()->objects;
+        query::OwnedRows rows;
+        for (const Definition& source : definitions_in(*objects)) {
+            for (const MirroredTopic& topic : topics_of(*objects, source))
+                rows.push_back({text_or_null(source.said.name), text_or_null(topic.name),
+                                text_or_null(enum_name(topic.state)), number_or_null(topic.since_ms),
+                                number_or_null(topic.partitions), number_or_null(topic.copied),
+                                number_or_null(topic.lag), text_or_null(topic.error), text_or_null(topic.warning)});
+        }
+        return rows;
+    };
+    return {"sys.source_topics", query::RowsFrom::every_shard,
+            query::typed_columns("source TEXT, topic TEXT, state TEXT, since TIMESTAMP, partitions INTEGER, copied "
+                                 "INTEGER, lag INTEGER, error TEXT, warning TEXT"),
+            rows_now};
+}
+
+query::ServerTable source_groups_table(const Parts& parts) {
+    const auto rows_now = [parts] {
+        const auto objects = parts.catalog.snapshot()->objects;
+        query::OwnedRows rows;
+        for (const Definition& source : definitions_in(*objects)) {
+            for (const MovingGroup& group : decode_groups(find_state(*objects, source.id, groups_part).text))
+                rows.push_back({text_or_null(source.said.name), text_or_null(group.name),
+                                text_or_null(enum_name(group.state)), number_or_null(group.partitions),
+                                text_or_null(group.reason)});
+        }
+        return rows;
+    };
+    return {"sys.source_groups", query::RowsFrom::every_shard,
+            query::typed_columns("source TEXT, name TEXT, state TEXT, partitions INTEGER, reason TEXT"), rows_now};
 }
 
 query::ServerTable refusals_table(const Parts& parts, bool of_sources) {
@@ -402,6 +455,8 @@ std::vector<query::ServerTable> connector_tables(const Parts& parts) {
     return {status_table(parts, false),
             status_table(parts, true),
             source_tables_table(parts),
+            source_topics_table(parts),
+            source_groups_table(parts),
             verifications_table(parts, false),
             verifications_table(parts, true),
             dead_letters_table(parts),
@@ -451,7 +506,7 @@ void register_connector_metrics(const Parts& parts) {
         [](const ConnectorStatus& s) { return Sampled(s.of_slot(s.progress.slot.bytes)); });
     add(true, "slot_limit_bytes", "PostgreSQL's max_wal_size, or half of its max_slot_wal_keep_size if that is less.",
         [](const ConnectorStatus& s) { return Sampled(s.of_slot(s.progress.slot.bytes_limit)); });
-    add(true, "stopped_tables", "Tables of a PostgreSQL source that have stopped.",
+    add(true, "stopped_tables", "Tables or topics of a source that have stopped.",
         [](const ConnectorStatus& s) { return Sampled(s.stopped_tables); });
     add(false, "dead_letters", "Rows that the target has refused, and that the sink keeps.",
         [](const ConnectorStatus& s) { return Sampled(s.dead_letters); });

@@ -105,6 +105,13 @@ Status Job::store_answers(Progress after, std::vector<std::string> ended_letters
     return {};
 }
 
+Status Job::store_topics(std::vector<std::string> batches) {
+    batches.insert(batches.begin(), encode_progress(progress));
+    TRY(ask({Message::Kind::store_topics, std::move(batches)}));
+    saved_ = progress;
+    return {};
+}
+
 Result<std::size_t> Job::hold(std::size_t bytes) {
     if (bytes < MemoryBudget::counted_bytes_min) bytes = 0;
     if (bytes == 0 && held_bytes_ == 0 && allowed_bytes_ > 0) return allowed_bytes_;  // an idle run does not ask

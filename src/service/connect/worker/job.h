@@ -47,6 +47,7 @@ class Job {
     Result<std::string> store(std::string events, std::int64_t count, std::optional<std::int32_t> partition = {});
     // Makes `after` the progress. If there are batches or `ended_letters`, stores all three in one entry (channel.h).
     Status store_answers(Progress after, std::vector<std::string> ended_letters, std::vector<std::string> batches);
+    Status store_topics(std::vector<std::string> batches);  // and `progress`, in one entry (channel.h)
     // Says how much memory this run holds for rows, and returns how much it may hold (memory_budget.h).
     Result<std::size_t> hold(std::size_t bytes);
     // Until the sink's relation changes, at most so long. Returns the keys of changed rows, or a gap.
@@ -107,6 +108,9 @@ Error run_call_sink(Job& job);
 Error run_file_source(Job& job, const FileReaders& readers);
 Error run_follow_source(Job& job, const FileReaders& readers);
 Error run_kafka_source(Job& job);
+Error run_topic_mirror(Job& job);
+// Returns the topics that a source would mirror, as encode_topics() writes them.
+Result<std::string> describe_topics(const connection::Connection& connection, const std::string& definition);
 Error run_postgres_sources(std::span<Job* const> jobs);  // all of one slot
 // Returns the tables that a source would read, as encode_found_tables() writes them.
 Result<std::string> describe_postgres_source(const connection::Connection& connection, const std::string& definition,

@@ -1,0 +1,33 @@
+// The server's part of a source that mirrors a Kafka cluster: its statements, and the streams of its topics.
+// worker/topic_mirror.h describes its runs. Calls block.
+#pragma once
+
+#include "connect/detail/model.h"
+#include "connect/detail/statements.h"
+
+#include <string>
+#include <vector>
+
+namespace weir::connect {
+
+// In a pattern, * stands for any characters.
+bool matches_topic(const std::vector<std::string>& patterns, const std::string& topic);
+// A pattern that begins with * leaves out the topics that begin with _, because Kafka and its tools own those.
+bool wants_topic(const sql::ChangeConnector& source, const std::string& topic);
+
+// For CREATE: checks the clauses, and returns what the source cannot take over. Errors: invalid_argument, conflict.
+Result<std::vector<std::string>> prepare_topic_mirror(const Parts& parts, const AskPostgres& ask, Definition& source);
+// Waits for a while until the first run has created the streams. Returns warnings.
+std::vector<std::string> await_topics(const Parts& parts, const Definition& source);
+// ADD and DROP of TOPIC and EXCEPT. Errors: invalid_argument, not_found.
+Status alter_topic_lists(sql::ChangeConnector& source, const sql::ChangeConnector& alter);
+// Errors: invalid_argument, conflict.
+Result<catalog::Changed> promote_topics(const Parts& parts, const Definition& source,
+                                        const std::vector<std::string>& patterns);
+std::vector<std::string> warnings_of_unfinished_move(const apply::ObjectMap& objects, const Definition& source);
+
+// Gives the topic its stream, with its partitions, its configs and its mark. A lasting obstacle becomes the topic's
+// error. Errors: those of the catalog that may pass.
+Status open_topic(const Parts& parts, const Definition& source, MirroredTopic& topic);
+
+}  // namespace weir::connect
