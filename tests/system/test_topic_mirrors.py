@@ -1,0 +1,201 @@
+"""A source that mirrors a Kafka cluster. A second server is that cluster here, and DELETE makes its gaps.
+
+tests/interop/moving.py moves Apache Kafka."""
+import contextlib
+import glob
+import json
+import struct
+import tempfile
+
+from kafka_port import LEAVE_GROUP, KafkaServer, Wire, kcat, pack
+from targets import becomes, settings
+from test_kafka_faults import offset_of
+from test_kafka_produce import TOPIC, batch, create_partitions, delete_records, produce, varint
+from test_registry import avro, register, registry
+
+NO_LEADER, LOADING = 5, 14
+
+
+@contextlib.contextmanager
+def both():
+    """The old cluster, a connection to it, the new one, and the folder of its connection `files`."""
+    with KafkaServer() as old, contextlib.closing(Wire(old.kafka)) as wire, tempfile.TemporaryDirectory() as folder:
+        kafka = {"url": "kafka://" + old.kafka, "registry": f"http://127.0.0.1:{old.port}/registry"}
+        with KafkaServer(env=settings(None, kafka=kafka, files="file://" + folder)) as new:
+            yield old, wire, new, folder
+
+
+def send(server, topic, numbers, partition=0):
+    return produce(server.kafka, topic, batch([(b"%d" % n, b'{"n":%d}' % n) for n in numbers]), partition)
+
+
+def records(address, topic):
+    return sorted(kcat(address, "-C", "-t", topic, "-e", "-q", "-Z", "-X", "fetch.wait.max.ms=10",
+                       "-f", "%p %o %T %k %h %s\n").splitlines())
+
+
+def warnings(server, statement):
+    status, _, body = server.sql_answer(statement)
+    assert status == 200, body
+    return json.dumps(json.loads(body).get("warnings", []))
+
+
+def refusal(server, statement):
+    status, _, body = server.sql_answer(statement)
+    assert 400 <= status < 500, (statement, status, body)
+    return json.loads(body)["detail"]
+
+
+def shows(server, query, rows):
+    becomes(lambda: server.sql(query), rows, query)
+
+
+def verified(server):
+    server.sql("ALTER SOURCE old VERIFY")
+    shows(server, "SELECT count(*) FROM sys.source_verifications WHERE time IS NOT NULL", [[1]])
+    return server.sql("SELECT state, rows, missing, extra, changed FROM sys.source_verifications")[0]
+
+
+def test_topic_mirror_keeps_offsets_for_every_reader_until_it_is_promoted():
+    with both() as (old, wire, new, folder):
+        assert [wire.create("t", 2, retention_ms="-1"), wire.create("emptied")] == [0, 0]
+        send(old, "t", range(100))
+        send(old, "emptied", range(5))
+        produce(old.kafka, "t", batch([(None, b""), (b"gone", None)]), 1)
+        assert [delete_records(old.kafka, "t", 10), delete_records(old.kafka, "emptied", 5)] == [(10, 0), (5, 0)]
+        old.sql("DELETE FROM t WHERE payload->>'n' IN (10, 50, 51, 99)")
+        kept = [n for n in range(11, 99) if n not in (50, 51)]
+        assert warnings(new, "CREATE SOURCE old FROM kafka('*')") == "[]"
+        new.sql("CREATE MATERIALIZED VIEW v AS SELECT count(*) AS n, sum(CAST(payload->>'n' AS INTEGER)) AS s FROM t")
+        new.sql("CREATE SINK out FROM t INTO files('t') FORMAT RECORDS EVERY 100ms")
+        shows(new, "SELECT topic, state, lag FROM sys.source_topics", [["emptied", "running", 0], ["t", "running", 0]])
+        new.sql("PAUSE SOURCE old")
+        send(old, "t", range(100, 110))
+        old.sql("DELETE FROM t WHERE payload->>'n' IN (100, 105, 109)")
+        kept += [101, 102, 103, 104, 106, 107, 108]
+        assert "paused" in refusal(new, "ALTER SOURCE old PROMOTE ALL") and "paused" in warnings(new, "SELECT * FROM v")
+        new.sql("RESUME SOURCE old")
+        count = len(kept) + 2
+        for end in new.kill, new.stop:
+            shows(new, "SELECT n, s FROM v", [[count, sum(kept)]])
+            end()
+            if end == new.stop:
+                done = new.cli("doctor", "--data", new.data)
+                assert done.returncode == 0, done
+            new.start()
+            assert new.sql("SELECT count(*) FROM t") == new.sql("SELECT written FROM sys.sources") == [[count]]
+            assert new.sql("SELECT _offset FROM t WHERE _partition = 0 ORDER BY 1") == [[n] for n in kept]
+        assert records(new.kafka, "t") == records(old.kafka, "t")
+        shows(new, "SELECT state, written, lag FROM sys.sinks", [["running", count, 0]])
+        assert glob.glob(folder + "/t/*") and verified(new) == ["equal", count, 0, 0, 0]
+
+        assert send(new, "t", [0])[0] == NO_LEADER and new.post("t", "{}")[0] == 503
+        assert "PROMOTE" in refusal(new, "ALTER STREAM t RENAME TO u")
+        assert "no mirrored topic matches 'u'" in refusal(new, "ALTER SOURCE old PROMOTE ('t', 'u')")
+        send(old, "t", [110])
+        new.sql("ALTER SOURCE old PROMOTE 't'")
+        assert send(new, "t", [111]) == (0, 111) and send(new, "emptied", [0])[0] == NO_LEADER
+        new.sql("DELETE FROM t WHERE payload->>'n' = 20")
+        send(old, "t", [7])
+        assert verified(new) == ["different", count, 2, 0, 0]
+        assert "since the promotion" in new.sql("SELECT warning FROM sys.sources")[0][0]
+        assert "emptied" in warnings(new, "DROP SOURCE old")
+        becomes(lambda: send(new, "emptied", [5]), (0, 5), "the topic is open")
+
+
+def test_topic_mirror_follows_topics_and_says_what_it_leaves_out():
+    with both() as (old, wire, new, _):
+        assert wire.create("shop.a", retention_ms="-1") == wire.create("shop.c", cleanup_policy="compact") == 0
+        assert not any(wire.create(name) for name in ("shop.used", "shop.own", "shop.not", "other"))
+        for name in "used", "own":
+            new.sql(f'CREATE STREAM "shop.{name}" {TOPIC.format(1)}')
+        send(new, "shop.used", [1])
+        assert "without INTO" in refusal(new, """CREATE SOURCE s FROM kafka('a') INTO "shop.own" WITH GROUPS""")
+        assert "PREFIX" in refusal(new, "CREATE SOURCE s FROM kafka('*') PREFIX p")
+        said = warnings(new, "CREATE SOURCE old FROM kafka('shop.*') EXCEPT ('*.not')")
+        assert "shop.used is skipped" in said and "events of its own" in said, said
+        assert "source old already mirrors it" in warnings(new, "CREATE SOURCE second FROM kafka('shop.a')")
+        new.sql("DROP SOURCE second")
+        assert "a DEDUP KEY" in refusal(new, 'ALTER STREAM "shop.a" SET DEDUP KEY (key) WITHIN 1h')
+        assert wire.create("shop.later", 3) == create_partitions(old.kafka, "shop.a", 2) == 0
+        old.sql("""ALTER STREAM "shop.c" SET ('segment.ms' = '5000')""")
+        send(old, "shop.a", [1, 2], 1)
+        defined = "SELECT name, statement FROM sys.streams WHERE name IN ('shop.a', 'shop.later') ORDER BY 1"
+        shows(new, defined, old.sql(defined))
+        shows(new, "SELECT name FROM sys.streams WHERE statement LIKE '%compact%segment.ms%5000%'", [["shop.c"]])
+        shows(new, 'SELECT key FROM "shop.a"', [["1"], ["2"]])
+
+        new.sql("PAUSE SOURCE old")
+        assert wire.delete("shop.a") == wire.create("shop.a", 2) == wire.delete("shop.later") == 0
+        send(old, "shop.a", [3, 4, 5], 1)
+        new.sql("RESUME SOURCE old")
+        shows(new, "SELECT substr(topic, 6), state FROM sys.source_topics",
+              [["a", "stopped"], ["c", "running"], ["later", "stopped"], ["own", "running"], ["used", "skipped"]])
+        assert "recreated" in refusal(new, "ALTER SOURCE old PROMOTE ALL")
+        assert "recreated" in warnings(new, 'SELECT * FROM "shop.a"')
+        new.sql('DROP STREAM "shop.a"')
+        shows(new, 'SELECT key FROM "shop.a"', [["3"], ["4"], ["5"]])
+
+        new.sql("PAUSE SOURCE old")
+        send(old, "shop.a", [6])
+        new.sql("ALTER SOURCE old DROP TOPIC 'shop.later'")
+        new.sql("RESUME SOURCE old")
+        becomes(lambda: send(new, "shop.later", [0]), (0, 0), "the topic is open")
+        shows(new, 'SELECT count(*) FROM "shop.a"', [[4]])
+        new.sql("PAUSE SOURCE old")
+        send(old, "shop.a", [7, 8, 9])
+        delete_records(old.kafka, "shop.a", 3)
+        new.sql("RESUME SOURCE old")
+        shows(new, 'SELECT _offset, key FROM "shop.a" WHERE _partition = 0', [[0, "6"], [3, "9"]])
+        assert new.sql("""SELECT key, "offset" FROM sys.source_errors""") == [["shop.a", 1]]
+
+
+def test_topic_mirror_imports_each_schema_before_its_records():
+    with both() as (old, wire, new, _):
+        def send_avro(schema_id, *numbers):
+            value = struct.pack(">bi", 0, schema_id) + b"".join(map(varint, numbers))
+            assert produce(old.kafka, "t", batch([(None, value)]))[0] == 0
+        wire.create("t")
+        register(old, "z", avro(("x", "long"), name="Part"))
+        whole = avro(("part", "Part")) | {"references": [{"name": "Part", "subject": "z", "version": 1}]}
+        assert register(old, "a", whole) == 2 and registry(old, "DELETE", "subjects/a") == [1]
+        registry(old, "PUT", "config/t-value", {"compatibility": "FULL"})
+        send_avro(register(old, "t-value", avro(("n", "long"))), 7)
+        assert warnings(new, "CREATE SOURCE old FROM kafka('t')") == "[]"
+        send_avro(register(old, "t-value", avro(("m", "long", 0), ("n", "long"))), 1, 8)
+        shows(new, "SELECT sum(n), sum(m) FROM t", [[15, 1]])
+        for path in "subjects", "subjects?deleted=true", "schemas/ids/2", "schemas/ids/4", "config/t-value":
+            assert registry(new, "GET", path) == registry(old, "GET", path), path
+
+        assert register(new, "own", avro(("other", "string"))) == 5
+        send_avro(register(old, "t-value", avro(("k", "long", 0), ("n", "long"))), 1, 9)
+        shows(new, "SELECT state FROM sys.sources WHERE error LIKE '%id 5 belongs to another schema%'", [["stopped"]])
+        assert new.sql("SELECT count(*) FROM t") == [[2]]
+
+
+def test_topic_mirror_gives_a_group_its_newest_position_until_it_commits():
+    with both() as (old, wire, new, _), contextlib.closing(Wire(new.kafka)) as here:
+        def position(group):
+            answers = []
+            becomes(lambda: answers.append(offset_of(here, group, "t")) or answers[-1][0], 0, "the position")
+            return answers[-1][1]
+        wire.create("t")
+        send(old, "t", range(10))
+        assert wire.commit("idle", "t", 2, note="kept") == 0
+        new.sql("CREATE SOURCE old FROM kafka('t') WITH GROUPS")
+        becomes(lambda: here.committed("idle"), {"t": (2, "kept")}, "the copy of a position")
+        assert wire.commit("idle", "t", 4) == 0 and position("idle") == 4 and position("unknown") == -1
+        assert wire.commit("idle", "t", 12) == 0 and offset_of(here, "idle", "t") == (LOADING,)
+        send(old, "t", range(10, 15))
+        assert position("idle") == 12
+
+        there, member = wire.join_alone("g", "t"), here.join_alone("g", "t")
+        assert wire.commit("g", "t", 5, there) == 0 and offset_of(here, "g", "t") == (LOADING,)
+        shows(new, "SELECT reason FROM sys.source_groups WHERE name = 'g'", [["it still has members in Kafka"]])
+        assert wire.commit("g", "t", 6, there) == 0 and wire.ask(LEAVE_GROUP, 0, pack("SS", "g", there[1]), "h") == [0]
+        assert position("g") == 6 and here.commit("g", "t", 8, member) == wire.commit("g", "t", 1) == 0
+        new.sql("ALTER SOURCE old PROMOTE ALL")
+        assert wire.commit("idle", "t", 13) == 0 and position("idle") == 13
+        shows(new, "SELECT name, state FROM sys.source_groups", [["g", "moved"], ["idle", "ready"]])
+        new.sql("PAUSE SOURCE old")
+        assert position("g") == 8
