@@ -84,16 +84,16 @@ void register_health_metrics(obs::Metrics& metrics, const catalog::Catalog& cata
                                   count += static_cast<double>(one.records);
                           return std::vector<obs::Metrics::Sample>{{{}, count}};
                       });
-    metrics.on_scrape(
-        "weir_undos_unfinished", "Dropped objects that an undo has begun to restore, and that are not visible yet.",
-        false, [&catalog] {
-            const auto present = catalog.snapshot();
-            double count = 0;
-            for (const auto& named :
-                 apply::objects_of(*present->objects, *apply::find_catalog_kind(apply::undo_kind_name)))
-                count += apply::UndoRecord::of(named.second->body).state == apply::UndoRecord::State::filling ? 1 : 0;
-            return std::vector<obs::Metrics::Sample>{{{}, count}};
-        });
+    metrics.on_scrape("weir_undos_unfinished",
+                      "Dropped objects that an undo has begun to restore, and that are not complete yet.", false,
+                      [&catalog] {
+                          const auto present = catalog.snapshot();
+                          double count = 0;
+                          for (const auto& named :
+                               apply::objects_of(*present->objects, *apply::find_catalog_kind(apply::undo_kind_name)))
+                              count += apply::UndoRecord::of(named.second->body).is_unfinished() ? 1 : 0;
+                          return std::vector<obs::Metrics::Sample>{{{}, count}};
+                      });
 }
 
 }  // namespace weir::server

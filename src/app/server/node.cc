@@ -437,8 +437,12 @@ void Node::make_services(const Opening& opening) {
                                  bool is_dry_run) {
         return intake::insert({*catalog_, *metrics_, clock()}, stream, std::move(body), from, is_dry_run);
     };
+    statements_->append_once = [this](const record::StreamPtr& stream, std::string batch,
+                                      std::span<const PartitionNo> from, std::int64_t number) {
+        return intake::append_once({*catalog_, *metrics_, clock()}, stream, std::move(batch), from, number);
+    };
     statements_->replace_rows = [this](const record::StreamPtr& table, std::string lines, replica::RowsRead read) {
-        return intake::replace_rows({*catalog_, *metrics_, clock()}, table, std::move(lines), read);
+        return intake::replace_rows({*catalog_, *metrics_, clock()}, table, std::move(lines), std::move(read));
     };
     statements_->decode = [this](const record::StreamPtr& stream, std::string lines) {
         return intake::decode_lines({*catalog_, *metrics_, clock()}, stream, std::move(lines), true);

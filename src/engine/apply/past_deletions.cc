@@ -116,6 +116,16 @@ Status PastShard::add_live_key(const record::Stream& stream, const std::vector<s
     return TRY(note("INSERT OR IGNORE INTO live VALUES (?1)"))->run(blob_unless_null(true, key));
 }
 
+Result<bool> PastShard::has_row(const record::Stream& table, const std::vector<std::string>& parts) {
+    const record::ColumnBatch columns = decode_key(table, table.primary_key, parts);
+    Table& rows = *applier_->views_.at(table.id)->table;
+    TableKey key;
+    std::string scratch;
+    for (std::size_t part = 0; part < parts.size(); part++)
+        if (!rows.add_to_key(key, part, cell_value(key_schema_.columns[part], columns, part, 0, scratch))) return false;
+    return !TRY(rows.find(key, false, nullptr)).empty();
+}
+
 Status PastShard::add_live_id(const record::Stream& stream, const std::vector<std::string>& parts,
                               std::string_view event) {
     const record::ColumnBatch columns = decode_key(stream, stream.schema.dedup_key, parts);

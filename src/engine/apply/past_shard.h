@@ -80,6 +80,7 @@ class PastShard {
     // A key that the running table or compacted stream has, or has got since. A table's is a JSON value for each
     // column.
     Status add_live_key(const record::Stream& stream, const std::vector<std::string>& parts);
+    Result<bool> has_row(const record::Stream& table, const std::vector<std::string>& parts);  // with such a key
     // Returns the offsets that the running shard has in a range, ascending. nullopt: it has `count` of them.
     using FindOffsets = std::function<Result<std::optional<std::vector<std::int64_t>>>(
         PartitionNo partition, log::OffsetRange range, std::int64_t count)>;

@@ -70,7 +70,7 @@ Status Applier::Undo::make_room_for_record() {
     std::erase_if(records, [this](const auto& named) {
         const UndoRecord record = UndoRecord::of(named.second->body);
         const auto flow = self_.views_.find(record.id);
-        return record.state == UndoRecord::State::filling || (flow != self_.views_.end() && flow->second->build);
+        return record.is_unfinished() || (flow != self_.views_.end() && flow->second->build);
     });
     if (records.empty()) return {};  // the put is refused
     const auto oldest = std::ranges::min(records, {}, [](const auto& named) { return named.second->updated_at_ms; });
@@ -96,7 +96,10 @@ Result<Applier::Undo::Resent> Applier::Undo::apply(const log::Undo& section) {
 Status Applier::Undo::begin(const UndoStep& step, const UndoBegin& begin) {
     const std::optional<UndoRecord> earlier = find(step.name);
     if (earlier && earlier->run == step.run) return {};
-    if (const CatalogRecord* named = self_.catalog_named(step.name))
+    // A stream may be set aside before the show, unless it is the one that the earlier record describes.
+    if (const CatalogRecord* named = self_.catalog_named(step.name);
+        named != nullptr && (self_.format() < Format::v7 || named->kind != log::ObjectKind::stream ||
+                             (earlier && self_.catalog_.contains(earlier->id))))
         return name_taken(named->kind, named->name, step.name);
     if (begin.columns > saved_columns_max) return bad_undo_step("its rows have too many columns");
     const ObjectId id{self_.options_.shard, self_.applied_};
@@ -133,10 +136,12 @@ Status Applier::Undo::begin(const UndoStep& step, const UndoBegin& begin) {
 
 Status Applier::Undo::discard(const std::string& name) {
     const std::optional<UndoRecord> record = find(name);
-    if (!record || record->state != UndoRecord::State::filling) return {};
-    TRY(self_.drop_stream(record->id, false));
-    self_.exec_later("DROP TABLE IF EXISTS " + saved_rows_table(record->id));
-    self_.purge_->note_removed();
+    if (!record || !record->is_unfinished()) return {};
+    if (record->state == UndoRecord::State::filling) {
+        TRY(self_.drop_stream(record->id, false));
+        self_.exec_later("DROP TABLE IF EXISTS " + saved_rows_table(record->id));
+        self_.purge_->note_removed();
+    }
     return self_.change_objects(self_.objects_.drop({undo_kind_name, name}));
 }
 

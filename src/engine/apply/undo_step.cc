@@ -13,7 +13,7 @@
 namespace weir::apply {
 namespace {
 
-constexpr std::array<std::string_view, 3> undo_state_names{"filling", "restored", "resent"};
+constexpr std::array<std::string_view, 4> undo_state_names{"filling", "restored", "resent", "appending"};
 
 template <class Wire>
 struct UndoFields {
@@ -51,6 +51,7 @@ struct UndoFields {
         wire(s.stream, s.partition, s.batch, s.former.from, s.former.to, s.checked_end, s.id_checked_ends);
     }
     void operator()(Of<UndoCancel>&) {}
+    void operator()(Of<UndoSetAside>& s) { wire(s.stream); }
 };
 
 template <std::size_t... kinds>

@@ -99,8 +99,14 @@ struct UndoResend {
 // Removes what an unfinished undo has stored.
 struct UndoCancel {};
 
+// Comes before the show, if a sender has created a stream of that name. It renames that stream, and makes senders wait
+// until a cancel of the new name. The catalog turns it into other entries. Needs format 7.
+struct UndoSetAside {
+    ObjectId stream;
+};
+
 struct UndoStep {
-    using Body = std::variant<UndoBegin, UndoIds, UndoEvents, UndoRows, UndoShow, UndoResend, UndoCancel>;
+    using Body = std::variant<UndoBegin, UndoIds, UndoEvents, UndoRows, UndoShow, UndoResend, UndoCancel, UndoSetAside>;
     std::string name;          // that the object gets, or has
     LogIndex moment;           // the last entry that the copy has
     std::uint64_t run = 0;     // random, for each begin
@@ -113,7 +119,7 @@ struct UndoStep {
 
 // A catalog object, under the name of what is restored: a row of sys.undos.
 struct UndoRecord {
-    enum class State : std::uint8_t { filling, restored, resent };
+    enum class State : std::uint8_t { filling, restored, resent, appending };  // the last: see UndoSetAside
     State state = State::filling;
     LogIndex moment = {};
     ObjectId former = {}, id = {};  // of the object in the copy, and in this shard
@@ -123,6 +129,7 @@ struct UndoRecord {
     std::vector<std::int64_t> progress = {};
     LogIndex resent_at = {};  // the last entry that has sent events again; 0: none has
 
+    bool is_unfinished() const { return state == State::filling || state == State::appending; }
     static UndoRecord of(const ObjectBody& body);
     ObjectBody body() const;
 };

@@ -377,6 +377,7 @@ Checked<Answer> Engine::run_own(const Job& job, const Command& command, const Ow
     };
     statement::Request request = request_for(context_, job, own.text);
     request.may_pass = request.has_no_rows = command.kind == Command::Kind::own_change;
+    if (command.is_truncate()) request.logged_text = command.text;
     request.time_zone = own.time_zone;
     request.held = own.held;
     request.holds_edits = own.holds_edits;

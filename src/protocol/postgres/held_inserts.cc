@@ -19,6 +19,7 @@ void append_rows(HeldRows& rows, const HeldRows& more) {
     }
     rows.lines += more.lines;
     rows.seen += more.seen;
+    if (more.count > 0 && !more.deletion.empty()) rows.deletion = more.deletion;
     rows.count += more.count;
 }
 

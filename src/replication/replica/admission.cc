@@ -226,7 +226,7 @@ void Admission::on_message(AdmissionMessage&& any) {
         void operator()(IngestRequest&& m) const { self.requests_.push_back(std::move(m)); }
         void operator()(message::Control&& m) const {
             // Apply would take the events of the same entry after it.
-            m.alone = m.alone || log::ids_changed_by(m.section).has_value();
+            m.alone = m.alone || log::leading_mark_bytes(m.section) > 0 || log::ids_changed_by(m.section).has_value();
             self.controls_.push_back(std::move(m));
         }
         void operator()(message::Leading&& m) const {
@@ -336,8 +336,8 @@ Status Admission::check_ids_are_current(const StreamState& state, const IngestRe
     if (state.awaits_ids || applied_ < state.ids_changed_at)
         return make_error(
             Errc::recovering, "the ids of stream ", state.stream->name,
-            " are being rewritten after SET DEDUP KEY, FORGET IDS or an undo; nothing was stored: send it "
-            "again");
+            " are being rewritten after SET DEDUP KEY, FORGET IDS or an undo, or it is being dropped; nothing was "
+            "stored: send it again");
     if (request.stream->version >= state.key_version) return {};
     return make_error(Errc::recovering, "the DEDUP KEY of ", state.stream->name,
                       " has just changed; nothing was stored: send it again");
@@ -454,12 +454,12 @@ bool Admission::may_propose() const {
 
 void Admission::add_control(message::Control&& control) {
     open_pending();
+    if (const std::optional<ObjectId> stream = log::ids_changed_by(control.section))
+        if (StreamState* const state = find(*stream)) state->ids_changed_at = next_index_;
     if (const std::size_t mark_bytes = log::leading_mark_bytes(control.section); mark_bytes > 0) {
         pending_->add_section(control.section.substr(0, mark_bytes));
         control.section.erase(0, mark_bytes);
     }
-    if (const std::optional<ObjectId> stream = log::ids_changed_by(control.section))
-        if (StreamState* const state = find(*stream)) state->ids_changed_at = next_index_;
     if (log::may_change_tables(control.section)) row_changes_.note_all(next_index_);
     if (const auto step = log::staging_step_in(control.section)) (void)staging_.take(*step);  // apply gives the answer
     pending_->add_section(std::move(control.section));
@@ -496,6 +496,8 @@ Status Admission::check_streams(const IngestRequest& request) {
             return make_error(Errc::not_found, "stream ", one.stream->name, " was dropped; nothing was stored");
         if (state->stream->is_derived)  // apply gives its offsets
             return Error{Errc::conflict, "events cannot be sent to a derived stream"};
+        if (state->stream->name.ends_with(set_aside_suffix) && !is_released(one))
+            return Error{Errc::recovering, "an undo is replacing this stream; nothing was stored: send it again"};
         if (one.batch && static_cast<std::size_t>(one.batch->partition) >= state->partitions.size())
             return Error{Errc::recovering, "the partition is still being created; nothing was stored"};
         return check_ids_are_current(*state, one);
@@ -515,11 +517,7 @@ void Admission::admit_rest_of_source(SourcePosition& source, IngestOutcome& outc
     for (IngestRequest& other : source.others) {
         StreamState& state = *find(other.stream->id);
         IngestOutcome own;
-        note_rows(other);
-        if (other.batch)
-            admit_batch(state, other, own, wait_on);
-        else
-            admit_events(state, other, own, wait_on);
+        admit_records(state, other, own, wait_on);
         note_counts(state);
         outcome.status = own.status;
         if (!outcome.status) return;
@@ -581,6 +579,18 @@ void Admission::note_rows(const IngestRequest& request) {
     row_changes_.note(*request.stream, request.events.get(), next_index_, raw_clock_.monotonic_us());
 }
 
+void Admission::admit_records(StreamState& state, IngestRequest& request, IngestOutcome& outcome, LogIndex& wait_on) {
+    const std::int64_t from = state.partitions[0].next_offset;  // a table has one partition
+    note_rows(request);
+    if (request.batch)
+        admit_batch(state, request, outcome, wait_on);
+    else
+        admit_events(state, request, outcome, wait_on);
+    if (const std::int64_t to = state.partitions[0].next_offset; !request.mark.empty() && to > from)
+        pending_->add_section(
+            log::encode_section(log::Mark{log::Mark::Kind::rows, request.mark, state.stream->id, {from, to}}));
+}
+
 void Admission::admit(IngestRequest&& request) {
     // Another leader may have moved a source's position since.
     if (is_of_another_term(request.relay) || (request.source && request.source->run < first_index_))
@@ -615,12 +625,7 @@ void Admission::admit(IngestRequest&& request) {
     Waiter waiter{nullptr, outcome_of(options_.shard), leadership_id_};
     LogIndex wait_on;  // 0: nothing to wait for
     const std::int64_t dead_end_before = state->dead.next_offset;
-    note_rows(request);
-    if (request.batch) {
-        admit_batch(*state, request, waiter.outcome, wait_on);
-    } else {
-        admit_events(*state, request, waiter.outcome, wait_on);
-    }
+    admit_records(*state, request, waiter.outcome, wait_on);
     waiter.done = std::move(request.done);
     if (request.source && waiter.outcome.status) admit_rest_of_source(*request.source, waiter.outcome, wait_on);
     if (request.key && waiter.outcome.status) {

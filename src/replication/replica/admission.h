@@ -258,6 +258,7 @@ class Admission {
     std::int64_t release_answers(std::int64_t now_us);  // returns the microseconds until the next one is due
     bool refuses_outdated(const StreamState& state, IngestRequest& request);
     void note_rows(const IngestRequest& request);
+    void admit_records(StreamState& state, IngestRequest& request, IngestOutcome& outcome, LogIndex& wait_on);
     void admit_rest_of_source(SourcePosition& source, IngestOutcome& outcome, LogIndex& wait_on);
     void note_counts(const StreamState& state);
     void try_out(StreamState& state, IngestRequest&& request);

@@ -71,6 +71,9 @@ struct RequestKey {
     std::function<std::string(const IngestOutcome&)> answer;
 };
 
+// An undo adds this to the name of a stream that a sender has created after a DROP. It then takes no more events.
+inline constexpr const char* set_aside_suffix = ".set-aside-by-undo";
+
 // What events are told while the disk is full.
 inline constexpr const char* disk_full_detail = "the disk is full; nothing was stored: free space, then send again";
 
@@ -180,6 +183,7 @@ constexpr std::size_t carried_bytes_max = 8 * limits::mib;
 struct RowsRead {
     LogIndex at = {};
     bool is_whole_table = false;  // a later change of any other row refuses them too
+    std::string deletion = {};    // the DELETE that has made them, if one has. The intake makes it the request's `mark`
 };
 
 struct IngestRequest {
@@ -196,6 +200,7 @@ struct IngestRequest {
     std::int64_t arrived_us = 0;                       // at the shard; monotonic
     std::optional<RowsRead> rows_read = std::nullopt;  // needs format 6
     bool is_public = false;                            // anybody can have sent it. Only format 7 tells the leader
+    std::string mark = {};  // the statement of its log::Mark, if it deletes rows of an archived table. Needs format 7
 };
 
 }  // namespace weir::replica

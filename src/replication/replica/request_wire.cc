@@ -82,14 +82,16 @@ std::string encode_request(const IngestRequest& request) {
                                                         : static_cast<std::uint32_t>(row));
     // Only format 3 has later readers, and only its programs expect this byte.
     const std::uint32_t masks = masks_print(request.stream->schema);
-    const bool sends_masks = masks != 0 || request.rows_read || request.is_public;
+    const bool sends_read = request.rows_read || !request.mark.empty();
+    const bool sends_masks = masks != 0 || sends_read || request.is_public;
     if (events.reader > record::ReaderVersion::second || sends_masks) out.u8(static_cast<std::uint8_t>(events.reader));
     if (sends_masks) out.u32(masks);
-    if (request.rows_read) {
-        out.u64(request.rows_read->at.value);
-        out.u8(request.rows_read->is_whole_table ? 1 : 0);
+    if (sends_read) {
+        out(request.rows_read ? request.rows_read->at : LogIndex());
+        out.flags(request.rows_read && request.rows_read->is_whole_table, !request.rows_read);
     }
-    if (request.is_public) out.u8(1);
+    if (request.is_public || !request.mark.empty()) out(request.is_public);
+    if (!request.mark.empty()) out(request.mark);
     return bytes;
 }
 
@@ -134,8 +136,14 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
     }
     if (!in.at_end()) events->reader = static_cast<record::ReaderVersion>(in.u8());
     const std::uint32_t masks = in.at_end() ? 0 : in.u32();
-    if (in.left() > 1) request.rows_read = RowsRead{LogIndex(in.u64()), in.u8() != 0};
+    if (in.left() > 1) {
+        RowsRead read{LogIndex(in.u64())};
+        bool is_absent = false;
+        in.flags(read.is_whole_table, is_absent);
+        if (!is_absent) request.rows_read = std::move(read);
+    }
     if (!in.at_end()) request.is_public = in.u8() != 0;
+    if (in.goes_on()) in(request.mark);
     if (!in.is_whole() || !is_sound || events->reader > record::reader_version_max) return broken;
 
     request.stream = stream_named(name, id);

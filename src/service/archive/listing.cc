@@ -28,10 +28,11 @@ void add_name(std::map<std::string, Listing>& histories, const std::string& path
     const std::string id(take_until(rest, '/'));
     const std::string_view kind = take_until(rest, '/');
     const auto history = [&]() -> Listing& { return histories.try_emplace(id, Listing{id}).first->second; };
-    if (kind == "log") {
-        (void)take_until(rest, '/');
+    if (kind == "log" || kind == "rows") {
+        if (kind == "log") (void)take_until(rest, '/');
         const auto first = index_from(take_until(rest, '-')), last = index_from(rest);
-        if (first && last && *first <= *last) history().log.push_back({*first, *last, path});
+        if (first && last && *first <= *last)
+            (kind == "log" ? history().log : history().row_marks).push_back({*first, *last, path});
     } else if (kind == "pieces") {
         const auto base = index_from(take_until(rest, '/'));
         if (base && os::parse_digest(rest)) history().pieces.push_back({*base, std::string(rest)});
@@ -63,6 +64,7 @@ Result<std::vector<Listing>> list_histories(target::FileStore& store, const std:
     std::vector<Listing> histories;
     for (auto& [id, history] : by_id) {
         std::ranges::sort(history.log, {}, [](const LogName& name) { return std::pair(name.first, name.last); });
+        std::ranges::sort(history.row_marks, {}, &LogName::last);
         std::ranges::sort(history.bases);
         std::ranges::sort(history.marks);
         std::ranges::sort(history.pieces, {}, &Piece::base);

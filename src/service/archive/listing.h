@@ -23,6 +23,7 @@ struct Listing {
     std::vector<LogName> log = {};
     std::vector<LogIndex> bases = {}, marks = {};
     std::vector<Piece> pieces = {};
+    std::vector<LogName> row_marks = {};
 
     LogIndex end() const;  // the last entry that it has, in its log or in a base
 };

@@ -56,6 +56,11 @@ void marks_fields(auto& wire, auto& marks) {
     wire.list(marks, [&](auto& mark) { wire(mark.kind, mark.index, mark.time_ms, mark.what); });
 }
 
+void marked_objects_fields(auto& wire, auto& marks) {
+    for (auto& mark : marks)
+        wire(mark.object, mark.changes_from, mark.changes_to);
+}
+
 void end_fields(auto& wire, auto& end) {
     log_head_fields(wire, end.log);
     base_head_fields(wire, end.base);
@@ -160,23 +165,24 @@ bool Base::lists_all_pieces() const {
 }
 
 const char* Mark::kind_name() const {
-    constexpr std::array names{"drop", "delete", "key", "retain"};
+    constexpr std::array names{"drop", "delete", "key", "retain", "column", "trim", "delete"};
     return names[static_cast<std::size_t>(kind)];
 }
 
-std::vector<Mark> marks_in(const log::Entry& entry, LogIndex index) {
+std::vector<Mark> marks_in(const log::Entry& entry, LogIndex index, std::vector<Mark>* of_rows) {
+    using Kind = Mark::Kind;
+    constexpr std::array kinds{Kind::drop, Kind::deletion, Kind::retention, Kind::column, Kind::trim, Kind::rows};
+    const LogIndex before(index.value - 1);
     std::vector<Mark> marks;
-    const auto add = [&](Mark::Kind kind, const std::string& what) {
-        marks.push_back({kind, LogIndex(index.value - 1), entry.append_time_ms, what});
-    };
     for (const log::Section& section : entry.sections) {
-        if (const auto* mark = std::get_if<log::Mark>(&section))
-            add(mark->kind == log::Mark::Kind::drop       ? Mark::Kind::drop
-                : mark->kind == log::Mark::Kind::deletion ? Mark::Kind::deletion
-                                                          : Mark::Kind::retention,
-                mark->statement);
+        if (const auto* mark = std::get_if<log::Mark>(&section)) {
+            const Kind kind = kinds.at(static_cast<std::size_t>(mark->kind));
+            if (std::vector<Mark>* const list = kind == Kind::rows ? of_rows : &marks)
+                list->push_back({kind, before, entry.append_time_ms, mark->statement, mark->object, mark->changes.from,
+                                 mark->changes.to});
+        }
         if (const auto* drop = std::get_if<log::ObjectDrop>(&section); drop != nullptr && drop->kind == "key")
-            add(Mark::Kind::key, drop->name);
+            marks.push_back({Kind::key, before, entry.append_time_ms, drop->name});
     }
     return marks;
 }
@@ -185,6 +191,8 @@ std::string encode_marks(const std::vector<Mark>& marks) {
     std::string bytes;
     MessageWriter out(bytes);
     marks_fields(out, marks);
+    if (std::ranges::any_of(marks, [](const Mark& mark) { return !mark.object.is_null(); }))
+        marked_objects_fields(out, marks);
     return bytes;
 }
 
@@ -192,8 +200,8 @@ Result<std::vector<Mark>> decode_marks(std::string_view bytes) {
     MessageReader in(bytes);
     std::vector<Mark> marks;
     marks_fields(in, marks);
-    if (!in.is_whole() ||
-        std::ranges::any_of(marks, [](const Mark& mark) { return mark.kind > Mark::Kind::retention; }))
+    if (in.goes_on()) marked_objects_fields(in, marks);
+    if (!in.is_whole() || std::ranges::any_of(marks, [](const Mark& mark) { return mark.kind > Mark::Kind::rows; }))
         return unreadable_fields();
     return marks;
 }
@@ -225,6 +233,10 @@ std::string hour_of(std::int64_t time_ms) {
 
 std::string log_path(const std::string& history, const LogHead& head) {
     return concat(history, "/log/", hour_of(head.time_ms), '/', padded(head.first), '-', padded(head.last));
+}
+
+std::string row_marks_path(const std::string& history, const LogHead& head) {
+    return concat(history, "/rows/", padded(head.first), '-', padded(head.last));
 }
 
 std::string base_path(const std::string& history, LogIndex index) {

@@ -3,7 +3,8 @@
 //   HISTORY/log/HOUR/FIRST-LAST   LogHead | entries, as in log.rest (shard/copy.h)
 //   HISTORY/bases/INDEX           Base; it is written after its pieces
 //   HISTORY/pieces/BASE/SHA256    up to 4 MiB of a file. BASE is the base that uploaded it; later ones may list it too
-//   HISTORY/marks/INDEX           the Marks of the entry after INDEX
+//   HISTORY/marks/INDEX           the Marks of the entry after INDEX, except those of the kind `rows`
+//   HISTORY/rows/FIRST-LAST       those, for a whole log object, because there can be very many
 //   HISTORY/follows/ANCESTOR      see lineage.h
 //
 //   each object: "weirarch" | version u8 | size u32 | a zstd frame | crc32c u32 of its path and of all before
@@ -96,17 +97,19 @@ struct Base {
 };
 
 struct Mark {
-    enum class Kind : std::uint8_t { drop, deletion, key, retention };
+    enum class Kind : std::uint8_t { drop, deletion, key, retention, column, trim, rows };
     Kind kind = Kind::drop;
     LogIndex index;  // the last entry before it
     std::int64_t time_ms = 0;
-    std::string what;  // the statement without its values, or the key's name
+    std::string what;                               // the statement without its values, or the key's name
+    ObjectId object = {};                           // null before format 7
+    std::int64_t changes_from = 0, changes_to = 0;  // log::Mark::changes
 
     const char* kind_name() const;
     bool operator==(const Mark&) const = default;
 };
-// Returns the marks of the entry at `index`.
-std::vector<Mark> marks_in(const log::Entry& entry, LogIndex index);
+// Returns the marks of the entry at `index`. Those of the kind `rows` are appended to `of_rows` instead, if it is set.
+std::vector<Mark> marks_in(const log::Entry& entry, LogIndex index, std::vector<Mark>* of_rows = nullptr);
 std::string encode_marks(const std::vector<Mark>& marks);
 Result<std::vector<Mark>> decode_marks(std::string_view bytes);  // errors: corrupt
 
@@ -128,5 +131,6 @@ std::string log_path(const std::string& history, const LogHead& head);
 std::string base_path(const std::string& history, LogIndex index);
 std::string piece_path(const std::string& history, const Piece& piece);
 std::string marks_path(const std::string& history, LogIndex index);
+std::string row_marks_path(const std::string& history, const LogHead& head);
 
 }  // namespace weir::archive

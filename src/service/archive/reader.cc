@@ -5,7 +5,9 @@
 #include "record/time.h"
 
 #include <algorithm>
+#include <map>
 #include <thread>
+#include <tuple>
 
 namespace weir::archive {
 namespace {
@@ -68,6 +70,31 @@ Result<std::vector<Mark>> Reader::marks(const Listing& history, LogIndex after) 
         if (!some) return damaged(paths[i]);
         all.insert(all.end(), some.value().begin(), some.value().end());
     }
+    return all;
+}
+
+Result<std::vector<Mark>> Reader::row_marks(const Listing& history, LogIndex after, ObjectId table, Side side,
+                                            std::size_t count) {
+    std::vector<std::string> paths;
+    for (const LogName& name : history.row_marks)
+        if (name.last > after) paths.push_back(name.path);
+    if (side == Side::last) std::ranges::reverse(paths);
+    Objects objects(*this, paths);
+    const LogIndex end = history.end();                                  // a mark is uploaded before its entry
+    std::map<std::tuple<LogIndex, ObjectId, std::int64_t>, Mark> found;  // the objects of two leaders may overlap
+    for (std::size_t i = 0; i < paths.size() && found.size() < count; i++) {
+        const Result<std::vector<Mark>> some = decode_marks(TRY(objects.get(i)));
+        if (!some) return damaged(paths[i]);
+        for (const Mark& mark : some.value()) {
+            if (mark.index < after || mark.index > end || (!table.is_null() && mark.object != table)) continue;
+            found[{mark.index, mark.object, mark.changes_from}] = mark;
+            if (found.size() > count) found.erase(side == Side::last ? found.begin() : std::prev(found.end()));
+        }
+    }
+    std::vector<Mark> all;
+    all.reserve(found.size());
+    for (auto& placed : found)
+        all.push_back(std::move(placed.second));
     return all;
 }
 

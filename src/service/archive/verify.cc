@@ -23,7 +23,8 @@ class Verifier {
             TRY(note(check_base(index)));
         TRY(check_marks());
         TRY(check_log());
-        found_.objects = history_.pieces.size() + history_.bases.size() + history_.marks.size() + history_.log.size();
+        found_.objects = history_.pieces.size() + history_.bases.size() + history_.marks.size() +
+                         history_.row_marks.size() + history_.log.size();
         return std::move(found_);
     }
 
@@ -65,9 +66,11 @@ class Verifier {
 
     Status check_marks() {
         std::vector<std::string> paths;
-        paths.reserve(history_.marks.size());
+        paths.reserve(history_.marks.size() + history_.row_marks.size());
         for (const LogIndex index : history_.marks)
             paths.push_back(marks_path(history_.id, index));
+        for (const LogName& name : history_.row_marks)
+            paths.push_back(name.path);
         Reader::Objects objects(reader_, paths);
         const auto check = [&](std::size_t number) -> Status {
             return decode_marks(TRY(objects.get(number))) ? Status() : damaged(paths[number]);
@@ -79,7 +82,13 @@ class Verifier {
 
     Result<bool> check_entry(const LogEntry& entry) {
         if (!entry.is_command) return true;
-        const std::vector<Mark> marks = marks_in(TRY(log::decode_entry(entry.payload)), entry.index);
+        std::vector<Mark> of_rows;
+        const std::vector<Mark> marks = marks_in(TRY(log::decode_entry(entry.payload)), entry.index, &of_rows);
+        const auto has_entry = [&entry](const LogName& name) { return name.first <= entry.index; };
+        if (!of_rows.empty() &&
+            std::none_of(std::ranges::lower_bound(history_.row_marks, entry.index, {}, &LogName::last),
+                         history_.row_marks.end(), has_entry))
+            found_.damage.push_back(concat(history_.id, "/rows/ lacks the marks of index ", entry.index.value));
         if (!marks.empty() && !std::ranges::binary_search(history_.marks, marks.front().index))
             found_.damage.push_back(marks_path(history_.id, marks.front().index) + " is missing");
         return true;

@@ -113,11 +113,13 @@ Status Writer::put_lineage(const std::string& parent, std::int64_t now_ms) {
 
 Status Writer::put_log(const LogObject& object) {
     TRY(check_is_next(object.head));
-    TRY(object.for_each([this](const LogEntry& entry) -> Status {
+    std::vector<Mark> of_rows;
+    TRY(object.for_each([&](const LogEntry& entry) -> Status {
         if (!entry.is_command) return {};
-        const std::vector<Mark> marks = marks_in(TRY(log::decode_entry(entry.payload)), entry.index);
+        const std::vector<Mark> marks = marks_in(TRY(log::decode_entry(entry.payload)), entry.index, &of_rows);
         return marks.empty() ? Status() : put(marks_path(history_, marks.front().index), encode_marks(marks));
     }));
+    if (!of_rows.empty()) TRY(put(row_marks_path(history_, object.head), encode_marks(of_rows)));
     TRY(put_new(log_path(history_, object.head), object.encode()));
     last_log_ = object.head;
     return {};
@@ -229,6 +231,8 @@ Status Writer::expire(std::int64_t before_ms) {
     for (const LogIndex index : listing.bases)
         if (index < oldest_needed) spare.push_back(base_path(history_, index));
     for (const LogName& name : listing.log)
+        if (name.last <= oldest_needed) spare.push_back(name.path);
+    for (const LogName& name : listing.row_marks)
         if (name.last <= oldest_needed) spare.push_back(name.path);
     for (const LogIndex index : listing.marks)
         if (index < oldest_needed) spare.push_back(marks_path(history_, index));

@@ -15,6 +15,7 @@
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/reason.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "catalog/flow_faults.h"
@@ -33,6 +34,7 @@
 #include "sql/alter_columns.h"
 #include "sql/alter_view.h"
 #include "sql/protection.h"
+#include "sql/removal.h"
 #include "sql/row_plan.h"
 #include "sql/search.h"
 #include "sql/settle_stream.h"
@@ -380,17 +382,22 @@ log::Author author_of(const sql::Sent& sent, std::string_view otherwise) {
     return {sent.key, std::string(cut_utf8(sent.text.empty() ? otherwise : sent.text, log::Author::text_bytes_max))};
 }
 
-// A shorter RETAIN or MAX removes events, as a DELETE does.
-std::string mark_of_retention(const CatalogSnapshot& present, const record::Stream& stream,
-                              const sql::CreateStream& next) {
-    const bool is_smaller =
-        next.retain_bytes >= 0 && (stream.retain_bytes < 0 || next.retain_bytes < stream.retain_bytes);
-    if (present.format < Format::v6 || (next.retain_ms >= stream.retain_ms && !is_smaller)) return {};
-    const std::string statement =
-        concat(stream.is_table() ? "ALTER TABLE " : "ALTER STREAM ", sql::quoted_if_needed(stream.name), " SET RETAIN ",
-               next.retain_ms == record::retain_forever_ms ? "FOREVER" : record::format_duration(next.retain_ms),
-               next.retain_bytes < 0 ? "" : " MAX " + sql::format_size(next.retain_bytes));
-    return mark_for_archive(present, {log::Mark::Kind::retention, statement});
+std::string mark_of_loss(const CatalogSnapshot& present, const record::Stream& stream, const sql::CreateStream& next) {
+    const sql::Loss loss = sql::loss_between(stream, next);
+    std::vector<std::string> actions;
+    actions.reserve(loss.columns.size() + 1);
+    for (const std::string& column : loss.columns)
+        if (present.format >= Format::v7) actions.push_back("DROP COLUMN " + sql::quoted_if_needed(column));
+    const auto kind = actions.empty() ? log::Mark::Kind::retention : log::Mark::Kind::column;
+    if (loss.has_shorter_retain || loss.has_lower_max)
+        actions.push_back(
+            concat("SET RETAIN ",
+                   next.retain_ms == record::retain_forever_ms ? "FOREVER" : record::format_duration(next.retain_ms),
+                   next.retain_bytes < 0 ? "" : " MAX " + sql::format_size(next.retain_bytes)));
+    if (actions.empty()) return {};
+    const std::string statement = concat(stream.is_table() ? "ALTER TABLE " : "ALTER STREAM ",
+                                         sql::quoted_if_needed(stream.name), ' ', join_with(actions, ", "));
+    return mark_for_archive(present, {kind, statement, stream.id});
 }
 
 // Whether a DROP, or the release of an unused claim, came between a claim and its entry.
@@ -598,10 +605,14 @@ void LocalCatalog::define(ObjectId id, const log::CatalogPut& put, ObjectId stre
     if (!taken) promise->set_value(server_is_stopping());
 }
 
-Result<Changed> LocalCatalog::create_object(log::CatalogPut put, ObjectId stream, const sql::Sent& sent) {
-    return change(put, {}, [this, put, stream, sent](const Promise& promise, LogIndex index) {
-        define(ObjectId{shard_->id(), index}, put, stream, sent, promise);
-    });
+Result<Changed> LocalCatalog::create_object(log::CatalogPut put, ObjectId stream, const sql::Sent& sent,
+                                            const std::string& mark) {
+    return change(
+        put, {},
+        [this, put, stream, sent](const Promise& promise, LogIndex index) {
+            define(ObjectId{shard_->id(), index}, put, stream, sent, promise);
+        },
+        mark);
 }
 
 // Until no statement about this name is under way any more: what it makes is there then, or the name is free.
@@ -642,6 +653,7 @@ Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
         }
         if (const auto* taken = present->views.find(statement.name))
             return apply::name_taken(log::ObjectKind::view, taken->name, statement.name);
+        TRY(check_not_appending(*present, statement.name));
         const sql::CreateStream settled =
             statement.query ? TRY(apply::settle_flow(statement, nullptr, streams_of(*present), present->format))
                             : statement;
@@ -700,7 +712,7 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
     if (migration == nullptr) TRY(sql::check_unprotected(stream, sql::removal_text(stream, next)));
     TRY(sql::check_id_lifetime(next, snapshot()->format));
     const bool has_new_key = sql::has_new_dedup_key(stream.schema, next.schema);
-    const std::string mark = mark_of_retention(*snapshot(), stream, next);
+    const std::string mark = mark_of_loss(*snapshot(), stream, next);
     const std::string statement = sql::definition(std::move(next));
     if (definition_of(stream.statement) == statement) return Changed{false, stream.id, shard_->visible()};
     log::DefineStream define{stream.id, stream.version + 1, stream.name, statement, author_of(sent, statement)};
@@ -908,11 +920,12 @@ Result<Changed> LocalCatalog::rebuild(const sql::RebuildView& statement) {
     return replace(*view, again, statement.sent);
 }
 
-Result<Changed> LocalCatalog::replace(const ViewDefinition& view, const sql::CreateView& next, const sql::Sent& sent) {
+Result<Changed> LocalCatalog::replace(const ViewDefinition& view, const sql::CreateView& next, const sql::Sent& sent,
+                                      const std::string& mark) {
     const std::uint64_t epoch = TRY(claim({{}, view.name, apply::NameType::view}, true, false));
     const auto before = snapshot();
     const Changed changed =
-        TRY(create_object({log::ObjectKind::view, view.name, sql::canonical(next), epoch}, view.stream, sent));
+        TRY(create_object({log::ObjectKind::view, view.name, sql::canonical(next), epoch}, view.stream, sent, mark));
     if (!next.rebuilds && sql::keeps_state_in_alter(next))
         TRY(inherit_deleted_events(*this, *before, view.id, changed.id));
     TRY(wait_built(changed.id, view.name));
@@ -959,7 +972,11 @@ Result<Changed> LocalCatalog::alter(const sql::AlterView& statement) {
     if (!sql::keeps_state_in_alter(stored)) sql::keep_first_names(next, stored);
     next.or_replace = true;
     next.allows_partial = statement.allows_partial;
-    return replace(*view, next, statement.sent);
+    log::Mark mark{log::Mark::Kind::column, "ALTER MATERIALIZED VIEW " + sql::quoted_if_needed(view->name), view->id};
+    for (const sql::AlterView::Dropped& column : statement.dropped)
+        append_all(mark.statement, &column == statement.dropped.data() ? " " : ", ", "DROP COLUMN ",
+                   sql::quoted_if_needed(column.name));
+    return replace(*view, next, statement.sent, statement.dropped.empty() ? "" : mark_for_archive(*present, mark));
 }
 
 // As with a new name, only the view's text changes.
@@ -1055,8 +1072,9 @@ Result<Changed> LocalCatalog::drop(const sql::DropObject& statement) {
         // Definitions were told before, of whatever else the entry took.
         finish_drops(promise, {true, id, index}, true);
     };
-    const log::Mark mark{log::Mark::Kind::drop, concat("DROP ", word, sql::quoted_if_needed(statement.name),
-                                                       statement.cascade ? " CASCADE" : "")};
+    const log::Mark mark{
+        log::Mark::Kind::drop,
+        concat("DROP ", word, sql::quoted_if_needed(statement.name), statement.cascade ? " CASCADE" : ""), id};
     const Changed dropped = TRY(change(section, id, finish, mark_for_archive(*present, mark)));
     // Its replacement may have taken the name just before the entry.
     const auto successor = statement.is_view ? snapshot()->view(statement.name) : nullptr;
@@ -1087,6 +1105,18 @@ Result<Changed> LocalCatalog::put_object(const apply::CatalogKind& kind, std::st
     }
 }
 
+// The record comes first, because it keeps senders from creating the stream once more.
+Result<Changed> LocalCatalog::set_aside(const std::string& name, ObjectId id, LogIndex moment) {
+    TRY(require_format(snapshot()->format, Format::v7, "an undo in the place of a new stream"));
+    const record::StreamPtr stream = snapshot()->stream(name);
+    if (stream == nullptr || stream->id != id) return Changed{false, id, shard_->visible()};
+    sql::AlterStream statement;
+    statement.new_name = name + replica::set_aside_suffix;
+    const apply::UndoRecord record{apply::UndoRecord::State::appending, moment, {}, id};
+    TRY(put_object(*apply::find_catalog_kind(apply::undo_kind_name), statement.new_name, record.body()));
+    return rename(*stream, statement);
+}
+
 Result<Changed> LocalCatalog::undo(const std::string& step, const std::string& key) {
     TRY(may_change());
     TRY(check_can_undo(*snapshot()));
@@ -1096,6 +1126,8 @@ Result<Changed> LocalCatalog::undo(const std::string& step, const std::string& k
         return Error{Errc::disk_full, "the server's disk is full: free space, then run the undo again"};
     if (show != nullptr || std::holds_alternative<apply::UndoBegin>(decoded.body))
         TRY(sql::check_new_name(decoded.name, snapshot()->format));
+    if (const auto* aside = std::get_if<apply::UndoSetAside>(&decoded.body))
+        return set_aside(decoded.name, aside->stream, decoded.moment);
     log::Undo section{.step = step};
     if (const auto* resend = std::get_if<apply::UndoResend>(&decoded.body)) section.appends_to = resend->stream;
     if (show == nullptr) return change(section);
@@ -1149,7 +1181,10 @@ Revised find_object(const apply::ObjectMap& objects, const char* kind, const std
 }
 
 std::string mark_for_archive(const CatalogSnapshot& present, const log::Mark& mark) {
-    return apply::archive_history(*present.objects) ? log::encode_section(mark) : std::string();
+    if (!apply::archive_history(*present.objects)) return {};
+    if (present.format >= Format::v7) return log::encode_section(mark);
+    const auto last_kind = present.format < Format::v6 ? log::Mark::Kind::deletion : log::Mark::Kind::retention;
+    return mark.kind > last_kind ? std::string() : log::encode_section(log::Mark{mark.kind, mark.statement});
 }
 
 Result<Changed> put_revised(Catalog& catalog, const char* kind, const std::string& name, const Revised& object) {

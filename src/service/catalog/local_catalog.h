@@ -77,9 +77,12 @@ class LocalCatalog final : public Catalog {
     Result<Changed> rename(const record::Stream& stream, const sql::AlterStream& statement);
     Result<Changed> rename(const CatalogSnapshot& present, const ViewDefinition& view, sql::CreateView next,
                            const sql::Sent& sent);
-    Result<Changed> replace(const ViewDefinition& view, const sql::CreateView& next, const sql::Sent& sent);
+    Result<Changed> replace(const ViewDefinition& view, const sql::CreateView& next, const sql::Sent& sent,
+                            const std::string& mark = {});
     Result<Changed> protect(const ViewDefinition& view, bool is_on, const sql::Sent& sent);
-    Result<Changed> create_object(log::CatalogPut put, ObjectId stream, const sql::Sent& sent);
+    Result<Changed> create_object(log::CatalogPut put, ObjectId stream, const sql::Sent& sent,
+                                  const std::string& mark = {});
+    Result<Changed> set_aside(const std::string& name, ObjectId id, LogIndex moment);
     Status wait_settled(std::string_view name) const;
     bool propose(const log::Section& section, std::function<void(LogIndex, Status)> applied,
                  const std::string& mark = {});

@@ -75,6 +75,17 @@ Status check_can_undo(const CatalogSnapshot& present) {
     return Error{Errc::conflict, "this shard is on hold after a restore: run `weir archive resume` first"};
 }
 
+Status check_not_appending(const CatalogSnapshot& present, const std::string& name) {
+    const apply::ObjectMap& objects = *present.objects;
+    const auto first = objects.lower_bound({apply::undo_kind_name, ""});  // each request asks, and most find none
+    if (first == objects.end() || first->first.first != apply::undo_kind_name) return {};
+    const auto at = objects.find({apply::undo_kind_name, name + replica::set_aside_suffix});
+    if (at == objects.end() || apply::UndoRecord::of(at->second->body).state != apply::UndoRecord::State::appending)
+        return {};
+    return make_error(Errc::recovering, "an undo is restoring ", name,
+                      "; nothing was stored: send it again. If `weir archive undo` was interrupted, run it again");
+}
+
 Result<LiveShard> describe_for_undo(Catalog& catalog, Clock& clock) {
     shard::Handle& home = catalog.home();
     const LogIndex index = home.visible();

@@ -58,6 +58,8 @@ struct LiveShard {
 
 // Errors: recovering (the format is too old), conflict (it is on hold), io.
 Status check_can_undo(const CatalogSnapshot& present);
+// Errors: recovering, while an undo appends to this stream what came after its DROP. Later events must not overtake.
+Status check_not_appending(const CatalogSnapshot& present, const std::string& name);
 Result<LiveShard> describe_for_undo(Catalog& catalog, Clock& clock);
 
 }  // namespace weir::catalog

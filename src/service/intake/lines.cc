@@ -86,7 +86,25 @@ Result<std::vector<replica::IngestRequest>> spread(const Parts& parts, const rec
 struct InsertMode {
     bool is_dry_run = false;
     std::optional<replica::RowsRead> rows_read = std::nullopt;
+    std::string key = {};  // of append_once()
 };
+
+void make_repeatable(replica::IngestRequest& request, const record::FingerprintKey& secret, const std::string& key) {
+    request.mark.clear();  // the DROP must stay the last removal, so that a second run finds it
+    request.key = std::make_unique<replica::RequestKey>();
+    request.key->id = record::fingerprint(secret, concat(key, ' ', request.batch->partition));
+    request.key->answer = [](const replica::IngestOutcome&) { return std::string("appended"); };
+    const auto count = static_cast<std::uint32_t>(request.batch->count);
+    const auto rejected = static_cast<std::uint32_t>(request.events->rejected.size());
+    request.done = [done = std::move(request.done), count, rejected](replica::IngestOutcome&& outcome) {
+        if (outcome.in_progress) outcome.status = Error{Errc::overloaded, "an earlier try is still being stored"};
+        if (outcome.answered_at >= 0) {
+            outcome.accepted = count - rejected;
+            outcome.rejected = rejected;
+        }
+        done(std::move(outcome));
+    };
+}
 
 Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::string body,
                    std::span<const PartitionNo> partitions, const InsertMode& mode, replica::IngestOutcome& all) {
@@ -105,7 +123,10 @@ Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::str
         const auto promise = std::make_shared<std::promise<replica::IngestOutcome>>();
         std::future<replica::IngestOutcome> future = promise->get_future();
         request.rows_read = mode.rows_read;
+        if (!request.mark.empty() && mode.rows_read && !mode.rows_read->deletion.empty())
+            request.mark = mode.rows_read->deletion;
         request.done = [promise](replica::IngestOutcome&& outcome) { promise->set_value(std::move(outcome)); };
+        if (!mode.key.empty()) make_repeatable(request, parts.catalog.home().fingerprint_key(), mode.key);
         if (!parts.catalog.shard_of(*stream).submit(std::move(request))) {
             status = Error{Errc::overloaded, "the ingest queue is full"};
             break;
@@ -162,7 +183,16 @@ replica::IngestOutcome insert(const Parts& parts, const record::StreamPtr& strea
 replica::IngestOutcome replace_rows(const Parts& parts, const record::StreamPtr& table, std::string lines,
                                     replica::RowsRead read) {
     replica::IngestOutcome all;
-    all.status = insert_into(parts, table, std::move(lines), {}, {.rows_read = read}, all);
+    all.status = insert_into(parts, table, std::move(lines), {}, {.rows_read = std::move(read)}, all);
+    return all;
+}
+
+replica::IngestOutcome append_once(const Parts& parts, const record::StreamPtr& stream, std::string batch,
+                                   std::span<const PartitionNo> partitions, std::int64_t number) {
+    const record::Fingerprint bytes = record::fingerprint(parts.catalog.home().fingerprint_key(), batch);
+    const InsertMode mode{.key = concat("undo ", stream->id.packed(), ' ', number, ' ', bytes.hi)};
+    replica::IngestOutcome all;
+    all.status = insert_into(parts, stream, std::move(batch), partitions, mode, all);
     return all;
 }
 

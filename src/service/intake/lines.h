@@ -30,5 +30,9 @@ replica::IngestOutcome insert(const Parts& parts, const record::StreamPtr& strea
 // The same for NDJSON with replica::IngestRequest::rows_read.
 replica::IngestOutcome replace_rows(const Parts& parts, const record::StreamPtr& table, std::string lines,
                                     replica::RowsRead read);
+// The same for a batch of the events that an undo appends. For a day, a batch with the same number and bytes is only
+// counted, so an interrupted undo can begin again.
+replica::IngestOutcome append_once(const Parts& parts, const record::StreamPtr& stream, std::string batch,
+                                   std::span<const PartitionNo> partitions, std::int64_t number);
 
 }  // namespace weir::intake

@@ -72,6 +72,10 @@ struct Context {
     std::function<replica::IngestOutcome(const record::StreamPtr&, std::string body,
                                          std::span<const PartitionNo> partitions, bool is_dry_run)>
         insert = {};
+    // intake::append_once(). It is set if `insert` is.
+    std::function<replica::IngestOutcome(const record::StreamPtr&, std::string batch,
+                                         std::span<const PartitionNo> partitions, std::int64_t number)>
+        append_once = {};
     // intake::decode_lines() for a dry run. It is set if `insert` is.
     std::function<Result<std::optional<replica::IngestRequest>>(const record::StreamPtr&, std::string lines)> decode =
         {};

@@ -10,6 +10,7 @@
 #include "base/message.h"
 #include "base/reason.h"
 #include "base/text.h"
+#include "catalog/undo.h"
 #include "record/json_syntax.h"
 #include "record/rejection_reason.h"
 #include "sql/tokens.h"
@@ -92,6 +93,7 @@ Result<CopiedBatch> copy_here(const Context& context, const auth::Caller& caller
     CopiedBatch batch{.id = stream->id, .bytes = lines.size()};
     if (lines.empty()) return batch;
     replica::IngestOutcome outcome;
+    TRY(catalog::check_not_appending(*context.catalog.snapshot(), stream->name));
     if (stream->schema.on_error == record::OnError::reject) outcome = context.insert(stream, lines, {}, true);
     batch.is_refused = outcome.rejected > 0;
     if (outcome.status && !batch.is_refused) outcome = context.insert(stream, std::move(lines), {}, false);

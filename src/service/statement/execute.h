@@ -40,6 +40,7 @@ struct HeldRows {
     std::string seen = {};
     LogIndex read_at = {};
     std::uint32_t version = 0;  // of the table's definition
+    std::string deletion = {};  // the last DELETE among the statements, without its values
 };
 
 struct Request {

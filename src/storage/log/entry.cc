@@ -20,7 +20,7 @@ constexpr std::size_t batch_head_bytes = 8 + 4 + 4 + 4 + 4 + 8 + 8 + 8;
 
 constexpr std::uint8_t batch_type = 1, staging_step_type = 64, mark_type = 72, undo_type = 80;
 // Other forms of ObjectPut and ObjectDrop.
-constexpr std::uint8_t save_query_type = 13, drop_query_type = 14, claimed_object_put_type = 20;
+constexpr std::uint8_t drop_stream_type = 7, save_query_type = 13, drop_query_type = 14, claimed_object_put_type = 20;
 // The forms of DefineStream and Remove that change dedup ids. Each body begins with its stream.
 constexpr std::uint8_t new_key_type = 35, new_key_from_now_type = 36, forgetting_remove_type = 68;
 constexpr std::uint8_t migration_type = 91;  // a DefineStream that `migrates`
@@ -41,7 +41,7 @@ constexpr std::array section_types{stored_as<BatchSection>(batch_type),
                                    stored_as<CatalogDrop>(4),
                                    stored_as<DefineStream>(5),
                                    stored_as<DefineView>(6),
-                                   stored_as<DropStream>(7),
+                                   stored_as<DropStream>(drop_stream_type),
                                    stored_as<DropView>(8),
                                    stored_as<Retain>(9),
                                    stored_as<Tick>(10),
@@ -294,7 +294,8 @@ struct SectionFields {
     }
     void operator()(Of<Mark>& s) {
         wire(s.kind, s.statement);
-        refuse_if(s.kind > Mark::Kind::retention, "an entry has a mark of an unknown kind");
+        if (follows(!s.object.is_null())) wire(s.object, s.changes.from, s.changes.to);
+        refuse_if(s.kind > Mark::Kind::rows, "an entry has a mark of an unknown kind");
     }
     void operator()(Of<Undo>& s) { wire(s.appends_to, s.claim_epoch, s.author.key, s.author.text, s.step); }
     void operator()(Of<Refresh>& s) {
@@ -416,12 +417,13 @@ std::optional<StagingStep> staging_step_in(std::string_view section) {
 }
 
 std::optional<ObjectId> ids_changed_by(std::string_view section) {
-    section.remove_prefix(leading_mark_bytes(section));
+    const std::size_t skipped = leading_mark_bytes(section);
+    section.remove_prefix(skipped);
     if (section.size() < section_head_bytes + sizeof(le64)) return std::nullopt;
     const auto type = static_cast<std::uint8_t>(section[0]);
     const ObjectId stream = ObjectId::from_packed(WireReader(section.substr(section_head_bytes)).u64());
     const bool changes = type == new_key_type || type == new_key_from_now_type || type == forgetting_remove_type ||
-                         (type == undo_type && !stream.is_null());
+                         (type == undo_type && !stream.is_null()) || (type == drop_stream_type && skipped > 0);
     return changes ? std::optional(stream) : std::nullopt;
 }
 

@@ -41,7 +41,7 @@
 //   transaction, staging step: see log/transactions.h
 //   activity:      node | run u64 | number u64 | count u32 | {kind u8 | time i64 | action | key | address | object |
 //                  detail | count i64}... | {key | events, bytes, queries, query us, throttled u64}...
-//   mark:          kind u8 | statement     a DROP or DELETE begins with the next section
+//   mark:          kind u8 | statement     from format 7 on also: object u64 | from i64 | to i64
 //   undo:          stream u64 | claim epoch u64 | key | text | step
 //   refresh:       view u64 | step u8 | term u64 | began u64 | checksum u32 | time i64 | duration i64 | failure |
 //                  health u8 | since i64 | origin | why | changes
@@ -276,12 +276,16 @@ struct ActivityRows {
     std::vector<UsageRow> usage;
 };
 
-// Tells the archive where a DROP, a DELETE or a shorter RETAIN or MAX begins. Apply ignores it, and gives it no answer.
-// Needs format 5.
+// Tells the archive that a removal of data begins in this entry. Apply ignores it, and gives it no answer. Needs
+// format 5.
 struct Mark {
-    enum class Kind : std::uint8_t { drop, deletion, retention };  // the last needs format 6
+    // `deletion` erases, `trim` is Kafka's DeleteRecords, and `rows` are deletions among a table's changes.
+    // `retention` needs format 6. The later kinds and the last two members need format 7.
+    enum class Kind : std::uint8_t { drop, deletion, retention, column, trim, rows };
     Kind kind = Kind::drop;
     std::string statement;  // without its values
+    ObjectId object = {};
+    OffsetRange changes = {};  // of `rows`: all that the request has stored
 };
 
 // One step of `weir archive undo` (apply/undo_step.h). It is alone in its entry. Needs format 6.
@@ -359,7 +363,7 @@ Result<Entry> decode_entry(const EntryBuffer& buffer);
 std::optional<StagingStep> staging_step_in(std::string_view section);
 
 // Returns the stream whose dedup ids or offsets apply changes for an encoded section, if there is one. A Mark may stand
-// in front of it.
+// in front of it. A marked DROP counts too, because an undo would miss events that are accepted behind it.
 std::optional<ObjectId> ids_changed_by(std::string_view section);
 // Returns false if an encoded control section cannot change the rows or columns of a table.
 bool may_change_tables(std::string_view section);

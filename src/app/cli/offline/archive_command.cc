@@ -90,6 +90,12 @@ Status add_history_rows(archive::Reader& reader, const archive::Listing& history
         for (const archive::Mark& mark : marks.value())  // a mark is uploaded before its entries
             if (mark.index <= end) add(mark.kind_name(), mark.index, mark.time_ms, mark.what);
     }
+    constexpr std::size_t row_marks_max = 100;
+    if (const auto marks = reader.row_marks(history, {}, {}, archive::Reader::Side::last, row_marks_max);
+        can_read(marks)) {
+        for (const archive::Mark& mark : marks.value())
+            add(mark.kind_name(), mark.index, mark.time_ms, mark.what);
+    }
 
     LogIndex last = history.bases.empty() ? history.log.front().first : history.bases.front();
     const archive::LogName* last_name = nullptr;

@@ -166,11 +166,12 @@ void Broker::begin_survey() {
     });
 }
 
-void Broker::propose(const log::Section& section, std::function<void(LogIndex, const Status&)> done, bool gives_id) {
+void Broker::propose(const log::Section& section, std::function<void(LogIndex, const Status&)> done, bool gives_id,
+                     const std::string& mark) {
     const auto applied = [this, told = std::move(done)](LogIndex index, const Status& status) {
         post([told, index, status] { told(index, status); });
     };
-    if (!home().propose({log::encode_section(section), applied, gives_id}))
+    if (!home().propose({mark + log::encode_section(section), applied, gives_id}))
         applied({}, Error{Errc::shutting_down, "the server is stopping"});
 }
 

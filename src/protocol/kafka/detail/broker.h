@@ -95,7 +95,8 @@ class Broker {
     void catch_up(std::function<void(Freshness)> then);
     void survey(std::function<void(SurveyPtr)> then);
     const SurveyPtr& last_survey() const { return last_survey_; }  // null: there was none
-    void propose(const log::Section& section, std::function<void(LogIndex, const Status&)> done, bool gives_id = false);
+    void propose(const log::Section& section, std::function<void(LogIndex, const Status&)> done, bool gives_id = false,
+                 const std::string& mark = {});
     void new_producer(std::function<void(std::int64_t id)> done);                // -1: it failed
     void soon(std::function<void()> task) { soon_.push_back(std::move(task)); }  // on the loop, within a second
     void read(std::function<void(Tables&)> task);

@@ -19,6 +19,7 @@ struct TrimmedPartition {
     std::int64_t offset = 0;  // -1: the end
     ObjectId stream = {};
     Code code = Code::none;
+    std::string mark = {};  // only the first partition of a topic has one
 };
 
 struct Trimming {
@@ -65,7 +66,8 @@ void propose_trim(const TrimmingPtr& trimming, TrimmedPartition& partition) {
                                                        : code_of(why);
         end_trim(trimming);
     };
-    trimming->call->broker.propose(log::Trim{partition.stream, partition.number, partition.offset}, done);
+    trimming->call->broker.propose(log::Trim{partition.stream, partition.number, partition.offset}, done, false,
+                                   std::exchange(partition.mark, {}));
 }
 
 Code check_trim(const Call& call, const FoundTopic& topic, PartitionNo partition) {
@@ -85,10 +87,15 @@ Action read_delete_records(Reader& in) {
         trimming->until_us = call->broker.parts.clock.monotonic_us() + std::int64_t{wait_ms} * 1000;
         for (Topic<TrimmedPartition>& topic : trimming->topics) {
             const FoundTopic found = call->find_topic(topic.name, Need::write);
+            bool is_marked = false;
             for (TrimmedPartition& partition : topic.partitions) {
                 partition.code = check_trim(*call, found, partition.number);
                 if (partition.code != Code::none) continue;
                 partition.stream = found.stream->id;
+                if (!std::exchange(is_marked, true))
+                    partition.mark = catalog::mark_for_archive(
+                        *call->broker.parts.catalog.snapshot(),
+                        {log::Mark::Kind::trim, "Kafka's DeleteRecords of " + found.stream->name, partition.stream});
                 ++trimming->open;
                 propose_trim(trimming, partition);
             }

@@ -1,6 +1,7 @@
 // From a Kafka client's record batch to the request that a shard takes. A topic that keeps every record with its own
 // time needs no look at the values. Any other stream checks them as it does events that come over HTTP.
 #include "base/format.h"
+#include "catalog/undo.h"
 #include "intake/detail/decoder.h"
 #include "intake/detail/masker.h"
 #include "log/transactions.h"
@@ -132,6 +133,8 @@ Step Decoder::find_topic(Work& work) {
     const auto snapshot = parts_.catalog.snapshot();
     if (const Status allowed = require_format(snapshot->format, Format::v3, "producing"); !allowed)
         return end_with(work, allowed.error());
+    if (const Status open = catalog::check_not_appending(*snapshot, work.plan.stream); !open)
+        return end_with(work, open.error());
     record::StreamPtr stream = snapshot->stream(work.plan.stream);
     const std::int32_t partition = work.plan.partition.value_or(0);
     if (stream == nullptr || partition < 0 || partition >= stream->schema.partitions)
@@ -243,6 +246,7 @@ Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> ba
     }
     const bool is_undecoded = batch->has_schema_ids && has_undecoded(schema, batch->reader);
     record::EventsPtr events = events_.take();
+    std::string mark;
     if (schema.keeps_all() && keeps_times && schema.dedup_key.empty() && batch->min_time_ms >= 0 && !is_ahead) {
         (void)std::exchange(batch->reader, {});  // frees what was inflated
         events->reset(schema);
@@ -277,6 +281,7 @@ Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> ba
             value = "";
             Masker::forget_bytes(rejection);
         }
+        mark = mark_of(*work.stream, *events);
         // Views must see what a replay would read from the stored batch.
         if (has_null || !schema.reads_only_value() || events->memory_bytes() > replica::carried_bytes_max)
             events->drop_columns();
@@ -288,6 +293,7 @@ Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> ba
     request.body = std::move(work.body);
     request.events = std::move(events);
     request.batch = std::move(batch);
+    request.mark = std::move(mark);
     return Step::decoded;
 }
 

@@ -1,5 +1,6 @@
 #include "intake/detail/decoder.h"
 
+#include "apply/archive_objects.h"
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/encodings.h"
@@ -8,6 +9,7 @@
 #include "base/limits.h"
 #include "base/wire.h"
 #include "catalog/mirrored_topics.h"
+#include "catalog/undo.h"
 #include "cluster/shard_calls.h"
 #include "intake/detail/masker.h"
 #include "intake/detail/request_member.h"
@@ -259,6 +261,7 @@ Step Decoder::find_stream(Work& work) {
     const auto snapshot = parts_.catalog.snapshot();
     work.plan.stream = snapshot->declared_name(work.plan.stream);
     const std::string& name = work.plan.stream;
+    if (const Status open = catalog::check_not_appending(*snapshot, name); !open) return end_with(work, open.error());
     if (auto stream = snapshot->stream(name)) return with_stream(work, std::move(stream));
     const bool is_view = snapshot->view(name) != nullptr;
     if (work.plan.may_pass && !work.is_placed && !is_view && cluster::is_sharded(parts_.shards))
@@ -523,6 +526,19 @@ Step Decoder::decode(Work& work) {
     return make_request(work, std::move(events), shard);
 }
 
+// Returns IngestRequest::mark. The last column of a table is `_deleted`.
+std::string Decoder::mark_of(const record::Stream& stream, const record::DecodedEvents& events) const {
+    if (!stream.is_table() || !events.has_columns()) return {};
+    const record::ColumnData& deleted = events.columns.columns.back();
+    std::int64_t count = 0;
+    for (std::size_t row = 0; row < events.raw.size(); row++)
+        count += deleted.present[row] != 0 && deleted.number[row] != 0 ? 1 : 0;
+    if (count == 0) return {};
+    const auto present = parts_.catalog.snapshot();
+    if (present->format < Format::v7 || !apply::archive_history(*present->objects)) return {};
+    return concat("the deletion of ", people_count_of(count, "row"), " of ", sql::quoted_if_needed(stream.name));
+}
+
 Step Decoder::make_request(Work& work, record::EventsPtr events, shard::Handle& shard) const {
     if (work.shape == record::BodyShape::json && events->raw.empty() && events->rejected.size() == 1 &&
         events->rejected[0].reason == record::Reject::malformed_json && !work.is_masked) {
@@ -544,6 +560,7 @@ Step Decoder::make_request(Work& work, record::EventsPtr events, shard::Handle& 
     }
     request.stream = work.stream;
     request.body = std::move(work.body);
+    request.mark = mark_of(*work.stream, *events);
     request.events = std::move(events);
     const std::size_t events_bytes = request.events->memory_bytes();
     work.decoded_bytes = request.body.capacity() + events_bytes;

@@ -93,6 +93,7 @@ class Decoder {
     Step find_stream(Work& work);
     Step decode(Work& work);
     Step make_request(Work& work, record::EventsPtr events, shard::Handle& shard) const;
+    std::string mark_of(const record::Stream& stream, const record::DecodedEvents& events) const;
     std::int64_t now_ms(const shard::Handle& shard) const;
     // client_batch.cc
     Step find_topic(Work& work);

@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "catalog/clocks.h"
 #include "catalog/flow_faults.h"
+#include "catalog/pasts.h"
 #include "record/now_default.h"
 #include "sql/flow.h"
 #include "sql/rewrite.h"
@@ -284,6 +285,23 @@ std::optional<Outcome> check_rename(const Run& run, const sql::AlterStream& alte
     return std::nullopt;
 }
 
+constexpr std::int64_t last_events_wait_ms = 200;  // a DROP must also work while apply is stuck
+
+// Empty: the stream has got no events in the last minutes.
+std::string running_sender_warning(const Run& run, const std::string& name) {
+    constexpr std::int64_t recent_ms = 5 * 60'000;
+    const record::StreamPtr stream = run.context.catalog.snapshot()->stream(name);
+    if (stream == nullptr || stream->is_derived) return {};
+    const shard::Handle& home = run.context.catalog.home();
+    const Result<catalog::Pasts> pasts = catalog::read_pasts(home, run.context.clock);
+    const std::int64_t now_ms = std::max(home.append_clock_ms(), run.context.clock.wall_ms());
+    if (!pasts || catalog::find_in(pasts.value())(stream->id).last_arrival_ms < now_ms - recent_ms) return {};
+    return concat(name,
+                  " got events in the last 5 minutes, so stop its senders. Unless streams.undeclared is deny, "
+                  "the next event creates an undeclared stream with the default RETAIN",
+                  stream->schema.masks.empty() ? "" : " and without the MASK, which stores those values in clear text");
+}
+
 // A name is absent only if nothing is on its way either: a CREATE whose sender has given up waiting could otherwise
 // take effect after a successful DROP IF EXISTS.
 Result<catalog::Changed> drop_object(const Run& run, const sql::DropObject& drop) {
@@ -490,7 +508,12 @@ Outcome perform(const Run& run, const sql::DropObject& as_written) {
     if (auto absent = check_visible(run, drop.is_view ? "view" : kind, drop.name, drop.if_exists))
         return std::move(*absent);
     if (auto refused = check_dependents(run, drop.name)) return std::move(*refused);
-    return changed(run, drop_object(run, drop));
+    shard::Handle& home = run.context.catalog.home();
+    (void)wait_visible(run.context, home, run.request.committed, last_events_wait_ms);
+    std::string warning = running_sender_warning(run, drop.name);
+    Result<catalog::Changed> dropped = drop_object(run, drop);
+    if (dropped && dropped.value().did && !warning.empty()) dropped.value().warnings.push_back(std::move(warning));
+    return changed(run, dropped);
 }
 
 Outcome perform(const Run& run, const sql::RefreshView& refresh) {

@@ -585,7 +585,11 @@ class Deletion {
     Result<LogIndex> carry_out() {
         has_changed_ = true;
         const std::string text = logged_text();
-        mark_ = catalog::mark_for_archive(*all_, {log::Mark::Kind::deletion, text});
+        log::Mark mark{log::Mark::Kind::deletion, text};
+        if (const record::StreamPtr object = all_->source(parts_[0].doomed.name)) mark.object = object->id;
+        if (all_->format >= Format::v7 && sql::same_word(sql::first_word(run_.request.logged_text), "TRUNCATE"))
+            mark.statement = "TRUNCATE " + sql::quoted_if_needed(statement_.name);
+        mark_ = catalog::mark_for_archive(*all_, mark);
         std::int64_t deleted = 0;
         for (const log::ObjectPut& fault : faults_)
             TRY(log_entry(fault));

@@ -9,6 +9,7 @@
 #include "base/json_cursor.h"
 #include "base/reason.h"
 #include "base/text.h"
+#include "catalog/undo.h"
 #include "cluster/directory.h"
 #include "query/row_source.h"
 #include "record/batch.h"
@@ -140,6 +141,11 @@ Status check_upsert_keys(const Context& context, const record::StreamPtr& table,
     return {};
 }
 
+// Whether it is the INSERT with which an undo appends the events that came after a DROP.
+bool is_of_undo(const sql::Insert& insert) {
+    return insert.source == insert.name + replica::set_aside_suffix;
+}
+
 class Inserter {
   public:
     Inserter(const Run& run, const sql::Insert& insert, record::StreamPtr stream,
@@ -232,7 +238,7 @@ class Inserter {
     }
 
     bool can_copy_from(const std::string& source) const {
-        if (source.empty() || stream_->is_table()) return false;
+        if (source.empty() || (stream_->is_table() && !is_of_undo(insert_))) return false;
         if (const auto* here = present_->streams.find(source)) return !here->value->is_table();
         if (!cluster::is_sharded(run_.context.shards)) return false;
         const auto directory = run_.context.shards->directory();
@@ -454,6 +460,8 @@ class Inserter {
         const record::StreamPtr now = run_.context.catalog.snapshot()->stream(stream_->name);
         if (now == nullptr || now->id != stream_->id) return lost_its_name(stream_->name);
         const std::size_t bytes = body.size();
+        if (!partitions.empty() && is_of_undo(insert_))
+            return add_outcome(run_.context.append_once(now, std::move(body), partitions, batches_++), bytes, false);
         return add_outcome(run_.context.insert(now, std::move(body), partitions, is_dry_run), bytes, is_dry_run);
     }
 
@@ -488,7 +496,7 @@ class Inserter {
     const std::shared_ptr<const catalog::CatalogSnapshot> present_ = run_.context.catalog.snapshot();
     query::QueryLog::Running listed_;
     query::QuerySummary summary_{run_.context.catalog.home().visible()};  // its rows are the events that were stored
-    std::int64_t duplicates_ = 0, rejected_ = 0;
+    std::int64_t duplicates_ = 0, rejected_ = 0, batches_ = 0;
     std::string first_rejection_;
     Reason first_reason_ = Reason::invalid_value;  // of that rejection
     bool is_dry_run_ = false;                      // the counts are those of one
@@ -553,6 +561,7 @@ Outcome perform(const Run& run, const sql::Insert& insert) {
     // Another node may just have created or altered the stream.
     TRY(wait_for_writes(run.context, run.request, run.request.timeout_ms));
     record::StreamPtr stream = TRY(writable_stream(run.context, run.caller, insert.name));
+    if (!is_of_undo(insert)) TRY(catalog::check_not_appending(*run.context.catalog.snapshot(), stream->name));
     const sql::ConflictAction action = TRY(sql::check_on_conflict(insert, *stream));
     return with_result(run, insert, "inserted",
                        [&](const Run& writing) { return Inserter(writing, insert, stream, action).run(); });

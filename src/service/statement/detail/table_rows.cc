@@ -67,7 +67,7 @@ Result<bool> has_unchanged_rows(const Run& run, const record::StreamPtr& table, 
 Result<replica::IngestOutcome> send_until_checked(const Run& run, const record::StreamPtr& table,
                                                   const HeldRows& rows) {
     if (table->version != rows.version) return changed_before_commit(*table);
-    replica::RowsRead read{rows.read_at, TRY(has_unchanged_rows(run, table, rows))};
+    replica::RowsRead read{rows.read_at, TRY(has_unchanged_rows(run, table, rows)), rows.deletion};
     for (int attempt = 0;; ++attempt) {  // wait_to_retry() ends it
         replica::IngestOutcome outcome = run.context.replace_rows(table, rows.lines, read);
         if (!outcome.is_outdated) return outcome;

@@ -1,6 +1,8 @@
 // Runs the edits of a table (table_edit.h): finds the table, and stores or holds the new rows.
 #include "auth/meter.h"
 #include "base/reason.h"
+#include "base/utf8.h"
+#include "catalog/undo.h"
 #include "sql/tokens.h"
 #include "statement/detail/path_changes.h"
 #include "statement/detail/protection.h"
@@ -12,6 +14,8 @@
 
 namespace weir::statement {
 namespace {
+
+constexpr std::size_t marked_bytes_max = 300;  // of a statement. Applications may delete rows all day
 
 Error not_a_table(const Run& run, const TableEdit& edit, const std::string& name) {
     if (edit.kind != TableEdit::Kind::deletion)
@@ -47,6 +51,7 @@ Status check_can_edit(const Run& run, const record::Stream& table) {
         return make_error(
             Errc::conflict, table.name,
             " is a mirror, so its source would overwrite the change: change the row in the source's database");
+    TRY(catalog::check_not_appending(*run.context.catalog.snapshot(), table.name));
     return check_rate_limit(run);
 }
 
@@ -59,6 +64,10 @@ Result<query::QuerySummary> store_edit(const Run& run, const TableEdit& edit, qu
         if (attempt == 0) TRY(check_can_edit(run, *table));
         EditedRows edited = TRY(compute_edit(run, edit, std::move(table), read_at, listed));
         HeldRows& rows = edited.rows;
+        if (edit.kind == TableEdit::Kind::deletion)
+            rows.deletion =
+                cut_utf8(sql::without_literals(request.logged_text.empty() ? request.text : request.logged_text),
+                         marked_bytes_max);
         query::QuerySummary summary{
             .applied_index = read_at, .rows = rows.count, .warnings = std::move(edited.warnings)};
         if (listed.is_cancelled() || !run.sink.wanted()) return Error{Errc::cancelled, "the statement was cancelled"};
@@ -69,7 +78,8 @@ Result<query::QuerySummary> store_edit(const Run& run, const TableEdit& edit, qu
         if (request.held != nullptr) request.held->returned = std::move(rows.returned);
         if (summary.rows == 0) return summary;
         const std::size_t bytes = rows.lines.size();
-        replica::IngestOutcome outcome = run.context.replace_rows(edited.table, std::move(rows.lines), {read_at});
+        replica::IngestOutcome outcome =
+            run.context.replace_rows(edited.table, std::move(rows.lines), {read_at, false, rows.deletion});
         if (outcome.is_outdated) {
             TRY(wait_to_retry(run, *edited.table, outcome.applied_index, attempt));
             continue;
