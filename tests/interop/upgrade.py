@@ -18,6 +18,7 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "system"))
 
 import harness  # noqa: E402
+from archives import Vault, wait_for_state  # noqa: E402
 from harness import FORMAT, Server, wait_for  # noqa: E402
 from run import run_all  # noqa: E402
 from sharded import Sharded  # noqa: E402
@@ -381,6 +382,23 @@ def test_sources_of_postgres_run_on_without_a_copy_also_after_going_back() -> No
         with Server(data, env=env) as new:
             add_row(new, 4)
             assert new.sql(copies) == [["running", 1]] * 2, new.sql(copies)
+
+
+def test_marks_and_undo_wait_for_the_format() -> None:
+    with Vault() as vault:
+        with running(Programs.old), Server(vault.folder, env=vault.env) as old:
+            wait_for_state(old, "running")
+        with Server(vault.folder, env=vault.env | {HOLD: "true"}) as new:
+            for statement in ("CREATE TABLE t (id INTEGER PRIMARY KEY, spare TEXT)", "ALTER TABLE t DROP COLUMN spare",
+                              "INSERT INTO t VALUES (1), (2)", "DELETE FROM t WHERE id = 1",
+                              "DELETE FROM t WHERE id = 2 KEEP HISTORY", "CREATE STREAM s (n INTEGER)",
+                              "DROP STREAM s"):
+                new.sql(statement)
+            assert "deleted later" in vault.undo(new, "t", "--yes", code=6)[0] and new.sql("SELECT * FROM t") == []
+            assert new.post("s", "{}")[0] == 200
+            assert "--as" in vault.undo(new, "s", code=6)[0] and new.post("s", "{}")[0] == 200
+        with running(Programs.old):
+            assert "is intact" in vault.run("verify")
 
 
 def main() -> int:

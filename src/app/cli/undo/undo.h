@@ -1,7 +1,14 @@
-// What the two kinds of undo share: that of a DROP (undo_drop.cc), and that of a DELETE (undo_delete.cc).
+// What the parts of an undo share.
+//
+//   undo_command.cc   chooses the removal, and opens the moment before it
+//   undo_drop.cc      restores a dropped object and its flows
+//   undo_append.cc    appends the events that a sender has stored under that name since
+//   undo_delete.cc    stores removed events or rows again
+//   undo_readers.cc   says what each reader of those will see
 #pragma once
 
 #include "apply/past_shard.h"
+#include "archive/objects.h"
 #include "catalog/undo.h"
 #include "cli/undo/undo_server.h"
 
@@ -15,7 +22,7 @@ namespace weir::cli {
 
 struct UndoOptions {
     std::string object, as, backup, retain;
-    bool is_dry_run = false, keeps_old_rows = false, cancels = false;
+    bool is_dry_run = false, keeps_old_rows = false, cancels = false, is_only = false;
 };
 
 // One row of the command's result.
@@ -24,6 +31,7 @@ struct UndoLine {
     apply::NameType type = apply::NameType::stream;
     std::int64_t count = -1;  // of its events or rows; negative: it gets none
     std::vector<std::string> notes = {};
+    std::string reader_kind = {};  // in the place of `type`, for a reader that is no flow
 };
 
 struct Undoing {
@@ -39,16 +47,35 @@ struct Undoing {
     std::optional<std::set<ObjectId>> reached = std::nullopt;
     bool has_forgotten_ids = false;  // a DELETE since the moment had FORGET IDS
     std::optional<catalog::LiveShard::Deletion> previous_delete = std::nullopt;  // of this object, before the moment
+    std::optional<archive::Mark> removal = std::nullopt;  // the object's first one after the moment, if that is known
+    std::vector<archive::Mark> empty_removals = {};       // later deletions of rows that were not there
 
     std::vector<UndoLine> lines = {};
     std::vector<std::string> risks = {};  // each needs --yes
     bool is_partial = false;              // something could not be brought back
 
+    bool is_of(archive::Mark::Kind kind) const { return removal && removal->kind == kind; }
+    bool is_of_oldest_events() const {
+        return is_of(archive::Mark::Kind::trim) || is_of(archive::Mark::Kind::retention);
+    }
+    bool is_of_last_removal() const { return !has_chosen_moment && options.backup.empty(); }
+    std::string moment_text() const { return concat(live.shard.value, ':', past.moment().value); }
     bool may_change() const { return !options.is_dry_run && (risks.empty() || is_confirmed); }
 };
 
 // Both fill `lines` and `risks` first, and then change the cluster if they may.
 Status undo_drop(Undoing& undo, const record::Stream& object);
 Status undo_delete(Undoing& undo, const record::Stream& object, const catalog::LiveShard::Object& live);
+// Whether the removal has only deleted rows that the table did not have.
+Result<bool> has_removed_nothing(Undoing& undo, const record::Stream& table);
+// Adds a line for each reader of the missing events, and a risk for those that may get a wrong value.
+Status describe_readers(Undoing& undo, const catalog::LiveShard::Object& source, const record::Schema& schema);
+
+// Whether `now` looks as if a sender has created it after the DROP of `object`, and no flow reads it.
+bool is_made_by_sender(const Undoing& undo, const record::Stream& object, const catalog::LiveShard::Object& now);
+Status describe_newer_events(Undoing& undo, const record::Stream& object, const catalog::LiveShard::Object& newer,
+                             UndoLine& line);
+// Once the object is restored: moves the events of the stream that was set aside into it, and lets the senders go on.
+Status append_newer_events(Undoing& undo, UndoLine& line);
 
 }  // namespace weir::cli

@@ -1,4 +1,4 @@
-// `weir archive undo`: finds the moment before a DROP or a DELETE, opens a copy of it in a temporary folder
+// `weir archive undo`: finds the moment before a removal of data, opens a copy of it in a temporary folder
 // (apply/past_shard.h), and brings the object or its events into the running cluster.
 #include "apply/plain_view.h"
 #include "apply/tables.h"
@@ -25,9 +25,11 @@ namespace weir::cli {
 namespace {
 
 using catalog::LiveShard;
+using MarkKind = archive::Mark::Kind;
 
 constexpr std::int64_t archive_lag_us_max = 15'000'000;
 constexpr std::size_t deletion_objects_max = 100;  // of the log, that one DELETE is looked for in
+constexpr std::size_t empty_removals_max = 3;      // each costs a copy of the shard
 
 // The copy of a moment, in `files` below the temporary folder.
 struct FetchedMoment {
@@ -35,7 +37,8 @@ struct FetchedMoment {
     std::vector<LiveShard::Deletion> deletions = {};  // after the moment, without the one that is undone
     LogIndex deletions_end = {};                      // up to here, that list is complete
     std::optional<std::set<ObjectId>> reached = std::nullopt;
-    std::vector<archive::Mark> marks = {};  // of the whole history
+    std::vector<archive::Mark> marks = {};  // of the whole history, without those of rows
+    std::optional<archive::Mark> removal = std::nullopt;
 };
 
 // A command that was killed has left its folder, with all data of a shard. One that runs holds the lock of its own.
@@ -50,11 +53,16 @@ Result<os::TempFolder> make_undo_folder(const std::string& parent) {
     return prefixed(os::TempFolder::make(parent, "undo"), "the temporary copy needs a folder (TMPDIR): ");
 }
 
-bool is_mark_of(const archive::Mark& mark, const std::string& object) {
-    if (mark.kind != archive::Mark::Kind::drop && mark.kind != archive::Mark::Kind::deletion) return false;
+// `now` has that name today, and may be null. A DROP goes by the name, and so do the marks of before format 7.
+bool is_mark_of(const archive::Mark& mark, const std::string& object, const LiveShard::Object* now) {
+    if (mark.kind == MarkKind::key) return false;
+    if (now != nullptr && !mark.object.is_null() && mark.kind != MarkKind::drop && now->type != apply::NameType::view)
+        return mark.object == now->id;  // a view gets a new id with each ALTER
     if (const auto deletion = sql::recorded_deletion(mark.what)) return same_text(deletion->name, object);
     const Result<sql::Statement> parsed = sql::parse(mark.what);
     if (!parsed) return false;
+    if (const auto* alter = std::get_if<sql::AlterStream>(&parsed.value())) return same_text(alter->name, object);
+    if (const auto* alter = std::get_if<sql::AlterView>(&parsed.value())) return same_text(alter->name, object);
     const auto* const drop = std::get_if<sql::DropObject>(&parsed.value());
     return drop != nullptr && same_text(drop->name, object);
 }
@@ -98,6 +106,16 @@ class UndoCommand {
 
     Result<Exit> run(const archive::Point& point, std::int64_t retain_ms, OutputFormat format) {
         if (options_.cancels) return cancel();
+        while (empty_removals_.size() <= empty_removals_max)
+            if (const std::optional<Exit> exit = TRY(try_removal(point, retain_ms, format))) return *exit;
+        return make_error(
+            Errc::conflict, "the last deletions of ", options_.object,
+            " have removed no row; nothing was changed: look at `weir archive ls`, and name one with --to");
+    }
+
+  private:
+    // nullopt: it has removed nothing, so the one before it is the last.
+    Result<std::optional<Exit>> try_removal(const archive::Point& point, std::int64_t retain_ms, OutputFormat format) {
         const os::TempFolder folder = TRY(make_undo_folder(call_.variable("TMPDIR", "/var/tmp")));
         const os::DirLock lock = TRY(os::DirLock::take(folder.path()));
         const std::string files = folder.path() + "/files";
@@ -123,23 +141,44 @@ class UndoCommand {
             return Error{Errc::conflict,
                          "that moment is not in the past of this cluster. It belongs to another one, or a restore "
                          "has left it out: check --server"};
+        undo.removal = fetched.removal;
+        undo.empty_removals = empty_removals_;
+        const record::StreamPtr object = object_of(undo);
+        if (object != nullptr && undo.is_of_last_removal() && TRY(has_removed_nothing(undo, *object))) {
+            call_.console.say("It has removed no row.");
+            empty_removals_.push_back(*undo.removal);
+            return std::optional<Exit>();
+        }
         add_deletions(undo, fetched);
         note_other_statements(undo, fetched);
         TRY(bring_back(undo));
-        return tell(undo, format);
+        return std::optional(tell(undo, format));
     }
 
-  private:
     std::string name() const { return options_.as.empty() ? options_.object : options_.as; }
+
+    // A stream may have had another name at that moment.
+    record::StreamPtr object_of(const Undoing& undo) const {
+        for (const auto& stream : undo.past.definitions().streams)
+            if (undo.removal && stream.value->id == undo.removal->object) return stream.value;
+        return undo.past.definitions().source(options_.object);
+    }
 
     Result<Exit> cancel() {
         const LiveShard live =
             TRY(server_.look(ShardId(static_cast<std::uint16_t>(std::max<std::int64_t>(source_.shard, 0)))));
+        bool is_found = false;
         for (const LiveShard::Undo& undo : live.undos) {
-            if (!same_text(undo.name, name()) || undo.record.state != apply::UndoRecord::State::filling) continue;
+            const bool is_aside = same_text(undo.name, name() + replica::set_aside_suffix);
+            if (!(is_aside || same_text(undo.name, name())) || !undo.record.is_unfinished()) continue;
+            is_found = true;
             if (!options_.is_dry_run) TRY(server_.send(live.shard, {undo.name, {}, 0, 0, apply::UndoCancel()}));
-            call_.console.say("The unfinished undo of ", printable(undo.name),
-                              options_.is_dry_run ? " would be" : " is", " removed.");
+            if (is_aside && live.find(undo.name) != nullptr)
+                call_.console.say("The events that came after the DROP stay in ", sql::quoted_name(undo.name), '.');
+        }
+        if (is_found) {
+            call_.console.say("The unfinished undo of ", printable(name()), options_.is_dry_run ? " would be" : " is",
+                              " removed.");
             return Exit::ok;
         }
         return make_error(Errc::not_found, "shard ", live.shard.value, " has no unfinished undo of ", name(),
@@ -192,6 +231,26 @@ class UndoCommand {
             "the server writes no history of this archive: look at `weir archive ls`, and choose one with --history"};
     }
 
+    // Returns the object's first removal after `moment`, or without one its last removal.
+    Result<std::optional<archive::Mark>> find_removal(archive::Reader& reader, const archive::Listing& history,
+                                                      std::vector<archive::Mark> marks,
+                                                      std::optional<LogIndex> moment) {
+        using Side = archive::Reader::Side;
+        const LiveShard live = TRY(server_.look(TRY(reader.shard_of(history))));
+        const LiveShard::Object* const now = live.find(options_.object);
+        std::erase_if(marks, [&](const archive::Mark& mark) {
+            return mark.index < moment.value_or(LogIndex()) || !is_mark_of(mark, options_.object, now);
+        });
+        if (now != nullptr && now->type == apply::NameType::table) {
+            const LogIndex after = moment.value_or(marks.empty() ? now->id.index : marks.back().index);
+            for (const archive::Mark& mark : TRY(reader.row_marks(
+                     history, after, now->id, moment ? Side::first : Side::last, empty_removals_.size() + 1)))
+                if (std::ranges::count(empty_removals_, mark) == 0) marks.push_back(mark);
+        }
+        std::ranges::stable_sort(marks, {}, &archive::Mark::index);
+        return marks.empty() ? std::nullopt : std::optional(moment ? marks.front() : marks.back());
+    }
+
     Result<FetchedMoment> from_archive(const std::string& folder, archive::Point point) {
         archive::Reader reader = TRY(open_archive(call_, source_));
         const std::vector<archive::Listing> histories = TRY(current_histories(reader));
@@ -200,11 +259,10 @@ class UndoCommand {
         const archive::Listing* history = histories.data();
         std::optional<archive::Mark> last;
         for (const archive::Listing& one : source_.to.empty() ? std::span(histories) : std::span(histories).first(0)) {
-            for (const archive::Mark& mark : TRY(reader.marks(one, {}))) {
-                if (!is_mark_of(mark, options_.object) || (last && mark.time_ms < last->time_ms)) continue;
-                last = mark;
-                history = &one;
-            }
+            const auto mark = TRY(find_removal(reader, one, TRY(reader.marks(one, {})), std::nullopt));
+            if (!mark || (last && mark->time_ms < last->time_ms)) continue;
+            last = mark;
+            history = &one;
         }
         if (source_.to.empty() && !last)
             return make_error(
@@ -219,10 +277,13 @@ class UndoCommand {
         FetchedMoment fetched{TRY(fetch(folder, reader.sender_of(*history, base))), {}, history->end()};
         const LogIndex moment = TRY(fetch_log(*disk_, folder + "/files", reader, *history, base, point)).index;
         fetched.marks = TRY(reader.marks(*history, {}));
-        bool is_first = true;
+        fetched.removal = last ? last : TRY(find_removal(reader, *history, fetched.marks, moment));
+        if (const auto& removal = fetched.removal)
+            call_.console.say(last ? "The last removal" : "The first removal after that moment", " was at ",
+                              record::format_rfc3339(removal->time_ms), ": ", printable(removal->what));
         for (const archive::Mark& mark : fetched.marks) {
             if (mark.kind != archive::Mark::Kind::deletion || mark.index < moment) continue;
-            if (std::exchange(is_first, false) && mark.index == moment && is_mark_of(mark, options_.object))
+            if (mark.index == moment && mark == fetched.removal)
                 fetched.reached = TRY(flows_reached(reader, *history, moment));
             else
                 fetched.deletions.push_back({mark.index, mark.time_ms, mark.what});
@@ -243,11 +304,11 @@ class UndoCommand {
 
     // Looks at the object's other DROPs and DELETEs, before and after the moment.
     void note_other_statements(Undoing& undo, const FetchedMoment& fetched) const {
-        const record::StreamPtr object = undo.past.definitions().source(options_.object);
+        const record::StreamPtr object = object_of(undo);
         const LiveShard::Object* const now = object ? undo.live.find(object->id) : nullptr;
         const auto note_later = [&](LogIndex index, const std::string& statement) {
             if (index >= undo.past.moment() &&
-                forgets_ids_of(statement, options_.object, now ? now->name : options_.object))
+                forgets_ids_of(statement, object ? object->name : options_.object, now ? now->name : options_.object))
                 undo.has_forgotten_ids = true;
         };
         // Its index is that of the statement's last entry, and a mark's is the one before the first.
@@ -256,7 +317,9 @@ class UndoCommand {
         const archive::Mark* previous = nullptr;
         for (const archive::Mark& mark : fetched.marks) {
             note_later(mark.index, mark.what);
-            if (mark.index < undo.past.moment() && is_mark_of(mark, options_.object)) previous = &mark;
+            if (mark.index < undo.past.moment() && mark.kind <= MarkKind::deletion &&
+                is_mark_of(mark, options_.object, now))
+                previous = &mark;
         }
         if (previous == nullptr) return;
         if (previous->kind == archive::Mark::Kind::deletion)
@@ -280,16 +343,22 @@ class UndoCommand {
     Status bring_back(Undoing& undo) const {
         if (const auto view = apply::find_plain_view(*undo.past.definitions().objects, options_.object))
             return bring_back_plain_view(undo, *view);
-        const record::StreamPtr object = undo.past.definitions().source(options_.object);
+        const record::StreamPtr object = object_of(undo);
         if (object == nullptr)
             return make_error(Errc::not_found, "shard ", undo.live.shard.value, " had no stream, table or view named ",
                               options_.object,
                               " at that moment. For a saved query, an alert or a connector, read the definition in a "
                               "copy from `weir archive restore --to`");
+        if (undo.is_of(MarkKind::column) && options_.as.empty() && undo.removal->index == undo.past.moment() &&
+            undo.live.find(name()) != nullptr)
+            return make_error(Errc::conflict, "DROP COLUMN cannot be undone in place; nothing was changed: ",
+                              object->is_table() ? "add the column again, and use --as to get its values"
+                                                 : "add the column again, because the events still have its values",
+                              ". To undo an earlier removal, name it with --to");
         const LiveShard::Object* now = options_.as.empty() ? undo.live.find(object->id) : nullptr;
         if (now != nullptr) return undo_delete(undo, *object, *now);
         now = undo.live.find(name());
-        if (now == nullptr) return undo_drop(undo, *object);
+        if (now == nullptr || is_made_by_sender(undo, *object, *now)) return undo_drop(undo, *object);
         const apply::UndoRecord* const record = undo.live.undo_of(now->id);
         const bool is_same = record != nullptr && record->former == object->id && now->id != object->id;
         if (is_same && record->moment == undo.past.moment() && record->state == apply::UndoRecord::State::restored)
@@ -303,7 +372,8 @@ class UndoCommand {
         const Console& console = call_.console;
         RowSet rows{{"object", "kind", "restored", "note"}};
         for (const UndoLine& line : undo.lines) {
-            const char* const kind = line.type == apply::NameType::view    ? "view"
+            const char* const kind = !line.reader_kind.empty()             ? line.reader_kind.c_str()
+                                     : line.type == apply::NameType::view  ? "view"
                                      : line.type == apply::NameType::table ? "table"
                                                                            : "stream";
             rows.rows.push_back({text_cell(line.name), text_cell(kind), known_number(line.count),
@@ -322,6 +392,7 @@ class UndoCommand {
     const UndoOptions& options_;
     UndoServer& server_;
     const std::unique_ptr<os::Disk> disk_ = os::make_real_disk();
+    std::vector<archive::Mark> empty_removals_;
 };
 
 Result<Exit> run_undo(const Call& call, ArchiveOptions source, const UndoOptions& options) {
@@ -352,7 +423,8 @@ void declare_undo(Command& archive, ArchiveOptions& options) {
     auto& own = undo.keep<UndoOptions>();
     undo.optional("NAME", &options.connection, "connection of the archive");
     undo.option("--object", &own.object, "NAME", "the stream, table or view");
-    undo.option("--to", &options.to, "POINT", "a time or an index; default: before its last DROP or DELETE");
+    undo.option("--to", &options.to, "POINT", "a time or an index; default: before its last removal");
+    undo.flag("--only", &own.is_only, "with --to, keep a table's later deletions");
     undo.option("--as", &own.as, "NAME", "restore it under this name, without its flows");
     undo.option("--retain", &own.retain, "TIME", "make a shorter RETAIN this long");
     undo.flag("--old-rows", &own.keeps_old_rows, "save the rows of flows that come out differently");

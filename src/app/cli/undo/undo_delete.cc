@@ -6,6 +6,7 @@
 #include "cli/undo/undo.h"
 #include "record/identity.h"
 #include "record/time.h"
+#include "sql/removal.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
 
@@ -16,7 +17,6 @@
 namespace weir::cli {
 namespace {
 
-using apply::NameType;
 using catalog::LiveShard;
 using Missing = apply::PastShard::Missing;
 
@@ -42,6 +42,29 @@ bool has_same_dedup_key(const record::Schema& a, const record::Schema& b) {
            });
 }
 
+std::string select_key(const record::Schema& schema, const std::vector<int>& primary_key) {
+    std::string select;
+    for (const int column : primary_key)
+        append_all(select, select.empty() ? "SELECT " : ", ",
+                   sql::quoted_name(schema.columns[static_cast<std::size_t>(column)].name));
+    return select;
+}
+
+std::string from_changes(const std::string& table) {
+    return " FROM " + sql::quoted_name(concat(table, apply::changes_suffix));
+}
+
+// Returns the condition for the changes that a removal has written. An erasing one writes none.
+std::string written_by(const archive::Mark& removal) {
+    return concat("(_offset >= ", removal.changes_from, " AND _offset < ", removal.changes_to, ')');
+}
+
+Result<sql::CreateStream> live_definition(const LiveShard::Object& live) {
+    sql::Statement parsed = TRY(sql::parse(live.statement));
+    if (auto* const now = std::get_if<sql::CreateStream>(&parsed)) return std::move(*now);
+    return make_error(Errc::corrupt, "the definition of ", live.name, " is not that of a stream");
+}
+
 class DeleteUndo {
   public:
     DeleteUndo(Undoing& undo, const record::Stream& then, LiveShard::Object live, sql::CreateStream now)
@@ -56,6 +79,7 @@ class DeleteUndo {
         if (then_.schema.needs_keys() != now_.schema.needs_keys())
             return make_error(Errc::conflict, "the cleanup.policy of ", live_.name,
                               " has changed since: use --as to restore that moment beside it");
+        TRY(check_removal());
         const apply::UndoRecord* const record = undo_.live.undo_of(live_.id);
         if (record != nullptr && !goes_by_keys)
             TRY(apply::check_resend(*record, live_.name, undo_.past.moment(), undo_.live.shard));
@@ -65,7 +89,8 @@ class DeleteUndo {
         if (!goes_by_keys) warn_of_previous_delete(record);
         describe(missing);
         if (missing.count == 0) undo_.risks.clear();
-        if (missing.count > 0 && !then_.is_table()) describe_flows();
+        if (missing.count > 0) TRY(describe_readers(undo_, live_, now_.schema));
+        TRY(warn_of_what_came_with_it(missing));
         if (undo_.may_change())
             TRY(undo_.past.send_missing([this](apply::UndoResend&& resend) {
                 resend.stream = live_.id;
@@ -82,6 +107,46 @@ class DeleteUndo {
     }
 
   private:
+    Status check_removal() const {
+        if (undo_.options.is_only && !then_.is_table())
+            return make_error(Errc::invalid_argument, "--only is for tables, and ", live_.name,
+                              " is a stream: leave it out");
+        if (!undo_.is_of_last_removal() || !undo_.is_of_oldest_events()) return {};
+        const char* const earlier = ". To undo an earlier removal, name it with --to";
+        if (then_.is_table())
+            return make_error(Errc::conflict, "that has removed old changes of ", live_.name,
+                              " and no rows; nothing was changed: use --as to get those changes", earlier);
+        if (!sql::loss_between(then_, now_).any()) return {};
+        return make_error(
+            Errc::conflict, live_.name, " would lose those events again; nothing was changed: first run ALTER STREAM ",
+            sql::quoted_if_needed(live_.name), " SET RETAIN ",
+            then_.retain_ms == record::retain_forever_ms ? "FOREVER" : record::format_duration(then_.retain_ms),
+            then_.retain_bytes >= 0  ? " MAX " + sql::format_size(then_.retain_bytes)
+            : now_.retain_bytes >= 0 ? ", MAX NONE"
+                                     : "",
+            earlier);
+    }
+
+    // The copy lacks what was stored between its moment and the removal.
+    Status warn_of_what_came_with_it(const Missing& missing) {
+        if (missing.count > 0 && undo_.is_of_oldest_events() && now_.retain_bytes >= 0 && undo_.is_of_last_removal())
+            undo_.risks.push_back(concat(live_.name, " has a MAX, so what comes back may push out newer events"));
+        if (!undo_.is_of_last_removal()) return {};
+        std::int64_t count = 0;
+        for (std::size_t p = 0; p < ends_.size() && undo_.is_of_oldest_events(); p++)
+            count += std::max<std::int64_t>(live_.start_offsets.at(p) - ends_[p], 0);
+        if (undo_.is_of(archive::Mark::Kind::rows) && undo_.removal->changes_from > ends_[0]) {
+            const std::string keys = select_key(now_.schema, now_.primary_key) + from_changes(live_.name);
+            count = TRY(undo_.server.select_number(concat("SELECT count(*) FROM (", keys, since(), " AND _offset < ",
+                                                          undo_.removal->changes_from, " INTERSECT ", keys,
+                                                          " WHERE _deleted AND ", written_by(*undo_.removal), ')')));
+        }
+        if (count > 0)
+            undo_.risks.push_back(concat(people_count_of(count, then_.is_table() ? "row" : "event"),
+                                         " arrived after that moment, and will stay removed"));
+        return {};
+    }
+
     Result<LiveShard::Object> look_again() {
         const LiveShard later = TRY(undo_.server.look(undo_.live.shard));
         const LiveShard::Object* const same = later.find(live_.id);
@@ -97,17 +162,34 @@ class DeleteUndo {
         return concat(" WHERE _offset >= CASE _partition", ends, " ELSE 0 END");
     }
 
+    // Returns FROM and WHERE for the table's changes that the undo leaves in force.
+    Result<std::string> changes_that_stay() {
+        const std::string others =
+            concat(from_changes(live_.name), since(), " AND NOT ", written_by(undo_.removal.value_or(archive::Mark())));
+        if (undo_.options.is_only || (undo_.is_of_last_removal() && undo_.is_of(archive::Mark::Kind::rows)))
+            return others;
+        std::string deletions = concat("SELECT count(*)", others, " AND _deleted");
+        for (const archive::Mark& empty : undo_.empty_removals)
+            append_all(deletions, " AND NOT ", written_by(empty));
+        const std::int64_t count = TRY(undo_.server.select_number(deletions));
+        if (undo_.is_of_last_removal() && count == 0) return others;
+        if (undo_.is_of_last_removal())  // before format 7, they have no marks
+            return make_error(Errc::conflict, "rows of ", live_.name,
+                              " were deleted later, and the archive does not list that; "
+                              "nothing was changed: name a time with --to, or add --only to undo the statement above");
+        if (count > 0 && undo_.removal)
+            undo_.risks.push_back(concat("this also undoes ", people_count_of(count, "later deletion"),
+                                         " of a row. Add --only to undo just the first removal"));
+        return others + " AND _deleted IS NOT TRUE";
+    }
+
     Result<Missing> find_rows() {
-        std::string key;
-        for (const int column : now_.primary_key)
-            append_all(key, key.empty() ? "SELECT " : ", ",
-                       sql::quoted_name(now_.schema.columns[static_cast<std::size_t>(column)].name));
+        const std::string key = select_key(now_.schema, now_.primary_key);
         const auto add_key = [this](const std::vector<Cell>& row) {
             return undo_.past.add_live_key(then_, json_of_cells(row));
         };
         TRY(undo_.server.select(concat(key, " FROM ", sql::quoted_name(live_.name)), add_key));
-        TRY(undo_.server.select(
-            concat(key, " FROM ", sql::quoted_name(concat(live_.name, apply::changes_suffix)), since()), add_key));
+        TRY(undo_.server.select(key + TRY(changes_that_stay()), add_key));
         return undo_.past.find_missing_rows(then_.id);
     }
 
@@ -128,8 +210,8 @@ class DeleteUndo {
         return std::optional(std::move(numbers));
     }
 
-    // What is below the start of a partition has expired, unless --to names a moment before a shorter RETAIN or MAX,
-    // and the present ones would keep it.
+    // What is below the start of a partition has expired. It comes back only if the removal has moved that start or
+    // --to names the moment, and if the present RETAIN and MAX would keep it.
     Result<Missing> find_events(const apply::UndoRecord* record) {
         const auto has_key = [this](const std::vector<Cell>& row) {
             return undo_.past.add_live_key(then_, {from_hex(row.at(0).text).value_or("")});
@@ -144,7 +226,9 @@ class DeleteUndo {
         const std::vector<std::int64_t> starts = undo_.past.expiry(then_.id, INT64_MIN).starts;
         std::vector<std::int64_t> from = live_.start_offsets;
         for (std::size_t p = 0; p < ends_.size(); p++) {
-            if (undo_.has_chosen_moment && !has_less_room) from.at(p) = std::min(from.at(p), expiry.starts[p]);
+            if (undo_.is_of(archive::Mark::Kind::trim) ||
+                (undo_.has_chosen_moment ? !has_less_room : undo_.is_of_oldest_events()))
+                from.at(p) = std::min(from.at(p), expiry.starts[p]);
             has_expired_ = has_expired_ || from.at(p) > starts[p];
             if (is_resumed && p < record->progress.size()) from[p] = std::max(from[p], record->progress[p]);
         }
@@ -250,54 +334,11 @@ class DeleteUndo {
         const auto has_earlier_defaults = [](const record::Column& one) { return !one.earlier_defaults.empty(); };
         if (missing.count > 0 && std::ranges::any_of(now_.schema.columns, has_earlier_defaults))
             notes.emplace_back("they are read with the present DEFAULTs");
+        if (const sql::Loss loss = sql::loss_between(then_, now_); !loss.columns.empty())
+            notes.push_back("these columns stay dropped: " + join_with(loss.columns, ", "));
         if (undo_.past.has_dead_letters(then_.id)) notes.emplace_back("deleted dead letters stay away");
         undo_.is_partial = missing.altered > 0;
         undo_.lines.push_back(std::move(line));
-    }
-
-    // Follows the events through derived streams. Views over tables and views only follow those.
-    void describe_flows() {
-        std::vector<std::string> twice;
-        std::vector<std::pair<ObjectId, bool>> streams{{live_.id, false}};  // and whether it has the events twice
-        for (std::size_t i = 0; i < streams.size(); i++) {
-            for (const LiveShard::Object& flow : undo_.live.objects) {
-                const bool is_listed = std::ranges::count(undo_.lines, flow.name, &UndoLine::name) > 0;
-                if (is_listed || std::ranges::count(flow.sources, streams[i].first) == 0) continue;
-                const bool is_twice = flow.type != NameType::table && still_counts(flow, streams[i].second);
-                undo_.lines.push_back({flow.name, flow.type, -1, {note_of(flow, is_twice)}});
-                if (is_twice) twice.push_back(flow.name);
-                if (flow.type == NameType::stream) streams.emplace_back(flow.id, is_twice);
-            }
-        }
-        if (!twice.empty())
-            undo_.risks.push_back(concat("these flows will count the events a second time: ", join_with(twice, ", ")));
-    }
-
-    static bool is_refreshed(const LiveShard::Object& flow) {
-        if (flow.type != NameType::view) return false;
-        const auto view = sql::stored_view(flow.statement);
-        return view && view.value().is_refreshed();
-    }
-
-    bool still_counts(const LiveShard::Object& flow, bool has_source_twice) const {
-        if (undo_.reached && undo_.reached->contains(flow.id)) return false;
-        if (is_refreshed(flow) || undo_.past.loses_deleted_events(flow.id)) return has_source_twice;
-        // A view that was built after the DELETE has never seen them.
-        const auto later =
-            std::ranges::upper_bound(undo_.live.deletions, undo_.past.moment(), {}, &LiveShard::Deletion::index);
-        const bool is_new = undo_.reached && later != undo_.live.deletions.end() && flow.id.index > later->index &&
-                            undo_.live.undo_of(flow.id) == nullptr && !flow.keeps_old_rows;
-        return has_source_twice || !is_new;
-    }
-
-    std::string note_of(const LiveShard::Object& flow, bool is_twice) const {
-        if (flow.type == NameType::table) return "it applies these events again";
-        if (is_refreshed(flow)) return "its next refresh reads these events";
-        if (!is_twice) return "it takes these events as new ones, so closed windows do not get them";
-        const char* const unless = undo_.reached ? "" : ", unless a DELETE with CASCADE had reached it";
-        if (flow.type == NameType::stream) return concat("it gets these events a second time", unless);
-        return concat("it counts these events a second time", unless, ". To correct that, use ALTER MATERIALIZED VIEW ",
-                      sql::quoted_if_needed(flow.name), " REBUILD");
     }
 
     Undoing& undo_;
@@ -317,10 +358,28 @@ Status undo_delete(Undoing& undo, const record::Stream& object, const LiveShard:
         return make_error(Errc::conflict, live.name,
                           " is computed by a flow, so nothing can be stored in it: undo the DELETE in the stream that "
                           "it reads, or use --as to restore it beside itself");
-    sql::Statement parsed = TRY(sql::parse(live.statement));
-    auto* const now = std::get_if<sql::CreateStream>(&parsed);
-    if (now == nullptr) return make_error(Errc::corrupt, "the definition of ", live.name, " is not that of a stream");
-    return DeleteUndo(undo, object, live, std::move(*now)).run();
+    return DeleteUndo(undo, object, live, TRY(live_definition(live))).run();
+}
+
+Result<bool> has_removed_nothing(Undoing& undo, const record::Stream& table) {
+    const LiveShard::Object* const live = undo.live.find(table.id);
+    // The copy cannot tell if the same entry has earlier changes, or if the request itself has written rows.
+    if (!undo.is_of(archive::Mark::Kind::rows) || live == nullptr ||
+        undo.removal->changes_from != undo.past.end_offsets(table.id).at(0))
+        return false;
+    const sql::CreateStream now = TRY(live_definition(*live));
+    const std::string keys =
+        concat(select_key(now.schema, now.primary_key), from_changes(live->name), " WHERE ", written_by(*undo.removal));
+    if (TRY(undo.server.select_number(concat("SELECT count(*) FROM (", keys, " AND _deleted INTERSECT ", keys,
+                                             " AND _deleted IS NOT TRUE)"))) > 0)
+        return false;
+    bool has_keys = false, has_row = false;  // the changes may have expired
+    TRY(undo.server.select(keys + " AND _deleted", [&](const std::vector<Cell>& row) -> Status {
+        has_keys = true;
+        has_row = has_row || TRY(undo.past.has_row(table, json_of_cells(row)));
+        return {};
+    }));
+    return has_keys && !has_row;
 }
 
 }  // namespace weir::cli

@@ -1,6 +1,7 @@
 #include "cli/undo/undo_server.h"
 
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "cli/shell/sql_command.h"
 
 #include <algorithm>
@@ -87,6 +88,15 @@ Status UndoServer::select(const std::string& query, const std::function<Status(c
         return outcome;
     }));
     return taken;
+}
+
+Result<std::int64_t> UndoServer::select_number(const std::string& query) {
+    std::int64_t number = 0;
+    TRY(select(query, [&number](const std::vector<Cell>& row) {
+        number = leading_number<std::int64_t>(row.at(0).text);
+        return Status();
+    }));
+    return number;
 }
 
 bool UndoServer::was_refused() const {

@@ -26,7 +26,8 @@ class UndoServer {
     Status send(ShardId shard, const apply::UndoStep& step);
     // `on_row` may get a row again if the query is repeated.
     Status select(const std::string& query, const std::function<Status(const std::vector<Cell>&)>& on_row);
-    Status pause(std::int64_t ms = 0) const;  // errors: cancelled
+    Result<std::int64_t> select_number(const std::string& query);  // 0 if there is no row
+    Status pause(std::int64_t ms = 0) const;                       // errors: cancelled
 
     // Whether the last error was the server's refusal of that request, so that others may still work.
     bool was_refused() const;

@@ -7,6 +7,7 @@
 #include "base/format.h"
 #include "base/json_text.h"
 #include "base/limits.h"
+#include "base/text.h"
 #include "base/wire.h"
 #include "catalog/mirrored_topics.h"
 #include "catalog/undo.h"

@@ -1,0 +1,264 @@
+"""`weir archive undo` takes the last removal or refuses, knows all readers, and works under a running sender."""
+import concurrent.futures
+import json
+import os
+import random
+import subprocess
+import threading
+
+from archives import Vault, wait_for_state
+from harness import Server, wait_for
+from kafka_port import Wire, kafka_address
+from networks import Listener
+from targets import becomes, settings
+from test_kafka_produce import batch, delete_records, produce, retried
+from test_postgres_port import PostgresServer, connect
+from test_undo import START, Gate, assert_sound, run, send
+from three_nodes import PATIENCE, Cluster
+
+WITH_KAFKA = {"WEIR_KAFKA_LISTEN": "127.0.0.1:0"}
+CUSTOMERS = ["CREATE TABLE customers (id INTEGER PRIMARY KEY)",
+             "INSERT INTO customers VALUES (1), (2), (3), (4), (5), (6)", "DELETE FROM customers WHERE id = 1"]
+
+
+def kafka_of(server):
+    with open(server.log.name) as log:
+        return kafka_address(log.read())
+
+
+def ids(server):
+    return [one for one, in server.sql("SELECT id FROM customers ORDER BY id")]
+
+
+class Relation:
+    """A stream or a table with a view, beside a model of its rows. `remove` returns what the undo has to name."""
+
+    def __init__(self, server, session, chance, name, is_table):
+        self.server, self.session, self.chance, self.name, self.is_table = server, session, chance, name, is_table
+        self.kind, self.kafka = "TABLE" if is_table else "STREAM", kafka_of(server)
+        self.rows, self.count = {}, 0
+        key = "FROM KEY PRIMARY KEY" if name.endswith("tombstone") else "PRIMARY KEY" if is_table else ""
+        self.ports = ["kafka"] if "FROM" in key else ["http", "kafka", "postgres"]
+        run(server, f"CREATE {self.kind} {name} (id TEXT {key}, n INTEGER, spare TEXT) PARTITIONS 1")
+        if is_table:
+            server.sql(f"CREATE MATERIALIZED VIEW {name}_sum AS SELECT sum(n) AS n FROM {name}")
+
+    def write(self, count, keys=()):
+        self.count += count
+        rows = {f"k{n}": n for n in range(self.count - count, self.count)} | dict.fromkeys(keys, 100 + self.count)
+        events = {key: json.dumps({"id": key, "n": n}) for key, n in rows.items()}
+        port = self.chance.choice(self.ports)
+        if port == "http":
+            send(self.server, self.name, events.values())
+        elif port == "kafka":
+            Wire(self.kafka).metadata(self.name, create=True)
+            self.produce([(key.encode(), event.encode()) for key, event in events.items()])
+        else:
+            self.session.execute(f"INSERT INTO {self.name} (id, n) VALUES {', '.join(map(repr, rows.items()))}")
+        self.rows |= rows
+        return rows
+
+    def produce(self, records):
+        assert retried(lambda: produce(self.kafka, self.name, batch(records)))[0] == 0
+
+    def remove(self, way):
+        name, keys = self.name, self.chance.sample(sorted(self.rows), 2)
+        delete, named = f"DELETE FROM {name} WHERE id IN {tuple(keys)}", "DELETE FROM"
+        if way in ("erase", "keep_history", "returning"):
+            self.server.sql(delete + {"erase": "", "keep_history": " KEEP HISTORY", "returning": " RETURNING n"}[way])
+        elif way in ("postgres", "transaction"):
+            self.session.execute(f"BEGIN; {delete}; COMMIT" if way == "transaction" else delete)
+        elif way in ("truncate", "truncate_in_transaction"):
+            keys, named = list(self.rows), f"TRUNCATE {name}"
+            self.session.execute(named if way == "truncate" else f"BEGIN; {named}; COMMIT")
+        elif way == "event":
+            named = "the deletion of 2 rows"
+            send(self.server, name, [json.dumps({"id": key, "_deleted": True}) for key in keys])
+        elif way == "tombstone":
+            named = "the deletion of 2 rows"
+            self.produce([(key.encode(), None) for key in keys])
+        elif way == "delete_records":
+            oldest = self.server.sql(f"SELECT id, _offset FROM {name} ORDER BY _offset LIMIT 2")
+            keys, named = [key for key, _ in oldest], "DeleteRecords"
+            assert delete_records(self.kafka, name, oldest[-1][1] + 1)[1] == 0
+        elif way in ("column", "retain", "max"):
+            action = {"column": "DROP COLUMN spare", "retain": "SET RETAIN 1h", "max": "SET RETAIN 7d MAX 1GB"}[way]
+            keys, named = [], f"ALTER {self.kind} {name} {action}"
+            self.chance.choice([self.server.sql, self.session.execute])(named)
+        else:
+            keys, named = list(self.rows), f"DROP {self.kind} {name}"
+            self.ports = [self.chance.choice(["http", "kafka"])]
+            if way == "delete_topic":
+                assert Wire(self.kafka).delete(name) == 0
+            else:
+                self.chance.choice([self.server.sql, self.session.execute])(named + " CASCADE")
+        self.rows = {key: n for key, n in self.rows.items() if key not in keys}
+        return named
+
+    def assert_has(self, rows):
+        assert self.server.sql(f"SELECT id, n FROM {self.name} ORDER BY id") == sorted(map(list, rows.items()))
+        if self.is_table:
+            assert self.server.sql(f"SELECT n FROM {self.name}_sum") == [[sum(rows.values())]]
+
+
+def test_undo_of_generated_removals_on_every_port():
+    chance = random.Random(int(os.environ.get("SEED", 1)))
+    of_some = {True: ["erase", "keep_history", "returning", "postgres", "transaction", "event"],
+               False: ["erase", "postgres", "delete_records"]}
+    others = {True: ["tombstone", "truncate", "truncate_in_transaction", "column", "drop"],
+              False: ["column", "retain", "max", "drop", "delete_topic"]}
+    cases = [(is_table, way) for is_table in (True, False) for way in of_some[is_table] + others[is_table]]
+    with Vault() as vault, PostgresServer(env=vault.env | WITH_KAFKA) as server, connect(server.postgres) as session:
+        wait_for_state(server, "running")
+        for is_table, way in chance.sample(cases, len(cases)):
+            one = Relation(server, session, chance, f"{'t' if is_table else 's'}_{way}", is_table)
+            one.write(6)
+            for _ in range(chance.randint(1, 2)):
+                one.remove(chance.choice(["erase", way] if way == "tombstone" else of_some[is_table]))
+                one.write(2)
+            before = dict(one.rows)
+            named = one.remove(way)
+            later = one.write(2, chance.sample(sorted(before), 1) if is_table else ())
+            is_refused = way in ("column", "retain", "max")
+            # A stream's undo warns that it makes the DELETE before it final.
+            said, _ = vault.undo(server, one.name, *([] if is_table else ["--yes"]), code=6 if is_refused else 0)
+            assert named in said.split("The last removal was at ")[1].splitlines()[0], (one.name, said)
+            one.assert_has(one.rows if is_refused else before | later)
+        assert "is intact" in vault.run("verify")
+
+
+def test_undo_leaves_an_erased_person_erased():
+    with Vault(every="1s") as vault, PostgresServer(env=vault.env) as server, connect(server.postgres) as session:
+        wait_for_state(server, "running")
+        run(server, *CUSTOMERS)
+        with session.transaction():
+            session.execute("DELETE FROM customers WHERE id > %s", [3])
+        said, _ = vault.undo(server, "customers")
+        assert '"id" > ?' in said and ids(server) == [2, 3, 4, 5, 6], said
+        assert vault.undo(server, "customers")[1]["customers"][0] == 0
+
+        run(server, *(f"DELETE FROM customers WHERE id = {n} KEEP HISTORY" for n in (2, 3, 4)))
+        vault.wait_for(server)
+        first = vault.rows("delete")[-3]["index"]
+        assert "2 later deletions" in vault.undo(server, "customers", "--to", first, code=6)[0]
+        vault.undo(server, "customers", "--to", first, "--only")
+        assert ids(server) == [2, 5, 6]
+        vault.undo(server, "customers", "--to", first, "--yes")
+        assert ids(server) == [2, 3, 4, 5, 6]
+
+        for n in range(120):
+            send(server, "customers", [f'{{"id":{100 + n},"_deleted":true}}'])
+        assert "have removed no row" in vault.undo(server, "customers", code=6)[0]
+        assert len(vault.objects("marks")) == 1 and len(vault.objects("rows")) < 60 and len(vault.rows("delete")) == 101
+        os.remove(vault.objects("rows")[0])
+        assert "lacks the marks" in vault.run("verify", code=1)
+
+
+def test_undo_lists_every_reader_and_stops_for_wrong_values():
+    with Vault() as vault, Listener(lambda *_: None) as service:
+        vault.env |= settings(vault.folder, vault="file://" + vault.path, out="file://" + vault.folder,
+                              api=f"http://127.0.0.1:{service.port}/")
+        with Server(env=vault.env | WITH_KAFKA) as server:
+            wait_for_state(server, "running")
+            run(server, "CREATE STREAM s (id INTEGER, status TEXT) PARTITIONS 1",
+                "CREATE TABLE latest AS SELECT id, status FROM s PRIMARY KEY (id)",
+                "CREATE MATERIALIZED VIEW counts AS SELECT status, count(*) AS n FROM latest GROUP BY 1",
+                "CREATE SINK files FROM s INTO out('copy')", "CREATE SINK ask FROM s INTO api RETURNING INTO answers",
+                "CREATE MATERIALIZED VIEW asked AS SELECT count(*) AS n FROM answers", "PAUSE SINK ask",
+                "INSERT INTO s VALUES (1, 'placed'), (1, 'shipped')")
+            for group, offset in ("billing", 2), ("fresh", 0):
+                assert Wire(kafka_of(server)).commit(group, "s", offset) == 0
+            server.sql("DELETE FROM s WHERE status = 'placed'")
+            said, lines = vault.undo(server, "s", code=6)
+            harmed = {"latest", "counts", "files", "ask", "answers", "asked", "billing"}
+            assert set(lines) == harmed | {"s", "fresh"} and "go back to old values" in lines["latest"][1]
+            assert all(name in said for name in harmed) and "fresh" not in said, said
+            assert server.sql("SELECT status FROM s") == server.sql("SELECT status FROM latest") == [["shipped"]]
+
+            # With event times, the newer change wins, unless both have the same time.
+            for name, later_ms, code in ("timed", 1, 0), ("tied", 0, 6):
+                run(server, f"CREATE STREAM {name} (id INTEGER, status TEXT, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1",
+                    f"CREATE TABLE {name}_now AS SELECT id, status FROM {name} PRIMARY KEY (id)",
+                    f"INSERT INTO {name} VALUES (1, 'placed', {START}), (1, 'shipped', {START + later_ms})",
+                    f"DELETE FROM {name} WHERE status = 'placed'")
+                vault.undo(server, name, code=code)
+                assert server.sql(f"SELECT status FROM {name}_now") == [["shipped"]]
+
+
+def test_undo_a_shorter_retain_of_a_renamed_stream():
+    with Vault() as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        run(server, "CREATE STREAM old (n INTEGER)", "INSERT INTO old VALUES (1)", "ALTER STREAM old SET RETAIN 1s",
+            "ALTER STREAM old RENAME TO s")
+        becomes(lambda: server.sql("SELECT count(*) FROM s"), [[0]], "the expiry")
+        server.sql(vault.undo(server, "s", code=6)[0].split("first run ")[1].split(".")[0])
+        vault.undo(server, "s")
+        assert server.sql("SELECT n FROM s") == [[1]]
+
+
+def test_undo_a_drop_under_a_running_sender_through_a_follower():
+    with Vault() as vault, Cluster(env=vault.env) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        cluster.start()
+        _, node, other = cluster.roles()
+        wait_for_state(node, "running")
+        run(node, "CREATE STREAM s (n INTEGER, card TEXT) MASK ('$.card' AS LAST 4) PARTITIONS 1 RETAIN 90d",
+            "CREATE MATERIALIZED VIEW total AS SELECT count(*) AS n FROM s")
+        stored, stop = [], threading.Event()
+
+        def sender():
+            while not stop.wait(0.005):
+                status, answer = other.post("s", json.dumps({"n": len(stored), "card": "4111111111111234"}))
+                assert status in (200, 404, 503), answer
+                if status == 200:
+                    stored.append([len(stored), "****1234"])
+
+        def goes_on():
+            wanted = len(stored) + 10
+            wait_for(lambda: len(stored) >= wanted or sending.done(), "more events", PATIENCE)
+
+        sending = pool.submit(sender)
+        try:
+            goes_on()
+            assert b"without the MASK" in node.sql_answer("DROP STREAM s CASCADE")[2]
+            goes_on()
+            assert "through its MASK" in vault.undo(node, "s")[1]["s"][1]
+            goes_on()
+        finally:
+            stop.set()
+        sending.result()
+        assert cluster.same_rows("SELECT n, card FROM s ORDER BY _offset") == stored
+        assert cluster.same_rows("SELECT n FROM total") == [[len(stored)]]
+        assert node.sql("SELECT name FROM sys.streams") == [["s"]]
+
+        run(node, *CUSTOMERS, "DELETE FROM customers WHERE id > 3 KEEP HISTORY")
+        assert "id > ?" in vault.undo(node, "customers")[0] and ids(node) == [2, 3, 4, 5, 6]
+        send(node, "customers", ['{"id":2,"_deleted":true}'])
+        assert vault.undo(node, "customers")[1]["customers"][0] == 1
+
+
+def test_undo_appends_once_although_it_is_interrupted():
+    with Vault() as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        run(server, "CREATE STREAM idle (n INTEGER)", "CREATE STREAM s (n INTEGER) PARTITIONS 2 ON ERROR REJECT")
+        assert b"senders" not in server.sql_answer("DROP STREAM idle")[2]
+        run(server, "INSERT INTO s VALUES (1)", "DROP STREAM s")
+        send(server, "s", ['{"n":2}', '{"n":3}'])
+        with Gate(server, lambda piece: b"_dead_letters" in piece and command.kill()) as gate:
+            command = subprocess.Popen(vault.undo_words(gate, "s"), stderr=subprocess.DEVNULL,
+                                       env=dict(os.environ, TMPDIR=vault.folder, **vault.env))
+            assert command.wait(4 * PATIENCE) == -9
+        server.kill()
+        server.start()
+        status, answer = server.post("s", '{"n":4}')
+        assert status == 503 and "run it again" in answer["detail"] and server.metric("weir_undos_unfinished") == 1
+        vault.undo(server, "s")
+        send(server, "s", ['{"n":4}'])
+        assert server.sql("SELECT n FROM s ORDER BY n") == [[1], [2], [3], [4]]
+
+        # What the definition rejects is not lost.
+        server.sql("DROP STREAM s")
+        send(server, "s", ['{"n":"five"}'])
+        assert "check it and drop it" in vault.undo(server, "s", code=7)[1]["s"][1]
+        assert server.sql('SELECT n FROM "s.set-aside-by-undo"') == [["five"]]
+        send(server, "s", ['{"n":6}'])
+        assert_sound(server)
