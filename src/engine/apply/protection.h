@@ -3,14 +3,11 @@
 
 #include "apply/definitions.h"
 
-#include <functional>
-
 namespace weir::apply {
 
-// Returns a protected flow that reads `source`, directly or through others. Only flows that `is_reached` accepts count.
-// Null: there is none. Linear in the number of flows.
-record::StreamPtr protected_reader(const Definitions& present, ObjectId source,
-                                   const std::function<bool(const ViewDefinition&)>& is_reached);
+// Returns a protected flow that reads `source`, directly or through others. Null: there is none. Linear in the number
+// of flows.
+record::StreamPtr protected_reader(const Definitions& present, ObjectId source);
 
 // Errors: conflict, if the relation is protected, or with `cascades` one of its readers.
 Status check_may_drop(const Definitions& present, ObjectId id, bool cascades);

@@ -32,7 +32,7 @@ Result<bool> reads_own_column(const catalog::CatalogSnapshot& visible, const sql
     return std::ranges::count(reads.value().columns, target, &sql::ColumnRead::table) > 0;
 }
 
-// Returns a protected relation that loses data if the target loses all of its own. Null: there is none.
+// Returns a protected relation that can lose data if the target loses all of its own. Null: there is none.
 record::StreamPtr protected_loser(const catalog::CatalogSnapshot& all, const catalog::CatalogSnapshot& visible,
                                   const sql::DeleteRows& deletion) {
     const std::string_view name = deletion.name;
@@ -42,13 +42,8 @@ record::StreamPtr protected_loser(const catalog::CatalogSnapshot& all, const cat
             visible.source(name.substr(0, name.size() - sql::companion_suffix(name).size()));
         return owner != nullptr && owner->is_protected ? owner : nullptr;
     }
-    if (target->is_protected) return target;
-    return apply::protected_reader(all, target->id, [&](const apply::ViewDefinition& flow) {
-        if (deletion.cascade) return true;
-        if (flow.kind != apply::FlowKind::view) return false;
-        const auto view = sql::stored_view(flow.statement);
-        return view && view.value().is_row_view;  // it can follow the deletion without CASCADE
-    });
+    // Without CASCADE, a view can still follow the deletion, or lose its rows in the next REBUILD.
+    return target->is_protected ? target : apply::protected_reader(all, target->id);
 }
 
 }  // namespace
