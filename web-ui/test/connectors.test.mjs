@@ -92,6 +92,28 @@ test("a source of many tables is created, and shows the state of each", { skip: 
   await page.context().close();
 });
 
+test("a Kafka cluster is mirrored, shows its topics and groups, and is promoted", async () => {
+  const old = await Node.start({ args: ["--kafka", "127.0.0.1:0"] });
+  const broker = /Kafka +(127\.0\.0\.1:\d+)/.exec(old.said)[1];
+  execFileSync("kcat", ["-P", "-b", broker, "-t", "shop.orders"], { input: "1\n2\n" });
+  execFileSync("kcat", ["-b", broker, "-G", "billing", "-X", "auto.offset.reset=earliest", "-e", "-q", "shop.orders"]);
+  const node = await Node.start({ env: { WEIR_CONNECTIONS: `{ old = { url = "kafka://${broker}" } }` } });
+  const page = await tab(`${node.url}/connectors`);
+  await page.getByRole("button", { name: "New source" }).click();
+  await page.getByLabel("Topic", { exact: true }).fill("shop.*");
+  await page.getByLabel("Copy the positions of consumer groups").check();
+  await page.getByRole("button", { name: "Create", exact: true }).click();
+  await page.getByRole("row", { name: /shop.orders running \d+ 2 0/ }).waitFor();
+  await page.getByRole("row", { name: /billing ready/ }).waitFor();
+  await looks(page, "connectors-topics");
+  await page.getByRole("button", { name: "Promote shop.orders" }).click();
+  await page.getByLabel("Type old to confirm").fill("old");
+  await page.getByRole("button", { name: "Promote", exact: true }).click();
+  await page.getByText("1 promoted").waitFor();
+  noFaults(page);
+  await page.context().close();
+});
+
 test("a refused row is skipped, shown with its data, and sent again", async (t) => {
   let isStrict = true;
   const receiver = http.createServer((request, response) => {

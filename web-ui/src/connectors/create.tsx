@@ -16,7 +16,7 @@ interface Props {
 
 // What the text in connection('...') names, by the kind of connection.
 const sinkTargets: Record<string, string> = { postgresql: "Table", clickhouse: "Table", iceberg: "Table", mongodb: "Collection", redis: "Key", s3: "Folder", folder: "Folder", kafka: "Topic" };
-const sourceTargets: Record<string, [label: string, example: string]> = { postgresql: ["Table", "public.customers, or public.*"], s3: ["Files", "exports/*.csv"], folder: ["Files", "exports/*.csv"], kafka: ["Topic", "orders"] };
+const sourceTargets: Record<string, [label: string, example: string]> = { postgresql: ["Table", "public.customers, or public.*"], s3: ["Files", "exports/*.csv"], folder: ["Files", "exports/*.csv"], kafka: ["Topic", "orders, or shop.*"] };
 // Only the last one takes rows that change.
 const sinkFormats = [["PARQUET", "Parquet"], ["NDJSON", "NDJSON"], ["ICEBERG", "Iceberg"]] as const;
 const starts = [["", "the oldest event"], ["NOW", "now"]] as const;
@@ -91,7 +91,7 @@ export function SourceDialog({ connections: all, ...rest }: Props) {
   const kind = connections.find((c) => c.name === field("connection"))?.kind ?? "";
   const [target, example] = sourceTargets[kind] ?? ["Files", ""];
   const isMirror = kind === "postgresql";
-  const hasMany = isMirror && /[*,]/.test(field("target"));
+  const hasMany = (isMirror || kind === "kafka") && /[*,]/.test(field("target"));
   const write = () => {
     need(connections.length > 0, "A source needs a connection to PostgreSQL, Kafka, S3 or a folder.");
     need(field("target"), `Enter the ${target.toLowerCase()}.`);
@@ -100,6 +100,7 @@ export function SourceDialog({ connections: all, ...rest }: Props) {
       const tables = field("target").split(",").map((table) => table.trim()).filter(Boolean);
       return [clauses(
         `CREATE SOURCE ${ident(field("name"))} FROM ${ident(field("connection"))}(${tables.map(quote).join(", ")})`,
+        field("groups") && "WITH GROUPS",
         field("prefix") && `PREFIX ${ident(field("prefix"))}`,
       )];
     }
@@ -120,15 +121,16 @@ export function SourceDialog({ connections: all, ...rest }: Props) {
           <Select label="Connection" name="connection" of={optionsOf(connections)} />
           <Field label={target} name="target" placeholder={example} />
           {target === "Files" && <Select label="Format" name="format" of={[["", "by the file's name"], "CSV", "NDJSON", ["COMBINED", "access log"], ["RAW", "lines of text"], ["PARQUET", "Parquet"], ["XLSX", "Excel workbook"]]} />}
-          {kind === "kafka" && <Select label="Begin with" name="start" of={starts} />}
+          {kind === "kafka" && !hasMany && <Select label="Begin with" name="start" of={starts} />}
         </div>
+        {hasMany && !isMirror && <Check label="Copy the positions of consumer groups" name="groups" />}
         {kind === "folder" && <Check label="Follow files that grow, such as logs" name="follow" />}
         <div class="fields">
-          {hasMany && <Field label="Prefix of the mirrors' names" name="prefix" placeholder="none, or shop_" />}
+          {hasMany && isMirror && <Field label="Prefix of the mirrors' names" name="prefix" placeholder="none, or shop_" />}
           {!hasMany && <Field label={isMirror ? "Into the table" : "Into the stream"} name="into" value={nameOf(field("target").replace(isMirror ? /^.*\./ : /[*?].*/, ""))} />}
           <Field label="Name" name="name" value={hasMany ? nameOf(field("connection")) : field("into") && nameOf(`${field("into")}_from_${field("connection")}`)} />
         </div>
-        {hasMany && <p class="dim">Each table gets a mirror of its own name, with PostgreSQL's columns and key.</p>}
+        {hasMany && <p class="dim">{isMirror ? "Each table gets a mirror of its own name, with PostgreSQL's columns and key." : "Each topic gets a stream of its own name, with Kafka's settings and offsets."}</p>}
         {field("into") && (into || isMirror) && <p class="dim">{into ? `The ${into.kind} ${into.name} exists, and gets the rows.` : "The table is created, with PostgreSQL's columns and key."}</p>}
       </WithConnection>
     </SqlDialog>

@@ -8,6 +8,7 @@ import { SinkDialog, SourceDialog } from "../connectors/create.tsx";
 import { type Hook, Hooks, hooksStatement } from "../connectors/hooks.tsx";
 import { IcebergCatalog, PostgresSessions, type Session } from "../connectors/readers.tsx";
 import { type SourceTable, SourceTables, sourceTablesStatement } from "../connectors/tables.tsx";
+import { type SourceGroup, sourceGroupsStatement, type SourceTopic, SourceTopics, sourceTopicsStatement } from "../connectors/topics.tsx";
 import { ident, Problem, rows, sql, text, useResource } from "../server/api.ts";
 import { may } from "../server/me.ts";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
@@ -53,6 +54,8 @@ export default function Connectors() {
   const all = useResource(async (signal) => ({
     connectors: await rows<Connector>(statement, { signal }),
     tables: await rows<SourceTable>(sourceTablesStatement, { signal }),
+    topics: await rows<SourceTopic>(sourceTopicsStatement, { signal }),
+    groups: await rows<SourceGroup>(sourceGroupsStatement, { signal }),
     refused: await rows<Refusal>(refusals, { signal }),
     connections: await rows<Connection>("SELECT * FROM sys.connections ORDER BY name", { signal }),
     hooks: await rows<Hook>(hooksStatement, { signal }),
@@ -69,15 +72,16 @@ export default function Connectors() {
         ))}
       </div>
       <Shown of={all} what="The list of connectors">
-        {({ connectors, tables, refused, connections, hooks, sessions }) => (
+        {({ connectors, tables, topics, groups, refused, connections, hooks, sessions }) => (
           <>
-            {connectors.length > 0 ? <List connectors={connectors} tables={tables} reload={all.reload} /> : (
+            {connectors.length > 0 ? <List connectors={connectors} tables={tables} topics={topics} reload={all.reload} /> : (
               <Empty title="No sinks or sources yet" icon="send">
-                <p>A sink writes a stream or view to PostgreSQL, ClickHouse, MongoDB, Redis, Kafka, S3, an Iceberg catalog, a folder or a webhook. A source reads files or a Kafka topic, or mirrors PostgreSQL's tables.</p>
+                <p>A sink writes a stream or view to PostgreSQL, ClickHouse, MongoDB, Redis, Kafka, S3, an Iceberg catalog, a folder or a webhook. A source reads files or a Kafka topic, or mirrors PostgreSQL's tables or a Kafka cluster.</p>
                 <Link to="/manual/connectors" class="button primary">Read how to add one</Link>
               </Empty>
             )}
             {connectors.filter((c) => c.kind === "SOURCE").map((c) => <SourceTables key={c.name} source={c} tables={tables.filter((t) => t.source === c.name)} />)}
+            {connectors.map((c) => <SourceTopics key={c.name} source={c} topics={topics.filter((t) => t.source === c.name)} groups={groups.filter((g) => g.source === c.name)} reload={all.reload} />)}
             {refused.length > 0 && <Refused refused={refused} />}
             <Hooks all={hooks} />
             <IcebergCatalog sinks={connectors.filter((s) => !connections.some((c) => c.name === s.connection && c.kind === "iceberg"))} />
@@ -100,7 +104,7 @@ export default function Connectors() {
   );
 }
 
-function List({ connectors, tables, reload }: { connectors: Connector[]; tables: SourceTable[]; reload: () => void }) {
+function List({ connectors, tables, topics, reload }: { connectors: Connector[]; tables: SourceTable[]; topics: SourceTopic[]; reload: () => void }) {
   const refusal = useSignal("");
   const dropping = useSignal<Connector | undefined>(undefined);
   const change = (verb: string, c: Connector) => {
@@ -131,7 +135,8 @@ function List({ connectors, tables, reload }: { connectors: Connector[]; tables:
               const there = c.target === null ? c.connection : `${c.connection}: ${c.target}`;
               const verb = c.state === "paused" || c.state === "stopped" ? "Resume" : "Pause";
               // A source's own warning comes before those of its tables, which have their list.
-              const isOfTables = tables.some((t) => t.source === c.name && c.warning?.startsWith(`${t.target}: `));
+              const isOfTables = tables.some((t) => t.source === c.name && c.warning?.startsWith(`${t.target}: `))
+                || topics.some((t) => t.source === c.name && c.warning?.startsWith(`${t.topic}: `));
               return (
                 <tr key={c.name}>
                   <td>{c.name} <span class="dim">{c.kind.toLowerCase()}</span></td>

@@ -19,6 +19,8 @@ UNION ALL SELECT relation, name, 'sink', connection, state, written, lag_ms, nul
 UNION ALL SELECT relation, name, 'source', connection, state, written, lag_ms, NULL, NULL FROM sys.sources WHERE relation IS NOT NULL
 UNION ALL SELECT t.relation, s.name, 'source', s.connection, iif(t.state = 'stopped', t.state, s.state), NULL, s.lag_ms, NULL, NULL
   FROM sys.source_tables t JOIN sys.sources s ON s.name = t.source WHERE s.relation IS NULL AND t.state <> 'skipped'
+UNION ALL SELECT t.topic, s.name, 'source', s.connection, iif(t.state = 'stopped', t.state, s.state), NULL, s.lag_ms, NULL, NULL
+  FROM sys.source_topics t JOIN sys.sources s ON s.name = t.source WHERE t.state NOT IN ('skipped', 'promoted')
 UNION ALL SELECT r.value, name, 'alert', connection, coalesce(min(state) FILTER (WHERE silenced_until IS NULL), 'silenced'), NULL, NULL, NULL, NULL
   FROM sys.alerts, json_each(reads) r GROUP BY 1, 2, 4
 UNION ALL SELECT stream, group_name, 'consumer group', NULL, NULL, sum(committed), max(lag_ms), NULL, NULL FROM sys.group_offsets GROUP BY 1, 2`;
