@@ -167,10 +167,20 @@ def test_topic_mirror_imports_each_schema_before_its_records():
         for path in "subjects", "subjects?deleted=true", "schemas/ids/2", "schemas/ids/4", "config/t-value":
             assert registry(new, "GET", path) == registry(old, "GET", path), path
 
+        send_avro(999, 1)
+        becomes(lambda: "999" in warnings(new, "SELECT sum(n) FROM t"), True, "the record is counted as undecoded")
+
         assert register(new, "own", avro(("other", "string"))) == 5
         send_avro(register(old, "t-value", avro(("k", "long", 0), ("n", "long"))), 1, 9)
         shows(new, "SELECT state FROM sys.sources WHERE error LIKE '%id 5 belongs to another schema%'", [["stopped"]])
-        assert new.sql("SELECT count(*) FROM t") == [[2]]
+        assert new.sql("SELECT count(*) FROM t") == [[3]]
+
+
+def test_topic_mirror_waits_for_format_7():
+    with KafkaServer(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
+        for statement in "CREATE SOURCE old FROM kafka('*') WITH GROUPS", "ALTER SOURCE old PROMOTE ALL":
+            status, _, answer = server.sql_answer(statement)
+            assert status == 503 and b"format 7" in answer, answer
 
 
 def test_topic_mirror_gives_a_group_its_newest_position_until_it_commits():

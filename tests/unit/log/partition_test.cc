@@ -833,3 +833,24 @@ TEST_CASE("a state survives encoding, and no bytes make decoding fail but as cor
     state.segments.clear();  // but not the open range
     CHECK(!PartitionState::decode(state.encode()));
 }
+
+TEST_CASE("a partition begins at any offset, and its checkpoint keeps the gaps of its open segment") {
+    constexpr std::int64_t first = 5'000'000'000;
+    record::BatchBuilder builder;
+    builder.skip_to(2);
+    builder.add(7, std::nullopt, "a");
+    builder.skip_to(10);
+    const std::string_view batch = builder.finish(first, 1);
+    CHECK(ok(record::read_batch(batch)).next_offset() == first + 10);
+    os::SimDisk disk(1, {});
+    const auto partition = ok(PartitionLog::open(disk, partition_dir, {}, small_options));
+    partition->begin_at(first);
+    ok(partition->append(batch, first, 10, 7, 7, 1, 9));
+    ok(partition->flush());
+    const PartitionState state = ok(PartitionState::decode(partition->state().encode()));
+    CHECK(state.has_open_segment());
+    CHECK(state.start_offset == first);
+    CHECK(state.gaps_below() == first + 10);
+    CHECK(state.removed() == 9);
+    CHECK(ok(log::read_value(disk, partition_dir, log::read_bound(state), first + 2)) == "a");
+}

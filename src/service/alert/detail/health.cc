@@ -194,11 +194,22 @@ void add_source_tables(const query::ServerTable& table, std::vector<Consumer>& c
     }
 }
 
+void add_source_topics(const query::ServerTable& table, std::vector<Consumer>& consumers) {
+    for (const std::vector<query::OwnedValue>& row : table.rows()) {
+        const auto cell = [&](const char* name) { return cell_of(table, row, name).text; };
+        if (parse_enum<apply::MirrorState>(cell("state")) != apply::MirrorState::stopped) continue;
+        for (Consumer& one : consumers)
+            if (one.kind == Consumer::Kind::source && one.name == cell("source") && one.error.empty())
+                one.error = concat("stopped for ", cell("topic"), ": ", cell("error"));
+    }
+}
+
 void add_all_connectors(const Parts& parts, const sql::StreamScope& scope, std::vector<Consumer>& consumers) {
     for (const query::ServerTable& table : parts.connector_tables) {
         if (table.name == "sys.sinks") add_connectors(table, Consumer::Kind::sink, scope, consumers);
         if (table.name == "sys.sources") add_connectors(table, Consumer::Kind::source, scope, consumers);
         if (table.name == "sys.source_tables") add_source_tables(table, consumers);
+        if (table.name == "sys.source_topics") add_source_topics(table, consumers);
     }
 }
 

@@ -1,9 +1,11 @@
 // What a runner does for the process of a source that mirrors a Kafka cluster.
+#include "base/limits.h"
 #include "catalog/mirrored_topics.h"
 #include "catalog/registry.h"
 #include "connect/detail/runner.h"
 #include "connect/detail/topic_mirrors.h"
 #include "record/json.h"
+#include "record/registered_schemas.h"
 
 #include <utility>
 #include <vector>
@@ -42,6 +44,14 @@ Status import_compatibility(catalog::Catalog& names, const std::string& subject,
     if (!apply::Subject::of(stored.get()).compatibility.empty()) return {};
     const sql::StreamScope everything;
     return catalog::Registry(names, everything).set(subject, catalog::RegistrySetting::compatibility, level);
+}
+
+Result<bool> has_undecoded_value(const record::Schema& schema, const record::BatchView& batch) {
+    auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
+    std::string json;
+    for (record::Record one; TRY(records.next(one));)
+        if (record::try_decoding(schema.registered.get(), one.value, json) != record::Decoding::fine) return true;
+    return false;
 }
 
 }  // namespace
@@ -102,7 +112,8 @@ Status Runner::store_topics(Message& question) {
             return make_error(Errc::unsupported, "stream ", request.stream->name, " has ", obstacle,
                               ", which a mirror cannot have");
         request.body = std::move(question.texts[at + 5]);
-        const record::BatchHeader header = TRY(record::read_batch(request.body)).header;
+        const record::BatchView batch = TRY(record::read_batch(request.body));
+        const record::BatchHeader& header = batch.header;
         request.batch = std::make_unique<replica::ClientBatch>();
         request.batch->partition = static_cast<PartitionNo>(question.number(at + 2));
         request.batch->offsets = log::OffsetRange{header.base_offset, question.number(at + 3)};
@@ -114,7 +125,8 @@ Status Runner::store_topics(Message& question) {
         request.events = std::make_unique<record::DecodedEvents>();
         request.events->reset(schema);
         request.events->reader = record::reader_of(schema);
-        record::adopt_batch(request.body, header.max_timestamp_ms, request.events->reader);
+        record::adopt_batch(request.body, header.max_timestamp_ms, request.events->reader,
+                            TRY(has_undecoded_value(schema, batch)));
     }
     if (requests.empty()) return {};
     replica::IngestRequest first = std::move(requests.front());

@@ -5,7 +5,6 @@
 #include "record/registered_schemas.h"
 
 #include <algorithm>
-#include <cstring>
 
 namespace weir::connect {
 namespace {
@@ -112,9 +111,7 @@ Status TopicSchemas::import_for(std::span<const target::TopicRecord> records) {
     for (const target::TopicRecord& one : records) {
         for (const std::string_view bytes : {one.key.value_or(""), one.value.value_or("")}) {
             if (!record::has_schema_id(bytes)) continue;
-            be32 stored;
-            std::memcpy(&stored, bytes.data() + 1, sizeof stored);
-            const std::int64_t id = std::int32_t{stored};
+            const std::int64_t id = record::schema_id_of(bytes);
             if (id <= 0 || !used_.insert({one.topic, id}).second) continue;
             prefixes.insert(!ids_.contains(id) && id <= *ids_.rbegin() + likely_new_ids ? "" : concat(one.topic, '-'));
         }
