@@ -488,3 +488,8 @@ def test_undo_in_another_shard():
         assert node.sql_answer("CREATE STREAM s (n INTEGER) SHARD 0")[0] == 409
         node.sql("DELETE FROM s WHERE n = 1")
         assert vault.undo(node, "s", "--yes")[1]["s"][0] == 1 and node.sql("SELECT sum(n) FROM s") == [[3]]
+        node.sql("DROP STREAM s CASCADE")
+        send(node, "s", ['{"n":4}'])  # creates it in shard 0
+        vault.undo(node, "s")
+        send(node, "s", ['{"n":8}'])
+        assert node.sql("SELECT n FROM v") == [[15]] and node.sql("SELECT name, shard FROM sys.streams") == [["s", 1]]

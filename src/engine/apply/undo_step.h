@@ -102,7 +102,7 @@ struct UndoCancel {};
 // Comes before the show, if a sender has created a stream of that name. It renames that stream, and makes senders wait
 // until a cancel of the new name. The catalog turns it into other entries. Needs format 7.
 struct UndoSetAside {
-    ObjectId stream;
+    ObjectId stream;  // if it is in another shard, senders only wait
 };
 
 struct UndoStep {

@@ -1108,12 +1108,13 @@ Result<Changed> LocalCatalog::put_object(const apply::CatalogKind& kind, std::st
 // The record comes first, because it keeps senders from creating the stream once more.
 Result<Changed> LocalCatalog::set_aside(const std::string& name, ObjectId id, LogIndex moment) {
     TRY(require_format(snapshot()->format, Format::v7, "an undo in the place of a new stream"));
-    const record::StreamPtr stream = snapshot()->stream(name);
-    if (stream == nullptr || stream->id != id) return Changed{false, id, shard_->visible()};
     sql::AlterStream statement;
     statement.new_name = name + replica::set_aside_suffix;
     const apply::UndoRecord record{apply::UndoRecord::State::appending, moment, {}, id};
-    TRY(put_object(*apply::find_catalog_kind(apply::undo_kind_name), statement.new_name, record.body()));
+    const Changed held =
+        TRY(put_object(*apply::find_catalog_kind(apply::undo_kind_name), statement.new_name, record.body()));
+    const record::StreamPtr stream = snapshot()->stream(name);
+    if (stream == nullptr || stream->id != id) return held;
     return rename(*stream, statement);
 }
 

@@ -71,11 +71,18 @@ Result<bool> has_removed_nothing(Undoing& undo, const record::Stream& table);
 // Adds a line for each reader of the missing events, and a risk for those that may get a wrong value.
 Status describe_readers(Undoing& undo, const catalog::LiveShard::Object& source, const record::Schema& schema);
 
-// Whether `now` looks as if a sender has created it after the DROP of `object`, and no flow reads it.
-bool is_made_by_sender(const Undoing& undo, const record::Stream& object, const catalog::LiveShard::Object& now);
-Status describe_newer_events(Undoing& undo, const record::Stream& object, const catalog::LiveShard::Object& newer,
-                             UndoLine& line);
-// Once the object is restored: moves the events of the stream that was set aside into it, and lets the senders go on.
-Status append_newer_events(Undoing& undo, UndoLine& line);
+// What a sender has stored under the name of a dropped object. That stream can be in any shard.
+struct NewerEvents {
+    std::vector<ShardId> shards;  // the object's is the first
+    // It has another name once it is set aside. nullopt: an earlier run has moved the events.
+    std::optional<catalog::LiveShard::Object> stream = std::nullopt;
+};
+// nullopt: there is no such stream, or the undo may not replace it.
+Result<std::optional<NewerEvents>> find_newer_events(Undoing& undo, const record::Stream& object);
+Status describe_newer_events(Undoing& undo, const record::Stream& object, const NewerEvents& newer, UndoLine& line);
+// Frees the name, and makes the senders wait.
+Status set_newer_events_aside(Undoing& undo, const NewerEvents& newer, const std::string& name);
+// Moves the events into the restored object, and lets the senders go on.
+Status append_newer_events(Undoing& undo, const NewerEvents& newer, UndoLine& line);
 
 }  // namespace weir::cli

@@ -8,6 +8,7 @@
 #include "sql/tokens.h"
 
 #include <algorithm>
+#include <utility>
 #include <variant>
 
 namespace weir::cli {
@@ -51,38 +52,57 @@ Result<std::string> move_newer_events(UndoServer& server, const std::string& fro
     return dropped ? std::string() : dropped.error().detail;
 }
 
-}  // namespace
-
-bool is_made_by_sender(const Undoing& undo, const record::Stream& object, const LiveShard::Object& now) {
-    const std::string aside = now.name + replica::set_aside_suffix;
-    const apply::UndoRecord* const record = undo.live.undo_of(now.id);
+// Whether it looks as if a sender has created it, and nothing depends on it.
+bool is_made_by_sender(const LiveShard& shard, const LiveShard::Object& now) {
+    const apply::UndoRecord* const record = shard.undo_of(now.id);
     const auto reads_it = [&now](const LiveShard::Object& flow) {
         return std::ranges::count(flow.sources, now.id) > 0;
     };
-    if (!undo.options.as.empty() || object.view || object.is_derived || now.name != object.name ||
-        now.id.index <= undo.past.moment() || (record != nullptr && !record->is_unfinished()) ||
-        !sql::check_name(aside) || undo.live.find(aside) != nullptr || std::ranges::any_of(undo.live.objects, reads_it))
-        return false;
+    if ((record != nullptr && !record->is_unfinished()) || std::ranges::any_of(shard.objects, reads_it)) return false;
     const Result<sql::Statement> parsed = sql::parse(now.statement);
     const auto* const create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
     return create != nullptr && !create->query && !create->is_protected &&
            (create->schema.lenient || create->schema.keeps_all());
 }
 
-Status describe_newer_events(Undoing& undo, const record::Stream& object, const LiveShard::Object& newer,
-                             UndoLine& line) {
+}  // namespace
+
+Result<std::optional<NewerEvents>> find_newer_events(Undoing& undo, const record::Stream& object) {
+    const std::string aside = object.name + replica::set_aside_suffix;
+    if (!undo.options.as.empty() || object.view || object.is_derived || !sql::check_name(aside))
+        return std::optional<NewerEvents>();
+    NewerEvents newer;
+    std::optional<LiveShard::Object> named;
+    for (const LiveShard& shard : TRY(undo.server.look_at_all(undo.live.shard))) {
+        newer.shards.push_back(shard.shard);
+        if (const LiveShard::Object* moved = shard.find(aside)) newer.stream = *moved;
+        const LiveShard::Object* const now = shard.find(object.name);
+        if (now != nullptr && now->name == object.name && is_made_by_sender(shard, *now) &&
+            (shard.shard != undo.live.shard || now->id.index > undo.past.moment()))
+            named = *now;
+    }
+    const bool has_begun = std::ranges::count(undo.live.undos, aside, &LiveShard::Undo::name) > 0;
+    if (named && newer.stream)
+        return make_error(Errc::conflict, "an earlier undo has left the stream ", sql::quoted_name(aside),
+                          "; nothing was changed: drop or rename that, or choose a new name with --as");
+    if (named) newer.stream = named;
+    return named || has_begun ? std::optional(std::move(newer)) : std::nullopt;
+}
+
+Status describe_newer_events(Undoing& undo, const record::Stream& object, const NewerEvents& newer, UndoLine& line) {
+    if (!newer.stream) return {};
+    const std::string& name = newer.stream->name;
     undo.console.say("A sender has created ", printable(object.name),
                      " again. The undo replaces that stream, and keeps its events. "
                      "To leave it as it is, use --as.");
-    const std::int64_t count = TRY(undo.server.select_number("SELECT count(*) FROM " + sql::quoted_name(newer.name)));
+    const std::int64_t count = TRY(undo.server.select_number("SELECT count(*) FROM " + sql::quoted_name(name)));
     line.notes.push_back(concat("it also gets what came after the DROP",
                                 object.schema.masks.empty() ? "" : ", through its MASK", ": ",
                                 people_count_of(count, "event"), " so far"));
-    if (object.is_table() && TRY(count_unordered_keys(undo, object, newer.name)) > 0)
+    if (object.is_table() && TRY(count_unordered_keys(undo, object, name)) > 0)
         undo.risks.emplace_back("some keys got several changes at once after the DROP, and the order of those is lost");
     return undo.server.select(
-        "SELECT DISTINCT group_name FROM sys.group_offsets WHERE committed > 0 AND stream = " +
-            sql::quote_string(newer.name),
+        "SELECT DISTINCT group_name FROM sys.group_offsets WHERE committed > 0 AND stream = " + sql::quote_string(name),
         [&undo](const std::vector<Cell>& row) {
             undo.risks.push_back(concat("the consumer group ", row.at(0).text,
                                         " will read the events that came after the DROP a second time"));
@@ -90,18 +110,28 @@ Status describe_newer_events(Undoing& undo, const record::Stream& object, const 
         });
 }
 
-Status append_newer_events(Undoing& undo, UndoLine& line) {
+// The stream's own shard is the last, because a sender could create a free name in any other.
+Status set_newer_events_aside(Undoing& undo, const NewerEvents& newer, const std::string& name) {
+    if (!newer.stream) return {};
+    const apply::UndoStep step{name, undo.past.moment(), 0, 0, apply::UndoSetAside{newer.stream->id}};
+    for (const ShardId shard : newer.shards)
+        if (shard != newer.stream->id.shard) TRY(undo.server.send(shard, step));
+    return undo.server.send(newer.stream->id.shard, step);
+}
+
+Status append_newer_events(Undoing& undo, const NewerEvents& newer, UndoLine& line) {
     const std::string aside = line.name + replica::set_aside_suffix;
     undo.console.say("appending the newer events of ", printable(line.name));
-    undo.live = TRY(undo.server.look(undo.live.shard));
-    const std::string obstacle =
-        undo.live.find(aside) == nullptr ? "" : TRY(move_newer_events(undo.server, aside, line.name));
+    const std::string obstacle = newer.stream ? TRY(move_newer_events(undo.server, aside, line.name)) : "";
     if (!obstacle.empty()) {
         undo.is_partial = true;
         line.notes.push_back(concat("the stream ", sql::quoted_name(aside),
                                     " still has them as they were sent, so check it and drop it: ", obstacle));
     }
-    return undo.server.send(undo.live.shard, {aside, {}, 0, 0, apply::UndoCancel()});
+    // The object's shard is the last, because another run looks there.
+    for (auto shard = newer.shards.rbegin(); shard != newer.shards.rend(); ++shard)
+        TRY(undo.server.send(*shard, {aside, {}, 0, 0, apply::UndoCancel()}));
+    return {};
 }
 
 }  // namespace weir::cli

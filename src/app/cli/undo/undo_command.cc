@@ -165,24 +165,24 @@ class UndoCommand {
     }
 
     Result<Exit> cancel() {
-        const LiveShard live =
-            TRY(server_.look(ShardId(static_cast<std::uint16_t>(std::max<std::int64_t>(source_.shard, 0)))));
+        const ShardId shard(static_cast<std::uint16_t>(std::max<std::int64_t>(source_.shard, 0)));
         bool is_found = false;
-        for (const LiveShard::Undo& undo : live.undos) {
-            const bool is_aside = same_text(undo.name, name() + replica::set_aside_suffix);
-            if (!(is_aside || same_text(undo.name, name())) || !undo.record.is_unfinished()) continue;
-            is_found = true;
-            if (!options_.is_dry_run) TRY(server_.send(live.shard, {undo.name, {}, 0, 0, apply::UndoCancel()}));
-            if (is_aside && live.find(undo.name) != nullptr)
-                call_.console.say("The events that came after the DROP stay in ", sql::quoted_name(undo.name), '.');
+        for (const LiveShard& live : TRY(server_.look_at_all(shard))) {
+            for (const LiveShard::Undo& undo : live.undos) {
+                const bool is_aside = same_text(undo.name, name() + replica::set_aside_suffix);
+                if (!(is_aside || same_text(undo.name, name())) || !undo.record.is_unfinished()) continue;
+                is_found = true;
+                if (!options_.is_dry_run) TRY(server_.send(live.shard, {undo.name, {}, 0, 0, apply::UndoCancel()}));
+                if (is_aside && live.find(undo.name) != nullptr)
+                    call_.console.say("The events that came after the DROP stay in ", sql::quoted_name(undo.name), '.');
+            }
         }
         if (is_found) {
             call_.console.say("The unfinished undo of ", printable(name()), options_.is_dry_run ? " would be" : " is",
                               " removed.");
             return Exit::ok;
         }
-        return make_error(Errc::not_found, "shard ", live.shard.value, " has no unfinished undo of ", name(),
-                          ": see sys.undos");
+        return make_error(Errc::not_found, "there is no unfinished undo of ", name(), ": see sys.undos");
     }
 
     Result<FetchedMoment> from_backup(const std::string& folder) {
@@ -358,7 +358,7 @@ class UndoCommand {
         const LiveShard::Object* now = options_.as.empty() ? undo.live.find(object->id) : nullptr;
         if (now != nullptr) return undo_delete(undo, *object, *now);
         now = undo.live.find(name());
-        if (now == nullptr || is_made_by_sender(undo, *object, *now)) return undo_drop(undo, *object);
+        if (now == nullptr || TRY(find_newer_events(undo, *object))) return undo_drop(undo, *object);
         const apply::UndoRecord* const record = undo.live.undo_of(now->id);
         const bool is_same = record != nullptr && record->former == object->id && now->id != object->id;
         if (is_same && record->moment == undo.past.moment() && record->state == apply::UndoRecord::State::restored)

@@ -41,18 +41,9 @@ class DropUndo {
     }
 
     Status run(const record::Stream& object) {
-        const LiveShard::Object* newer = undo_.live.find(object.name);
-        if (newer != nullptr && is_made_by_sender(undo_, object, *newer)) {
-            in_the_way_ = newer->id;
-        } else {
-            newer = undo_.live.find(object.name + replica::set_aside_suffix);
-        }
-        appends_ = !in_the_way_.is_null() ||
-                   (undo_.options.as.empty() && std::ranges::any_of(undo_.live.undos, [&](const LiveShard::Undo& one) {
-                        return one.name == object.name + replica::set_aside_suffix && one.record.is_unfinished();
-                    }));
+        newer_ = TRY(find_newer_events(undo_, object));
         TRY(add(object, undo_.options.as.empty() ? object.name : undo_.options.as));
-        if (appends_ && newer != nullptr) TRY(describe_newer_events(undo_, object, *newer, parts_[0].line));
+        if (newer_) TRY(describe_newer_events(undo_, object, *newer_, parts_[0].line));
         const auto is_restored = [this](ObjectId source) { return find(source) != nullptr; };
         for (const apply::ViewPtr& flow : then_.flows_in_order()) {
             const bool stays = !undo_.options.as.empty() && undo_.live.find(flow->id) != nullptr;
@@ -102,7 +93,8 @@ class DropUndo {
         Part part{&def, {name, type}};
         const LiveShard::Object* const now = undo_.live.find(name);
         part.is_there = now != nullptr && is_same(*now, def.id);
-        if (now != nullptr && !part.is_there && now->id != in_the_way_) part.obstacle = "another object has its name";
+        const bool is_replaced = now != nullptr && newer_ && newer_->stream && newer_->stream->id == now->id;
+        if (now != nullptr && !part.is_there && !is_replaced) part.obstacle = "another object has its name";
         for (const ObjectId source : sources_of(part))
             if (!part.is_there && part.obstacle.empty()) part.obstacle = obstacle_in(source);
         if (!parts_.empty() && !undo_.options.as.empty())
@@ -190,10 +182,8 @@ class DropUndo {
     Status send(const apply::PastShard::Wanted& wanted) {
         apply::UndoStep step{wanted.name, undo_.past.moment(), os::random_u64(), 0, {}};
         return undo_.past.send_object(wanted, [&](apply::UndoStep::Body&& body) -> Status {
-            if (std::holds_alternative<apply::UndoShow>(body) && !in_the_way_.is_null() &&
-                wanted.id == parts_[0].def->id)
-                TRY(undo_.server.send(undo_.live.shard,
-                                      {step.name, step.moment, 0, 0, apply::UndoSetAside{in_the_way_}}));
+            if (newer_ && wanted.id == parts_[0].def->id && std::holds_alternative<apply::UndoShow>(body))
+                TRY(set_newer_events_aside(undo_, *newer_, wanted.name));
             step.body = std::move(body);
             TRY(undo_.server.send(undo_.live.shard, step));
             step.number++;
@@ -216,12 +206,12 @@ class DropUndo {
             if (part.obstacle.empty() && find(source) != nullptr) part.obstacle = obstacle_in(source);
         if (part.obstacle.empty() && !part.is_there)
             part.obstacle = TRY(try_to_send({part.def->id, part.line.name, undo_.retain_ms}));
-        if (appends_ && &part == parts_.data()) {
+        if (newer_ && &part == parts_.data()) {
             if (!part.obstacle.empty())
                 return make_error(
                     Errc::conflict, part.line.name, " cannot be restored: ", part.obstacle,
                     ". Choose a new name with --as, and end an undo that sys.undos still shows with --cancel");
-            TRY(append_newer_events(undo_, part.line));
+            TRY(append_newer_events(undo_, *newer_, part.line));
         }
         // Its readers can only be created once it is built.
         for (std::int64_t pause_ms = 10; part.obstacle.empty(); pause_ms = std::min<std::int64_t>(2 * pause_ms, 1000)) {
@@ -245,7 +235,7 @@ class DropUndo {
             undo_.is_partial = undo_.is_partial || undo_.options.as.empty() || &part == parts_.data();
             line = {line.name, line.type, -1, {"not restored: " + part.obstacle}};
         }
-        if (part.differs || (appends_ && &part != parts_.data())) line.count = -1;
+        if (part.differs || (newer_ && &part != parts_.data())) line.count = -1;
         const bool has_old = (part.differs || !part.obstacle.empty()) && then_.flow(part.def->name) != nullptr;
         if (has_old && !undo_.options.keeps_old_rows)
             line.notes.push_back("--old-rows saves what it had as " + old.name);
@@ -266,8 +256,7 @@ class DropUndo {
     const apply::Definitions& then_;
     std::map<ObjectId, record::StreamPtr> objects_;  // of the copy
     std::vector<Part> parts_;                        // the object, then each flow after its sources
-    ObjectId in_the_way_ = {};                       // a stream that a sender has created under the object's name
-    bool appends_ = false;  // the events of that stream, which an earlier run may have set aside
+    std::optional<NewerEvents> newer_;
 };
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "cli/shell/sql_command.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace weir::cli {
@@ -57,6 +58,19 @@ Result<catalog::LiveShard> UndoServer::look(ShardId shard) {
                                      });
     }));
     return catalog::LiveShard::decode(bytes);
+}
+
+Result<std::vector<catalog::LiveShard>> UndoServer::look_at_all(ShardId first) {
+    std::vector<catalog::LiveShard> all;
+    all.push_back(TRY(look(first)));
+    std::set<ShardId> shards;
+    TRY(select("SELECT shard FROM sys.shards WHERE state = 'ready'", [&shards](const std::vector<Cell>& row) {
+        shards.emplace(leading_number<std::uint16_t>(row.at(0).text));
+        return Status();
+    }));
+    for (const ShardId shard : shards)
+        if (shard != first) all.push_back(TRY(look(shard)));
+    return all;
 }
 
 Status UndoServer::send(ShardId shard, const apply::UndoStep& step) {

@@ -23,6 +23,7 @@ class UndoServer {
         : console_(console), client_(std::move(choice)), stop_fd_(stop_fd) {}
 
     Result<catalog::LiveShard> look(ShardId shard);
+    Result<std::vector<catalog::LiveShard>> look_at_all(ShardId first);  // without the other shards that are down
     Status send(ShardId shard, const apply::UndoStep& step);
     // `on_row` may get a row again if the query is repeated.
     Status select(const std::string& query, const std::function<Status(const std::vector<Cell>&)>& on_row);
