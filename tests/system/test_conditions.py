@@ -132,6 +132,20 @@ def test_conditions_name_a_follower_that_lacks_a_connection() -> None:
         chat.resolves(name, "n2")
 
 
+def test_conditions_name_the_cause_of_incomplete_rows() -> None:
+    with Chat() as chat, Server(env={**chat.env(), **QUICK}) as server:
+        server.sql("CREATE STREAM pay (id TEXT, n INTEGER, DEDUP KEY (id) WITHIN 1h)")
+        for view, query in ("total", "sum(n) AS s FROM pay"), ("twice", "2 * sum(s) AS s FROM total"):
+            server.sql(f"CREATE MATERIALIZED VIEW {view} AS SELECT {query}")
+            harness.wait_live(server, view)
+        server.sql("INSERT INTO pay VALUES ('a', 1)")
+        server.sql("DELETE FROM pay WHERE id = 'a' CASCADE FORGET IDS")
+        chat.fires("sys.incomplete", "total", "REBUILD")
+        assert shows(server, "sys.incomplete") == ["total"]
+        server.sql("ALTER MATERIALIZED VIEW total REBUILD")
+        chat.resolves("sys.incomplete", "total")
+
+
 def test_conditions_come_first_in_a_short_status_on_a_terminal() -> None:
     with Server(env={"WEIR_ALERTS_EVERY": "50ms"}) as server:
         for n in range(20):

@@ -412,6 +412,13 @@ Findings check_stopped_views(const Health& health, const State&) {
     return found;
 }
 
+Findings check_incomplete(const Health& health, const State&) {
+    Found found;
+    for (const catalog::Fault& fault : health.incomplete)
+        found.push_back({fault.relation, printable(cut_utf8(fault.message(), 1'000)) + '.'});
+    return found;
+}
+
 Findings check_view_limits(const Health& health, const State& state) {
     return health.limits.findings(state);
 }
@@ -564,6 +571,7 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.view_stopped", "A view has stopped", Subject::relation, check_stopped_views, Onset::at_once},
     BuiltIn{"sys.view_limit", "A view or table is near a limit", Subject::relation, check_view_limits},
     BuiltIn{"sys.view_lag", "A view waits for a partition", Subject::relation, check_view_lag},
+    BuiltIn{"sys.incomplete", "A stream, table or view is incomplete", Subject::server, check_incomplete},
     BuiltIn{"sys.broken_sql", "A change has broken stored SQL", Subject::server, check_stored_sql},
     BuiltIn{"sys.group_lag", "A consumer group lags", Subject::relation, check_lag<Consumer::Kind::group>},
     BuiltIn{"sys.group_retention", "A consumer group is about to miss events", Subject::relation,

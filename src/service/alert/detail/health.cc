@@ -91,6 +91,21 @@ std::map<std::string, std::string> failed_refreshes_in(const apply::Definitions&
     return failures;
 }
 
+std::vector<catalog::Fault> incomplete_relations(const catalog::HealthReport& report) {
+    std::vector<catalog::Fault> faults;
+    if (report.is_all_current()) return faults;
+    const auto add = [&](const std::string& name) {
+        catalog::Fault fault = report.worst_of(name);
+        if (fault.health == catalog::Health::incomplete && fault.origin.empty() && !fault.is_expected)
+            faults.push_back(std::move(fault));
+    };
+    for (const auto& [name, stream] : report.definitions()->streams)
+        add(name);
+    for (const auto& [name, flow] : report.definitions()->views)
+        if (flow->kind == apply::FlowKind::view && !flow->is_refreshed) add(name);  // a first refresh may take long
+    return faults;
+}
+
 // A member that had several types from the start has not changed.
 Result<std::vector<TypeChange>> read_type_changes(store::Reader& reader, std::int64_t now_ms, std::int64_t every_ms) {
     std::vector<TypeChange> changes;
@@ -386,6 +401,7 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
     reader->end_snapshot();
     add_all_connectors(parts, {}, health.consumers);
     const auto present = parts.statements.catalog.snapshot();
+    health.incomplete = incomplete_relations(*parts.statements.catalog.health());
     health.used_connections = connections_in_use(health, *present->objects);
     for (const query::ServerTable& table : parts.connector_tables)
         if (table.name == "sys.source_tables") drop_changes_of_mirrors(table, *present, health.type_changes);

@@ -8,6 +8,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "catalog/flow_faults.h"
+#include "catalog/health.h"
 #include "cluster/state.h"
 
 #include <cstddef>
@@ -107,6 +108,7 @@ struct Health {
     std::int64_t log_ahead_ms = 0;  // the append clock minus the wall clock
     std::vector<TypeChange> type_changes;
     std::vector<Consumer> consumers;
+    std::vector<catalog::Fault> incomplete;                        // without the relations that only read one of them
     std::map<std::string, std::string> used_connections;           // with one user each, such as "sink out"
     std::map<std::string, std::int64_t> old_transactions;          // their age, by transactional id
     std::optional<std::map<std::string, std::string>> sql_faults;  // of the last statement::SqlReview
