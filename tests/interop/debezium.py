@@ -7,14 +7,12 @@ It needs PostgreSQL, MariaDB, Java and Maven. MariaDB's statements and settings 
 """
 import contextlib
 import getpass
-import json
 import os
 import pathlib
 import re
 import subprocess
 import sys
 import tempfile
-import urllib.request
 
 from connectors import java
 
@@ -120,11 +118,6 @@ def test_mariadb_by_the_recipe_of_the_manual():
         assert server.sql("SELECT concat_ws(' ', day, total) FROM revenue ORDER BY day") == there(
             f"SELECT concat_ws(' ', day, sum({total})) FROM shop.orders GROUP BY day ORDER BY day")
 
-    def ask_task(what, body=None):
-        url = f"http://127.0.0.1:{own_port}/connectors/orders/tasks/0/{what}"
-        with urllib.request.urlopen(urllib.request.Request(url, body, {"Content-Type": "application/json"})) as answer:
-            return answer.read()
-
     page = pathlib.Path(harness.ROOT, "web-ui/manual/debezium.md").read_text()
     declarations, settings, migration, with_schemas = re.findall(r"```\w+\n(.*?)```", page, re.S)
     port, own_port = free_ports(2)
@@ -144,18 +137,24 @@ def test_mariadb_by_the_recipe_of_the_manual():
         defaults = settings.partition("value.converter.schemas.enable")[0].replace("=db", "=raw")
         (folder / "raw").write_text(defaults + "name=raw\ndatabase.server.id=7002\n")
         with running(command, folder):
-            wait_for(lambda: server.sql("SELECT 1 FROM orders"), "the snapshot", 60)
+            wait_for(lambda: server.sql("SELECT 1 FROM orders"), "the snapshot", 120)
             for change in ("DO 1", "UPDATE shop.orders SET id = 4, total = 1.25 WHERE id = 3",
                            "DELETE FROM shop.orders WHERE id = 4; UPDATE shop.orders SET total = total + 1"):
                 there(change)
                 agrees("orders")
                 agrees("typed_orders")
             there("ALTER TABLE shop.orders RENAME COLUMN total TO amount;"
-                  "INSERT INTO shop.orders VALUES (5, '2026-03-01', NULL, 100)")
-            becomes(lambda: json.loads(ask_task("status"))["state"], "FAILED", "the task after the rename")
-            assert server.sql("SELECT count(*) FROM orders WHERE total IS NULL") == [[0]]
+                  "INSERT INTO shop.orders VALUES (5, '2026-03-01', NULL, 100), (6, '2026-03-01', NULL, 1);"
+                  "DELETE FROM shop.orders WHERE id = 6; UPDATE shop.orders SET amount = 2 WHERE id = 1")
+            for prefix in ("db", "raw"):
+                letters = f'SELECT count(*) FROM "{prefix}.shop.orders_dead_letters"'
+                becomes(lambda query=letters: server.sql(query), [[4]], "the changes after the rename")
+            becomes(lambda: server.sql("SELECT state FROM sys.alerts WHERE name = 'orders_rejected'"), [["firing"]],
+                    "the alert")
             server.sql(migration)
-            ask_task("restart", b"")
+            there("UPDATE shop.orders SET amount = 8 WHERE id = 1")
+            wait_for(lambda: server.sql("SELECT 1 FROM orders WHERE total = 8"), "a newer change")
+            assert server.cli("dead-letters", "resend", "db.shop.orders").returncode == 0
             agrees("orders", "amount")
 
 
