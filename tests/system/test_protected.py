@@ -1,0 +1,153 @@
+"""PROTECTED on each port, in plans, in a cluster and for mirrors. tests/sql/protected.sql has the statements."""
+import subprocess
+
+from harness import Server
+from kafka_port import KafkaServer, Wire
+from neighbours import program
+from test_apply import applies, apply, definitions
+from test_kafka_clients import alter_config
+from test_kafka_produce import batch, delete_records, produce
+from test_keys import Client, keys_variable
+from test_mirrors import side_by_side
+from test_postgres_port import PostgresServer
+from three_nodes import Cluster
+
+POLICY_VIOLATION = 44
+
+
+def test_protected_topics_refuse_kafkas_removals_also_after_a_crash():
+    with KafkaServer() as server:
+        assert Wire(server.kafka).create("t") == 0
+        assert produce(server.kafka, "t", batch([(b"k", b"1"), (b"k", b"2")])) == (0, 0)
+        server.sql("ALTER STREAM t SET PROTECTED")
+        server.kill()
+        server.start()
+        wire = Wire(server.kafka)
+        assert wire.delete("t") == delete_records(server.kafka, "t", -1)[1] == POLICY_VIOLATION
+        for config in (("retention.ms", "1"), ("retention.bytes", "1"), ("cleanup.policy", "compact")):
+            assert alter_config(wire, "t", *config) == POLICY_VIOLATION, config
+        assert alter_config(wire, "t", "retention.ms", "-1") == 0
+        assert server.sql("SELECT count(*) FROM t") == [[2]]
+        server.sql("ALTER STREAM t SET PROTECTED OFF")
+        assert delete_records(server.kafka, "t", 1) == (1, 0) and wire.delete("t") == 0
+
+
+def test_protected_tables_on_the_postgres_port():
+    def error_of(*statements):
+        command = [program("psql", "postgresql-client"), "-X", "-h", "127.0.0.1", "-p", str(server.postgres), "weir",
+                   *(f"--command={statement}" for statement in statements)]
+        return subprocess.run(command, capture_output=True, text=True).stderr.partition("ERROR")[2]
+
+    with PostgresServer() as server:
+        assert not error_of("CREATE TABLE t (id int PRIMARY KEY, v text) PROTECTED", "CREATE TABLE log (id int)",
+                            "ALTER TABLE public.log SET PROTECTED", "INSERT INTO t VALUES (1, 'a'), (2, 'b'), (3, 'c')",
+                            "CREATE MATERIALIZED VIEW v PROTECTED AS SELECT count(*) AS n FROM t",
+                            "CREATE MATERIALIZED VIEW r PROTECTED AS SELECT id FROM t REFRESH EVERY 1h")
+        for statement in ("TRUNCATE t", "TRUNCATE log", "DELETE FROM t", "DELETE FROM t WHERE 1 = 1 RETURNING id",
+                          "DROP TABLE t CASCADE", "DROP TABLE log", "ALTER TABLE t DROP COLUMN v",
+                          "DROP MATERIALIZED VIEW v", "DROP MATERIALIZED VIEW r"):
+            assert "is protected" in error_of(statement), statement
+        for statement in ("TRUNCATE t", "DELETE FROM t"):
+            assert "is protected" in error_of("BEGIN", statement, "COMMIT"), statement
+        assert not error_of("DELETE FROM t WHERE id = 1", "BEGIN", "DELETE FROM t WHERE t.v = 'b'", "COMMIT")
+        assert server.sql("SELECT id FROM t") == [[3]]
+
+
+def test_protected_is_removed_only_by_an_admin_in_its_own_statement():
+    keys = keys_variable()
+    keys["WEIR_AUTH_KEYS"] = keys["WEIR_AUTH_KEYS"].replace("analyst:reader", "analyst:writer")
+    with Server(env=keys) as server:
+        ops, writer, shop = (Client(server, key) for key in ("ops", "analyst", "shop_admin"))
+        ops.sql("CREATE TABLE secret (id INTEGER PRIMARY KEY) PROTECTED")
+        assert [key.attempt("ALTER TABLE secret SET PROTECTED OFF")[0] for key in (writer, shop)] == [403, 404]
+        assert writer.attempt("DELETE FROM secret WHERE true KEEP HISTORY")[0] == 409
+        for clauses in ("SET PROTECTED OFF, RETAIN 1s", "SET RETAIN 1s, SET PROTECTED OFF"):
+            assert "statement of its own" in ops.attempt("ALTER TABLE secret " + clauses)[1]
+        assert [key.sql("SELECT name FROM sys.protected") for key in (writer, shop)] == [[["secret"]], []]
+
+
+def test_protected_is_added_by_a_plan_and_never_removed():
+    script = ("CREATE STREAM s (a INTEGER, b TEXT) @; CREATE STREAM d @ AS SELECT a FROM s;"
+              "CREATE MATERIALIZED VIEW v @ AS SELECT sum(a) AS a FROM s;"
+              "CREATE MATERIALIZED VIEW w @ AS SELECT a FROM v;")
+    plain = script.replace("@", "")
+    with Server() as server:
+        applies(server, plain)
+        steps = applies(server, script.replace("@", "PROTECTED"))
+        assert [step.endswith(" SET PROTECTED") for step in steps] == [True] * 4, steps
+        assert applies(server, plain) == applies(server, definitions(server)) == []
+        for less, name in ((plain.replace(", b TEXT", ""), "s"), (plain.rpartition("CREATE")[0], "w")):
+            code, steps, _ = apply(server, less, "--allow-drop", name)
+            assert code != 0 and f"{name} is protected" in str(steps), steps
+        assert server.stop() == 0
+        server.start()
+        assert definitions(server).count("PROTECTED") == len(server.sql("SELECT * FROM sys.protected")) == 4
+
+
+def test_protected_holds_on_every_node_at_once():
+    with Cluster() as cluster:
+        cluster.start()
+        first, second = cluster.others(cluster.leader())
+        first.sql("CREATE STREAM s (a INTEGER)")
+        first.sql("CREATE MATERIALIZED VIEW v AS SELECT sum(a) AS a FROM s")
+        first.sql("ALTER MATERIALIZED VIEW v SET PROTECTED")
+        for statement in ("DELETE FROM v WHERE true", "DROP STREAM s CASCADE"):
+            assert b"v is protected" in second.sql_answer(statement)[2], statement
+
+
+def protected_mirror(t):
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, n int, note text);"
+            "INSERT INTO @ VALUES (1, 1, 'a'), (2, 2, 'b'), (3, 3, 'c')")
+    t.begin()
+    t.here("ALTER TABLE @ SET PROTECTED")
+    t.there("DELETE FROM @ WHERE id = 3")
+    t.agrees()
+
+
+def stops(t, why):
+    t.is_in("stopped", "is protected", why)
+    assert t.here("SELECT id, note FROM @ ORDER BY id") == [[1, "a"], [2, "b"]]
+
+
+def follows_without_guard(t):
+    t.here("ALTER TABLE @ SET PROTECTED OFF")
+    t.here("RESUME SOURCE @")
+    t.is_in("running")
+    t.agrees("SELECT id, note FROM @ ORDER BY id")
+
+
+def truncated(t):
+    protected_mirror(t)
+    t.there("TRUNCATE @")
+    stops(t, "TRUNCATE")
+    t.here("RESUME SOURCE @")
+    stops(t, "this copy")
+    follows_without_guard(t)
+
+
+def rekeyed(t):
+    protected_mirror(t)
+    t.there("ALTER TABLE @ DROP CONSTRAINT @_pkey, ADD PRIMARY KEY (n)")
+    stops(t, "new key")
+    follows_without_guard(t)
+
+
+def narrowed(t):
+    protected_mirror(t)
+    t.there("ALTER TABLE @ DROP COLUMN note, ALTER COLUMN n TYPE text; UPDATE @ SET n = 'x'")
+    t.agrees("SELECT id, n FROM @ ORDER BY id")
+    t.there("ALTER TABLE @ ADD COLUMN note text")
+    stops(t, "the dropped note")
+    follows_without_guard(t)
+
+
+def overwritten(t):
+    t.there("CREATE TABLE @ (id int PRIMARY KEY)")
+    t.here("CREATE TABLE @ (id INTEGER PRIMARY KEY) PROTECTED")
+    t.here("INSERT INTO @ VALUES (1)")
+    t.is_refused("is protected")
+    t.is_refused("is protected", statement="CREATE SOURCE @ FROM pg('public.@') OVERWRITE")
+
+
+def test_protected_mirrors_stop_before_they_lose_data():
+    side_by_side(truncated, rekeyed, narrowed, overwritten)
