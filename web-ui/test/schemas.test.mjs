@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import test from "node:test";
 import { looks, Node, noFaults, tab } from "./harness.mjs";
 
 test("subjects are listed, versions are compared, and a stream shows a field that changed its type", async () => {
-  const node = await Node.start();
+  const node = await Node.start({ args: ["--kafka", "127.0.0.1:0"] });
   const page = await tab(`${node.url}/schemas`);
   await page.getByRole("heading", { name: "No schema is registered yet" }).waitFor();
   const subject = "shop/<b>orders</b>";
@@ -32,6 +33,10 @@ test("subjects are listed, versions are compared, and a stream shows a field tha
   await page.getByRole("button", { name: "Create view" }).click();
   await page.getByText("View for BI tools: done").waitFor();
   assert.deepEqual((await node.sql("SELECT amount FROM clicks_fields ORDER BY 1")).rows, [["1"], ["1.50"]]);
+
+  execFileSync("kcat", ["-P", "-b", /Kafka +(127\.0\.0\.1:\d+)/.exec(node.said)[1], "-t", "orders"], { input: "\0\0\0\0*a\n\0\0\0\0*b\n" });
+  await page.goto(`${node.url}/s/orders/schema`);
+  await page.getByRole("row", { name: "42 unknown id 2" }).waitFor();
   noFaults(page);
   await page.context().close();
 });
