@@ -23,7 +23,7 @@ from kafka_port import KafkaServer, kafka_address  # noqa: E402
 from targets import becomes, settings  # noqa: E402
 from test_kafka_produce import varint  # noqa: E402
 from test_registry import avro, register  # noqa: E402
-from test_topic_mirrors import records, refusal, shows, verified, warnings  # noqa: E402
+from test_topic_mirrors import definition, records, refusal, shows, verified, warnings  # noqa: E402
 from three_nodes import Cluster  # noqa: E402
 
 PATIENCE = 120
@@ -161,7 +161,7 @@ def test_kafka_moves_in_while_clients_run_and_the_leader_is_killed():
             [2 * len(rounds), 200 * len(rounds)]]
         assert node.sql(f'SELECT n FROM "{ORDERS}" ORDER BY n') == [[n] for n in rounds]
         assert node.sql(f"""SELECT max(payload->>'n') FROM "{STOCK}" GROUP BY key""") == [[rounds[-1]]] * 5
-        assert "FOREVER" in node.sql(f"SELECT statement FROM sys.streams WHERE name = '{PAYMENTS}'")[0][0]
+        assert "FOREVER" in definition(node, PAYMENTS)
         stored = sorted(itertools.chain(*(node.sql(f"""SELECT '{topic}', _partition, _offset FROM "{topic}" """)
                                           for topic in (PAYMENTS, ORDERS))))
         for group in seen:
@@ -198,11 +198,11 @@ def test_offsets_and_gaps_may_be_larger_than_32_bits():
             assert server.sql(f"SELECT count(*) FROM {topic}") == [[len(offsets)]]
             server.sql(f"CREATE MATERIALIZED VIEW of_{topic} AS SELECT count(*) AS n FROM {topic}")
             shows(server, f"SELECT n FROM of_{topic}", [[len(offsets)]])
-            assert server.request("GET", f"/v1/streams/{topic}/events?from=start")[2].count(b'"n"') == len(offsets)
+            assert server.request("GET", f"/v1/streams/{topic}/events?from=beginning")[2].count(b'"n"') == len(offsets)
             for address in server.kafka, kafka.address:
                 becomes(lambda at=(address, topic): [int(one.split()[1]) for one in records(*at)], offsets, topic)
         server.stop()
-        assert server.cli("doctor", "--data", server.data).returncode == 0
+        assert server.cli("doctor", "--data", server.data + "/d").returncode == 0
 
 
 if __name__ == "__main__":

@@ -46,6 +46,10 @@ def refusal(server, statement):
     return json.loads(body)["detail"]
 
 
+def definition(server, stream):
+    return json.loads(server.request("GET", "/v1/streams/" + stream)[2])["statement"]
+
+
 def shows(server, query, rows):
     becomes(lambda: server.sql(query), rows, query)
 
@@ -80,8 +84,8 @@ def test_topic_mirror_keeps_offsets_for_every_reader_until_it_is_promoted():
             shows(new, "SELECT n, s FROM v", [[count, sum(kept)]])
             end()
             if end == new.stop:
-                done = new.cli("doctor", "--data", new.data)
-                assert done.returncode == 0, done
+                done = new.cli("doctor", "--data", new.data + "/d")
+                assert done.returncode == 0, done.stdout.decode()
             new.start()
             assert new.sql("SELECT count(*) FROM t") == new.sql("SELECT written FROM sys.sources") == [[count]]
             assert new.sql("SELECT _offset FROM t WHERE _partition = 0 ORDER BY 1") == [[n] for n in kept]
@@ -120,9 +124,9 @@ def test_topic_mirror_follows_topics_and_says_what_it_leaves_out():
         assert wire.create("shop.later", 3) == create_partitions(old.kafka, "shop.a", 2) == 0
         old.sql("""ALTER STREAM "shop.c" SET ('segment.ms' = '5000')""")
         send(old, "shop.a", [1, 2], 1)
-        defined = "SELECT name, statement FROM sys.streams WHERE name IN ('shop.a', 'shop.later') ORDER BY 1"
-        shows(new, defined, old.sql(defined))
-        shows(new, "SELECT name FROM sys.streams WHERE statement LIKE '%compact%segment.ms%5000%'", [["shop.c"]])
+        for name in "shop.a", "shop.later":
+            becomes(lambda name=name: definition(new, name), definition(old, name), name)
+        becomes(lambda: "'5000'" in definition(new, "shop.c"), True, "the new setting")
         shows(new, 'SELECT key FROM "shop.a"', [["1"], ["2"]])
 
         new.sql("PAUSE SOURCE old")

@@ -350,11 +350,18 @@ std::string Doctor::other_time() const {
 Result<std::string> Doctor::check_tables() {
     if (!database_) return nothing("no database");
     const std::int64_t streams = TRY(number_of("SELECT count(*) FROM _counters"));
-    const std::int64_t wrong = TRY(number_of(
-        "SELECT count(*) FROM _counters c WHERE stored <> (SELECT coalesce(sum(end_offset), 0) FROM _ends e WHERE "
-        "e.stream = c.stream AND e.partition >= 0) OR dead_lettered <> (SELECT coalesce(sum(end_offset), 0) FROM _ends "
-        "e "
-        "WHERE e.stream = c.stream AND e.partition = -1)"));
+    // A mirror of a Kafka topic has never had the events before its start, or those in its gaps.
+    const std::string_view of_events = "FROM _ends e WHERE e.stream = c.stream AND e.partition >= 0)";
+    const std::string_view unsure_below =
+        TRY(number_of("SELECT count(*) FROM sqlite_schema WHERE name = '_rewrites'")) == 0
+            ? "0"
+            : "max(start_offset, coalesce((SELECT gaps_below FROM _rewrites r WHERE r.stream = e.stream AND "
+              "r.partition = e.partition), 0))";
+    const std::int64_t wrong = TRY(
+        number_of(concat("SELECT count(*) FROM _counters c WHERE stored NOT BETWEEN (SELECT coalesce(sum(end_offset - ",
+                         unsure_below, "), 0) ", of_events, " AND (SELECT coalesce(sum(end_offset), 0) ", of_events,
+                         " OR dead_lettered <> (SELECT coalesce(sum(end_offset), 0) FROM _ends e WHERE e.stream = "
+                         "c.stream AND e.partition = -1)")));
     if (wrong > 0) return corrupt(people_count_of(wrong, "stream") + " whose counters do not match the partitions");
     const std::int64_t uneven = TRY(number_of("SELECT count(*) FROM _views WHERE seen <> filtered + windowed + late"));
     if (uneven > 0) return corrupt(people_count_of(uneven, "view") + " whose counters do not add up");
