@@ -1,11 +1,12 @@
 """What people bring from Kafka: a default retention, records of 10 MiB, and consoles that ask what a key may do."""
 import json
+import pathlib
 
-from kafka_port import METADATA, KafkaServer, Wire, pack
+from kafka_port import METADATA, KafkaServer, Wire, kcat, pack
 from test_apply import applies
 from test_kafka_clients import alter_config
 from test_kafka_faults import logged_in
-from test_kafka_produce import consume, send_lines
+from test_kafka_produce import consume
 from test_keys import Client, keys_variable
 
 OPERATIONS = {3: "read", 4: "write", 5: "create", 6: "delete", 7: "alter", 8: "describe", 10: "describe_configs",
@@ -40,7 +41,9 @@ def test_kafka_admin_a_topic_can_take_10_mib():
         assert [Wire(server.kafka).create("t", max_message_bytes=size) for size in ("10485761", "10485760")] == [40, 0]
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT sum(payload ->> 'n') AS n FROM t")
         value = b'{"text": "%s", "n": 7}' % (b"x" * 10_485_000)
-        send_lines(server, "t", [value], "-X", "message.max.bytes=10485760")
+        path = pathlib.Path(server.data, "value")
+        path.write_bytes(value)
+        kcat(server.kafka, "-P", "-t", "t", "-X", "message.max.bytes=10485760", str(path))
         assert consume(server.kafka, "t") == [value]
         assert server.sql("SELECT payload ->> 'n' FROM t UNION ALL SELECT n FROM v") == [[7], [7]]
 

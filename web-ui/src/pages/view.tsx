@@ -44,7 +44,7 @@ function One({ name, tab }: { name: string; tab: string }) {
       <div class="page-head">
         <h1>{name}</h1>
         {view && <span class="dim below">{kindOf(view)}{view.stream !== name && <> over <Link to={streamPath(view.stream)}>{view.stream}</Link></>}</span>}
-        {view && <Protection key={name} name={name} kind={view.kind} isEditable={tab === "definition"} />}
+        {view && <Protection key={name} name={name} kind={view.kind ?? "view"} isEditable={tab === "definition"} />}
         <span class="spring" />
         <CopyAs forms={() => forms(name, view?.kind === "stream" && !tab ? "definition" : tab, view?.windows !== null)} />
       </div>
