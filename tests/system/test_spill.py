@@ -33,3 +33,15 @@ def test_spill_holds_the_groups_that_a_scan_has_no_memory_for():
         wide = "SELECT count(*), max(n) FROM (SELECT count(*) AS n FROM s GROUP BY rpad(id, 4000, 'x'))"
         assert server.sql(wide, timeout_ms=60_000) == [[8_000, 2]]
         assert server.metric("weir_query_spilled_bytes_total") > 0
+
+
+def test_spill_holds_a_window_partition_that_a_scan_has_no_memory_for():
+    query = ("SELECT count(*), sum(earlier = printf('%02000d', id + 1)) FROM "
+             "(SELECT id, lag(printf('%02000d', id)) OVER (ORDER BY id DESC) AS earlier FROM s)")
+    with Server(env={"WEIR_LIMITS_QUERY_MEMORY": "64MiB", "WEIR_LIMITS_QUERY_THREADS": "8"}) as server:
+        server.sql("CREATE STREAM s (id INTEGER) PARTITIONS 2")
+        assert server.post("s", "\n".join(f'{{"id":{i}}}' for i in range(9_000)))[0] == 200
+        assert "computes window functions; groups them" in server.sql("EXPLAIN " + query)[0][0]
+        assert server.sql(query, timeout_ms=60_000) == [[9_000, 8_999]]
+        assert server.metric("weir_query_spilled_bytes_total") > 0
+        assert server.sql("SELECT 1") == [[1]] and server.metric("weir_query_spill_bytes") == 0

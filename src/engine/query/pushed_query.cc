@@ -140,7 +140,7 @@ Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::Rewritt
 Result<bool> CatalogReader::add_pushed_tables(const sql::Pushdown& plan, const sql::RewrittenQuery& query,
                                               const std::vector<store::Value>& parameters) {
     const auto has_groups = [](const sql::PushedScan& scan) {
-        return scan.mode != sql::PushedScan::Mode::rows || scan.top;
+        return scan.mode != sql::PushedScan::Mode::rows || scan.top || !scan.source.empty();
     };
     const auto grouping = static_cast<std::size_t>(std::ranges::count_if(plan.scans, has_groups));
     // The keys take their memory before the groups do, and then leave only the lists of rows.
@@ -161,7 +161,9 @@ Result<bool> CatalogReader::add_pushed_tables(const sql::Pushdown& plan, const s
         StreamTableParts parts = TRY(parts_of_stream(scan.stream));
         if (parts.is_mostly_gaps() && scan.join_keys.empty()) return false;
         const auto evaluator = TermEvaluator::make(std::move(parts), scan, context);
-        pushed_names_.insert(pushed_names_.end(), {scan.name, scan.name + " inputs"});
+        for (const sql::PushedScan* each = &scan; each != nullptr;
+             each = each->source.empty() ? nullptr : each->source.data())
+            pushed_names_.insert(pushed_names_.end(), {each->name, each->name + " inputs"});
         // A stream may have a column with one of the names that were made up.
         if (!evaluator || !add_source(scan.name, scan.stream,
                                       make_pushed_table(evaluator.value(), key_sources_of(plan, pushed->scans.size()))))

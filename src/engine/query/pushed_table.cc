@@ -5,6 +5,7 @@
 #include "query/scan/group_rows.h"
 #include "query/scan/partial_groups.h"
 #include "query/scan/terms.h"
+#include "query/scan/windows.h"
 #include "store/native_functions.h"
 
 #include <algorithm>
@@ -122,6 +123,34 @@ class TopSearch {
     std::size_t nulls_ = 0;
 };
 
+// How many of the first rows are wanted. 0: all.
+Result<std::size_t> top_rows_of(const TermEvaluator& evaluator) {
+    const std::optional<sql::PushedScan::Top>& top = evaluator.scan().top;
+    if (!top) return std::size_t{0};
+    std::int64_t wanted = 0;
+    for (const std::string* sql : {&top->limit, &top->offset}) {
+        const OwnedValue rows = TRY(evaluator.constant(*sql));
+        if (rows.type != store::ValueType::integer || rows.integer < 0 || rows.integer > top_rows_max)
+            return std::size_t{0};
+        wanted += rows.integer;
+    }
+    return static_cast<std::size_t>(std::max<std::int64_t>(wanted, 1));
+}
+
+Status add_top_filter(const std::shared_ptr<const TermEvaluator>& evaluator, std::vector<Filter>& filters) {
+    const std::optional<sql::PushedScan::Top>& top = evaluator->scan().top;
+    const std::size_t count = TRY(top_rows_of(*evaluator));
+    if (count == 0 || !top) return {};
+    if (!top->partition.empty()) {
+        if (count <= first_rows_max) filters.push_back(TRY(first_rows_filter(evaluator, filters, *top, count)));
+    } else if (std::optional<Filter> best = TRY(TopSearch(*top, count).find(evaluator, filters))) {
+        // A column is compared before any text is searched. An expression might fail in the rows that it then meets.
+        const bool is_cheap = evaluator->scan().terms[top->term].kind == sql::PushedScan::Term::Kind::input;
+        filters.insert(is_cheap ? std::ranges::find_if(filters, has_literals) : filters.end(), std::move(*best));
+    }
+    return {};
+}
+
 class PushedTable final : public store::TableSource {
   public:
     PushedTable(std::shared_ptr<TermEvaluator> evaluator, std::vector<std::string> key_sources)
@@ -171,16 +200,14 @@ class PushedTable final : public store::TableSource {
         if (is_look_up(constraints)) return evaluator_->log_table().open_scan(used, constraints);
         std::vector<Filter> filters = TRY(filters_of(constraints));
         TRY(evaluator_->read_lookups());
-        if (scan_.mode != PushedMode::rows)
-            return open_group_rows(evaluator_, std::move(filters), TRY(shares()), TRY(top_rows()),
-                                   scan_.is_joined ? &kept_ : nullptr);
-        if (auto top = TRY(top_filter(filters))) {
-            // A column is compared before any text is searched. An expression might fail in the rows that it then
-            // meets.
-            const bool is_cheap =
-                !top->narrows && scan_.terms[top->condition.term].kind == sql::PushedScan::Term::Kind::input;
-            filters.insert(is_cheap ? std::ranges::find_if(filters, has_literals) : filters.end(), std::move(*top));
+        if (std::vector<ScanPass> passes = TRY(source_passes({evaluator_, filters, terms_of(used)})); !passes.empty()) {
+            TRY(add_top_filter(passes[0].evaluator, passes[0].filters));
+            filters.push_back(TRY(compute_source(std::move(passes))));
         }
+        if (scan_.mode != PushedMode::rows)
+            return open_group_rows(evaluator_, std::move(filters), TRY(shares()), TRY(top_rows_of(*evaluator_)),
+                                   scan_.is_joined ? &kept_ : nullptr);
+        TRY(add_top_filter(evaluator_, filters));
         return std::unique_ptr<store::Scan>(
             std::make_unique<PassedRows>(evaluator_, std::move(filters), terms_of(used), !scan_.top));
     }
@@ -190,9 +217,13 @@ class PushedTable final : public store::TableSource {
         if (is_look_up(constraints)) return evaluator_->log_table().describe(used, constraints);
         const auto filters = filters_of(constraints);
         if (!filters) return {};
-        const auto reader = evaluator_->reader(filters.value(), terms_of(used));
-        std::string words = describe_log(*reader, filters.value());
-        if (reader->needed().empty()) return words;
+        const ScanPass own{evaluator_, filters.value(), terms_of(used)};
+        const auto sources = source_passes(own);
+        if (!sources) return {};
+        const ScanPass& first = sources.value().empty() ? own : sources.value()[0];
+        const auto reader = first.evaluator->reader(first.filters, first.terms);
+        std::string words = describe_log(*reader, first);
+        if (reader->needed().empty() && sources.value().empty()) return words;
         std::size_t files = 0, events = 0, indexed = 0;
         for (const Stretch& stretch : reader->stretches()) {
             files += stretch.file ? 1 : 0;
@@ -205,6 +236,13 @@ class PushedTable final : public store::TableSource {
             append_all(words, "; ", events, " of the events are in ", files, " column file", files == 1 ? "" : "s");
         if (reader->can_use_word_index()) append_all(words, "; the word index covers ", indexed, " events");
         if (reader->searches_text()) words += "; skips events without the searched text";
+        for (const ScanPass& source : sources.value()) {
+            const sql::PushedScan& scan = source.evaluator->scan();
+            if (!scan.conditions.empty() || (&source == &first && !source.filters.empty()))
+                words += "; filters them as it reads";
+            words += describe_top(scan);
+            if (!scan.windows.empty()) words += "; computes window functions";
+        }
         if (!scan_.conditions.empty()) words += "; filters them as it reads";
         for (const std::string& source : key_sources_)
             append_all(words, &source == key_sources_.data() ? "; may skip the rows without a partner in " : ", ",
@@ -216,13 +254,16 @@ class PushedTable final : public store::TableSource {
             // Its scans describe themselves when they are opened.
             if (const auto rows = evaluator_->context().open_rows(lookup.sql)) (void)rows.value()->next();
         }
-        if (scan_.top && scan_.mode == PushedMode::rows)
-            words += concat("; finds the first rows of ", scan_.top->partition.empty() ? "the order" : "each group",
-                            " before it reads the rest of them");
-        return words + (scan_.mode == PushedMode::rows ? "" : "; groups them as it reads");
+        return words + (scan_.mode == PushedMode::rows ? describe_top(scan_) : "; groups them as it reads");
     }
 
   private:
+    static std::string describe_top(const sql::PushedScan& scan) {
+        if (!scan.top) return {};
+        return concat("; finds the first rows of ", scan.top->partition.empty() ? "the order" : "each group",
+                      " before it reads the rest of them");
+    }
+
     bool is_look_up(const std::vector<store::Constraint>& constraints) const {
         return std::ranges::any_of(
             key(), [&](int column) { return std::ranges::count(constraints, column, &store::Constraint::column) > 0; });
@@ -236,6 +277,7 @@ class PushedTable final : public store::TableSource {
             terms.push_back(output.term);
         for (std::size_t column = 0; column < terms.size(); ++column)
             if (!used[column]) terms[column] = sql::PushedScan::none;
+        if (scan_.top && evaluator_->source()) terms.push_back(scan_.top->term);
         if (scan_.top) terms.insert(terms.end(), scan_.top->partition.begin(), scan_.top->partition.end());
         return terms;
     }
@@ -259,15 +301,16 @@ class PushedTable final : public store::TableSource {
     }
 
     // What would be read if there were no column files.
-    std::string describe_log(const BlockReader& reader, const std::vector<Filter>& filters) const {
-        const store::TableSource& log = evaluator_->log_table();
+    static std::string describe_log(const BlockReader& reader, const ScanPass& pass) {
+        const sql::PushedScan& scan = pass.evaluator->scan();
+        const store::TableSource& log = pass.evaluator->log_table();
         std::vector<bool> used(log.columns().size());
         for (const std::size_t input : reader.needed())
-            used[input < used.size() ? input : scan_.members[input - used.size()].column] = true;
+            used[input < used.size() ? input : scan.members[input - used.size()].column] = true;
         std::vector<store::Constraint> constraints;
-        for (const Filter& filter : filters) {
+        for (const Filter& filter : pass.filters) {
             if (filter.narrows) continue;
-            const sql::PushedScan::Term& term = scan_.terms[filter.condition.term];
+            const sql::PushedScan::Term& term = scan.terms[filter.condition.term];
             if (term.kind != sql::PushedScan::Term::Kind::input || term.inputs[0] >= used.size()) continue;
             using store::Comparison;
             for (const Comparison op : {Comparison::eq, Comparison::gt, Comparison::ge, Comparison::lt, Comparison::le})
@@ -288,28 +331,6 @@ class PushedTable final : public store::TableSource {
                 return Error{Errc::unsupported, "a percentile is a number from 0 to 1"};
         }
         return all;
-    }
-
-    // How many of the first rows are wanted. 0: all.
-    Result<std::size_t> top_rows() const {
-        if (!scan_.top) return std::size_t{0};
-        std::int64_t wanted = 0;
-        for (const std::string* sql : {&scan_.top->limit, &scan_.top->offset}) {
-            const OwnedValue rows = TRY(evaluator_->constant(*sql));
-            if (rows.type != store::ValueType::integer || rows.integer < 0 || rows.integer > top_rows_max)
-                return std::size_t{0};
-            wanted += rows.integer;
-        }
-        return static_cast<std::size_t>(std::max<std::int64_t>(wanted, 1));
-    }
-
-    Result<std::optional<Filter>> top_filter(const std::vector<Filter>& filters) const {
-        const std::size_t count = TRY(top_rows());
-        if (count == 0 || !scan_.top) return std::optional<Filter>();
-        const sql::PushedScan::Top& top = *scan_.top;
-        if (top.partition.empty()) return TopSearch(top, count).find(evaluator_, filters);
-        if (count > first_rows_max) return std::optional<Filter>();
-        return std::optional(TRY(first_rows_filter(evaluator_, filters, top, count)));
     }
 
     std::shared_ptr<TermEvaluator> evaluator_;
@@ -334,6 +355,17 @@ Result<std::unique_ptr<store::Scan>> PushedContext::open_rows(const std::string&
 
 Result<std::vector<store::ResultColumn>> PushedContext::compile(const std::string& sql) const {
     return compile_query(*reader, sql, parameters_of(sql));
+}
+
+Status PushedContext::in_parallel(std::size_t tasks, const std::function<Status(std::size_t)>& task) const {
+    std::vector<Status> results(tasks);
+    const auto run = [&](std::size_t i) { results[i] = task(i); };
+    if (threads != nullptr) threads->run_each(tasks, run);
+    for (std::size_t i = 0; threads == nullptr && i < tasks; ++i)
+        run(i);
+    for (Status& result : results)
+        TRY(std::move(result));
+    return {};
 }
 
 std::shared_ptr<store::TableSource> make_pushed_table(std::shared_ptr<TermEvaluator> evaluator,

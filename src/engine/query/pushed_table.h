@@ -35,6 +35,8 @@ struct PushedContext {
     // Only compiles it, as the user's own statement, which the authoriser judges.
     Result<std::vector<store::ResultColumn>> compile(const std::string& sql) const;
     std::vector<store::Value> parameters_of(const std::string& sql) const;
+    // Calls `task` with each number below `tasks`, on all threads. Returns the first error by number.
+    Status in_parallel(std::size_t tasks, const std::function<Status(std::size_t)>& task) const;
 };
 
 class TermEvaluator;

@@ -514,7 +514,7 @@ class QueryWorker {
         // Before it runs, because without the files it may run out of time.
         for (std::size_t i = 0; pushed && !explain && i < pushed->scans.size(); ++i)
             if (const record::StreamPtr stream = catalog_->stream_named(pushed->scans[i].stream))
-                channel_.send(scan_frame(stream->id, searches_text(pushed->scans[i])));
+                channel_.send(scan_frame(stream->id, searches_text(pushed->scans[i].of_stream())));
         const std::string& first_sql = pushed ? pushed->sql : by_members ? *by_members : query.sql;
         const bool is_changed = by_members || pushed;
         std::vector<store::Value> first_parameters = parameters;

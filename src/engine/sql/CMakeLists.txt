@@ -15,7 +15,8 @@ set(sql_sources
     served_query.cc bound_sql.cc rows/growth.cc
     refresh.cc
     detail/text_search.cc search/calls.cc search/conditions.cc search/terms.cc detail/untyped_operands.cc
-    protection.cc)
+    protection.cc
+    detail/window_scans.cc)
 room(sql LEVEL 4
   SOURCES ${sql_sources}
   DECODERS ${sql_sources}

@@ -7,6 +7,7 @@
 #include "sql/detail/lookups.h"
 #include "sql/detail/pushed_statement.h"
 #include "sql/detail/scan_terms.h"
+#include "sql/detail/window_scans.h"
 #include "sql/tokens.h"
 #include "syntax/parser.h"
 #include "types/functions.h"
@@ -117,7 +118,7 @@ class ScanPlanner {
         scan_.is_joined = scan_.is_joined || terms_.has_other_names();  // a correlated subquery
         const std::string alias = table_.alias ? "" : " AS " + quoted_name(shape_.name);
         edit(table_.span, quoted_name(scan_.name) + alias);
-        const LookUp look_up = look_up_of(key);
+        const LookUp look_up = is_source(shape_) ? LookUp::no : look_up_of(key);
         if (look_up == LookUp::by_offset || (look_up == LookUp::by_key && !scan_.is_joined)) return false;
         if (look_up == LookUp::by_key) {
             scan_.finds_by_key = true;
@@ -325,18 +326,12 @@ class ScanPlanner {
         const ScanNode first_sort = select_.order_by.empty() ? nullptr : meant_by(select_.order_by[0]);
         if (!has_window() && is_key(first_sort) && has_constant_limit())
             scan_.top = top_of(terms_.term(first_sort), select_.query.order_by[0], terms_.text(select_.limit));
-        const std::optional<FirstRows> first = first_rows_of(statement_.tree, select_, shape_);
-        if (!first || !is_key(first->sort.value) ||
-            !std::ranges::all_of(first->partition, [this](ScanNode node) { return is_key(node); }))
-            return;
-        PushedScan::Top& top = scan_.top.emplace(top_of(terms_.term(first->sort.value), first->sort, first->limit));
-        for (const ScanNode node : first->partition)
-            top.partition.push_back(terms_.term(node));
+        if (auto first = first_rows_of(statement_.tree, select_, shape_, terms_)) scan_.top = std::move(first);
     }
 
     bool plan_rows(const std::vector<int>& key, bool is_nested) {
         plan_top();
-        const bool reads_all = aggregates() || terms_.has_unknown_calls() || has_window();
+        const bool reads_all = aggregates() || terms_.has_unknown_calls() || has_window() || is_source(shape_);
         const bool may_get_keys = std::ranges::any_of(restricting_, &syntax::Expr::query);
         if (!scan_.top && scan_.conditions.empty() && !scan_.is_joined && !reads_all && !may_get_keys) {
             if (!is_nested && select_.order_by.empty()) return false;  // the log serves the first rows sooner
@@ -672,19 +667,10 @@ bool allows_pushdown(const std::vector<Token>& tokens) {
     return tokens.size() <= pushed_tokens_max;
 }
 
-}  // namespace
-
-std::optional<Pushdown> push_down(const std::string& sql, const PushdownCatalog& catalog) {
-    const auto parsed = syntax::read_query(sql, syntax::Grammar::sqlite);
-    if (!parsed || !allows_pushdown(parsed.value().tokens)) return std::nullopt;
-    const syntax::Tree& tree = parsed.value().tree;
-    if (std::vector<Edit> numbers = number_parameters(tree); !numbers.empty()) {
-        keep_names(tree, numbers);
-        return push_down(apply_edits(sql, 0, sql.size(), numbers).sql, catalog);  // once: all have numbers then
-    }
-    if (!keeps_json_marks(tree, *parsed.value().root)) return std::nullopt;
-    const QueryNames names(tree, *parsed.value().root, catalog.find);
-    PushedStatement statement{sql, tree, *parsed.value().root, catalog, names};
+std::optional<Pushdown> plan_scans(const std::string& sql, const syntax::Tree& tree, const syntax::Query& root,
+                                   const PushdownCatalog& catalog) {
+    const QueryNames names(tree, root, catalog.find);
+    PushedStatement statement{sql, tree, root, catalog, names};
     SubqueryPlanner subqueries(statement);
     statement.constants = subqueries.take_constants();
     subqueries.take_joined();
@@ -705,6 +691,41 @@ std::optional<Pushdown> push_down(const std::string& sql, const PushdownCatalog&
     if (out.scans.empty() && out.subqueries.empty()) return std::nullopt;
     out.sql = apply_edits(sql, 0, sql.size(), planned.edits).sql;
     return out;
+}
+
+// nullopt: no scan computes a window.
+std::optional<Pushdown> plan_with_windows(const std::string& sql, const PushdownCatalog& catalog) {
+    const WindowScans windows = plan_window_scans(sql, catalog);
+    if (windows.sources.empty()) return std::nullopt;
+    const auto parsed = syntax::read_query(windows.sql, syntax::Grammar::sqlite);
+    if (!parsed || parsed.value().tokens.size() > pushed_tokens_max) return std::nullopt;
+    std::optional<Pushdown> out =
+        plan_scans(windows.sql, parsed.value().tree, *parsed.value().root, windows.catalog(catalog));
+    if (!out) return std::nullopt;
+    for (const WindowScans::Source& source : windows.sources) {
+        const auto reader = std::ranges::find(out->scans, source.shape.name, &PushedScan::stream);
+        if (reader == out->scans.end()) return std::nullopt;
+        attach_source(*reader, source.scan);
+    }
+    move_keys_to_streams(*out);
+    return out;
+}
+
+}  // namespace
+
+std::optional<Pushdown> push_down(const std::string& sql, const PushdownCatalog& catalog) {
+    const auto parsed = syntax::read_query(sql, syntax::Grammar::sqlite);
+    if (!parsed || !allows_pushdown(parsed.value().tokens)) return std::nullopt;
+    const syntax::Tree& tree = parsed.value().tree;
+    if (std::vector<Edit> numbers = number_parameters(tree); !numbers.empty()) {
+        keep_names(tree, numbers);
+        return push_down(apply_edits(sql, 0, sql.size(), numbers).sql, catalog);  // once: all have numbers then
+    }
+    if (!keeps_json_marks(tree, *parsed.value().root)) return std::nullopt;
+    // The columns of a source have no collations.
+    if (!tree.windows.empty() && std::ranges::count(tree.exprs, syntax::Kind::collate, &syntax::Expr::kind) == 0)
+        if (std::optional<Pushdown> out = plan_with_windows(sql, catalog)) return out;
+    return plan_scans(sql, tree, *parsed.value().root, catalog);
 }
 
 std::size_t parameter_count(std::string_view sql) {

@@ -19,6 +19,9 @@
 // The tables of a join pass their keys to each other before SQLite starts, and scans leave out the rows that have no
 // partner (detail/join_keys.cc). Some subqueries run as statements of their own (detail/subqueries.cc).
 //
+// A scan may read the rows of another scan, its source, in the place of the stream. That is how window functions are
+// computed, and how their results are filtered and grouped (detail/window_scans.h).
+//
 // Only what is known to keep the answer is moved. `NOT INDEXED` after any table's name turns all of it off.
 #pragma once
 
@@ -64,6 +67,10 @@ struct PushedScan {
         bool is_json = false;       // column -> path instead
         std::size_t lookup = none;  // it is not the stream's, but the value `sql` of this lookup's row
         std::string sql = {};
+        bool reads_like(const Member& other) const {
+            return column == other.column && path == other.path && is_truth == other.is_truth &&
+                   is_json == other.is_json && lookup == other.lookup;
+        }
     };
     // A joined table, which must have at most one row for each key. Without a partner its members are NULL.
     struct Lookup {
@@ -164,6 +171,48 @@ struct PushedScan {
         std::string limit, offset;                // SQL
         std::vector<std::size_t> partition = {};  // terms. The limit is for each group of rows that agree in them
     };
+    struct SortKey {
+        std::size_t term = 0;
+        bool is_descending = false, has_nulls_first = true;
+        bool operator==(const SortKey&) const = default;
+    };
+    struct WindowCall {
+        enum class Kind : std::uint8_t {
+            row_number,
+            rank,  // it and the next three depend on a row's peers
+            dense_rank,
+            percent_rank,
+            cume_dist,
+            ntile,
+            lag,
+            lead,
+            first_value,
+            last_value,
+            count,  // the first of the aggregates
+            min,
+            max,
+            sum,
+            total,
+            avg,
+            exact_sum,  // of DECIMALs, as the next one
+            exact_avg,
+        };
+        enum class End : std::uint8_t { row, peers, partition };
+        Kind kind = Kind::row_number;
+        End frame_end = End::row;                                  // a frame starts with its partition
+        std::size_t value = none, fallback = none, filter = none;  // terms
+        std::string count = "1";  // SQL: the distance of lag and lead, or the number of tiles
+        std::size_t output = 0;   // which has no term
+        bool operator==(const WindowCall&) const = default;
+    };
+    struct Window {
+        std::vector<SortKey> keys = {};
+        std::size_t partition_keys = 0;  // the first of them
+        std::vector<WindowCall> calls = {};
+        bool sorts_like(const Window& other) const {
+            return keys == other.keys && partition_keys == other.partition_keys;
+        }
+    };
     enum class Mode : std::uint8_t { rows, groups, parts };
 
     std::string stream;
@@ -180,13 +229,24 @@ struct PushedScan {
     std::vector<Lookup> lookups;
     std::vector<Condition> joined_conditions;  // those that read lookups
     std::int64_t lookups_pay_from = 0;         // if fewer rows pass `conditions`, SQLite joins them sooner
+
+    std::vector<PushedScan> source;  // at most one. Its outputs are the inputs of this scan, members included
+    // Only of a source:
+    std::vector<Window> windows;    // in the order in which they sort
+    std::size_t columns = 0;        // the inputs before its members
+    std::size_t shown_outputs = 0;  // the others are hidden columns
+
+    const PushedScan& of_stream() const { return source.empty() ? *this : source[0].of_stream(); }
+    // Returns the source's term with the same values, if a condition on it keeps or drops whole partitions of all its
+    // windows. Otherwise none.
+    std::size_t term_in_source(std::size_t term) const;
 };
 
 // A table of the statement that gives the keys of its rows to others, or takes theirs.
 struct KeyedTable {
     std::string name;                     // for people
     std::size_t scan = PushedScan::none;  // that reads it
-    std::vector<std::size_t> terms = {};  // its keys in that scan
+    std::vector<std::size_t> terms = {};  // its keys in that scan, or in the source of it that reads the stream
     // Without a scan, its keys come from SELECT `values` FROM `from`, and SQLite still reads all of its rows.
     std::vector<std::string> values = {};
     std::string from = {};

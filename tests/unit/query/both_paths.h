@@ -65,6 +65,7 @@ class BothPaths {
         bool is_grouped = false;        // the first scan gives finished groups
         bool compares_vectors = false;  // in that scan
         std::size_t passes = 0, subqueries = 0;
+        std::size_t windows = 0;   // that scans compute
         std::size_t lookups = 0;   // that gave the answer
         std::string refusal = {};  // why lookups were planned, and did not
         std::uint64_t work = 0;    // of the second, if there is a deadline: mostly thousands of SQLite's instructions
@@ -90,8 +91,11 @@ class BothPaths {
         if (pushed) {
             answers.is_grouped = !pushed->scans.empty() && pushed->scans[0].mode == sql::PushedScan::Mode::groups;
             if (!pushed->has_lookups) answers.pushed = answer(*pushed, parameters);
-            for (const sql::PushedScan& scan : pushed->scans)
+            for (const sql::PushedScan& scan : pushed->scans) {
                 answers.lookups += scan.lookups.size();
+                for (const auto* each = &scan; !each->source.empty(); each = each->source.data())
+                    answers.windows += each->source[0].windows.size();
+            }
             answers.compares_vectors = !pushed->scans.empty() &&
                                        std::ranges::count(pushed->scans[0].terms, sql::PushedScan::Term::Kind::compare,
                                                           &sql::PushedScan::Term::kind) > 0;

@@ -32,6 +32,15 @@ std::optional<Pushdown> pushed_down(const std::string& text, bool allows_lookups
                             [](const std::string&) { return std::optional<std::int64_t>(9); }, allows_lookups});
 }
 
+// "firsts window ": what happens before the scan gets its rows.
+std::string sources_of(const PushedScan& scan) {
+    if (scan.source.empty()) return {};
+    std::string shown = sources_of(scan.source[0]) + (scan.source[0].top ? "firsts " : "");
+    for (std::size_t i = 0; i < scan.source[0].windows.size(); ++i)
+        shown += "window ";
+    return shown;
+}
+
 // "groups", "rows top", "parts, rows"; "": nothing is moved.
 void is_scanned_as(const std::string& text, const std::string& want, const std::string& want_sql = "") {
     INFO(text);
@@ -39,7 +48,8 @@ void is_scanned_as(const std::string& text, const std::string& want, const std::
     const Pushdown got = pushed_down(text).value_or(Pushdown{});
     std::string shown;
     for (const PushedScan& scan : got.scans)
-        shown += (shown.empty() ? "" : ", ") + std::string(modes.at(static_cast<std::size_t>(scan.mode))) +
+        shown += (shown.empty() ? "" : ", ") + sources_of(scan) +
+                 std::string(modes.at(static_cast<std::size_t>(scan.mode))) +
                  (!scan.top                     ? ""
                   : scan.top->partition.empty() ? " top"
                                                 : " firsts") +
@@ -101,14 +111,32 @@ TEST_CASE("pushdown: every stream of a join or a subquery is scanned") {
 
 TEST_CASE("pushdown: the first rows of each group") {
     const std::string numbered = "(SELECT *, row_number() OVER (PARTITION BY path ORDER BY ts DESC) AS k FROM s)";
-    is_scanned_as("SELECT * FROM " + numbered + " WHERE k = 1", "rows firsts");
-    is_scanned_as("WITH a AS " + numbered + " SELECT * FROM c LEFT JOIN a ON n = code AND ? >= a.k", "rows firsts");
-    is_scanned_as("SELECT * FROM " + numbered + " WHERE k > 1", "rows");
-    is_scanned_as("SELECT * FROM " + numbered + " WHERE n = 1", "rows");
-    is_scanned_as("SELECT * FROM c FULL JOIN " + numbered + " ON k = 1", "rows");
-    is_scanned_as("WITH a AS " + numbered + " SELECT * FROM a, a b WHERE a.k = 1", "rows");
+    is_scanned_as("SELECT * FROM " + numbered + " WHERE k = 1", "firsts window rows");
+    is_scanned_as("WITH a AS " + numbered + " SELECT * FROM c LEFT JOIN a ON n = code AND ? >= a.k",
+                  "firsts window rows");
+    is_scanned_as("SELECT * FROM " + numbered + " WHERE k > 1", "window rows");
+    is_scanned_as("SELECT * FROM " + numbered + " WHERE n = 1", "window rows");
+    is_scanned_as("SELECT * FROM c FULL JOIN " + numbered + " ON k = 1", "window rows");
+    is_scanned_as("WITH a AS " + numbered + " SELECT * FROM a, a b WHERE a.k = 1", "window rows");
     is_scanned_as("SELECT * FROM (SELECT *, rank() OVER (PARTITION BY path ORDER BY ts) AS n FROM s) WHERE n = 1",
-                  "rows");
+                  "window rows");
+}
+
+TEST_CASE("pushdown: window functions, and the filters and groups above them") {
+    const std::string visit = " OVER (PARTITION BY path ORDER BY ts)";
+    const std::string gaps = "(SELECT path, ts, ts - lag(ts)" + visit + " AS gap FROM s)";
+    is_scanned_as("SELECT count(*) FROM " + gaps + " WHERE gap > 9", "window groups");
+    is_scanned_as(
+        "WITH a AS (SELECT *, sum(gap > 9)" + visit + " AS k FROM " + gaps + ") SELECT max(ts) FROM a GROUP BY path, k",
+        "window window groups");
+    is_scanned_as("SELECT lead(n)" + visit + ", rank()" + visit + " FROM (SELECT * FROM s WHERE n > 1)", "window rows");
+    is_scanned_as("SELECT * FROM " + gaps + " ORDER BY gap DESC LIMIT 3", "window rows top");
+    is_scanned_as("SELECT sum(n) OVER (ORDER BY ts ROWS 3 PRECEDING) FROM s", "rows");
+    is_scanned_as("SELECT rank() OVER (ORDER BY path COLLATE NOCASE) FROM s", "rows");
+    is_scanned_as("SELECT row_number() OVER () FROM s LIMIT 3", "rows");
+    is_scanned_as("SELECT rank()" + visit + " FROM s WHERE id = 'a'", "");
+    CHECK_FALSE(pushed_down("SELECT * FROM c JOIN " + gaps + " ON path = name").value_or(Pushdown{}).passes.empty());
+    CHECK(pushed_down("SELECT * FROM c JOIN " + gaps + " ON ts = code").value_or(Pushdown{}).passes.empty());
 }
 
 TEST_CASE("pushdown: other statements stay as they are") {

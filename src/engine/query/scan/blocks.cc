@@ -60,6 +60,8 @@ Status Block::count_text(std::size_t bytes) {
 
 std::size_t Block::memory_bytes() const {
     std::size_t bytes = groups.bytes.capacity();
+    for (const PackedBlock& each : packed)
+        bytes += each.row_bytes;
     for (const auto* vectors : {&inputs, &terms})
         for (const std::optional<Vector>& each : *vectors)
             bytes += each ? each->memory_bytes() : 0;
@@ -104,9 +106,15 @@ BlockReader::BlockReader(StreamTableParts parts, std::vector<store::SourceColumn
     }
 }
 
+BlockReader::BlockReader(std::shared_ptr<const SourceRows> source, std::vector<std::size_t> needed)
+    : needed_(std::move(needed)), index_search_(literals_), source_(std::move(source)) {}
+
 std::deque<Stretch> BlockReader::stretches() const {
     const bool reads_events = !std::ranges::all_of(needed_, [this](std::size_t input) { return is_position(input); });
     std::deque<Stretch> all;
+    for (std::size_t block = 0; source_ && block < source_->blocks(); ++block)
+        all.push_back({0, static_cast<std::int64_t>(source_->start_of(block)),
+                       static_cast<std::int64_t>(source_->start_of(block + 1))});
     for (const PartitionBound& of : parts_.partitions) {
         const Block whole{{of.partition}};
         if (!std::ranges::all_of(bounds_, [&](const Bound& bound) { return may_pass(whole, bound); })) continue;
@@ -141,7 +149,7 @@ Result<ColumnFile> BlockReader::open_file(PartitionNo partition, const ColumnFil
 }
 
 bool BlockReader::may_read_log(const Stretch& stretch) const {
-    if (!stretch.file) return true;
+    if (!stretch.file) return !source_;
     const auto file = open_file(stretch.partition, *stretch.file);
     return !file || !std::ranges::all_of(needed_, [&](std::size_t input) {
         return is_position(input) || file.value().has(keys_[input]);
@@ -150,7 +158,7 @@ bool BlockReader::may_read_log(const Stretch& stretch) const {
 
 Status BlockReader::open(Block& block) const {
     const Stretch& stretch = block.stretch;
-    block.inputs.resize(keys_.size());
+    block.inputs.resize(source_ ? source_->outputs.size() : keys_.size());
     if (stretch.file) {
         auto file = open_file(stretch.partition, *stretch.file);
         if (file)
@@ -160,6 +168,7 @@ Status BlockReader::open(Block& block) const {
     }
     if (!std::ranges::all_of(bounds_, [&](const Bound& bound) { return may_pass(block, bound); })) return {};
     block.rows.assign(every_row().begin(), every_row().begin() + static_cast<std::ptrdiff_t>(stretch.rows()));
+    if (source_) return {};
     if (block.file && stretch.file) {
         if (!block.file->has_gaps()) return {};
         if (const auto offsets = block.file->read_offsets()) {
@@ -210,6 +219,16 @@ Vector BlockReader::positions(const Block& block, std::size_t input) const {
     return out;
 }
 
+Status BlockReader::load_from_source(Block& block, std::size_t input) const {
+    const std::size_t number = source_->block_of(static_cast<std::size_t>(block.stretch.from));
+    Vector values = TRY(source_->read(number, source_->outputs[input]));
+    const std::int64_t first_row = block.stretch.from - static_cast<std::int64_t>(source_->start_of(number));
+    values.codes.erase(values.codes.begin(), values.codes.begin() + first_row);
+    values.codes.resize(block.stretch.rows());
+    block.inputs[input] = std::move(values);
+    return {};
+}
+
 Result<bool> BlockReader::load_from_file(Block& block, std::size_t input) const {
     if (!block.file || !block.stretch.file || !block.file->has(keys_[input])) return false;
     auto read = block.file->read(keys_[input]);
@@ -252,7 +271,9 @@ Status BlockReader::add_long_texts(Block& block, std::size_t input, std::span<co
 Status BlockReader::load(Block& block, std::span<const std::size_t> inputs) const {
     for (const std::size_t input : inputs) {
         if (block.inputs[input] || input == append_time_ || is_looked_up(input) || block.rows.empty()) continue;
-        if (is_position(input))
+        if (source_)
+            TRY(load_from_source(block, input));
+        else if (is_position(input))
             block.inputs[input] = positions(block, input);
         else if (!TRY(load_from_file(block, input)))
             TRY(load_from_log(block));

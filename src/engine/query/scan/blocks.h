@@ -7,6 +7,7 @@
 #include "os/task_pool.h"
 #include "query/append_times.h"
 #include "query/scan/column_file.h"
+#include "query/scan/source_rows.h"
 #include "query/scan/vector.h"
 #include "query/scan/word_index.h"
 #include "query/scan_range.h"
@@ -61,8 +62,9 @@ struct Block {
     std::size_t filters_passed = 0;
     std::vector<const Vector*> values = {};  // by term, of those that the pass asked for
     PartialGroups groups = {};
-    bool is_complete = false;    // it is filtered, and has its values or its groups
-    std::size_t peak_bytes = 0;  // of its memory, once it is complete
+    std::vector<PackedBlock> packed = {};  // of a source
+    bool is_complete = false;              // it is filtered, and has its values or its groups
+    std::size_t peak_bytes = 0;            // of its memory, once it is complete
 
     // Who works on it. Ahead of the query, work may stop with Errc::cancelled, and the query's thread does the rest.
     static constexpr std::size_t in_turn = SIZE_MAX;
@@ -93,6 +95,8 @@ class BlockReader {
     BlockReader(StreamTableParts parts, std::vector<store::SourceColumn> columns,
                 std::vector<sql::PushedScan::Member> members, std::vector<std::size_t> needed,
                 std::vector<Bound> bounds, Literals literals);
+    // Reads the rows of a source instead. Its stretches have their numbers as offsets.
+    BlockReader(std::shared_ptr<const SourceRows> source, std::vector<std::size_t> needed);
 
     const StreamTableParts& parts() const { return parts_; }
     const std::vector<std::size_t>& needed() const { return needed_; }
@@ -118,9 +122,11 @@ class BlockReader {
         return input == partition_ || input == offset_ || input == append_time_;
     }
     bool is_looked_up(std::size_t input) const {
-        return input >= columns_.size() && members_[input - columns_.size()].lookup != sql::PushedScan::none;
+        return !source_ && input >= columns_.size() &&
+               members_[input - columns_.size()].lookup != sql::PushedScan::none;
     }
     Vector positions(const Block& block, std::size_t input) const;
+    Status load_from_source(Block& block, std::size_t input) const;
     Result<bool> load_from_file(Block& block, std::size_t input) const;
     Status add_long_texts(Block& block, std::size_t input, std::span<const Code> marks, Vector& values) const;
     Status read_log(Block& block, std::span<const std::size_t> inputs) const;
@@ -134,9 +140,10 @@ class BlockReader {
     Literals literals_;
     WordIndexSearch index_search_;
     std::vector<InputKey> keys_;  // by input
-    std::size_t partition_, offset_, append_time_;
+    std::size_t partition_ = SIZE_MAX, offset_ = SIZE_MAX, append_time_ = SIZE_MAX;
     IntegerRange times_;
     std::vector<std::vector<log::SegmentName>> rewritten_;  // by partition
+    std::shared_ptr<const SourceRows> source_;
 };
 
 // Hands out a reader's blocks in order, while scan threads work on the next ones. Owner: the worker's main thread.

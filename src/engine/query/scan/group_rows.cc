@@ -103,18 +103,6 @@ class GroupRows final : public store::Scan {
     GroupsPtr make_groups(HashRange range) const { return std::make_shared<Groups>(scan_, shares_, range); }
     std::size_t threads() const { return context_.threads == nullptr ? 1 : context_.threads->count() + 1; }
 
-    // Returns the first error by number.
-    Status in_parallel(std::size_t tasks, const std::function<Status(std::size_t)>& task) const {
-        std::vector<Status> results(tasks);
-        const auto run = [&](std::size_t i) { results[i] = task(i); };
-        if (context_.threads != nullptr) context_.threads->run_each(tasks, run);
-        for (std::size_t i = 0; context_.threads == nullptr && i < tasks; ++i)
-            run(i);
-        for (Status& result : results)
-            TRY(std::move(result));
-        return {};
-    }
-
     void begin_pass(std::size_t partitions) {
         const auto group = [this, partitions](Block& block, BlockQueue& queue) {
             return group_block(*evaluator_, partitions, block, queue);
@@ -179,7 +167,7 @@ class GroupRows final : public store::Scan {
     Status merge(const std::vector<PartialGroups>& blocks, HashRange range, std::vector<GroupsPtr>& all) const {
         const std::size_t first = all.size() == 1 ? 0 : range.first >> partition_shift;
         const std::size_t last = all.size() == 1 ? 0 : range.last >> partition_shift;
-        return in_parallel(last - first + 1, [&](std::size_t i) {
+        return context_.in_parallel(last - first + 1, [&](std::size_t i) {
             GroupsPtr& groups = all[first + i];
             for (const PartialGroups& block : blocks) {
                 const std::vector<std::string_view> sections = sections_of(block, first + i);
@@ -214,7 +202,7 @@ class GroupRows final : public store::Scan {
     Result<bool> finish_all(std::span<const GroupsPtr> all) const {
         const auto finish_one = [&](std::size_t i) { return all[i] ? finish(*all[i]) : Status(); };
         if (std::ranges::none_of(all, [](const GroupsPtr& groups) { return groups && groups->has_spilled(); })) {
-            TRY(in_parallel(all.size(), finish_one));
+            TRY(context_.in_parallel(all.size(), finish_one));
             return true;
         }
         for (std::size_t i = 0; i < all.size(); ++i) {
@@ -290,7 +278,7 @@ class GroupRows final : public store::Scan {
         ranges_.resize(ranges_.size() - count);
         ready_.resize(count);
         std::vector<std::size_t> sizes(count);
-        TRY(in_parallel(count, [&](std::size_t i) -> Status {
+        TRY(context_.in_parallel(count, [&](std::size_t i) -> Status {
             GroupsPtr groups = make_groups(ranges[i]);
             const bool fits =
                 TRY(group_spilled(ranges[i], groups, context_.group_bytes_max / count, count == 1 ? spill_ : nullptr));

@@ -128,6 +128,9 @@ class KeyPassing {
         : context_(context), seed_(scans[0]->seed()) {
         for (const sql::KeyedTable& table : pushed.keyed)
             tables_.push_back({table, table.scan == sql::PushedScan::none ? nullptr : scans[table.scan]});
+        for (Table& table : tables_)
+            while (table.scan && table.scan->source())
+                table.scan = table.scan->source();
         for (const sql::KeyPass& pass : pushed.passes)
             if (pushed.keyed[pass.to.table].subquery == subquery) passes_.push_back({pass.from, pass.to});
     }

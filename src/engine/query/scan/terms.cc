@@ -1,5 +1,6 @@
 #include "query/scan/terms.h"
 
+#include "base/check.h"
 #include "query/row_source.h"
 #include "query/scan/lookup.h"
 #include "query/scan/vector.h"
@@ -50,6 +51,31 @@ using FilterKind = sql::PushedScan::Condition::Kind;
 // SQLite evaluates a term sooner than vectors do if each combination of its inputs stands for so many rows.
 constexpr std::size_t repeated_rows_min = 256;
 
+// The columns of a source. SQLite compiles statements with it, but only a scan can read its rows.
+class SourceColumns final : public store::TableSource {
+  public:
+    SourceColumns(const TermEvaluator& source, std::size_t count) : rows_(source.log_table().estimated_rows()) {
+        const sql::PushedScan& scan = source.scan();
+        for (const sql::PushedScan::Output& output : std::span(scan.outputs).first(count)) {
+            const bool is_input =
+                output.term != sql::PushedScan::none && scan.terms[output.term].kind == ScanTerm::Kind::input;
+            columns_.push_back({output.name,
+                                is_input ? source.inputs()[scan.terms[output.term].inputs[0]].sql_type : "",
+                                columns_.size() >= scan.shown_outputs});
+        }
+    }
+    const std::vector<store::SourceColumn>& columns() const override { return columns_; }
+    std::int64_t estimated_rows() const override { return rows_; }
+    Result<std::unique_ptr<store::Scan>> open_scan(const std::vector<bool>&,
+                                                   const std::vector<store::Constraint>&) override {
+        return Error{Errc::unsupported, "only a scan can read the rows of a window"};
+    }
+
+  private:
+    std::vector<store::SourceColumn> columns_;
+    std::int64_t rows_;
+};
+
 // Whether SQLite compares a column of this type with the constant without converting either.
 bool compares_unconverted(std::string_view type, store::ValueType constant) {
     if (type == "TEXT") return constant == store::ValueType::text;
@@ -98,7 +124,14 @@ Result<std::shared_ptr<TermEvaluator>> TermEvaluator::make(StreamTableParts part
                                                            PushedContext context) {
     std::shared_ptr<TermEvaluator> out(new TermEvaluator());
     if (context.threads != nullptr) parts.counters = nullptr;  // they are not atomic
-    out->log_table_ = make_stream_table(parts);
+    if (scan.source.empty()) {
+        out->log_table_ = make_stream_table(parts);
+    } else {
+        const sql::PushedScan& source = scan.source[0];
+        out->source_ = TRY(make(parts, source, context));  // recurses once for each source
+        out->log_table_ = std::make_shared<SourceColumns>(*out->source_, source.outputs.size() - scan.members.size());
+        TRY(context.reader->add_source(source.name, out->log_table_));
+    }
     out->parts_ = std::move(parts);
     out->scan_ = std::move(scan);
     out->context_ = std::move(context);
@@ -194,8 +227,9 @@ std::size_t TermEvaluator::lookup_of(std::size_t input) const {
 
 Result<Filter> TermEvaluator::filter_of(const sql::PushedScan::Condition& condition) const {
     Filter filter{condition};
-    filter.literals = TRY(literals_of(condition.search, parts_.stream->schema, inputs_,
-                                      [this](const std::string& sql) { return constant(sql); }));
+    if (!source_)
+        filter.literals = TRY(literals_of(condition.search, parts_.stream->schema, inputs_,
+                                          [this](const std::string& sql) { return constant(sql); }));
     if (condition.kind == FilterKind::is_present) return filter;
     filter.constant = TRY(constant(condition.constant));
     const store::ValueType type = filter.constant.type;
@@ -206,7 +240,8 @@ Result<Filter> TermEvaluator::filter_of(const sql::PushedScan::Condition& condit
         is_native = filter.matches != nullptr;
     } else if (term.kind == ScanTerm::Kind::input &&
                (term.inputs[0] < log_table_->columns().size() || lookup_of(term.inputs[0]) != sql::PushedScan::none)) {
-        is_native = compares_unconverted(inputs_[term.inputs[0]].sql_type, type);
+        const std::string& declared = inputs_[term.inputs[0]].sql_type;
+        if (!source_ || !declared.empty()) is_native = compares_unconverted(declared, type);
     }
     if (!is_native) filter.condition = {FilterKind::is_present, condition.general};
     return filter;
@@ -272,6 +307,7 @@ Status TermEvaluator::read_lookups() {
 void TermEvaluator::forget_rows() {
     lookups_.clear();
     reduction_ = {};
+    if (source_) source_->forget_rows();
 }
 
 // Recurses once for each lookup of a chain.
@@ -286,21 +322,30 @@ void TermEvaluator::add_needed(std::size_t term, std::vector<std::size_t>& neede
     }
 }
 
+std::vector<std::size_t> TermEvaluator::inputs_of(const std::vector<Filter>& filters,
+                                                  const std::vector<std::size_t>& terms) const {
+    std::vector<std::size_t> inputs;
+    for (const Filter& filter : filters)
+        add_needed(filter.condition.term, inputs);
+    for (const std::size_t term : terms)
+        add_needed(term, inputs);
+    return inputs;
+}
+
 std::shared_ptr<const BlockReader> TermEvaluator::reader(const std::vector<Filter>& filters,
                                                          const std::vector<std::size_t>& terms) const {
-    std::vector<std::size_t> needed;
+    std::vector<std::size_t> needed = inputs_of(filters, terms);
     std::vector<Bound> bounds;
     Literals literals;
     for (const Filter& filter : filters) {
+        if (filter.source_rows) return std::make_shared<BlockReader>(filter.source_rows, std::move(needed));
         literals.require(filter.literals);
-        add_needed(filter.condition.term, needed);
         if (filter.condition.kind != FilterKind::compares) continue;
         if (const ScanTerm& term = scan_.terms[filter.condition.term]; term.kind == ScanTerm::Kind::input)
             bounds.push_back(
                 {term.inputs[0], filter.condition.orders, borrow(filter.constant), filter.lets_nulls_pass});
     }
-    for (const std::size_t term : terms)
-        add_needed(term, needed);
+    CHECK(!source_);
     const auto is_looked_up = [this](std::size_t input) { return lookup_of(input) != sql::PushedScan::none; };
     std::erase_if(needed, is_looked_up);
     std::erase_if(bounds, [&](const Bound& bound) { return is_looked_up(bound.input); });

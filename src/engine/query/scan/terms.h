@@ -37,6 +37,8 @@ struct Filter {
     std::function<Status(Block&, BlockQueue&)> narrows = {};
     bool only_skips_blocks = false;  // its rows may pass or not
     Literals literals = {};          // that the event of each passing row has
+    // One filter of a scan that has a source carries the rows of that, so they last as long as the passes over them.
+    std::shared_ptr<const SourceRows> source_rows = {};
 };
 
 // What the keys of other tables leave of a stream (passed_keys.h).
@@ -57,6 +59,7 @@ class TermEvaluator {
     const PushedContext& context() const { return context_; }
     const std::vector<store::SourceColumn>& inputs() const { return inputs_; }
     store::TableSource& log_table() const { return *log_table_; }
+    const std::shared_ptr<TermEvaluator>& source() const { return source_; }  // null: it reads the stream
     std::uint64_t seed() const { return parts_.fingerprint_key.seed; }
     std::size_t term_of_input(std::size_t input);
 
@@ -75,6 +78,8 @@ class TermEvaluator {
     // For a pass that applies `filters`, which must outlive it, and then reads `terms`.
     std::shared_ptr<const BlockReader> reader(const std::vector<Filter>& filters,
                                               const std::vector<std::size_t>& terms) const;
+
+    std::vector<std::size_t> inputs_of(const std::vector<Filter>& filters, const std::vector<std::size_t>& terms) const;
 
     // Valid as long as the block. Errors of both: as BlockReader::load(), and those of the expression.
     Result<const Vector*> evaluate(std::size_t term, Block& block, BlockQueue& blocks) const;
@@ -117,7 +122,8 @@ class TermEvaluator {
     sql::PushedScan scan_;
     PushedContext context_;
     Reduction reduction_;
-    std::shared_ptr<store::TableSource> log_table_;
+    std::shared_ptr<TermEvaluator> source_;
+    std::shared_ptr<store::TableSource> log_table_;  // with a source, it only has the columns
     std::vector<store::SourceColumn> inputs_;
     std::vector<std::vector<bool>> keys_take_text_;  // by lookup; see LookupTable
     std::vector<std::shared_ptr<LookupTable>> lookups_;
@@ -130,7 +136,7 @@ class FilteredBlocks {
     struct Options {
         bool is_streamed = false, is_reversed = false;  // see BlockQueue
         bool reads_ahead = true;
-        // If set, it makes the groups of each block from its values, on several threads at once. The values are gone
+        // If set, it groups or packs the values of each block, on several threads at once. The values are gone
         // afterwards.
         std::function<Status(Block&, BlockQueue&)> group = {};
     };
@@ -142,6 +148,7 @@ class FilteredBlocks {
     const Block& block() const { return block_; }
     const Vector& values(std::size_t term) const { return *block_.values[term]; }  // of one that was asked for
     PartialGroups take_groups() { return std::move(block_.groups); }
+    std::vector<PackedBlock> take_packed() { return std::move(block_.packed); }
 
   private:
     Result<bool> read_block(const Bound* also);

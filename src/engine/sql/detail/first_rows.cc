@@ -2,8 +2,8 @@
 //
 //   SELECT * FROM (SELECT *, row_number() OVER (PARTITION BY k ORDER BY ts DESC) AS n FROM s) WHERE n <= 3
 //
-// The same holds for rank(), for a WITH, and for what QUALIFY and DISTINCT ON have become (restructure.h). SQLite still
-// numbers the rows, so the scan may give it any others besides those: they get higher numbers, and are dropped.
+// The same holds for rank(), for a WITH, and for what QUALIFY and DISTINCT ON have become (restructure.h). The rows are
+// still numbered, so the scan may give it any others besides those: they get higher numbers, and are dropped.
 #include "sql/detail/scan_terms.h"
 #include "sql/tokens.h"
 
@@ -13,6 +13,13 @@
 
 namespace weir::sql {
 namespace {
+
+// Its nodes are those of the SELECT.
+struct FirstRows {
+    std::vector<ScanNode> partition;
+    syntax::Sort sort;  // the first that differs within a group
+    std::string limit;  // SQL
+};
 
 // The one place where the rows of a subquery or of a WITH are read.
 struct RowsUse {
@@ -154,9 +161,8 @@ std::optional<FirstRows> first_rows_by(const syntax::Tree& tree, const ScannedSe
     return std::nullopt;
 }
 
-}  // namespace
-
-std::optional<FirstRows> first_rows_of(const syntax::Tree& tree, const ScannedSelect& select, const TableShape& shape) {
+std::optional<FirstRows> first_rows_wanted(const syntax::Tree& tree, const ScannedSelect& select,
+                                           const TableShape& shape) {
     std::vector<std::string> starred;
     starred.reserve(shape.columns.size());
     for (const auto& [name, type] : shape.columns)
@@ -177,6 +183,21 @@ std::optional<FirstRows> first_rows_of(const syntax::Tree& tree, const ScannedSe
     for (const syntax::Item& item : select.select.items)
         passed_on.push_back(item.alias.value_or(""));
     return first_rows_by(tree, use->reader, passed_on, meant);
+}
+
+}  // namespace
+
+std::optional<PushedScan::Top> first_rows_of(const syntax::Tree& tree, const ScannedSelect& select,
+                                             const TableShape& shape, ScanTerms& terms) {
+    const std::optional<FirstRows> first = first_rows_wanted(tree, select, shape);
+    const auto is_key = [&terms](ScanNode node) { return terms.is_term(node) && terms[node].has_input; };
+    if (!first || !is_key(first->sort.value) || !std::ranges::all_of(first->partition, is_key)) return std::nullopt;
+    const syntax::Sort& sort = first->sort;
+    PushedScan::Top top{terms.term(sort.value), sort.is_descending, sort.has_nulls_first.value_or(!sort.is_descending),
+                        first->limit, "0"};
+    for (const ScanNode node : first->partition)
+        top.partition.push_back(terms.term(node));
+    return top;
 }
 
 }  // namespace weir::sql

@@ -186,7 +186,10 @@ class JoinKeyPlanner {
                 return is_side(item->value);
             return (term->kind == syntax::Kind::number && term->text == std::to_string(place + 1)) || is_side(term);
         };
-        if (select.limit != nullptr || side.table->join == syntax::Join::left) return false;
+        const auto is = [this](ScanNode node, std::string_view text) {
+            return node == nullptr || statement_.tree.text(node->span) == text;
+        };
+        if (!is(select.limit, "-1") || !is(select.offset, "0") || side.table->join == syntax::Join::left) return false;
         for (const ScanNode node : select.nodes)
             if (node->over != nullptr && !std::ranges::any_of(node->over->partition_by, is_side)) return false;
         return !may_aggregate(select.select) || std::ranges::any_of(select.group_by, names_side);

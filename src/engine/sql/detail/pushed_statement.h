@@ -19,6 +19,11 @@ namespace weir::sql {
 
 inline constexpr std::string_view pushed_prefix = "weir ";  // of the names that are made up
 
+// See window_scans.h. Only a scan can read one.
+inline bool is_source(const TableShape& table) {
+    return table.name.starts_with(pushed_prefix);
+}
+
 struct PushedStatement {
     const std::string& sql;
     const syntax::Tree& tree;

@@ -307,10 +307,8 @@ std::size_t ScanTerms::input_of(ScanNode node) {
 }
 
 std::size_t ScanTerms::member_input(PushedScan::Member wanted) {
-    const auto found = std::ranges::find_if(scan_.members, [&wanted](const PushedScan::Member& member) {
-        return member.column == wanted.column && member.path == wanted.path && member.is_truth == wanted.is_truth &&
-               member.is_json == wanted.is_json && member.lookup == wanted.lookup;
-    });
+    const auto found = std::ranges::find_if(
+        scan_.members, [&wanted](const PushedScan::Member& member) { return member.reads_like(wanted); });
     const auto known = static_cast<std::size_t>(found - scan_.members.begin());
     wanted.name = concat(scan_.name, " member ", known);
     if (known == scan_.members.size()) scan_.members.push_back(std::move(wanted));
@@ -439,6 +437,10 @@ std::size_t ScanTerms::combined_term(PushedScan::Term added) {
 
 std::size_t ScanTerms::term(ScanNode node) {
     if (input_of(node) != none) return add_term(node, text(node), TermKind::input);
+    // A computed column of a source.
+    if (const std::size_t column = node->is(NodeOp::unary_plus) ? facts_.at(operand_at(node, 0)).column : none;
+        column != none && table_.shape.columns[column].second.empty())
+        return column_term(column);
     if (bucket_size(node) > 0 && input_of(operand_at(node, 0)) != none)
         return add_term(node, text(node), TermKind::bucket);
     const auto is_row = [](ScanNode side) { return side->kind == NodeKind::row; };
@@ -471,7 +473,8 @@ std::size_t ScanTerms::comparison_term(ScanNode left, NodeOp op, ScanNode right)
 // none: only SQLite can evaluate it.
 std::size_t ScanTerms::computed_term(ScanNode node) {
     const std::vector<ScanNode> sides = operands_of(node);
-    TermKind kind = operation_of(*node);
+    const bool is_same_number = node->is_call("epoch_ms") && sides.size() == 1 && is_time_column(sides[0]);
+    TermKind kind = is_same_number ? TermKind::number : operation_of(*node);
     std::vector<std::size_t> operands;
     if (kind != TermKind::other) {
         for (const ScanNode side : sides)

@@ -156,14 +156,8 @@ class ScanTerms {
 // text_search.cc. `node` is a condition that follows from a row of the table alone.
 TextSearch text_search_of(ScanTerms& terms, ScanNode node);
 
-// Its nodes are those of the SELECT.
-struct FirstRows {
-    std::vector<ScanNode> partition;
-    syntax::Sort sort;  // the first that differs within a group
-    std::string limit;  // SQL
-};
-
 // first_rows.cc. `select` reads only the table `shape`, and has no aggregates.
-std::optional<FirstRows> first_rows_of(const syntax::Tree& tree, const ScannedSelect& select, const TableShape& shape);
+std::optional<PushedScan::Top> first_rows_of(const syntax::Tree& tree, const ScannedSelect& select,
+                                             const TableShape& shape, ScanTerms& terms);
 
 }  // namespace weir::sql

@@ -1,0 +1,64 @@
+// The window operator: computes the rows of a scan's source (sql/detail/window_scans.h). Private to query/.
+//
+// It collects the values of the rows that pass. For each window it sorts them, unless they are in its order already,
+// and adds a column for each call. Every step goes block by block, so no partition has to fit in memory. The sort is
+// stable and total, so ties and the order of the result are SQLite's, whatever the number of threads.
+//
+// A column's number is that of its term. The results of calls follow, by their outputs.
+#pragma once
+
+#include "base/result.h"
+#include "query/scan/source_rows.h"
+#include "query/scan/terms.h"
+#include "sql/pushdown.h"
+
+#include <cstddef>
+#include <memory>
+#include <set>
+#include <vector>
+
+namespace weir::query {
+
+// ---- windows.cc
+
+// A pass over a scan: it applies `filters`, and then reads `terms`.
+struct ScanPass {
+    std::shared_ptr<const TermEvaluator> evaluator;
+    std::vector<Filter> filters;
+    std::vector<std::size_t> terms;
+    std::vector<std::size_t> outputs = {};  // of a source: those that are read
+};
+// Returns the passes over the sources that `reader` needs. The first reads the stream.
+Result<std::vector<ScanPass>> source_passes(const ScanPass& reader);
+// Runs those passes. Returns the filter that gives their rows to the reader. Errors: unsupported (only SQLite can give
+// the answer); as TermEvaluator::evaluate().
+Result<Filter> compute_source(std::vector<ScanPass> passes);
+
+// ---- window_sort.cc
+
+// The result has `columns`, which include the keys. Errors: unsupported (there is no room).
+Result<std::unique_ptr<SourceRows>> sort_source_rows(std::unique_ptr<SourceRows> rows,
+                                                     const std::vector<sql::PushedScan::SortKey>& keys,
+                                                     const std::set<std::size_t>& columns,
+                                                     const std::shared_ptr<SourceBudget>& budget);
+
+// ---- window_calls.cc
+
+// The codes of this column say what begins at each row. Peers agree in all keys of the window.
+constexpr std::size_t boundary_column = SIZE_MAX - 1;
+constexpr Code begins_peers = 1, begins_partition = 2;
+
+// Blocks that one thread computes in order. The first may continue a partition, which starts at the row `lead_in`.
+struct WindowLane {
+    std::size_t lead_in = 0, first_block = 0, end_block = 0;
+};
+struct BoundCall {
+    const sql::PushedScan::WindowCall* call = nullptr;
+    std::size_t count = 1;   // the value of its `count`
+    std::size_t column = 0;  // for its results
+};
+// Errors: unsupported (a sum overflows, or there is no room).
+Status add_window_results(SourceRows& rows, const std::vector<BoundCall>& calls, const std::vector<WindowLane>& lanes,
+                          const SourceBudget& budget);
+
+}  // namespace weir::query
