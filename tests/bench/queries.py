@@ -3,8 +3,8 @@
 
 The events replay the visits of examples/events.ndjson.gz over one day. All go into a declared stream, and the first
 fifth also into an undeclared one. Every tenth event has an order in a second stream. DuckDB has every member as a typed
-column. Its CPU time is that of one thread, and its wall time that of all cores. There are two sets of questions, each
-with its targets: a dashboard's and an analyst's.
+column. Its CPU time is that of one thread, and its wall time that of all cores. There are three sets of questions,
+each with its targets: a dashboard's, an analyst's, and window functions over all events.
 """
 import argparse
 import dataclasses
@@ -26,7 +26,8 @@ harness: Any = importlib.import_module("harness")
 Rows = list[Any]
 Request = tuple[str, str, str, str, str]  # MEMBERS, as JSON text
 Questions = dict[str, tuple[str, str]]  # name: (ours, DuckDB's if that differs)
-TARGETS = {"dashboard": (1.0, 4.0), "analyst": (2.0, 10.0)}  # times DuckDB's CPU time: the geometric mean, the worst
+# Times DuckDB's CPU time: the geometric mean, and the worst.
+TARGETS = {"dashboard": (1.0, 4.0), "analyst": (2.0, 10.0), "windows": (2.0, 10.0)}
 BYTES_MAX = 140
 SHORT_S = 0.010  # added to both times of a query if both are shorter, so that a few milliseconds decide nothing
 START_MS, DAY_MS = 1_772_323_200_000, 86_400_000
@@ -203,6 +204,47 @@ def window_questions() -> Questions:
     }
 
 
+def sequence_questions() -> Questions:
+    """No answer depends on how ties are broken, because DuckDB leaves that open."""
+    visit, pages = "(PARTITION BY user_id ORDER BY ts)", "(PARTITION BY user_id ORDER BY ts, path)"
+    starts = (f"WITH starts AS (SELECT user_id, ts, CASE WHEN ts - lag(ts) OVER {visit} <= INTERVAL '30 minutes' "
+              "THEN 0 ELSE 1 END AS is_new FROM access)")
+    top = "GROUP BY 1, 2 ORDER BY 3 DESC, 1, 2 LIMIT 10"
+    questions = {
+        "sessions: count": f"{starts} SELECT sum(is_new) FROM starts",
+        "sessions: length": f"""{starts},
+            numbered AS (SELECT user_id, ts, sum(is_new) OVER {visit} AS visit FROM starts)
+            SELECT count(*), avg(ms), avg(n) FROM (SELECT epoch_ms(max(ts)) - epoch_ms(min(ts)) AS ms, count(*) AS n
+            FROM numbered GROUP BY user_id, visit)""",
+        "paths: next page": f"""SELECT path, next_path, count(*) FROM (SELECT path, lead(path) OVER {pages} AS next_path
+            FROM access) WHERE next_path IS NOT NULL {top}""",
+        "paths: entry and exit": f"""SELECT entry, final, count(*) FROM (SELECT first_value(path) OVER w AS entry,
+            last_value(path) OVER (w ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING) AS final,
+            row_number() OVER w AS n FROM access WINDOW w AS {pages}) WHERE n = 1 {top}""",
+        "paths: time on a page": f"""SELECT path, avg(ms), count(*) FROM (SELECT path,
+            lead(epoch_ms(ts)) OVER {pages} - epoch_ms(ts) AS ms FROM access) GROUP BY 1 ORDER BY 3 DESC, 1 LIMIT 10""",
+        "funnel within an hour": f"""WITH home AS (SELECT user_id, ts, path, status,
+            max(CASE WHEN path = '/' THEN ts END) OVER {visit} AS began FROM access),
+            item AS (SELECT *, max(CASE WHEN path LIKE '/items/%' THEN began END) OVER {visit} AS went_on FROM home)
+            SELECT count(DISTINCT user_id) FROM item WHERE status = 404 AND ts - went_on <= INTERVAL '1 hour'""",
+        "retention by hour": """SELECT cohort, seen, count(DISTINCT user_id) FROM (SELECT user_id,
+            date_part('hour', ts) AS seen, min(date_part('hour', ts)) OVER (PARTITION BY user_id) AS cohort FROM access)
+            GROUP BY 1, 2""",
+        "running total": f"""SELECT count(*) FROM (SELECT sum(bytes) OVER {visit} AS so_far FROM access)
+            WHERE so_far > 1000000""",
+        "above the average": """SELECT status, count(*) FROM (SELECT status, duration_ms,
+            avg(duration_ms) OVER (PARTITION BY path) AS usual FROM access) WHERE duration_ms > 4 * usual GROUP BY 1""",
+        "ranks in few partitions": """SELECT status, avg(place), max(step) FROM (SELECT status, rank() OVER w AS place,
+            dense_rank() OVER w AS step FROM access WINDOW w AS (PARTITION BY status ORDER BY duration_ms DESC))
+            GROUP BY 1""",
+        "one partition": """SELECT max(ms), avg(ms) FROM (SELECT epoch_ms(ts) - lag(epoch_ms(ts)) OVER (ORDER BY ts)
+            AS ms FROM access)""",
+        "two orders": f"""SELECT count(*) FROM (SELECT rank() OVER {visit} AS of_user,
+            count(*) OVER (PARTITION BY path) AS of_path FROM access) WHERE of_user > of_path""",
+    }
+    return {name: (text, "") for name, text in questions.items()}
+
+
 def cpu_of(pid: int) -> float:
     """Seconds, of a process and its children."""
     try:
@@ -337,7 +379,8 @@ def ask(server: Any, duck: Any, only: list[str], runs: int) -> bool:
     """Whether the targets are met."""
     user = duck.execute("SELECT user_id FROM access LIMIT 1").fetchone()[0]
     sets = {"dashboard": dashboard_questions(user),
-            "analyst": aggregate_questions() | expression_questions() | join_questions() | window_questions()}
+            "analyst": aggregate_questions() | expression_questions() | join_questions() | window_questions(),
+            "windows": sequence_questions()}
     are_met = []
     print_heading()
     for title, questions in sets.items():
