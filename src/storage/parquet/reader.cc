@@ -7,6 +7,7 @@
 #include "parquet/detail/thrift.h"
 
 #include <array>
+#include <memory>
 #include <string_view>
 
 namespace weir::parquet {
@@ -22,14 +23,15 @@ Error broken_file(std::string_view what) {
 
 // The bytes at `offset`, which stay in `buffer`.
 Result<std::string_view> read_checked(const Source& source, std::uint64_t offset, std::uint64_t bytes,
-                                      std::string& buffer) {
+                                      std::unique_ptr<char[]>& buffer) {
     const std::size_t crc_bytes = source.layout == Layout::checked ? 4 : 0;
     if (offset < crc_bytes || offset > source.size || bytes > source.size - offset)
         return broken_file("a part beyond its end");
-    buffer.resize(static_cast<std::size_t>(bytes) + crc_bytes);
-    if (TRY(source.read_at(offset - crc_bytes, buffer)) != buffer.size()) return broken_file("lost its end");
-    const std::string_view part = std::string_view(buffer).substr(crc_bytes);
-    if (crc_bytes > 0 && WireReader(buffer).u32() != crc32c(0, part)) return broken_file("a wrong checksum");
+    const std::size_t size = static_cast<std::size_t>(bytes) + crc_bytes;
+    buffer = std::make_unique_for_overwrite<char[]>(size);
+    if (TRY(source.read_at(offset - crc_bytes, {buffer.get(), size})) != size) return broken_file("lost its end");
+    const std::string_view all(buffer.get(), size), part = all.substr(crc_bytes);
+    if (crc_bytes > 0 && WireReader(all).u32() != crc32c(0, part)) return broken_file("a wrong checksum");
     return part;
 }
 
@@ -116,11 +118,12 @@ std::pair<std::string, std::string> get_key_value(ThriftReader& in) {
 }  // namespace
 
 Result<Footer> read_footer(const Source& source) {
-    std::string buffer(trailer_bytes, '\0');
-    if (source.size < trailer_bytes || TRY(source.read_at(source.size - trailer_bytes, buffer)) != trailer_bytes ||
-        !buffer.ends_with("PAR1"))
+    std::string trailer(trailer_bytes, '\0');
+    if (source.size < trailer_bytes || TRY(source.read_at(source.size - trailer_bytes, trailer)) != trailer_bytes ||
+        !trailer.ends_with("PAR1"))
         return broken_file("no footer");
-    const std::uint32_t length = WireReader(buffer).u32();
+    const std::uint32_t length = WireReader(trailer).u32();
+    std::unique_ptr<char[]> buffer;
     WireReader bytes(TRY(read_checked(source, source.size - trailer_bytes - length, length, buffer)));
     ThriftReader in(bytes);
     Footer footer;
@@ -141,7 +144,7 @@ Result<Footer> read_footer(const Source& source) {
 Result<Chunk> read_chunk(const Source& source, const Footer& footer, std::size_t row_group, std::size_t column) {
     const Footer::RowGroup& group = footer.row_groups[row_group];
     const Footer::StoredChunk& chunk = group.chunks[column];
-    std::string buffer;
+    std::unique_ptr<char[]> buffer;
     const std::string_view pages =
         TRY(read_checked(source, chunk.offset, static_cast<std::uint64_t>(chunk.statistics.stored_bytes), buffer));
     return detail::read_pages(pages, footer.columns[column].type, footer.columns[column].is_required, group.rows);

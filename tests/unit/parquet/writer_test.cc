@@ -104,6 +104,38 @@ TEST_CASE("parquet: many rows make several row groups") {
     }
 }
 
+TEST_CASE("parquet: a checked file is compressed only where that saves much, and a portable one always") {
+    const auto bytes_in = [](Layout layout, Type type, std::uint64_t distinct) {
+        Cells want;
+        const std::string file = random_file(type, layout, {group_rows_max, distinct}, want);
+        CHECK((must(cells_of(file, layout, 0)) == want));
+        return file.size();
+    };
+    // Eleven values have codes of four bits, of which zstd saves an eighth.
+    CHECK(bytes_in(Layout::checked, Type::int64, 11) > group_rows_max / 2);
+    CHECK(bytes_in(Layout::portable, Type::int64, 11) < group_rows_max / 2);
+    CHECK(bytes_in(Layout::checked, Type::text, 1'000'000) < group_rows_max * 5);
+}
+
+TEST_CASE("parquet: rising numbers take a few bits each, and a run of them has one entry") {
+    constexpr std::int64_t rows = 3000;
+    Writer writer({{"n", Type::int64}}, Layout::checked);
+    Cells want(rows);
+    for (std::int64_t row = 0; row < rows; ++row) {
+        if (row % 7 != 0) {
+            writer.add_integer(0, row / 3 - 5);
+            want[static_cast<std::size_t>(row)] = std::to_string(row / 3 - 5);
+        }
+        writer.end_row();
+    }
+    writer.finish();
+    const std::string file = writer.take();
+    CHECK((must(cells_of(file, Layout::checked, 0)) == want));
+    CHECK(file.size() < rows / 2);
+    const Source source = source_of(file, Layout::checked);
+    CHECK(must(read_chunk(source, must(read_footer(source)), 0, 0)).entries.size() == rows / 3 + 1);
+}
+
 TEST_CASE("parquet: statistics cover all row groups, and leave out long bounds") {
     Writer writer({{"n", Type::int64, 1, true}, {"short", Type::text, 2}, {"long", Type::text, 3}});
     for (std::int64_t row = 0; row <= std::int64_t{group_rows_max}; ++row) {

@@ -10,6 +10,7 @@
 #include <array>
 #include <bit>
 #include <cstring>
+#include <memory>
 #include <numeric>
 #include <span>
 #include <utility>
@@ -74,6 +75,21 @@ constexpr auto code_unpackers(std::integer_sequence<unsigned, widths...>) {
     return std::array{&unpack_codes<widths>...};
 }
 
+// Writes the values of a whole miniblock, which follow `value`.
+template <unsigned width>
+void unpack_deltas(const char* bits, std::uint64_t value, std::uint64_t least, std::int64_t* out) {
+    for (std::size_t group = 0; group < miniblock_values / 8; ++group) {
+#pragma GCC unroll 8
+        for (std::size_t i = 0; i < 8; ++i)
+            out[group * 8 + i] = static_cast<std::int64_t>(value += least + unpacked(bits + group * width, i, width));
+    }
+}
+
+template <unsigned... widths>
+constexpr auto delta_unpackers(std::integer_sequence<unsigned, widths...>) {
+    return std::array{&unpack_deltas<widths>...};
+}
+
 void put_plain(std::string& out, const Chunk& chunk, Physical type, std::span<const Code> codes) {
     if (type == Physical::boolean)
         return pack(out, codes.size(), 8, 1, [&](std::size_t i) { return chunk.entries[codes[i]] != 0; });
@@ -95,6 +111,12 @@ void put_plain(std::string& out, const Chunk& chunk, Physical type, std::span<co
 bool fits_deltas(const Chunk& chunk) {
     constexpr std::int64_t magnitude_max = std::int64_t{1} << (width_max - 3);
     return std::ranges::all_of(chunk.entries, [](std::int64_t n) { return n > -magnitude_max && n < magnitude_max; });
+}
+
+// Such numbers are smaller as deltas than with a dictionary, and the reader still gives each run one entry.
+bool rises_in_short_runs(const Chunk& chunk, std::span<const Code> codes) {
+    return chunk.entries.size() > codes.size() / 16 &&
+           std::ranges::is_sorted(codes, {}, [&chunk](Code code) { return chunk.entries[code]; });
 }
 
 void put_deltas(std::string& out, const Chunk& chunk, std::span<const Code> codes) {
@@ -134,10 +156,30 @@ void put_levels(std::string& out, const Chunk& chunk, std::size_t values) {
     WireWriter(out).bytes(run);
 }
 
-// Returns the size that it would have without compression.
-std::size_t put_page(std::string& out, int kind, std::size_t count, Encoding encoding, std::string_view body) {
+// A zstd frame of raw blocks (RFC 8878, section 3.1.1), which is read by copying. Parquet has one codec for all pages
+// of a chunk, and version 0.5 reads only zstd.
+std::string raw_frame(std::string_view body) {
+    constexpr std::size_t raw_block_bytes_max = 128 * limits::kib;
+    std::string frame = "\x28\xb5\x2f\xfd\xa0";  // the magic number; one segment, whose size has four bytes
+    WireWriter(frame).u32(static_cast<std::uint32_t>(body.size()));
+    do {
+        const std::string_view block = body.substr(0, raw_block_bytes_max);
+        body.remove_prefix(block.size());
+        frame += bytes_of(le32(static_cast<std::uint32_t>(block.size() << 3 | (body.empty() ? 1U : 0U)))).substr(0, 3);
+        frame += block;
+    } while (!body.empty());
+    return frame;
+}
+
+// Compresses the page if that saves `saving_min` bytes, and always if that is 0. Returns the size that it would have
+// without compression.
+std::size_t put_page(std::string& out, int kind, std::size_t count, Encoding encoding, std::string_view body,
+                     std::size_t saving_min) {
     std::string compressed;
-    record::append_zstd_frame(body, compressed, false);
+    if (saving_min == 0)
+        record::append_zstd_frame(body, compressed, false);
+    else if (body.size() <= saving_min || !record::append_zstd_frame_within(body, compressed, body.size() - saving_min))
+        compressed = raw_frame(body);
     const std::size_t begin = out.size();
     ThriftWriter header(out);
     header.i32(1, kind);
@@ -159,11 +201,12 @@ std::size_t put_page(std::string& out, int kind, std::size_t count, Encoding enc
 
 struct Page {
     std::int64_t kind = -1, count = 0, encoding = 0;
-    std::string padded;
-    std::string_view body() const { return {padded.data(), padded.size() - page_padding}; }
+    std::string_view body;           // page_padding follows it
+    std::unique_ptr<char[]> buffer;  // has the body, unless the chunk does
 };
 
-Result<Page> get_page(WireReader& in) {
+// A page of texts becomes the bytes of `chunk`.
+Result<Page> get_page(WireReader& in, Physical type, Chunk& chunk) {
     Page page;
     std::int64_t size = -1, compressed = -1;
     ThriftReader header(in);
@@ -178,12 +221,20 @@ Result<Page> get_page(WireReader& in) {
     if (!in.ok() || static_cast<std::uint64_t>(size) > page_bytes_max ||
         static_cast<std::uint64_t>(page.count) > group_rows_max)
         return broken_page("a wrong header");
-    page.padded.resize(static_cast<std::size_t>(size) + page_padding);
-    TRY(record::read_zstd_frame(frame, {page.padded.data(), static_cast<std::size_t>(size)}));
+    const auto bytes = static_cast<std::size_t>(size);
+    if (type == Physical::bytes &&
+        (page.kind == dictionary_page || page.encoding != static_cast<int>(Encoding::dictionary)))
+        chunk.bytes.resize(bytes + page_padding);
+    else
+        page.buffer = std::make_unique_for_overwrite<char[]>(bytes + page_padding);
+    char* const body = page.buffer ? page.buffer.get() : chunk.bytes.data();
+    std::memset(body + bytes, 0, page_padding);
+    TRY(record::read_zstd_frame(frame, {body, bytes}));
+    page.body = {body, bytes};
     return page;
 }
 
-// `in` reads the end of `page`. Texts stay there, so the chunk must take the page's bytes.
+// `in` reads the end of `page`. Texts stay there.
 void get_plain(WireReader& in, const Page& page, Physical type, std::size_t count, Chunk& chunk) {
     chunk.entries.resize(count + 1);
     const std::span<std::int64_t> entries = std::span(chunk.entries).subspan(1);
@@ -193,8 +244,8 @@ void get_plain(WireReader& in, const Page& page, Physical type, std::size_t coun
             entries[i] = static_cast<std::int64_t>(unpacked(bits.data(), i, 1));
     } else if (type == Physical::bytes) {
         // Without `in`, because each size must wait for the one before. The padding allows a read at the very end.
-        const char* const bytes = page.padded.data();
-        const std::size_t end = page.body().size(), begin = end - in.left();
+        const char* const bytes = page.body.data();
+        const std::size_t end = page.body.size(), begin = end - in.left();
         std::size_t at = begin;
         for (std::size_t i = 0; i < count && at <= end; ++i) {
             std::uint32_t size = 0;
@@ -212,12 +263,43 @@ void get_plain(WireReader& in, const Page& page, Physical type, std::size_t coun
     }
 }
 
+// Gives each of the last `count` entries a row.
+void add_rising_codes(std::size_t count, Chunk& chunk) {
+    static const std::vector<Code> all = [] {
+        std::vector<Code> codes(group_rows_max + 1);
+        std::iota(codes.begin(), codes.end(), Code{0});
+        return codes;
+    }();
+    const Code* const end = all.data() + chunk.entries.size();
+    chunk.codes.insert(chunk.codes.end(), end - count, end);
+}
+
+// Adds a row for each of a miniblock's `values`, and an entry for each that differs from the one before.
+void add_runs(std::span<std::int64_t> values, Chunk& chunk) {
+    std::array<Code, miniblock_values> codes;
+    const std::size_t before = chunk.entries.size() - 1;
+    std::int64_t last = chunk.entries.back();
+    std::size_t added = 0;
+#pragma GCC unroll 4
+    for (std::size_t i = 0; i < values.size(); ++i) {
+        const std::int64_t value = values[i];
+        values[added] = value;
+        added += std::exchange(last, value) != value ? 1U : 0U;
+        codes[i] = static_cast<Code>(before + added);
+    }
+    chunk.entries.insert(chunk.entries.end(), values.data(), values.data() + added);
+    chunk.codes.insert(chunk.codes.end(), codes.data(), codes.data() + values.size());
+}
+
 Status get_deltas(WireReader& in, std::size_t count, Chunk& chunk) {
+    static constexpr auto unpackers = delta_unpackers(std::make_integer_sequence<unsigned, width_max + 1>());
     if (read_varint(in) != block_values || read_varint(in) != miniblocks || read_varint(in) != count || count == 0)
         return broken_page("unknown deltas");
-    chunk.entries.resize(count + 1);
-    std::int64_t* out = chunk.entries.data() + 1;
-    auto value = static_cast<std::uint64_t>(*out++ = read_zigzag(in));
+    chunk.entries = {0, read_zigzag(in)};
+    chunk.entries.reserve(count + 1);
+    chunk.codes.reserve(count);
+    add_rising_codes(1, chunk);
+    std::array<std::int64_t, miniblock_values> values{};
     for (std::size_t left = count - 1; left > 0;) {
         const auto least = static_cast<std::uint64_t>(read_zigzag(in));
         const std::string_view widths = in.take(miniblocks);
@@ -226,9 +308,14 @@ Status get_deltas(WireReader& in, std::size_t count, Chunk& chunk) {
             const unsigned width = static_cast<std::uint8_t>(widths[m]);
             const char* bits = in.take(miniblock_values * width / 8).data();
             if (width > width_max || !in.ok()) return broken_page("too few deltas");
+            unpackers[width](bits, static_cast<std::uint64_t>(chunk.entries.back()), least, values.data());
             const std::size_t part = std::min(left, miniblock_values);
-            for (std::size_t i = 0; i < part; ++i)
-                *out++ = static_cast<std::int64_t>(value += least + unpacked(bits, i, width));
+            if (least == 0) {
+                add_runs({values.data(), part}, chunk);
+            } else {
+                chunk.entries.insert(chunk.entries.end(), values.data(), values.data() + part);
+                add_rising_codes(part, chunk);
+            }
             left -= part;
         }
     }
@@ -243,22 +330,16 @@ Status get_codes(WireReader& in, std::size_t count, Chunk& chunk) {
     if (!in.ok() || !is_one_run || width >= unpackers.size()) return broken_page("unknown codes");
     chunk.codes.resize(groups * 8);
     unpackers[width](bits, groups, chunk.codes.data());
-    std::array<Code, 8> greatest{};  // eight at a time, which compilers turn into one instruction
-    for (std::size_t group = 0; group < groups; ++group)
-        for (std::size_t i = 0; i < 8; ++i)
-            greatest[i] = std::max(greatest[i], chunk.codes[group * 8 + i]);
-    if (std::ranges::max(greatest) >= chunk.entries.size()) return broken_page("a code beyond its dictionary");
+    using EightCodes [[gnu::vector_size(16)]] = Code;
+    EightCodes greatest{}, next{};
+    for (std::size_t group = 0; group < groups; ++group) {
+        std::memcpy(&next, chunk.codes.data() + group * 8, sizeof next);
+        greatest = next > greatest ? next : greatest;
+    }
+    for (int i = 0; i < 8; ++i)
+        if (greatest[i] >= chunk.entries.size()) return broken_page("a code beyond its dictionary");
     chunk.codes.resize(count);
     return {};
-}
-
-const std::vector<Code>& rising_codes() {
-    static const std::vector<Code> all = [] {
-        std::vector<Code> codes(group_rows_max);
-        std::iota(codes.begin(), codes.end(), Code{1});
-        return codes;
-    }();
-    return all;
 }
 
 // Which rows have a value: `bits` is null if all or none do.
@@ -294,61 +375,64 @@ WrittenPages append_pages(const Chunk& chunk, const Field& field, Layout layout,
     std::erase(codes, Code{0});
     const std::size_t entries = chunk.entries.size() - 1;
     WrittenPages written;
-    std::string body;
+    std::string dictionary, body;
     if (!field.is_required) put_levels(body, chunk, codes.size());
-    if (type != Physical::boolean && entries > 0 && entries <= codes.size() / 2) {
+    const bool takes_deltas =
+        layout == Layout::checked && type == Physical::int64 && !codes.empty() && fits_deltas(chunk);
+    if (type != Physical::boolean && entries > 0 && entries <= codes.size() / 2 &&
+        !(takes_deltas && rises_in_short_runs(chunk, codes))) {
         std::vector<Code> all(entries);
         std::iota(all.begin(), all.end(), Code{1});
-        std::string dictionary;
         put_plain(dictionary, chunk, type, all);
-        const std::size_t begin = out.size();
-        written.uncompressed_bytes = put_page(out, dictionary_page, entries, Encoding::plain, dictionary);
-        written.dictionary_bytes = out.size() - begin;
         written.encoding = Encoding::dictionary;
         const unsigned width = std::max(width_of(entries - 1), 1U);
         body.push_back(static_cast<char>(width));
         append_varint(body, (codes.size() + 7) / 8 << 1 | 1);
         pack(body, codes.size(), 8, width, [&](std::size_t i) { return codes[i] - 1U; });
-    } else if (layout == Layout::checked && type == Physical::int64 && !codes.empty() && fits_deltas(chunk)) {
+    } else if (takes_deltas) {
         written.encoding = Encoding::delta;
         put_deltas(body, chunk, codes);
     } else {
         put_plain(body, chunk, type, codes);
     }
-    written.uncompressed_bytes += put_page(out, data_page, chunk.codes.size(), written.encoding, body);
+    // Every scan pays for decompression, so it must save a third of the chunk, or two bytes for each row.
+    const std::size_t saving_min =
+        layout == Layout::checked ? std::min((dictionary.size() + body.size()) / 3, 2 * chunk.codes.size()) : 0;
+    if (written.encoding == Encoding::dictionary) {
+        const std::size_t begin = out.size();
+        written.uncompressed_bytes = put_page(out, dictionary_page, entries, Encoding::plain, dictionary, saving_min);
+        written.dictionary_bytes = out.size() - begin;
+    }
+    written.uncompressed_bytes += put_page(out, data_page, chunk.codes.size(), written.encoding, body, saving_min);
     return written;
 }
 
 Result<Chunk> read_pages(std::string_view bytes, Physical type, bool is_required, std::size_t rows) {
     WireReader pages(bytes);
     Chunk chunk;
-    Page page = TRY(get_page(pages));
+    Page page = TRY(get_page(pages, type, chunk));
     if (page.kind == dictionary_page) {
-        WireReader entries(page.body());
+        WireReader entries(page.body);
         get_plain(entries, page, type, static_cast<std::size_t>(page.count), chunk);
         if (!entries.ok()) return broken_page("too few entries");
-        if (type == Physical::bytes) chunk.bytes = std::move(page.padded);
-        page = TRY(get_page(pages));
+        page = TRY(get_page(pages, type, chunk));
     }
     if (page.kind != data_page || static_cast<std::size_t>(page.count) != rows) return broken_page("other rows");
-    WireReader in(page.body());
+    WireReader in(page.body);
     const PresentRows levels = is_required ? PresentRows{rows} : TRY(get_levels(in, rows));
-    const bool has_codes = page.encoding == static_cast<int>(Encoding::dictionary);
-    if (has_codes) {
+    if (page.encoding == static_cast<int>(Encoding::dictionary)) {
         TRY(get_codes(in, levels.values, chunk));
+    } else if (page.encoding == static_cast<int>(Encoding::delta) && type == Physical::int64) {
+        TRY(get_deltas(in, levels.values, chunk));
     } else {
-        if (page.encoding == static_cast<int>(Encoding::delta) && type == Physical::int64)
-            TRY(get_deltas(in, levels.values, chunk));
-        else
-            get_plain(in, page, type, levels.values, chunk);
-        chunk.codes.assign(rising_codes().begin(), rising_codes().begin() + static_cast<std::ptrdiff_t>(levels.values));
+        get_plain(in, page, type, levels.values, chunk);
+        add_rising_codes(levels.values, chunk);
     }
     if (!in.ok()) return broken_page("too few values");
     chunk.codes.resize(rows);
     // From the end, so that no code is overwritten before it has moved to its row.
     for (std::size_t row = rows, left = levels.values; levels.bits != nullptr && row-- > 0;)
         chunk.codes[row] = unpacked(levels.bits, row, 1) != 0 ? chunk.codes[--left] : Code{0};
-    if (type == Physical::bytes && !has_codes) chunk.bytes = std::move(page.padded);
     return chunk;
 }
 

@@ -3,6 +3,8 @@
 //   dictionary page   the entries, plain
 //   data page         [length u32 | definition levels: one run] | codes: width u8, one bit-packed run; or the values,
 //                     plain or delta-coded
+//
+// Each page is a zstd frame. In the checked layout, its blocks are raw where compression saves little.
 #pragma once
 
 #include "base/result.h"
