@@ -68,6 +68,26 @@ struct HeldParts {
     int exponent = 0;  // of ten, at the last digit
 };
 
+// ExactNumber::held() of a number that is not 0, with an even exponent. Scans call it for each value.
+std::string short_held(std::int64_t units, int exponent) {
+    const bool is_negative = units < 0;
+    auto size = static_cast<std::uint64_t>(std::abs(units));
+    int biased = exponent / 2 + held_exponent_bias;
+    for (; size % 100 == 0; size /= 100)
+        ++biased;
+    std::array<char, 16> bytes{};
+    char* const end = bytes.data() + bytes.size();
+    char* at = end;
+    if (is_negative) *--at = held_negative_end;
+    for (; size > 0; size /= 100, ++biased)
+        *--at = static_cast<char>(held_pair_zero + (is_negative ? 99 - size % 100 : size % 100));
+    if (is_negative) biased = 2 * held_exponent_bias - 1 - biased;
+    *--at = static_cast<char>(held_exponent_zero + biased % 64);
+    *--at = static_cast<char>(held_exponent_zero + biased / 64);
+    *--at = is_negative ? held_negative : held_positive;
+    return {at, end};
+}
+
 std::string zeros(int count) {
     return std::string(static_cast<std::size_t>(std::max(count, 0)), '0');
 }
@@ -253,6 +273,8 @@ bool read_short_held(std::string_view held, std::int64_t& units, int& exponent) 
 }
 
 std::string ExactNumber::held() const {
+    if (big_.empty() && small_ != 0 && exponent_ % 2 == 0 && has_at_most(18, small_))
+        return short_held(static_cast<std::int64_t>(small_), exponent_);
     const Significand number(*this);
     const bool is_negative = sign() < 0;
     const int lead = number.point & 1;  // a zero in front makes the pairs end at the point
