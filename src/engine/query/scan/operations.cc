@@ -174,7 +174,7 @@ Vector truth_vector(std::size_t block_rows, bool truth) {
     Vector out;
     out.type = ValueType::integer;
     out.entries = {0, 0, 1};
-    out.codes.assign(block_rows, truth ? true_code : false_code);
+    out.codes = repeated_code(block_rows, truth ? true_code : false_code);
     return out;
 }
 

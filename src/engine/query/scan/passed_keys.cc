@@ -84,12 +84,54 @@ void keep_partners(const KeyFilter& filter, const Vector& values, std::uint64_t 
     rows.resize(count);
 }
 
+// A filter's answers for a range of integers that has all its keys. Looking one up costs far less than hashing it.
+class IntegerPartners {
+  public:
+    // Null: the range is too wide to pay for a table of so many rows.
+    static std::shared_ptr<const IntegerPartners> of(const KeyFilter& filter, std::int64_t least, std::int64_t greatest,
+                                                     std::int64_t rows, std::uint64_t seed) {
+        const std::uint64_t last = static_cast<std::uint64_t>(greatest) - static_cast<std::uint64_t>(least);
+        if (least > greatest || last >= std::min(static_cast<std::uint64_t>(rows) / 4, range_max)) return nullptr;
+        auto out = std::make_shared<IntegerPartners>();
+        out->least_ = static_cast<std::uint64_t>(least);
+        out->passes_.resize(last + 2);
+        for (std::uint64_t i = 0; i <= last; ++i)
+            out->passes_[i] = filter.may_have(store::join_hash(least + static_cast<std::int64_t>(i), seed));
+        return out;
+    }
+
+    void keep(const Vector& integers, Selection& rows) const {
+        const Code* const codes = integers.codes.data();
+        const std::int64_t* const numbers = integers.entries.data();
+        const std::uint64_t beyond = passes_.size() - 1;
+        Code* const kept = rows.data();
+        std::size_t count = 0;
+        for (const Code row : rows) {
+            const Code code = codes[row];
+            kept[count] = row;
+            if (code != 0) count += passes_[std::min(static_cast<std::uint64_t>(numbers[code]) - least_, beyond)];
+        }
+        rows.resize(count);
+    }
+
+  private:
+    static constexpr std::uint64_t range_max = 512 * limits::kib;  // it should stay in the CPU's cache
+
+    std::uint64_t least_ = 0;
+    std::vector<std::uint8_t> passes_;  // the last one stands for all that are outside
+};
+
 // The filter belongs to the evaluator, or to a pass that holds it.
 Filter partner_filter(const TermEvaluator& evaluator, std::size_t term, std::shared_ptr<const KeyFilter> keys,
-                      std::uint64_t seed) {
+                      std::shared_ptr<const IntegerPartners> integers, std::uint64_t seed) {
     Filter filter{{KeyCondition::Kind::is_present, term}};
-    filter.narrows = [&evaluator, term, keys = std::move(keys), seed](Block& block, BlockQueue& queue) -> Status {
+    filter.narrows = [&evaluator, term, keys = std::move(keys), integers = std::move(integers), seed](
+                         Block& block, BlockQueue& queue) -> Status {
         const Vector& values = *TRY(evaluator.evaluate(term, block, queue));
+        if (integers && values.holds_only(store::ValueType::integer)) {
+            integers->keep(values, block.rows);
+            return {};
+        }
         Selection trial;
         for (std::size_t i = 0; i < block.rows.size(); i += key_filter_trial_step)
             trial.push_back(block.rows[i]);
@@ -266,10 +308,14 @@ class KeyPassing {
             const sql::PushedScan::Term& read = table.scan->scan().terms[term];
             const bool is_input = read.kind == sql::PushedScan::Term::Kind::input;
             std::vector<Filter>& filters = is_input && source.share_left() < 0.25 ? out.before : out.after;
-            if (auto keys = filter_of(*pass))
-                filters.push_back(partner_filter(*table.scan, term, std::move(keys), seed_));
-            // The least and the greatest key skip files.
             const Key& key = source.keys[pass->from.key];
+            if (auto keys = filter_of(*pass)) {
+                auto integers = key.has_only_integers
+                                    ? IntegerPartners::of(*keys, key.least, key.greatest, table.plan.rows, seed_)
+                                    : nullptr;
+                filters.push_back(partner_filter(*table.scan, term, std::move(keys), std::move(integers), seed_));
+            }
+            // The least and the greatest key skip files.
             const std::string& type = is_input ? table.scan->inputs()[read.inputs[0]].sql_type : "";
             if (!key.has_only_integers || (type != "INTEGER" && type != "TIMESTAMP")) continue;
             for (const auto& [order, bound] :

@@ -202,7 +202,7 @@ Result<TermEvaluator::Operand> TermEvaluator::repeat_constant(std::size_t term, 
         constants[term] = std::move(value);
     }
     Operand same;
-    same.own.codes.assign(block.stretch.rows(), same.own.append(borrow(*constants[term])));
+    same.own.codes = repeated_code(block.stretch.rows(), same.own.append(borrow(*constants[term])));
     return same;
 }
 

@@ -23,6 +23,15 @@ Code Vector::append(const store::Value& value) {
                                          : append_text(value.text);
 }
 
+// By doubling, because g++ fills a vector one code at a time.
+std::vector<Code> repeated_code(std::size_t rows, Code code) {
+    std::vector<Code> codes(rows);
+    if (rows > 0) codes[0] = code;
+    for (std::size_t filled = 1; filled < rows; filled *= 2)
+        std::copy_n(codes.data(), std::min(filled, rows - filled), codes.data() + filled);
+    return codes;
+}
+
 Vector buckets_of(const Vector& times, const Selection& rows, std::int64_t size_ms) {
     Vector out;
     out.type = store::ValueType::integer;

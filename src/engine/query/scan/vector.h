@@ -36,6 +36,8 @@ struct Vector : parquet::Chunk {
     Code append(const store::Value& value);  // as a new entry, unless it is NULL
 };
 
+std::vector<Code> repeated_code(std::size_t rows, Code code);
+
 // The start of each time's bucket, for the rows in `rows`. `times` holds only integers.
 Vector buckets_of(const Vector& times, const Selection& rows, std::int64_t size_ms);
 
