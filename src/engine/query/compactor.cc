@@ -81,6 +81,7 @@ class ShardCompactor final : public Compactor {
 
     Result<bool> step() override {
         shard_ = options_.shard();
+        format_ = shard_.format;
         if (is_stopping_ || !shard_.has_time) return false;
         const std::int64_t now_us = clock_.monotonic_us();
         if (yields_to_burst(now_us)) return false;
@@ -386,7 +387,7 @@ class ShardCompactor final : public Compactor {
         TRY(may_write());
         const std::vector<log::SegmentName> before = TRY(list_rewritten(parts, range.partition));
         const BuiltColumnFile built = TRY(build_column_file(
-            parts, range, [this] { return go_on(); }, true, indexes_words));
+            parts, range, [this] { return go_on(); }, true, indexes_words, format_));
         const ColumnFileName name{range.from, built.to, columns_in_name(parts.stream->schema), is_tail,
                                   stamp_of(before, range.from, built.to)};
         const std::string path = columns_dir(options_.shard_dir, parts.stream->id, range.partition) + "/" + name.text();
@@ -492,7 +493,8 @@ class ShardCompactor final : public Compactor {
     os::Disk& disk_;
     Clock& clock_;
     std::unique_ptr<store::Reader> reader_;
-    CompactorOptions::Shard shard_;  // as of the beginning of the step
+    CompactorOptions::Shard shard_;            // as of the beginning of the step
+    std::atomic<Format> format_ = Format::v2;  // its format, for the tasks
     std::map<ObjectId, Stream> streams_;
     LogIndex listed_at_;
     std::int64_t revisit_us_ = INT64_MIN;

@@ -120,3 +120,18 @@ TEST_CASE("column files: events that are read by their shape give the same bytes
     }
     CHECK(shaped > all * 3 / 4);
 }
+
+TEST_CASE("column files: the predictions that stored files depend on never change") {
+    using Form = Prediction::Form;
+    const auto predicted = [](Form form, int exponent, std::int64_t number) {
+        return derive_values({form, exponent}, {{1}, {0, number}, {}}, std::nullopt, 0, {0});
+    };
+    CHECK(predicted(Form::time, 3, shaped_time_ms).bytes == "2023-11-14T22:13:20.000Z");
+    CHECK(predicted(Form::time, 0, -1).bytes == "1969-12-31T23:59:59.999999Z");
+    CHECK(predicted(Form::digits, -2, -50).bytes == "-0.5");
+    CHECK(predicted(Form::digits, -2, 120'000).bytes == "1200");
+    CHECK(predicted(Form::held_decimal, -4, 125'000).bytes == "\x03@!&L");
+    CHECK(predicted(Form::integer, -3, -1999).entries[1] == -1);
+    CHECK(predicted(Form::integer, 6, 7).entries[1] == 7'000'000);
+    CHECK(predicted(Form::real, -2, 1999).entries[1] == std::bit_cast<std::int64_t>(19.99));
+}

@@ -231,7 +231,8 @@ Status BlockReader::load_from_source(Block& block, std::size_t input) const {
 
 Result<bool> BlockReader::load_from_file(Block& block, std::size_t input) const {
     if (!block.file || !block.stretch.file || !block.file->has(keys_[input])) return false;
-    auto read = block.file->read(keys_[input]);
+    const std::int64_t first_row = block.stretch.from - block.stretch.file->from;
+    auto read = block.file->read(keys_[input], static_cast<std::size_t>(first_row), block.rows);
     const bool has_long_texts = block.file->has_long_texts(keys_[input]);
     const auto marks = has_long_texts ? block.file->read_marked(concat(keys_[input].text, long_mark))
                                       : Result<parquet::Chunk>(parquet::Chunk());
@@ -242,7 +243,6 @@ Result<bool> BlockReader::load_from_file(Block& block, std::size_t input) const 
     }
     // A file can begin before the start of the log, and end after the query's snapshot.
     std::vector<Code>& codes = read.value().codes;
-    const std::int64_t first_row = block.stretch.from - block.stretch.file->from;
     codes.erase(codes.begin(), codes.begin() + first_row);
     codes.resize(block.stretch.rows());
     if (has_long_texts)

@@ -17,6 +17,7 @@
 #include <algorithm>
 #include <array>
 #include <deque>
+#include <map>
 #include <new>
 #include <optional>
 #include <span>
@@ -83,6 +84,21 @@ struct ShapedRoot {
     std::vector<std::pair<BuiltInput*, std::size_t>> members;
 };
 
+// The integers of a TIMESTAMP or a DECIMAL, which predict the members that it was read from.
+struct StoredBase {
+    const record::Column* column = nullptr;
+    std::size_t chunk = 0;
+    int exponent = 0;  // of their unit: of a DECIMAL's 1, or of a second
+
+    std::vector<Prediction> predictions_of(parquet::Type type) const {
+        using enum Prediction::Form;
+        const Prediction::Form number = type == parquet::Type::real ? real : integer;
+        if (column->is_exact()) return {{type == parquet::Type::text ? digits : number, exponent}};
+        if (type == parquet::Type::text) return {{time, exponent + 6}};
+        return {{number, exponent}, {number, exponent + 3}, {number, exponent + 6}, {number, exponent + 9}};
+    }
+};
+
 bool is_same_value(const store::Value& a, const store::Value& b) {
     if (a.type != b.type) return false;
     if (a.type == store::ValueType::integer) return a.integer == b.integer;
@@ -95,9 +111,10 @@ bool is_same_value(const store::Value& a, const store::Value& b) {
 class ColumnFileBuilder {
   public:
     ColumnFileBuilder(const record::Schema& schema, const std::vector<store::SourceColumn>& columns, bool uses_shapes,
-                      bool indexes_words)
+                      bool indexes_words, Format format)
         : schema_(schema),
           columns_(columns),
+          derives_(format >= Format::v7),
           value_(static_cast<std::size_t>(column_named(columns, "_value"))),
           used_(schema.columns.size()),
           unshaped_(schema.columns.size()) {
@@ -167,8 +184,14 @@ class ColumnFileBuilder {
             metadata_.emplace_back(words_mark, store_chunk(words_mark, parquet::Type::blob, std::move(words)));
             metadata_.emplace_back(ids_mark, store_chunk(ids_mark, parquet::Type::blob, std::move(ids)));
         }
+        // Only now, because inputs with the same values had to find these chunks.
+        for (const auto& [number, prediction] : derived_) {
+            chunks_[number] = extremes_of(prediction, chunks_[number]);
+            fields_[number].name += ":bounds";
+        }
         parquet::Writer writer(std::move(fields_), parquet::Layout::checked);
-        writer.set_metadata(std::string(column_file_kind), std::string(column_file_version));
+        writer.set_metadata(std::string(column_file_kind),
+                            std::string(derived_.empty() ? column_file_version : deriving_file_version));
         for (auto& [key, value] : metadata_)
             writer.set_metadata(std::move(key), std::move(value));
         writer.add_row_group(chunks_);
@@ -369,19 +392,61 @@ class ColumnFileBuilder {
             if (input.by_type[t].values() == 0) continue;
             parquet::Chunk chunk = input.by_type[t].take(rows_);
             std::size_t same = 0;
-            while (same < chunks_.size() && (fields_[same].type != types[t] || chunks_[same] != chunk))
+            while (same < chunks_.size() &&
+                   (physical_of(fields_[same].type) != physical_of(types[t]) || chunks_[same] != chunk))
                 ++same;
             if (same == chunks_.size()) {
                 fields_.push_back({place.empty() ? name : concat(name, ":", t), types[t]});
                 chunks_.push_back(std::move(chunk));
+                if (derives_ && !input.path.empty()) derive_member(input, same);
             }
+            if (derives_ && input.path.empty() && input.column != value_) add_base(schema_.columns[input.column], same);
             place += concat(place.empty() ? "" : ",", same);
         }
         return place;
     }
 
+    // A DECIMAL stays text in a file where its units need more than 64 bits.
+    void add_base(const record::Column& column, std::size_t chunk) {
+        if (column.written_type() == record::ColumnType::timestamp)
+            bases_.push_back({&column, chunk, column.has_microseconds() ? -6 : -3});
+        if (!column.is_exact()) return;
+        std::optional<ScaledDecimals> scaled = scale_decimals({chunks_[chunk], store::ValueType::text, {}}, events_);
+        if (!scaled || scaled->exponent < -Prediction::exponent_max) return;
+        parquet::Chunk& units = scaled->units;
+        const auto base = static_cast<std::size_t>(std::ranges::find(chunks_, units) - chunks_.begin());
+        const bool is_stored = base < chunks_.size() && fields_[base].type == parquet::Type::int64;
+        bases_.push_back({&column, is_stored ? base : chunks_.size(), scaled->exponent});
+        if (!is_stored) (void)store_chunk("units", parquet::Type::int64, std::move(units));
+        derive(chunk, {Prediction::Form::held_decimal, scaled->exponent}, std::to_string(bases_.back().chunk));
+    }
+
+    void derive_member(const BuiltInput& member, std::size_t chunk) {
+        std::vector<record::PathStep> path;
+        if (member.column != value_) path = schema_.columns[member.column].path;
+        for (const std::string& name : member.path)
+            path.push_back({name});
+        for (const StoredBase& base : bases_) {
+            if (!base.column->has_path(path)) continue;
+            for (const Prediction prediction : base.predictions_of(fields_[chunk].type)) {
+                if (!predicts(prediction, chunks_[base.chunk], chunks_[chunk])) continue;
+                const std::string residuals =
+                    store_chunk("residuals", prediction.gives_text() ? parquet::Type::blob : parquet::Type::int64,
+                                residuals_of(prediction, chunks_[base.chunk], chunks_[chunk]));
+                return derive(chunk, prediction, concat(base.chunk, ",", residuals));
+            }
+        }
+    }
+
+    void derive(std::size_t chunk, Prediction prediction, const std::string& from) {
+        if (derived_.emplace(chunk, prediction).second)
+            metadata_.emplace_back(concat(chunk, derived_mark),
+                                   concat(static_cast<int>(prediction.form), ",", prediction.exponent, ",", from));
+    }
+
     const record::Schema& schema_;
     const std::vector<store::SourceColumn>& columns_;
+    const bool derives_;
     const std::size_t value_;
     std::vector<bool> used_, unshaped_;  // by column; the second ones are decoded even where the shape is known
     bool has_unshaped_ = false;
@@ -399,17 +464,20 @@ class ColumnFileBuilder {
 
     std::vector<parquet::Field> fields_;
     std::vector<parquet::Chunk> chunks_;
+    std::vector<StoredBase> bases_;
+    std::map<std::size_t, Prediction> derived_;  // by chunk
     std::vector<std::pair<std::string, std::string>> metadata_;
 };
 
 }  // namespace
 
 Result<BuiltColumnFile> build_column_file(const StreamTableParts& parts, const LogRange& range,
-                                          const std::function<Status()>& go_on, bool uses_shapes, bool indexes_words) {
+                                          const std::function<Status()>& go_on, bool uses_shapes, bool indexes_words,
+                                          Format format) {
     const auto partition = std::ranges::find(parts.partitions, range.partition, &PartitionBound::partition);
     CHECK(partition != parts.partitions.end());
     const auto table = make_stream_table(parts);
-    ColumnFileBuilder builder(parts.stream->schema, table->columns(), uses_shapes, indexes_words);
+    ColumnFileBuilder builder(parts.stream->schema, table->columns(), uses_shapes, indexes_words, format);
     const std::string dir = apply::partition_dir(parts.shard_dir, parts.stream->id, range.partition);
     auto records = TRY(PartitionRecords::open(
         *parts.disk, dir, partition->bound, {.from_offset = range.from, .to_offset = range.to, .aside = parts.aside}));

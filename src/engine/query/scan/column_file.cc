@@ -89,11 +89,33 @@ Result<ColumnFile> ColumnFile::open(os::Disk& disk, const std::string& dir, cons
     const parquet::Footer& footer = out.footer_;
     if (footer.row_groups.size() != 1 || static_cast<std::int64_t>(footer.row_groups[0].rows) != name.to - name.from ||
         footer.columns.empty() || footer.metadata.empty() || footer.metadata[0].first != column_file_kind ||
-        footer.metadata[0].second != column_file_version)
+        (footer.metadata[0].second != column_file_version && footer.metadata[0].second != deriving_file_version) ||
+        !out.read_derivations())
         return with_reason(Reason::bad_file,
                            make_error(Errc::corrupt, dir, "/", name.text(), " is not a column file of this version"),
                            concat(dir, "/", name.text()));
     return out;
+}
+
+bool ColumnFile::read_derivations() {
+    const auto has_type = [this](std::size_t column, parquet::Physical type) {
+        return column < footer_.columns.size() && footer_.columns[column].type == type;
+    };
+    for (const auto& [key, value] : footer_.metadata) {
+        if (!key.ends_with(derived_mark)) continue;
+        std::string_view number = key, rest = value;
+        const auto column = take_leading<std::size_t>(number);
+        Derivation how{{Prediction::Form{take_leading<std::uint8_t>(rest)}, take_leading<int>(rest)},
+                       take_leading<std::size_t>(rest)};
+        if (!rest.empty()) how.residuals = take_leading<std::size_t>(rest);
+        using enum parquet::Physical;
+        const bool is_text = how.prediction.gives_text();
+        if (!how.prediction.is_valid() || !has_type(how.base, int64) || has_type(column, bytes) != is_text ||
+            (how.residuals && !has_type(*how.residuals, is_text ? bytes : int64)))
+            return false;
+        derived_[column] = how;
+    }
+    return true;
 }
 
 std::optional<std::vector<std::size_t>> ColumnFile::columns_of(const InputKey& key) const {
@@ -126,11 +148,20 @@ std::optional<std::vector<std::size_t>> ColumnFile::columns_of(const InputKey& k
     return std::vector<std::size_t>();
 }
 
-Result<Vector> ColumnFile::read(const InputKey& key) const {
+Result<parquet::Chunk> ColumnFile::read_column(std::size_t column, std::size_t first_row, const Selection& rows) const {
+    const auto derived = derived_.find(column);
+    if (derived == derived_.end()) return parquet::read_chunk(source_, footer_, 0, column);
+    const Derivation& how = derived->second;
+    parquet::Chunk base = TRY(parquet::read_chunk(source_, footer_, 0, how.base));
+    std::optional<parquet::Chunk> residuals;
+    if (how.residuals) residuals = TRY(parquet::read_chunk(source_, footer_, 0, *how.residuals));
+    return derive_values(how.prediction, std::move(base), residuals, first_row, rows);
+}
+
+Result<Vector> ColumnFile::read(const InputKey& key, std::size_t first_row, const Selection& rows) const {
     Vector all;
     for (const std::size_t column : columns_of(key).value_or(std::vector<std::size_t>())) {
-        Vector part{
-            TRY(parquet::read_chunk(source_, footer_, 0, column)), value_type_of(footer_.columns[column].type), {}};
+        Vector part{TRY(read_column(column, first_row, rows)), value_type_of(footer_.columns[column].type), {}};
         if (all.codes.empty()) {
             all = std::move(part);
             continue;
@@ -175,7 +206,10 @@ std::optional<ColumnFile::Bounds> ColumnFile::bounds(const InputKey& key) const 
         if (!known.min || !known.max) return std::nullopt;
         const parquet::Physical type = footer_.columns[column].type;
         out.ranges.emplace_back(bound_of(type, *known.min), bound_of(type, *known.max));
-        values += known.values - known.nulls;
+        const auto derived = derived_.find(column);
+        const std::size_t counted =
+            derived == derived_.end() ? column : derived->second.residuals.value_or(derived->second.base);
+        values += known.values - footer_.row_groups[0].chunks[counted].statistics.nulls;
     }
     out.has_nulls = values < static_cast<std::int64_t>(footer_.row_groups[0].rows);
     return out;

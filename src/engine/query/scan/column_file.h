@@ -34,19 +34,27 @@
 //   "message"!                9      not NULL in the rows whose value is in the log
 //
 // The keys `words` and `ids` give the columns of the word index (word_index.h), if the file has one.
+//
+// From format 7 on, a file of version 2 derives some columns from others (derived_values.h). Such a column stores only
+// its least and greatest value, for the statistics:
+//
+//   3^                        4,3,2,10   the form and exponent of column 3's prediction, its base, and any residuals
 #pragma once
 
 #include "apply/tables.h"
+#include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "os/disk.h"
 #include "parquet/reader.h"
+#include "query/scan/derived_values.h"
 #include "query/scan/vector.h"
 #include "query/stream_table.h"
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -57,6 +65,7 @@
 namespace weir::query {
 
 inline constexpr std::string_view column_file_kind = "weirhouse columns", column_file_version = "1";  // in the metadata
+inline constexpr std::string_view deriving_file_version = "2", derived_mark = "^";
 inline constexpr std::string_view input_in_log = "log", truth_mark = "?", json_mark = "[]";
 inline constexpr std::string_view short_mark = "~", long_mark = "!", words_mark = "words", ids_mark = "ids";
 
@@ -97,8 +106,9 @@ class ColumnFile {
     static Result<ColumnFile> open(os::Disk& disk, const std::string& dir, const ColumnFileName& name);
 
     bool has(const InputKey& key) const { return columns_of(key).has_value(); }
-    Result<Vector> read(const InputKey& key) const;  // one that it has; long texts are NULL
-    Status verify() const;                           // reads everything
+    // An input that it has. Long texts are NULL. So may be all rows except `rows`, which count from `first_row`.
+    Result<Vector> read(const InputKey& key, std::size_t first_row, const Selection& rows) const;
+    Status verify() const;  // reads everything
     bool has_long_texts(const InputKey& key) const { return !key.is_truth && marked(concat(key.text, long_mark)); }
     bool has_word_index() const { return marked(words_mark).has_value(); }
     Result<parquet::Chunk> read_marked(std::string_view mark) const;  // the column with this key in the metadata
@@ -113,12 +123,20 @@ class ColumnFile {
     std::optional<Bounds> bounds(const InputKey& key) const;
 
   private:
+    struct Derivation {
+        Prediction prediction;
+        std::size_t base = 0;
+        std::optional<std::size_t> residuals = {};
+    };
     ColumnFile() = default;
+    bool read_derivations();  // false: one is invalid
+    Result<parquet::Chunk> read_column(std::size_t column, std::size_t first_row, const Selection& rows) const;
     std::optional<std::size_t> marked(std::string_view mark) const;
     std::optional<std::vector<std::size_t>> columns_of(const InputKey& key) const;
 
     parquet::Source source_;
     parquet::Footer footer_;
+    std::map<std::size_t, Derivation> derived_;  // by column
 };
 
 // The stream's rows from offset `from` up to `to`, as its table has them. Rows outside of the event times `least_ms` to
@@ -141,6 +159,6 @@ struct BuiltColumnFile {
 // Errors: those of reading the log, and of `go_on`.
 Result<BuiltColumnFile> build_column_file(const StreamTableParts& parts, const LogRange& range,
                                           const std::function<Status()>& go_on, bool uses_shapes = true,
-                                          bool indexes_words = false);
+                                          bool indexes_words = false, Format format = Format::v7);
 
 }  // namespace weir::query

@@ -1,0 +1,89 @@
+"""Column files store a time or a decimal once, and still give each event's own spelling of it."""
+import datetime
+import json
+import os
+import pathlib
+import random
+import tempfile
+from typing import Any
+
+import test_released
+from harness import Server, preloaded, wait_for
+from test_scans import files
+
+STREAM = """CREATE STREAM {} (n INTEGER, ts TIMESTAMP, fine TIMESTAMP(6), epoch TIMESTAMP, price DECIMAL(12, 2), o JSON,
+  amount DECIMAL FROM '$.o.amount', huge DECIMAL) PARTITIONS 1"""
+MEMBERS = ("ts", "fine", "epoch", "price", "huge")
+EVENTS = 2500
+
+
+def events_of(odd_share: float) -> list[dict[str, Any]]:
+    chance, events = random.Random(1), []
+    for n in range(EVENTS):
+        us = 1_772_323_200_000_000 + chance.randrange(10**11)
+        time = datetime.datetime.fromtimestamp(us / 1e6, datetime.timezone.utc)
+        cents = chance.randrange(-10**8, 10**8)
+        times = [time.isoformat(timespec="milliseconds")[:-6] + "Z", time.isoformat(), us // 10**6, us // 1000, None,
+                 us // 1000 / 1000, str(time)[:19], "1969-12-31T23:59:59.5+02:00", str(time.date())]
+        prices = [cents / 100, f"{cents / 100:.2f}", cents, cents / 1000, None, 0, -0.0, "1e2", "7.5000"]
+        ts, fine, epoch, price, amount, huge = (
+            chance.choice(forms) if chance.random() < odd_share else forms[usual]
+            for forms, usual in ((times, 0), (times, 1), (times, 2), (prices, 0), (prices, 1), ([1, "9" * 30], 0)))
+        events.append(dict(n=n, ts=ts, fine=fine, epoch=epoch, price=price, o={"amount": amount}, huge=huge))
+    return events
+
+
+def column_files(folder: str) -> dict[str, bytes]:
+    return {path: pathlib.Path(path).read_bytes() for path in files(folder, "columns/*/p*/*.parquet")}
+
+
+def fill(server: Any, stream: str, events: list[dict[str, Any]]) -> bytes:
+    """Returns the stream's column file."""
+    pattern = f"columns/*/p0/0-{EVENTS}-8.tail.parquet"
+    before = set(files(server.data, pattern))
+    server.sql(STREAM.format(stream))
+    assert server.post(stream, "\n".join(map(json.dumps, events)))[1]["accepted"] == EVENTS
+    wait_for(lambda: set(files(server.data, pattern)) - before, "a column file", 120)
+    return pathlib.Path(*set(files(server.data, pattern)) - before).read_bytes()
+
+
+def check_values(server: Any, stream: str, events: list[dict[str, Any]]) -> None:
+    members = [f"_value->>'{name}'" for name in MEMBERS] + ["o->>'amount'", "_value->>'$.o.amount'"]
+    query = f"SELECT {', '.join(members)} FROM {stream} WHERE n >= 0 ORDER BY n"
+    assert "column file" in str(server.sql("EXPLAIN " + query))
+    assert server.sql(query) == [[each[name] for name in MEMBERS] + [each["o"]["amount"]] * 2 for each in events]
+    texts = sorted(each["ts"] for each in events if isinstance(each["ts"], str))
+    [[least, greatest]] = server.sql(f"SELECT min(price)::TEXT, max(price)::TEXT FROM {stream} NOT INDEXED")
+    for rest in ("WHERE n >= 0", "WHERE n % 97 = 5", f"WHERE price <= {least}", f"WHERE price >= {greatest}",
+                 f"WHERE _value->>'ts' = '{texts[0]}'", f"WHERE _value->>'ts' = '{texts[-1]}'",
+                 "ORDER BY price NULLS FIRST, n LIMIT 5"):
+        query = f"SELECT n, ts, fine, price, amount, huge, {', '.join(members)} FROM {stream} {{}} {rest}"
+        assert server.sql(query.format("")) == server.sql(query.format("NOT INDEXED")) != [], rest
+
+
+def test_column_files_give_every_spelling_of_a_time_and_a_decimal() -> None:
+    with Server() as server:
+        events = events_of(0.4)
+        assert b"residuals" in fill(server, "odd", events)
+        check_values(server, "odd", events)
+        server.sql("DELETE FROM odd WHERE n % 10 = 0")
+        wait_for(lambda: files(server.data, "columns/*/p0/0-*-8-*.parquet"), "a column file with gaps", 120)
+        check_values(server, "odd", [each for each in events if each["n"] % 10])
+        assert server.metric("weir_column_files_damaged_total") == 0
+
+
+def test_column_files_derive_values_from_format_7_on_and_older_ones_stay() -> None:
+    release, events = test_released.WITH_STORED_TABLES, events_of(0)
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
+        age = test_released.unpack(release, "clean", os.path.join(folder, "d"))
+        clock = {"LD_PRELOAD": preloaded(folder, test_released.CLOCK_SOURCE), "WEIR_TEST_SECONDS_BACK": str(age)}
+        released = column_files(folder)
+        with Server(folder, env=clock | {"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
+            test_released.gives_the_recorded_answers(server, test_released.recorded("answers.json.gz", release))
+            older = fill(server, "older", events)
+            assert b"residuals" not in older and b"units" not in older
+        with Server(folder, env=clock) as server:
+            check_values(server, "older", events)
+            assert len(fill(server, "newer", events)) < len(older) * 0.6
+            check_values(server, "newer", events)
+        assert released and {older, *released.values()} <= set(column_files(folder).values())
