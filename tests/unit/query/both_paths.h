@@ -150,7 +150,7 @@ struct SteppedCompactor {
     }
 
     os::SimClock clock;
-    CompactorOptions::Shard state{true, LogIndex(0), LogIndex(0), Format::v3};
+    CompactorOptions::Shard state{true, LogIndex(0), LogIndex(0), format_newest};
     std::unique_ptr<Compactor> compactor;
 };
 
