@@ -47,7 +47,7 @@ def refusal(server, statement):
 
 
 def definition(server, stream):
-    return json.loads(server.request("GET", "/v1/streams/" + stream)[2])["statement"]
+    return json.loads(server.request("GET", "/v1/streams/" + stream)[2])["settings"]["statement"]
 
 
 def shows(server, query, rows):
@@ -94,7 +94,7 @@ def test_topic_mirror_keeps_offsets_for_every_reader_until_it_is_promoted():
         assert glob.glob(folder + "/t/*") and verified(new) == ["equal", count, 0, 0, 0]
 
         assert send(new, "t", [0])[0] == NO_LEADER and new.post("t", "{}")[0] == 503
-        assert "PROMOTE" in refusal(new, "ALTER STREAM t RENAME TO u")
+        assert "PROMOTE" in refusal(new, "ALTER STREAM emptied RENAME TO u")
         assert "no mirrored topic matches 'u'" in refusal(new, "ALTER SOURCE old PROMOTE ('t', 'u')")
         send(old, "t", [110])
         new.sql("ALTER SOURCE old PROMOTE 't'")
