@@ -9,22 +9,32 @@
 namespace weir::kafka {
 namespace {
 
-constexpr std::int64_t copied_position_wait_us = 3'000'000;  // the member's heartbeats wait behind its request
+// A group that has to wait hears so soon, because its heartbeats wait behind the request. A slow source gets longer, or
+// each of its answers would come too late.
+constexpr std::int64_t position_retries_us = 2'000'000, position_answer_us = 20'000'000;
 
 struct PositionRequest {
     Broker& broker;
-    std::string name;
-    std::int64_t until_us = 0;
+    catalog::Revised question;
+    std::int64_t began_us = 0;
     std::function<void(bool)> done;
+    std::string name = {};
 
-    void operator()() const {
-        const bool is_answered =
-            catalog::find_object(*broker.parts.catalog.snapshot()->objects, catalog::connector_state_kind, name)
-                .revision > 1;
-        if (!is_answered && broker.parts.clock.monotonic_us() < until_us && !broker.is_stopping())
-            return broker.soon(*this);
+    void send() {
+        name = concat(catalog::group_request_prefix, question.id, '.', catalog::random_id());
+        broker.propose(
+            log::ObjectPut{catalog::connector_state_kind, name, question.body()},
+            [sent = *this](LogIndex, const Status& stored) { stored ? sent.broker.soon(sent) : sent.done(false); });
+    }
+
+    void operator()() {
+        const catalog::Revised answer =
+            catalog::find_object(*broker.parts.catalog.snapshot()->objects, catalog::connector_state_kind, name);
+        const std::int64_t waited_us = broker.is_stopping() ? INT64_MAX : broker.parts.clock.monotonic_us() - began_us;
+        if (answer.revision == 1 && waited_us < position_answer_us) return broker.soon(*this);
         broker.propose(log::ObjectDrop{catalog::connector_state_kind, name}, [](LogIndex, const Status&) {});
-        done(is_answered);
+        const bool is_copied = answer.revision > 1 && answer.text.empty();
+        is_copied || waited_us >= position_retries_us ? done(is_copied) : send();
     }
 };
 
@@ -44,11 +54,7 @@ void await_copied_position(Broker& broker, const std::string& source_id, const s
     const auto objects = broker.parts.catalog.snapshot()->objects;
     if (catalog::states_with_prefix(*objects, catalog::group_request_prefix).size() >= catalog::group_requests_max)
         return done(false);
-    const PositionRequest request{broker, concat(catalog::group_request_prefix, source_id, '.', catalog::random_id()),
-                                  broker.parts.clock.monotonic_us() + copied_position_wait_us, done};
-    broker.propose(
-        log::ObjectPut{catalog::connector_state_kind, request.name, catalog::Revised{1, source_id, group}.body()},
-        [request](LogIndex, const Status& stored) { stored ? request() : request.done(false); });
+    PositionRequest{broker, {1, source_id, group}, broker.parts.clock.monotonic_us(), done}.send();
 }
 
 }  // namespace weir::kafka

@@ -15,7 +15,7 @@ namespace weir::kafka {
 void drop_sources_left(const catalog::CatalogSnapshot& present, const ShownOffsets& offsets,
                        std::set<std::string>& sources);
 
-// Calls `done` on the loop within a few seconds. False: the source has not stored the newest position yet.
+// Calls `done` on the loop within 20 seconds. False: the source has not stored the newest position yet.
 void await_copied_position(Broker& broker, const std::string& source_id, const std::string& group,
                            const std::function<void(bool)>& done);
 

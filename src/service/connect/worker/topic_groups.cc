@@ -149,7 +149,7 @@ Status TopicGroups::step() {
     for (std::size_t at = 0; at < requests.texts.size(); at += 2) {
         const std::string group = requests.text(at + 1);
         if (!may_start.contains(group)) may_start[group] = TRY(copy(group, active[group]));
-        if (may_start[group]) TRY(job_.ask({Message::Kind::end_request, {requests.text(at)}}));
+        TRY(job_.ask({Message::Kind::end_request, {requests.text(at), may_start[group] ? "" : "it has to wait"}}));
     }
     if (job_.clock.monotonic_us() < next_round_us_) return {};
     if (due_.empty()) TRY(begin_round());

@@ -1,7 +1,7 @@
 // Copies the positions of consumer groups in the mirrored topics, until a group has committed in one of them here.
 //
 // All groups are copied in turn, for monitoring and in case Kafka is lost. A group that arrives is copied once more,
-// after its request (catalog/mirrored_topics.h). It gets its answer when its members have left Kafka, and the streams
+// after its request (catalog/mirrored_topics.h). It may start when its members have left Kafka, and the streams
 // have reached its position. Errors: io.
 #pragma once
 
