@@ -4,6 +4,7 @@ import subprocess
 from harness import Server
 from kafka_port import KafkaServer, Wire
 from neighbours import program
+from sharded import Sharded
 from test_apply import applies, apply, definitions
 from test_kafka_clients import alter_config
 from test_kafka_produce import batch, delete_records, produce
@@ -95,6 +96,22 @@ def test_protected_holds_on_every_node_at_once():
             assert b"v is protected" in second.sql_answer(statement)[2], statement
 
 
+def test_protected_guards_its_sources_in_another_shard():
+    with Sharded() as cluster:
+        cluster.start()
+        node = cluster.shards[0][0]
+        node.sql("CREATE STREAM s (a INTEGER) SHARD 1")
+        node.sql("INSERT INTO s VALUES (1)")
+        node.sql("CREATE MATERIALIZED VIEW m AS SELECT sum(a) AS a FROM s")
+        node.sql("CREATE MATERIALIZED VIEW v PROTECTED AS SELECT a FROM m")
+        for statement in ("DROP MATERIALIZED VIEW v", "DROP STREAM s CASCADE", "DELETE FROM s WHERE true",
+                          "CREATE OR REPLACE MATERIALIZED VIEW m AS SELECT sum(a) AS a FROM s WHERE a > 1",
+                          "ALTER MATERIALIZED VIEW m REBUILD FROM RETAINED"):
+            assert b"v is protected" in node.sql_answer(statement)[2], statement
+        node.sql("ALTER MATERIALIZED VIEW m REBUILD")
+        assert node.sql("SELECT a FROM v") == [[1]] and node.sql("SELECT name FROM sys.protected") == [["v"]]
+
+
 def protected_mirror(t):
     t.there("CREATE TABLE @ (id int PRIMARY KEY, n int, note text);"
             "INSERT INTO @ VALUES (1, 1, 'a'), (2, 2, 'b'), (3, 3, 'c')")
@@ -132,6 +149,21 @@ def rekeyed(t):
     follows_without_guard(t)
 
 
+def under_a_protected_view(t, removal="TRUNCATE @", why="TRUNCATE"):
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, n int, note text); INSERT INTO @ VALUES (1, 1, 'a'), (2, 2, 'b')")
+    t.begin()
+    t.here("CREATE MATERIALIZED VIEW @_v PROTECTED AS SELECT count(*) AS n FROM @")
+    t.there(removal)
+    stops(t, why)
+    assert t.here("SELECT n FROM @_v") == [[2]]
+    t.here("ALTER MATERIALIZED VIEW @_v SET PROTECTED OFF")
+    follows_without_guard(t)
+
+
+def rekeyed_under_a_view(t):
+    under_a_protected_view(t, "ALTER TABLE @ DROP CONSTRAINT @_pkey, ADD PRIMARY KEY (n)", "new key")
+
+
 def narrowed(t):
     protected_mirror(t)
     t.there("ALTER TABLE @ DROP COLUMN note, ALTER COLUMN n TYPE text; UPDATE @ SET n = 'x'")
@@ -147,7 +179,10 @@ def overwritten(t):
     t.here("INSERT INTO @ VALUES (1)")
     t.is_refused("is protected")
     t.is_refused("is protected", statement="CREATE SOURCE @ FROM pg('public.@') OVERWRITE")
+    t.here("CREATE MATERIALIZED VIEW @_v PROTECTED AS SELECT count(*) AS n FROM @")
+    t.here("ALTER TABLE @ SET PROTECTED OFF")
+    t.is_refused("_v is protected", statement="CREATE SOURCE @ FROM pg('public.@') OVERWRITE")
 
 
 def test_protected_mirrors_stop_before_they_lose_data():
-    side_by_side(truncated, rekeyed, narrowed, overwritten)
+    side_by_side(truncated, rekeyed, under_a_protected_view, rekeyed_under_a_view, narrowed, overwritten)

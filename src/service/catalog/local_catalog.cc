@@ -2,6 +2,7 @@
 
 #include "apply/archive_objects.h"
 #include "apply/flow_plan.h"
+#include "apply/losses.h"
 #include "apply/plain_view.h"
 #include "apply/protection.h"
 #include "apply/registry.h"
@@ -875,9 +876,9 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
             TRY(apply::check_decimal_sources(sent.semantics, TRY(sql::flow_reads(as_written, streams_of(*present))),
                                              streams_of(*present)));
         TRY(settle_view(*present, *stream, statement, sent.semantics != 0));
-        if (replaced && replaced->is_protected)
-            TRY(sql::check_unprotected(*present->source(replaced->name),
-                                       sql::removal_text(*replaced, TRY(sql::stored_view(sql::canonical(statement))))));
+        if (replaced)
+            TRY(apply::check_may_lose(*present, replaced->name,
+                                      sql::removal_text(*replaced, TRY(sql::stored_view(sql::canonical(statement))))));
         if (replaced && statement.keeps_history) TRY(check_buckets_can_be_kept(*present, *replaced));
         if (replaced && statement.keeps_history && apply::groups_by_buckets(*present, *replaced)) {
             statement = TRY(apply::with_kept_buckets(*present->views.find(statement.name)->value, statement,
@@ -915,8 +916,8 @@ Result<Changed> LocalCatalog::rebuild(const sql::RebuildView& statement) {
     again.or_replace = again.rebuilds = true;
     again.from_retained = statement.from_retained;
     again.keeps_history = statement.keeps_history;
-    if (again.is_protected)
-        TRY(sql::check_unprotected(*view->as_table, sql::removal_text(TRY(sql::stored_view(view->statement)), again)));
+    TRY(apply::check_may_lose(*snapshot(), view->name,
+                              sql::removal_text(TRY(sql::stored_view(view->statement)), again)));
     return replace(*view, again, statement.sent);
 }
 

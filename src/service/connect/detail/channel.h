@@ -37,6 +37,7 @@
 //   alter_mirror  ALTER TABLE, "dry" or "", the columns of a new key  why not, "passing" or ""
 //   read_columns  mirror                                              its columns that flows read
 //   any_reader    mirror                                              the name of one, or ""
+//   may_empty     mirror, the removal as in sql/protection.h          why not, or ""
 //   keeps_member  stream of changes, member of `after`                "yes" or "" (source_readers.h)
 //   copying       "yes" while it copies into a stream, or ""          -
 //
@@ -97,6 +98,7 @@ struct Message {
         alter_mirror,
         read_columns,
         any_reader,
+        may_empty,
         keeps_member,
         copying,
         archive,

@@ -1,11 +1,11 @@
 #include "connect/detail/mirrors.h"
 
+#include "apply/losses.h"
 #include "base/ascii.h"
 #include "base/text.h"
 #include "connect/detail/source_lists.h"
 #include "connect/detail/source_readers.h"
 #include "query/view_rows.h"
-#include "sql/protection.h"
 #include "sql/reads.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
@@ -82,8 +82,8 @@ Result<std::optional<sql::CreateStream>> plan_mirror(const Parts& parts, const D
     const auto owner = owners.find(found->value->id.packed());
     if (found->value->is_table() && owner != owners.end())
         return make_error(Errc::conflict, "table ", found->name, " is already the mirror of source ", owner->second);
-    if (found->value->is_protected && found->value->is_table() && TRY(has_rows(parts, found->name)))
-        return sql::protected_error(*found->value, "a mirror would replace its rows");
+    const Status may_lose = apply::check_may_lose(*present, found->name, "a mirror would replace its rows");
+    if (!may_lose && found->value->is_table() && TRY(has_rows(parts, found->name))) return may_lose.error();
     if (!may_have_rows && TRY(has_rows(parts, found->name)))
         return make_error(Errc::already_exists, "table ", found->name, " has rows, which a mirror would replace");
     table.relation = found->name;

@@ -1,4 +1,5 @@
 // What a runner does for the process of PostgreSQL sources, which has several tables.
+#include "apply/losses.h"
 #include "connect/detail/change_keys.h"
 #include "connect/detail/mirrors.h"
 #include "connect/detail/runner.h"
@@ -29,6 +30,11 @@ Result<Message> Runner::answer_about_tables(Message& question) {
     }
     if (question.kind == Message::Kind::read_columns) {
         reply.texts = columns_read_by_flows(*parts_.catalog.snapshot(), question.text(0));
+        return reply;
+    }
+    if (question.kind == Message::Kind::may_empty) {
+        const Status may = apply::check_may_lose(*parts_.catalog.snapshot(), question.text(0), question.text(1));
+        reply.texts = {may ? "" : may.error().detail};
         return reply;
     }
     if (question.kind == Message::Kind::any_reader || question.kind == Message::Kind::keeps_member) {

@@ -105,8 +105,10 @@ class MirrorPlanner {
             if (own == nullptr || is_paired(own)) continue;
             follow_drop(old);
             if (mirror_.is_protected && (!names_.contains(own) || is_paired(own)))
-                return protected_mirror_error(table_,
-                                              "a new column would replace the values of the dropped " + own->name);
+                return protected_mirror_error(
+                    table_,
+                    sql::protected_error(mirror_, "a new column would replace the values of the dropped " + own->name)
+                        .detail);
         }
         follow_renames();
         // The paths of a table that the source has altered may be names that other columns have by now.
@@ -114,8 +116,6 @@ class MirrorPlanner {
             for (Pair& pair : pairs_)
                 take_free_column(pair, by_name);
         const Status has_key = check_key();
-        if (!has_key && mirror_.is_protected && !before_.empty())
-            return protected_mirror_error(table_, "its new key in PostgreSQL would remove all its rows");
         if (!has_key && (!options_.retypes || table_.format < Format::v6 || before_.empty())) return has_key.error();
         changes_key_ = !has_key;
         for (Pair& pair : pairs_)
@@ -437,9 +437,8 @@ Result<MigrationPlan> plan_migration(const PlannedMirror& table, const target::P
     return MirrorPlanner(table, now, options).run();
 }
 
-Error protected_mirror_error(const PlannedMirror& table, std::string_view removal) {
-    return make_error(Errc::unsupported, sql::protected_error(*table.stream, removal).detail, ", and then ",
-                      resume_source_text(table));
+Error protected_mirror_error(const PlannedMirror& table, std::string_view refusal) {
+    return make_error(Errc::unsupported, refusal, ", and then ", resume_source_text(table));
 }
 
 Error blocked_migration(const PlannedMirror& table, const std::string& need, const std::string& obstacle) {

@@ -63,7 +63,7 @@ Result<MigrationPlan> plan_migration(const PlannedMirror& table, const target::P
 
 // The error of a table that stops because `need` cannot be met.
 Error blocked_migration(const PlannedMirror& table, const std::string& need, const std::string& obstacle);
-// The error of a PROTECTED table that stops. `removal`: as in sql/protection.h.
-Error protected_mirror_error(const PlannedMirror& table, std::string_view removal);
+// The error of a table that PROTECTED stops. `refusal`: the text of sql::protected_error().
+Error protected_mirror_error(const PlannedMirror& table, std::string_view refusal);
 
 }  // namespace weir::connect

@@ -41,7 +41,10 @@ Result<std::string> carry_out(SlotTable& table, const MigrationPlan& plan, const
     if (!plan.final_clauses.empty())
         if (std::string refusal = TRY(try_alter(table, plan.final_clauses, plan.key, true)); !refusal.empty())
             return refusal;
-    if (!plan.key.empty()) TRY(delete_rows());
+    if (!plan.key.empty()) {
+        TRY(check_may_remove_rows(table, "its new key in PostgreSQL would remove all its rows"));
+        TRY(delete_rows());
+    }
     return try_alter(table, plan.clauses, plan.key, false);
 }
 
@@ -120,8 +123,8 @@ Status switch_staged_columns(SlotTable& table) {
 }
 
 Status check_may_remove_rows(SlotTable& table, std::string_view removal) {
-    const record::StreamPtr now = TRY(table.job.in_snapshot([&] { return table.job.find_stream(table.stream->name); }));
-    return now != nullptr && now->is_protected ? protected_mirror_error(planned_mirror(table), removal) : Status();
+    const Message answer = TRY(table.job.ask({Message::Kind::may_empty, {table.stream->name, std::string(removal)}}));
+    return answer.text(0).empty() ? Status() : protected_mirror_error(planned_mirror(table), answer.text(0));
 }
 
 void match_columns_by_name(SourceTable& state, const target::PostgresTable& now) {

@@ -32,7 +32,7 @@ std::vector<std::string> misnamed_columns(const SlotTable& table);
 // Names the columns that only one side has, and those that hold a value less exactly than PostgreSQL does.
 std::string warning_of_columns(const SlotTable& table);
 
-// Errors: unsupported, if the mirror is PROTECTED now. `table.stream` may be older than that.
+// Errors: unsupported, if the mirror or a flow that reads it is PROTECTED now.
 Status check_may_remove_rows(SlotTable& table, std::string_view removal);
 
 }  // namespace weir::connect
