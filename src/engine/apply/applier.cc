@@ -5,6 +5,7 @@
 #include "apply/detail/state.h"
 #include "apply/field_sampler.h"
 #include "apply/flows/build.h"
+#include "apply/protection.h"
 #include "apply/purge.h"
 #include "apply/tables.h"
 #include "apply/upkeep.h"
@@ -163,11 +164,13 @@ Status Applier::look_ahead(const log::Committed& entry) {
     std::string bytes;
     if (!entry.buffer) bytes = TRY(log::read_entry(disk_, options_.wal_dir, entry.place));
     const auto decoded = TRY(entry.buffer ? log::decode_entry(*entry.buffer) : log::decode_entry(bytes));
-    const auto is_dropped = [&decoded](const View& view) {
-        return std::ranges::any_of(decoded.sections, [&view](const log::Section& section) {
-            if (const auto* gone = std::get_if<log::DropView>(&section)) return gone->id == view.id;
+    const auto is_dropped = [this, &decoded](const View& view) {
+        return std::ranges::any_of(decoded.sections, [this, &view](const log::Section& section) {
+            if (const auto* gone = std::get_if<log::DropView>(&section))
+                return gone->id == view.id && check_may_drop(present_, view.id, false) && check_unread(view);
             const auto* gone_stream = std::get_if<log::DropStream>(&section);
-            return gone_stream != nullptr && gone_stream->with_views && gone_stream->id == view.stream;
+            return gone_stream != nullptr && gone_stream->with_views && gone_stream->id == view.stream &&
+                   check_may_drop(present_, view.stream, true);
         });
     };
     for (auto& [id, view] : views_) {

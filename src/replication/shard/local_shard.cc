@@ -3,6 +3,7 @@
 #include "apply/archive_objects.h"
 #include "apply/look.h"
 #include "apply/parts.h"
+#include "apply/queued_drops.h"
 #include "base/limits.h"
 #include "obs/log.h"
 #include "os/bell.h"
@@ -853,8 +854,8 @@ Status Shard::run_apply() {
         (void)apply_inbox_.drain_held(messages);
         for (auto& message : messages) {
             if (auto* entry = std::get_if<log::Committed>(&message)) {
-                TRY(applier_->look_ahead(*entry));
                 entries.push_back(std::move(*entry));
+                if (TRY(apply::may_drop_early(disk_, wal_dir_, entries))) TRY(applier_->look_ahead(entries.back()));
             } else if (auto* finished = std::get_if<apply::CheckpointDone>(&message)) {
                 applier_->checkpoint_done(std::move(*finished));
             } else if (auto* watch = std::get_if<log::Watch>(&message)) {

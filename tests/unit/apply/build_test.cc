@@ -1,4 +1,5 @@
 // Views over events that are there already, built beside the entries that go on coming in.
+#include "apply/queued_drops.h"
 #include "log/wal.h"
 #include "support/sim_disk.h"
 #include "unit/apply/bench.h"
@@ -316,6 +317,30 @@ TEST_CASE("build: entries wait for none that an entry behind them drops, alone o
             CHECK(b.definitions->views.empty());
         }
     }
+}
+
+TEST_CASE("build: a DROP that PROTECTED will refuse stops none") {
+    Bench b;
+    b.settle();
+    REQUIRE(b.add({log::RaiseFormat{Format::v7}}));
+    const std::string guarded = std::string(stream_sql) + " PROTECTED";
+    const auto id = b.make(log::ObjectKind::stream, "s", guarded.c_str());
+    ObjectId view;
+    fall_behind(b, id, 100, view);
+    const auto entry_of = [](const log::Section& section) {
+        log::Committed entry;
+        entry.buffer = test::buffer_of(log::encode_entry_head(0, 1) + log::encode_section(section));
+        entry.done.emplace_back([](LogIndex, const Status&) {});
+        return entry;
+    };
+    const log::Committed drop = entry_of(log::DropStream{id, true});
+    const std::string before = state_of(b, "v");
+    REQUIRE(b.applier->look_ahead(drop));
+    b.settle();
+    CHECK(state_of(b, "v") == before);
+    // The guard may also be in an entry that is not applied yet.
+    CHECK(may_drop_early(*b.disk, "", {entry_of(log::DefineStream{id, 2, "s", stream_sql}), drop}).value());
+    CHECK_FALSE(may_drop_early(*b.disk, "", {entry_of(log::DefineStream{id, 2, "s", guarded}), drop}).value());
 }
 
 TEST_CASE("build: while the node stops, only one whose own entry may still come is gone on with") {
