@@ -28,6 +28,7 @@ def test_kafka_admin_the_default_retention_is_a_setting():
         server.sql("CREATE OR REPLACE STREAM s (a TEXT, b TEXT)")
         before = {"week": "7d", **dict.fromkeys(["topic", "reset", "log", "undeclared", "s"], "FOREVER")}
         assert retentions() == before
+        assert json.loads(server.request("GET", "/v1/cluster")[2])["default_retain"] == "FOREVER"
         assert server.stop() == 0
         server.env["WEIR_STREAMS_RETAIN"] = "1h"
         server.start()

@@ -329,6 +329,7 @@ export const schemas: Record<string, Part> = {
     highly_available: flag(),
     outlook: text(),
     "id?": text(),
+    default_retain: text("The setting streams.retain, such as 7d or FOREVER."),
     format: integer(),
     "format_waits_for?": text(),
     waiting: list(text(), "Nodes that wait to be added."),

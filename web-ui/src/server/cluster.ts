@@ -41,6 +41,7 @@ export interface Cluster {
   format: number; // the data format in force
   label?: string; // the [ui] settings
   colour?: string;
+  default_retain?: string;
   page_reads_only?: boolean;
 }
 
@@ -48,6 +49,7 @@ export interface Cluster {
 export const cluster = signal<Cluster | undefined>(undefined);
 // During an upgrade, the page leaves out what the older format cannot store.
 export const hasFormat = (format: number) => (cluster.value?.format ?? format) >= format;
+export const defaultRetain = () => cluster.value?.default_retain ?? "7d";
 export const loadCluster = async (abort: AbortSignal) => (cluster.value = await get<Cluster>("/v1/cluster", { signal: abort }));
 
 // Nothing for a single node, and for a cluster in which any one node can fail. What follows from it is the server's `outlook`.

@@ -1,8 +1,10 @@
 // The form for a new stream: its columns, its time, its id and its retention.
 import { useSignal } from "@preact/signals";
+import { durationMs } from "../base/format.ts";
 import { go, streamPath } from "../base/router.tsx";
 import { types } from "../events/columns.ts";
 import { ident } from "../server/api.ts";
+import { defaultRetain } from "../server/cluster.ts";
 import { Field, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
 import { retentions } from "./alter.tsx";
 
@@ -18,7 +20,8 @@ export function NewStream({ close }: { close: () => void }) {
   const write = () => {
     need(field("stream"), "Enter a name.");
     need(columns.length > 0, "Name at least one column.");
-    const clauses = [field("time") && `EVENT TIME ${ident(field("time"))}`, field("id") && `DEDUP KEY (${ident(field("id"))}) WITHIN 1d`].filter(Boolean);
+    const within = (durationMs(field("retain")) ?? Infinity) < 864e5 ? field("retain") : "1d"; // ids must not outlive their events
+    const clauses = [field("time") && `EVENT TIME ${ident(field("time"))}`, field("id") && `DEDUP KEY (${ident(field("id"))}) WITHIN ${within}`].filter(Boolean);
     return [`CREATE STREAM ${ident(field("stream"))} (\n  ${[...columns.map((c) => `${ident(c.name)} ${c.type}`), ...clauses].join(",\n  ")}\n) RETAIN ${field("retain")}`];
   };
   return (
@@ -37,7 +40,7 @@ export function NewStream({ close }: { close: () => void }) {
       <div class="fields">
         <Select label="Event time" name="time" value={times[0]} of={[["", "the time of arrival"], ...times]} />
         <Select label="Drop duplicates by" name="id" of={[["", "nothing"], ...columns.map((c) => c.name)]} />
-        <Select label="Keep events" name="retain" value="7d" of={retentions} />
+        <Select label="Keep events" name="retain" value={defaultRetain()} of={retentions} />
       </div>
     </SqlDialog>
   );

@@ -6,6 +6,7 @@ import { go, streamPath } from "../base/router.tsx";
 import { say } from "../base/say.ts";
 import { type Candidate, type Proposal, streamNameOf } from "../events/columns.ts";
 import { get, quote, ident, type Problem, sendEvents, sql, useResource } from "../server/api.ts";
+import { defaultRetain } from "../server/cluster.ts";
 import { may } from "../server/me.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { Check, type Fields, FormDialog, Select, useFields } from "../ui/form.tsx";
@@ -132,7 +133,7 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
           <FirstRows all={all} />
           <Verdict dry={dry} failure={tried.error.value} />
           {typeof info === "object" && !isTable && info.settings["retain_bytes"] !== undefined && <p>The stream deletes its oldest rows beyond {f.bytes(info.settings["retain_bytes"] as number)}.</p>}
-          {info && <p>{isTable ? "Each row replaces the table's row with the same key. The other rows stay, and rows do not expire." : expiry(info === "new" ? "7d" : String(info.settings["retain"]))}</p>}
+          {info && <p>{isTable ? "Each row replaces the table's row with the same key. The other rows stay, and rows do not expire." : expiry(info === "new" ? defaultRetain() : String(info.settings["retain"]))}</p>}
         </div>
       )}
     </FormDialog>
