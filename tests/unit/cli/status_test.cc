@@ -131,15 +131,23 @@ TEST_CASE("status names failing connectors and firing alerts, if the server tell
     for (const int status : {200, 400, 403}) {  // 400: an older server does not know the statements
         test::FakeServer server([status](const test::FakeRequest& request) {
             test::FakeReply reply = answer(request);
-            if (request.body != "SHOW CONDITIONS") return reply;
-            reply.body = R"({"columns":[{"name":"name"},{"name":"object"},{"name":"kind"},{"name":"state"},
-                {"name":"message"},{"name":"error"}],"rows":[
-                ["sys.connector_failing","in","source","retrying","again","no folder"],
-                ["sys.connector_failing","out","sink","stopped","again",null],
-                ["rows",null,null,"firing","n=1\nn=2",null],["long",null,null,"firing",")" +
-                         std::string(161, 'x') + R"(",null],
-                ["sys.dead_letters","a",null,"firing","\u001b",null],
-                ["sys.dead_letters","b",null,"firing","many",null]]})";
+            const std::string connectors = R"({"columns":[{"name":"name"},{"name":"state"},{"name":"error"}],"rows":)";
+            if (request.body == "SHOW SOURCES") {
+                reply.body = connectors + R"([["in","retrying","no folder"],["idle","paused",null]]})";
+            } else if (request.body == "SHOW SINKS") {
+                reply.body = connectors + R"([["fine","running",null],["out","stopped",null]]})";
+            } else if (request.body == "SHOW ALERTS") {
+                reply.body = R"({"columns":[{"name":"name"},{"name":"object"},{"name":"state"},{"name":"message"},
+                    {"name":"silenced_until"}],"rows":[["rows",null,"firing","n=1\nn=2",null],
+                    ["quiet",null,"firing","n=1","2026-01-01T00:00:00Z"],["soon",null,"pending","n=1",null],
+                    ["long",null,"firing",")" +
+                             std::string(161, 'x') + R"(",null],
+                    ["sys.connector_failing","in","firing","again",null],["sys.dead_letters","a","firing","\u001b",null],
+                    ["sys.dead_letters","b","firing","many",null]]})";
+            } else {
+                if (request.body == "SHOW CONDITIONS") reply.status = 400;  // as version 0.5 answers
+                return reply;
+            }
             reply.status = status;
             return reply;
         });

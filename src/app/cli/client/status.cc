@@ -80,7 +80,7 @@ std::string text_at(const RowSet& rows, const std::vector<Cell>& row, const char
     return at < row.size() && row[at].kind != Cell::Kind::null ? row[at].text : std::string();
 }
 
-// A row of sys.conditions.
+// A row of sys.conditions. Scripts rely on seeing a failing connector also while its alert is silenced.
 struct Fault {
     std::string kind, name, object, state, message;
 };
@@ -88,15 +88,29 @@ struct Fault {
 // Nothing: the server does not say, because it is older or cannot answer now. Users' queries cannot hold up SHOW, as
 // they could a SELECT.
 std::optional<std::vector<Fault>> faults_of(Client& client) {
-    const std::optional<RowSet> shown = try_select(client, "SHOW CONDITIONS");
-    if (!shown) return std::nullopt;
     std::vector<Fault> faults;
+    for (const auto& [kind, statement] : {std::pair{"source", "SHOW SOURCES"}, {"sink", "SHOW SINKS"}}) {
+        const std::optional<RowSet> connectors = try_select(client, statement);
+        if (!connectors) return std::nullopt;
+        for (const std::vector<Cell>& row : connectors->rows) {
+            const auto text = [&](const char* name) { return text_at(*connectors, row, name); };
+            if (const std::int64_t letters = number_from<std::int64_t>(text("dead_letters")).value_or(0); letters > 0)
+                faults.push_back({kind, text("name"), "", "incomplete",
+                                  concat(people_count_of(letters, "refused row"),
+                                         " in sys.sink_dead_letters; weir sink resend ", text("name"))});
+            if (const auto state = parse_enum<apply::ConnectorState>(text("state")); state && apply::is_failing(*state))
+                faults.push_back({kind, text("name"), "", text("state"), text("error")});
+        }
+    }
+    std::optional<RowSet> shown = try_select(client, "SHOW CONDITIONS");
+    const bool is_older = !shown;  // up to version 0.5, whose alerts repeat the connectors above
+    if (is_older) shown = try_select(client, "SHOW ALERTS");
+    if (!shown) return std::nullopt;
     for (const std::vector<Cell>& row : shown->rows) {
         const auto text = [&](const char* name) { return text_at(*shown, row, name); };
-        if (text("state") == "firing")
+        if (is_older && (text("name") == "sys.connector_failing" || text("name") == "sys.sink_dead_letters")) continue;
+        if (text("state") == "firing" && text("silenced_until").empty())
             faults.push_back({"alert", text("name"), text("object"), "firing", text("message")});
-        else if (!text("kind").empty())
-            faults.push_back({text("kind"), text("object"), "", text("state"), text("error")});
     }
     return faults;
 }
