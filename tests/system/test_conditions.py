@@ -11,6 +11,7 @@ import signal
 import subprocess
 import tempfile
 from collections.abc import Iterator
+from unittest import mock
 
 import harness
 from harness import Server, Skip, becomes_true, children_of, wait_for
@@ -76,6 +77,20 @@ def test_conditions_a_frozen_single_node_is_not_ready_alerts_and_recovers() -> N
             chat.resolves("sys.disk_hung", name)
             assert server.request("GET", "/readyz")[0] == 200 and server.post("s", '{"n":3}')[0] == 200
         assert servers["busy"].sql("SELECT count(*) FROM s") == [[3]]
+
+
+def test_conditions_are_sent_although_the_log_is_frozen_too() -> None:
+    with Chat() as chat, loop_disk() as point:
+        with mock.patch("tempfile.tempdir", point):  # for the data and the log
+            server = Server(env={**chat.env(), "WEIR_ALERTS_TO": "ops"})
+        with server:
+            with frozen(point):
+                assert server.request("POST", "/v1/config/reload", timeout=10)[0] == 200  # it logs a line
+                chat.fires("sys.disk_hung", "n1", "Check the device")
+                assert server.request("GET", "/readyz")[0] == 503
+            chat.resolves("sys.disk_hung", "n1")
+            with open(server.log.name) as log:
+                assert "alert_firing alert=sys.disk_hung" in log.read()
 
 
 def test_conditions_name_the_frozen_node_of_a_cluster() -> None:

@@ -10,6 +10,7 @@
 #include "log/wal.h"
 #include "net/socket.h"
 #include "obs/log.h"
+#include "obs/log_writer.h"
 #include "os/address.h"
 #include "os/clock.h"
 #include "os/service_manager.h"
@@ -146,6 +147,7 @@ class Process {
     }
 
     int run() {
+        const obs::LogWriter log_writer;
         for (;;) {  // each further round follows a copy, or a first damage
             auto started = server::Node::start(loaded_, read_again_, starting_, [this] { return take_reload(); });
             if (!started && started.error().code == Errc::cancelled) return stopped();

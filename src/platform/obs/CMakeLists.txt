@@ -1,1 +1,1 @@
-room(obs LEVEL 1 SOURCES audit_buffer.cc history.cc log.cc metrics.cc trace.cc USES base LIBS prometheus)
+room(obs LEVEL 1 SOURCES audit_buffer.cc history.cc log.cc metrics.cc trace.cc log_writer.cc USES base LIBS prometheus)

@@ -5,11 +5,11 @@
 #include "base/concat.h"
 #include "base/encodings.h"
 #include "base/utf8.h"
+#include "obs/log_writer.h"
 
 #include <algorithm>
 #include <array>
 #include <atomic>
-#include <cstdio>
 #include <ctime>
 
 namespace weir::obs {
@@ -146,8 +146,7 @@ void log(Level level, std::string_view event, std::initializer_list<Field> field
     const std::string line = logs_json() ? concat(R"({"time":")", time_of_line(), R"(","level":")", word, R"(",)",
                                                   format_json_fields(event, fields), "}\n")
                                          : concat(time_of_line(), ' ', word, ' ', format_fields(event, fields), '\n');
-    // One call holds the stream's lock, so lines of two threads do not mix. If it fails, there is nobody left to tell.
-    (void)std::fwrite(line.data(), 1, line.size(), stderr);
+    write_log_line(line);
 }
 
 }  // namespace weir::obs

@@ -212,8 +212,7 @@ void Watcher::watch_views() {
 
 void Watcher::take(Tracked& alert, const std::vector<Finding>& findings, std::int64_t for_ms, bool may_resolve) {
     const Advanced advanced = advance(alert.state, findings, for_ms, moment_, may_resolve);
-    // The server's log may be on the same disk.
-    if (!parts_.own_shard.disk_hangs()) log_transitions(alert.state, advanced.transitions);
+    log_transitions(alert.state, advanced.transitions);
     alert.has_fired = alert.has_fired || !advanced.transitions.empty();
     alert.is_dirty = true;
     if (advanced.check_again_ms)

@@ -1,0 +1,23 @@
+// Keeps a server working while its log blocks, as a file on a hung disk does.
+#pragma once
+
+#include <string_view>
+#include <thread>
+
+namespace weir::obs {
+
+// While it exists, the thread weir-log writes the lines. At most one in a process, which must not fork without exec.
+class LogWriter {
+  public:
+    LogWriter();
+    ~LogWriter();  // waits until all lines are written
+
+  private:
+    std::jthread thread_;
+};
+
+// Returns when stderr has the line, so that a crash loses none. With a LogWriter it waits half a second at most, and
+// after such a wait not at all, until the writer has caught up. Lines beyond 1 MiB are dropped and counted. Any thread.
+void write_log_line(std::string_view line);
+
+}  // namespace weir::obs
