@@ -185,7 +185,7 @@ TEST_CASE("window operator: generated queries on one and on eight threads, and w
         CHECK(without_warning(cramped.run(text).pushed) == want);
         spilled += disk.written > 0 ? 1 : 0;
     }
-    CHECK(with_windows > queries * 9 / 10);
+    CHECK(with_windows > queries * 8 / 10);
     CHECK(spilled > queries / 2);
 }
 

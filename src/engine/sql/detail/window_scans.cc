@@ -102,7 +102,6 @@ class SourcePlanner {
     struct FramedWindow {
         PushedScan::Window window;
         std::string frame;
-        std::vector<ScanNode> nodes = {};  // its calls
     };
 
     void edit(TokenSpan span, std::string text) {
@@ -146,7 +145,9 @@ class SourcePlanner {
         for (std::size_t column = 0; column < read_.columns.size(); ++column)
             add_column(read_.columns[column].first, read_.columns[column].second, terms_.column_term(column));
         shape_.hidden = read_.hidden;
-        if (!std::ranges::all_of(select_.items, [this](ScanNode item) { return take_calls(item); }) || !take_order_by())
+        const auto take = [this](ScanNode value) { return take_calls(value); };
+        if (!std::ranges::all_of(select_.items, take) || !std::ranges::all_of(select_.order_by, take) ||
+            order_by_changes_ties())
             return false;
         // SQLite sorts once for each window and frame, from the last to the first. That order decides ties.
         for (auto next = windows_.rbegin(); next != windows_.rend(); ++next) {
@@ -170,41 +171,28 @@ class SourcePlanner {
         return std::ranges::all_of(calls, [this](ScanNode call) { return take_call(call); });
     }
 
-    // Null: the term of ORDER BY is not an item's name, number or text.
-    ScanNode item_sorted_by(ScanNode term) const {
-        if (terms_[term].item != none) return select_.items[terms_[term].item];
+    // Whether a term of ORDER BY has a window function, or the name or number of an item with one.
+    bool sorts_by_window(ScanNode term) const {
+        const auto has_window = [](ScanNode value) {
+            return value != nullptr && contains(*value, [](const syntax::Expr& part) { return part.over != nullptr; });
+        };
         if (term->kind == syntax::Kind::number) {
             const auto item = statement_.names.output_of(select_.select, leading_number<std::size_t>(term->text) - 1);
-            return item ? item->value : nullptr;
+            return item && has_window(item->value);
         }
-        for (const ScanNode item : select_.items)
-            if (item != nullptr && statement_.tree.text(item->span) == statement_.tree.text(term->span)) return item;
-        return nullptr;
+        return has_window(term) || contains(*term, [&](const syntax::Expr& part) {
+                   const std::size_t item = terms_[scan_node(&part)].item;
+                   return item != none && has_window(select_.items[item]);
+               });
     }
 
-    // SQLite copies an item into ORDER BY, and sorts once more for a copy of its first window. That changes the ties of
-    // the other windows. Inside an expression, even the copy's values may differ.
-    bool take_order_by() {
-        const auto has_first_window = [this](ScanNode item) {
-            return item != nullptr && !windows_.empty() &&
-                   std::ranges::any_of(windows_[0].nodes,
-                                       [item](ScanNode call) { return is_within(call->token, item->span); });
-        };
-        const auto names_such_item = [&](const syntax::Expr& part) {
-            const std::size_t item = terms_[scan_node(&part)].item;
-            return item != none && has_first_window(select_.items[item]);
-        };
-        bool has_copy = false, computes_with_copy = false;
-        for (const ScanNode term : select_.order_by) {
-            if (!has_first_window(item_sorted_by(term)))
-                computes_with_copy = computes_with_copy || contains(*term, names_such_item);
-            else if (!std::exchange(has_copy, true))
-                windows_.push_back({{windows_[0].window.keys, windows_[0].window.partition_keys}, ""});
-            if (!take_calls(term)) return false;
-        }
-        return !computes_with_copy || std::ranges::all_of(windows_, [this](const FramedWindow& each) {
-            return each.window.sorts_like(windows_[0].window);
-        });
+    // SQLite may compute a window once more for ORDER BY, or discard that clause. Either changes the ties of windows
+    // with other keys.
+    bool order_by_changes_ties() const {
+        const auto is_alike = [this](const FramedWindow& each) { return each.window.sorts_like(windows_[0].window); };
+        if (select_.query.order_by.empty() || std::ranges::all_of(windows_, is_alike)) return false;
+        return select_.is_compound ||
+               std::ranges::any_of(select_.order_by, [this](ScanNode term) { return sorts_by_window(term); });
     }
 
     bool take_call(ScanNode node) {
@@ -230,7 +218,6 @@ class SourcePlanner {
             return other.frame == wanted.frame && other.window.sorts_like(wanted.window);
         });
         FramedWindow& taken = found == windows_.end() ? windows_.emplace_back(wanted) : *found;
-        taken.nodes.push_back(node);
         std::vector<PushedCall>& calls = taken.window.calls;
         const auto is_same = [&call](const PushedCall& other) {
             call.output = other.output;
