@@ -86,14 +86,21 @@ class SourcePlanner {
         return apply_edits(statement_.sql, 0, statement_.sql.size(), edits_).sql;
     }
 
-    // Returns the statement for when no rule fits any more. SQLite does not merge a subquery with a window into a join,
-    // which would compute it again for each row. An OFFSET has the same effect.
-    std::string kept_apart() const {
+    // Returns the statement for when no rule fits any more. SQLite never merges a subquery with a window into its
+    // reader, and an OFFSET has the same effect. Otherwise a join would compute the window again for each row, and the
+    // reader's ORDER BY or DISTINCT would act before the subquery's LIMIT or ORDER BY.
+    std::string kept_apart(bool had_window) const {
         std::string sql = statement_.sql;
-        if (select_.query.limit != nullptr || (aggregates(scope_) && !select_.is_compound)) return sql;
-        for (const QueryNames::Scope* above = scope_.reader; above != nullptr; above = above->reader)
-            if (above->from.tables.size() > 1 || above->outer != nullptr)
-                return sql.insert(statement_.tree.end(select_.query.span), " LIMIT -1 OFFSET 0");
+        const syntax::Query& query = select_.query;
+        const std::size_t end = statement_.tree.end(query.span);
+        if (scope_.reader == nullptr || (aggregates(scope_) && !select_.is_compound)) return sql;
+        if (query.limit != nullptr) return had_window && query.offset == nullptr ? sql.insert(end, " OFFSET 0") : sql;
+        bool gives_order = had_window && !query.order_by.empty();
+        for (const QueryNames::Scope* above = scope_.reader; above != nullptr; above = above->reader) {
+            gives_order = gives_order && above->query.order_by.empty();
+            if (above->from.tables.size() > 1 || above->outer != nullptr || (gives_order && above->select.is_distinct))
+                return sql.insert(end, " LIMIT -1 OFFSET 0");
+        }
         return sql;
     }
 
@@ -388,7 +395,7 @@ struct SourceChain {
         added.scan.columns = read.columns.size();
         SourcePlanner planner(statement, select, read, added);
         const std::optional<std::string> sql = planner.plan(has_window ? std::vector<std::string>() : finders);
-        plan.sql = sql ? *sql : planner.kept_apart();
+        plan.sql = sql ? *sql : planner.kept_apart(has_begun && !plan.sources.back().scan.windows.empty());
         if (!sql) return Step::ended;
         has_window = has_window || !added.scan.windows.empty();
         if (std::exchange(has_begun, true)) {
