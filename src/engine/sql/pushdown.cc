@@ -603,7 +603,10 @@ void push_select_down(const PushedStatement& statement, const SubqueryPlanner& s
     const syntax::Select& written = scope.select;
     using Mode = PushedScan::Mode;
     const std::optional<ScannedSelect> select = ScannedSelect::of(query, written);
-    if (!select || written.from.size() > 1 || select->is_compound) out.keeps_order = false;
+    if (written.from.size() > (select ? 1U : 0U)) out.keeps_order = false;
+    // The parts of a compound run one after the other, unless SQLite merges them for an ORDER BY.
+    for (const QueryNames::Scope* above = &scope; query.selects.size() > 1 && above != nullptr; above = above->reader)
+        if (!above->query.order_by.empty()) out.keeps_order = false;
     if (select && statement.catalog.allows_lookups && push_join_down(statement, subqueries, *select, out, planned))
         return;
     const bool is_nested = query.span.first > 0;
