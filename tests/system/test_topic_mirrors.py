@@ -17,11 +17,11 @@ NO_LEADER, LOADING = 5, 14
 
 
 @contextlib.contextmanager
-def both():
+def both(**env):
     """The old cluster, a connection to it, the new one, and the folder of its connection `files`."""
     with KafkaServer() as old, contextlib.closing(Wire(old.kafka)) as wire, tempfile.TemporaryDirectory() as folder:
         kafka = {"url": "kafka://" + old.kafka, "registry": f"http://127.0.0.1:{old.port}/registry"}
-        with KafkaServer(env=settings(None, kafka=kafka, files="file://" + folder)) as new:
+        with KafkaServer(env=settings(None, kafka=kafka, files="file://" + folder) | env) as new:
             yield old, wire, new, folder
 
 
@@ -213,3 +213,23 @@ def test_topic_mirror_gives_a_group_its_newest_position_until_it_commits():
         shows(new, "SELECT name, state FROM sys.source_groups", [["g", "moved"], ["idle", "ready"]])
         new.sql("PAUSE SOURCE old")
         assert position("g") == 8
+
+
+def test_topic_mirror_refuses_an_undo_that_would_take_its_offsets():
+    with both(WEIR_ARCHIVE_TO="files", WEIR_ARCHIVE_EVERY="100ms") as (old, wire, new, folder):
+        def undo(*flags):
+            return new.cli("archive", "undo", "files", "--config", config, "--object", "t", "--yes", *flags)
+        config = new.data + "/undo.toml"
+        with open(config, "w") as file:
+            file.write(f'[connections.files]\nurl = "file://{folder}"\n')
+        wire.create("t")
+        send(old, "t", range(3))
+        new.sql("CREATE SOURCE old FROM kafka('t')")
+        shows(new, "SELECT state, (SELECT count(*) FROM t) FROM sys.archive", [["running", 3]])
+        new.sql("DELETE FROM t WHERE key = '1'")
+        becomes(lambda: b"belong to Kafka" in undo().stderr, True, "the refusal")
+        assert undo("--as", "copy").returncode == 0 and new.sql("SELECT count(*) FROM copy") == [[3]]
+        send(old, "t", [3])
+        new.sql("ALTER SOURCE old PROMOTE ALL")
+        assert undo().returncode == 0
+        shows(new, "SELECT _offset, key FROM t", [[0, "0"], [2, "2"], [3, "3"], [4, "1"]])

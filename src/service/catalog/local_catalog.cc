@@ -1128,6 +1128,10 @@ Result<Changed> LocalCatalog::undo(const std::string& step, const std::string& k
         return Error{Errc::disk_full, "the server's disk is full: free space, then run the undo again"};
     if (show != nullptr || std::holds_alternative<apply::UndoBegin>(decoded.body))
         TRY(sql::check_new_name(decoded.name, snapshot()->format));
+    if (const Status open = check_topic_is_open(*snapshot(), decoded.name);
+        !open && !std::holds_alternative<apply::UndoCancel>(decoded.body))
+        return make_error(Errc::conflict, "an undo would use offsets that belong to Kafka, because ",
+                          open.error().detail, ", or restore a copy with --as NAME");
     if (const auto* aside = std::get_if<apply::UndoSetAside>(&decoded.body))
         return set_aside(decoded.name, aside->stream, decoded.moment);
     log::Undo section{.step = step};
