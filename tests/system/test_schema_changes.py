@@ -211,3 +211,16 @@ def test_schema_changes_all_nodes_decode_again_at_the_same_entry():
         follower.sql("ALTER MATERIALIZED VIEW total REBUILD")
         for node in cluster.nodes:
             has(node, "total", 7)
+
+
+def test_schema_changes_a_topic_of_another_registry_is_current_until_a_flow_reads_its_values():
+    with KafkaServer() as server:
+        unhealthy = "SELECT name FROM sys.health WHERE health <> 'current' ORDER BY 1"
+        assert Wire(server.kafka).create("t") == 0
+        views(server, events="count(*) AS v FROM t")
+        send(server.kafka, "t", [framed(99, varint(1))])
+        has(server, "events", 1)
+        has(server, "(SELECT payload FROM t)", None, "no schema with id 99")
+        assert len(server.sql("SELECT * FROM t", require_current=True)) == 1 and server.sql(unhealthy) == []
+        views(server, total="count(payload) AS v FROM t")
+        assert server.sql(unhealthy) == [["t"], ["total"]]

@@ -115,6 +115,22 @@ std::vector<apply::NamedObject> bindings_with_findings(const apply::ObjectMap& o
     return found;
 }
 
+// The clients of a topic without a schema may use another registry. Unless a flow reads its values, nothing is wrong
+// with it, and queries of them only get a note.
+void add_undecoded_faults(const apply::Definitions& present, const record::Stream& stream,
+                          const apply::StreamBinding& binding, std::vector<Fault>& faults) {
+    const auto feeds_a_flow = [&](const record::Column& column) {
+        return column.needs_value() && !apply::readers_of_column(present, stream, column.name).empty();
+    };
+    const bool is_note = binding.versions.empty() && std::ranges::none_of(stream.schema.columns, feeds_a_flow);
+    const std::string why = undecoded_text(present, stream, binding);
+    for (const record::Column& column : stream.schema.columns) {
+        if (!column.needs_value()) continue;
+        faults.push_back(is_note ? Fault{.relation = stream.name, .why = why, .column = column.name}
+                                 : lost_column(stream.name, column.name, binding.undecoded[0].since_ms, why));
+    }
+}
+
 bool hides_a_field(const record::Schema& schema) {
     return std::ranges::any_of(schema.columns, [&schema](const record::Column& column) {
         return column.path.empty() && apply::hidden_field_column(schema, column) != nullptr;
@@ -135,10 +151,7 @@ SchemaFaults::SchemaFaults(const apply::Definitions& present) : bindings_(bindin
         if (!binding.changes.empty()) add_changes(stream, std::move(binding.changes));
         if (binding.undecoded.empty()) continue;
         awaits_schema_ = true;
-        const std::string why = undecoded_text(present, *stream, binding);
-        for (const record::Column& column : stream->schema.columns)
-            if (column.needs_value())
-                faults_.push_back(lost_column(name, column.name, binding.undecoded[0].since_ms, why));
+        add_undecoded_faults(present, *stream, binding, faults_);
     }
     if (changed_.empty()) return;
     for (const apply::ViewPtr& flow : present.flows_in_order())
