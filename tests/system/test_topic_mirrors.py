@@ -233,3 +233,19 @@ def test_topic_mirror_refuses_an_undo_that_would_take_its_offsets():
         new.sql("ALTER SOURCE old PROMOTE ALL")
         assert undo().returncode == 0
         shows(new, "SELECT _offset, key FROM t", [[0, "0"], [2, "2"], [3, "3"], [4, "1"]])
+
+
+def test_topic_mirror_gives_an_earlier_sink_no_lag_for_offsets_that_never_came():
+    with both() as (old, wire, new, _):
+        wire.create("t")
+        send(old, "t", range(10))
+        delete_records(old.kafka, "t", 4)
+        new.sql(f"CREATE STREAM t {TOPIC.format(1)}")
+        new.sql("CREATE SINK live FROM t INTO files('t') EVERY 100ms")
+        new.sql("CREATE SINK paused FROM t INTO kafka('back')")
+        shows(new, "SELECT state, lag FROM sys.sinks", [["running", 0]] * 2)
+        new.sql("PAUSE SINK paused")
+        new.sql("CREATE SOURCE old FROM kafka('t')")
+        shows(new, "SELECT count(*) FROM t", [[6]])
+        new.sql("RESUME SINK paused")
+        shows(new, "SELECT state, written, lag FROM sys.sinks", [["running", 6, 0]] * 2)

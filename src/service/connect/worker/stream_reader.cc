@@ -214,6 +214,10 @@ class StreamReader final : public RowReader {
             const auto plan = events_->plan(next_);
             const query::LogSnapshot log = TRY(snapshot());  // first, because it knows why a stream is gone
             if (!plan) return plan.error();
+            if (passed_ == 0 && plan.value().page.skipped.events == 0 && TRY(begins_above_zero(log))) {
+                passed_ = TRY(count_before(next_.cursor));
+                continue;
+            }
             if (plan.value().page.skipped.any()) TRY(check_missed());
             if (!TRY(count_again(log))) TRY(read_planned(plan.value(), log, rows_max, bytes_max, out));
         }
@@ -271,12 +275,30 @@ class StreamReader final : public RowReader {
         const std::uint64_t generation = journal.files.empty() ? 0 : journal.files.front().generation;
         if (std::exchange(counted_in_, generation) == generation || next_.cursor.index > journal.sealed_through)
             return false;
-        if (std::ranges::any_of(log.bounds, [](const auto& one) { return one.second.start_offset > 0; }))
-            TRY(check_missed());
+        if (has_start_above_zero(log)) TRY(check_missed());
         const std::int64_t before = TRY(count_before(next_.cursor));
         passed_twice_ = std::max<std::int64_t>(passed_ - before, 0);
         passed_ = std::max(passed_, before);
         return true;
+    }
+
+    // A mirror gives an empty stream Kafka's first offsets. Unlike after an expiry, it still has all that it stored.
+    Result<bool> begins_above_zero(const query::LogSnapshot& log) {
+        if (stream_->is_derived || !has_start_above_zero(log)) return false;
+        bool has_all = false;
+        TRY(job_.in_snapshot([&] {
+            return job_.tables->query_internal(
+                "SELECT sum(end_offset - start_offset - coalesce(removed, 0)) = (SELECT stored FROM main._counters "
+                "WHERE stream = ?1) FROM main._ends LEFT JOIN main._rewrites USING (stream, partition) WHERE stream = "
+                "?1 AND partition >= 0",
+                [&has_all](const std::vector<store::Value>& row) { has_all = row[0].integer == 1; },
+                {store::Value::of(static_cast<std::int64_t>(stream_->id.packed()))});
+        }));
+        return has_all;
+    }
+
+    static bool has_start_above_zero(const query::LogSnapshot& log) {
+        return std::ranges::any_of(log.bounds, [](const auto& one) { return one.second.start_offset > 0; });
     }
 
     Status check_missed() {
