@@ -171,6 +171,11 @@ def test_topic_mirror_imports_each_schema_before_its_records():
         for path in "subjects", "subjects?deleted=true", "schemas/ids/2", "schemas/ids/4", "config/t-value":
             assert registry(new, "GET", path) == registry(old, "GET", path), path
 
+        registry(old, "PUT", "config/t-value", {"compatibility": "BACKWARD"})
+        registry(old, "DELETE", "subjects/t-value/versions/1")
+        for path in "config/t-value", "subjects/t-value/versions":
+            becomes(lambda path=path: registry(new, "GET", path), registry(old, "GET", path), path)
+
         send_avro(999, 1)
         becomes(lambda: "999" in warnings(new, "SELECT sum(n) FROM t"), True, "the record is counted as undecoded")
 

@@ -341,8 +341,13 @@ Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& 
     const SubjectVersion* same = holding(own, candidate, false);
     if (sent.is_mirrored) {
         TRY(id_for(candidate, sent.id));
-        for (const SubjectVersion& one : own.versions)
-            if (one.version == sent.version && one.id == sent.id) return one;
+        for (SubjectVersion& one : own.versions) {
+            if (one.version != sent.version || one.id != sent.id) continue;
+            if (one.is_deleted || !sent.is_deleted) return one;
+            one.is_deleted = true;
+            TRY(put(apply::subject_kind_name, name, own.body()));
+            return one;
+        }
         objects_ = catalog_.snapshot()->objects;  // they have the id now
         find_ = apply::find_in(objects_);
     } else {

@@ -38,12 +38,14 @@ Result<std::string> import_schema(catalog::Catalog& names, const Message& questi
         " here, so records would be misread. Mirror into a cluster whose registry has no schemas of its own");
 }
 
-// A level that was set here stays.
+// A default level that is set here stays, because it also applies to our own subjects.
 Status import_compatibility(catalog::Catalog& names, const std::string& subject, const std::string& level) {
     const auto stored = TRY(apply::find_in(names.snapshot()->objects)({apply::subject_kind_name, subject}));
-    if (!apply::Subject::of(stored.get()).compatibility.empty()) return {};
+    const std::string present = apply::Subject::of(stored.get()).compatibility;
+    if (present == level || (subject.empty() && !present.empty())) return {};
     const sql::StreamScope everything;
-    return catalog::Registry(names, everything).set(subject, catalog::RegistrySetting::compatibility, level);
+    return catalog::Registry(names, everything)
+        .set(subject, catalog::RegistrySetting::compatibility, level.empty() ? std::nullopt : std::optional(level));
 }
 
 Result<bool> has_undecoded_value(const record::Schema& schema, const record::BatchView& batch) {

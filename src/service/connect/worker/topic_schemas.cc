@@ -46,20 +46,22 @@ Result<Json> TopicSchemas::get(const std::string& path) {
 Status TopicSchemas::find_new_versions(const std::string& subject, std::map<VersionName, Version>& found) {
     const std::string path = concat("/subjects/", percent_encoded(subject), "/versions");
     std::set<std::int64_t> numbers;
-    for (const Json& number : TRY(get(path + "?deleted=true")))
-        if (number.is_number_integer() && !versions_.contains({subject, number.get<std::int64_t>()}))
-            numbers.insert(number.get<std::int64_t>());
-    if (numbers.empty()) return {};
+    const Json all = TRY(get(path + "?deleted=true"));
     const Json live = TRY(get(path));
+    const auto is_live = [&live](const Json& one) { return std::find(live.begin(), live.end(), one) != live.end(); };
+    for (const Json& number : all) {
+        if (!number.is_number_integer()) continue;
+        const auto known = versions_.find({subject, number.get<std::int64_t>()});
+        if (known == versions_.end() || (known->second && !is_live(number))) numbers.insert(number.get<std::int64_t>());
+    }
     std::int64_t previous = 0;
     for (const std::int64_t number : numbers) {
         const Json one = TRY(get(concat(path, '/', number, "?deleted=true")));
         if (leading_number<std::int32_t>(registry_member(one, "id")) <= 0) continue;  // it was just deleted
-        const bool is_live = std::find(live.begin(), live.end(), Json(number)) != live.end();
         Version& version = found[{subject, number}];
         version.question = {Message::Kind::import_schema,
                             {subject, concat(number), registry_member(one, "id"), registry_member(one, "schemaType"),
-                             registry_member(one, "schema"), is_live ? "" : "deleted"}};
+                             registry_member(one, "schema"), is_live(Json(number)) ? "" : "deleted"}};
         version.needs.emplace_back(subject, std::exchange(previous, number));
         for (const Json& reference : one.value("references", Json())) {
             for (const char* member : {"name", "subject", "version"})
@@ -72,10 +74,9 @@ Status TopicSchemas::find_new_versions(const std::string& subject, std::map<Vers
 }
 
 Status TopicSchemas::import_level(const std::string& subject) {
-    if (!subjects_.insert(subject).second) return {};
     const std::string level = registry_member(
         TRY(get(subject.empty() ? "/config" : "/config/" + percent_encoded(subject))), "compatibilityLevel");
-    if (!level.empty()) TRY(job_.ask({Message::Kind::import_level, {subject, level}}));
+    if (std::exchange(levels_[subject], level) != level) TRY(job_.ask({Message::Kind::import_level, {subject, level}}));
     return {};
 }
 
@@ -96,12 +97,19 @@ Status TopicSchemas::import(const std::string& prefix) {
         const auto next = waiting.extract(ready == waiting.end() ? waiting.begin() : ready);
         const std::string why = TRY(job_.ask(next.mapped().question)).text(0);
         if (!why.empty() && !prefix.empty()) return import();  // it may refer to a new version of another subject
-        versions_.insert(next.key());
+        versions_[next.key()] = next.mapped().question.text(5).empty();
         ids_.insert(next.mapped().question.number(2));
-        if (!why.empty()) job_.progress.warning = job_.shown(why + ". See sys.source_errors");
-        TRY(why.empty() ? import_level(next.key().first) : job_.refuse({0, -1, 0, next.key().first, why}));
+        if (why.empty()) {
+            levels_.try_emplace(next.key().first);
+            continue;
+        }
+        job_.progress.warning = job_.shown(why + ". See sys.source_errors");
+        TRY(job_.refuse({0, -1, 0, next.key().first, why}));
     }
-    return import_level("");
+    levels_.try_emplace("");
+    for (const auto& known : levels_)
+        if (known.first.starts_with(prefix)) TRY(import_level(known.first));
+    return {};
 }
 
 Status TopicSchemas::import_for(std::span<const target::TopicRecord> records) {

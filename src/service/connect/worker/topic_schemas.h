@@ -24,7 +24,7 @@ class TopicSchemas {
   public:
     explicit TopicSchemas(Job& job) : job_(job) {}
 
-    Status import(const std::string& prefix = {});  // the new versions of the subjects that begin with it
+    Status import(const std::string& prefix = {});  // what has changed in the subjects that begin with it
     // A schema decodes only the records that are stored after it, so this must come before they are.
     Status import_for(std::span<const target::TopicRecord> records);
 
@@ -41,8 +41,8 @@ class TopicSchemas {
     Job& job_;
     std::unique_ptr<connection::HttpClient> client_;
     std::string base_path_;
-    std::set<VersionName> versions_;
-    std::set<std::string> subjects_;
+    std::map<VersionName, bool> versions_;       // true: it is not deleted
+    std::map<std::string, std::string> levels_;  // by subject, at the last import
     std::set<std::int64_t> ids_{0};
     std::set<std::pair<std::string_view, std::int64_t>> used_;  // topics with the ids that their records have had
 };
