@@ -205,6 +205,7 @@ def test_topic_mirror_gives_a_group_its_newest_position_until_it_commits():
         becomes(lambda: here.committed("idle"), {"t": (2, "kept")}, "the copy of a position")
         assert wire.commit("idle", "t", 4) == 0 and position("idle") == 4 and position("unknown") == -1
         assert wire.commit("idle", "t", 12) == 0 and offset_of(here, "idle", "t") == (LOADING,)
+        shows(new, "SELECT name FROM sys.source_groups WHERE reason LIKE '%reset the group%'", [["idle"]])
         send(old, "t", range(10, 15))
         assert position("idle") == 12
 

@@ -72,6 +72,8 @@ Result<MovingGroup> TopicGroups::copy_position(const std::string& group, const L
             found.state = GroupState::waiting;
             found.reason = concat("the copy has not reached offset ", there.offset, " of ", there.topic, ", partition ",
                                   there.partition);
+            if (has_partition && known->second.topic.lag == 0)
+                found.reason += ". If the partition ends before that in Kafka, reset the group there";
         }
         if (!has_partition) continue;
         const log::GroupOffset own{{known->second.stream(), there.partition},
