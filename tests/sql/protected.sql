@@ -102,3 +102,10 @@ SELECT name, kind FROM sys.protected ORDER BY name;
 --> v      | view
 ALTER MATERIALIZED VIEW hourly SET PROTECTED OFF;
 DROP MATERIALIZED VIEW hourly;
+
+-- A derived stream keeps its columns and events under a new SELECT.
+CREATE STREAM picked PROTECTED AS SELECT k FROM e;
+CREATE OR REPLACE STREAM picked AS SELECT k FROM e WHERE k > 5;
+CREATE OR REPLACE STREAM picked AS SELECT k, k + 1 AS next FROM e;
+DROP STREAM picked;
+--> error: picked is protected

@@ -709,11 +709,13 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
             (stream.is_table() || !apply::readers_of_column(*snapshot(), stream, before.name).empty()))
             TRY(require_format(snapshot()->format, Format::v6, "a DECIMAL with more places in a table or under flows"));
     }
+    // The columns of a SELECT get their numbers when the stored text is read.
+    const sql::CreateStream numbered = next.query ? TRY(sql::parse_as<sql::CreateStream>(sql::definition(next))) : next;
     // A source drops a column to give it another type, and checks its own plans (connect/worker/migration_plan.h).
-    if (migration == nullptr) TRY(sql::check_unprotected(stream, sql::removal_text(stream, next)));
+    if (migration == nullptr) TRY(sql::check_unprotected(stream, sql::removal_text(stream, numbered)));
     TRY(sql::check_id_lifetime(next, snapshot()->format));
     const bool has_new_key = sql::has_new_dedup_key(stream.schema, next.schema);
-    const std::string mark = mark_of_loss(*snapshot(), stream, next);
+    const std::string mark = mark_of_loss(*snapshot(), stream, numbered);
     const std::string statement = sql::definition(std::move(next));
     if (definition_of(stream.statement) == statement) return Changed{false, stream.id, shard_->visible()};
     log::DefineStream define{stream.id, stream.version + 1, stream.name, statement, author_of(sent, statement)};
