@@ -154,6 +154,18 @@ test("an alert on an error ratio", async () => {
   await end();
 });
 
+test("a new stream gets the server's default retention", async (t) => {
+  const brief = await Node.start({ env: { WEIR_STREAMS_RETAIN: "12h" } });
+  t.after(() => brief.end());
+  const page = await tab(`${brief.url}/streams`, { expectErrors: true });
+  await page.getByRole("button", { name: "New stream", exact: true }).first().click();
+  await page.getByRole("dialog").getByLabel("Name", { exact: true }).fill("brief");
+  await page.getByLabel("Name of column 1").fill("id");
+  await page.getByLabel("Drop duplicates by").selectOption("id");
+  await page.getByRole("region", { name: "The statement" }).filter({ hasText: /WITHIN 12h\s*\) RETAIN 12h/ }).waitFor();
+  await page.context().close();
+});
+
 test("a new stream gets its columns, its time and its id", async () => {
   const { page, click, fill, choose, shows, end } = await visitor("/streams");
   await click("New stream");
