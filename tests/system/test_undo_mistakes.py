@@ -236,6 +236,23 @@ def test_undo_a_drop_under_a_running_sender_through_a_follower():
         assert vault.undo(node, "customers")[1]["customers"][0] == 1
 
 
+def test_undo_cancelled_while_appending_frees_senders_and_loses_nothing():
+    with Vault() as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        run(server, "CREATE STREAM s (n INTEGER)", "INSERT INTO s VALUES (1)", "DROP STREAM s")
+        send(server, "s", ['{"n":2}'])
+        with Gate(server, lambda piece: b"_dead_letters" in piece and command.kill()) as gate:
+            command = subprocess.Popen(vault.undo_words(gate, "s"), stderr=subprocess.DEVNULL,
+                                       env=dict(os.environ, TMPDIR=vault.folder, **vault.env))
+            assert command.wait(4 * PATIENCE) == -9
+        status, answer = server.post("s", '{"n":3}')
+        assert status == 503 and "run it again" in answer["detail"]
+        assert "s.set-aside-by-undo" in vault.undo(server, "s", "--cancel")[0]
+        send(server, "s", ['{"n":3}'])
+        assert server.sql("SELECT n FROM s ORDER BY n") == [[1], [2], [3]]
+        assert server.sql('SELECT n FROM "s.set-aside-by-undo"') == [[2]]
+
+
 def test_undo_appends_once_although_it_is_interrupted():
     with Vault() as vault, Server(env=vault.env) as server:
         wait_for_state(server, "running")
