@@ -8,6 +8,7 @@ RANKS = "SELECT id, row_number() OVER (ORDER BY n) AS a, row_number() OVER (ORDE
 IN_THE_SCAN = (
     RANKS + " ORDER BY n",
     f"SELECT id, {LAG} AS a FROM {{s}} ORDER BY a",
+    "SELECT lag(id, 0) OVER w, lead(id, 2) OVER w, ntile(3) OVER w FROM {s} WINDOW w AS (ORDER BY n)",
     # The subquery must not be merged into its reader.
     f"SELECT * FROM (SELECT id, {LAG} FROM {{s}} LIMIT 5) ORDER BY id",
     f"SELECT DISTINCT t FROM (SELECT t, {LAG} FROM {{s}} ORDER BY id) LIMIT 2")
@@ -17,8 +18,12 @@ IN_SQLITE = (
     RANKS + " ORDER BY id, 2",
     RANKS + " UNION ALL SELECT 1, 2, 3 ORDER BY 2",
     f"SELECT * FROM ({RANKS} ORDER BY a) ORDER BY id",
-    # The scan gives up after the first rows were sent.
+    # The count is not an integer literal.
     "SELECT id FROM {s} WHERE n = 1 UNION ALL SELECT lag(id, 1 - 2) OVER (ORDER BY n) FROM {s}",
+    *("SELECT a.x, (SELECT max(v) FROM (SELECT id, " + call + " OVER (ORDER BY id) AS v FROM {s}) WHERE id = a.x "
+      "AND a.x > 0) FROM (SELECT 0 AS x UNION ALL SELECT 5) a JOIN (SELECT 1 UNION ALL SELECT 2)"
+      for call in ("lag(id, 2.0)", "lag(id, -1)", "lead(id, 1 - 2)", "lag(id, NULL)", "ntile('3')")),
+    # The scan gives up after the first rows were sent.
     "SELECT 0 UNION ALL SELECT lag(v) OVER (ORDER BY id) FROM (SELECT id, t, json_extract(t, '$') AS v FROM {s}) "
     "WHERE t LIKE '1%'")
 
@@ -32,3 +37,5 @@ def test_window_scans_keep_the_rows_of_sorted_limited_and_compound_queries() -> 
             assert server.sql(query.format(s="s")) == server.sql(query.format(s="s NOT INDEXED")) != [], query
         for query in IN_THE_SCAN:
             assert "computes window functions" in str(server.sql("EXPLAIN " + query.format(s="s"))), query
+        for call in "lag(id, 2.0)", "lag(id, 1 - 2)", "ntile(0)":
+            assert "computes window" not in str(server.sql(f"EXPLAIN SELECT {call} OVER (ORDER BY n) FROM s")), call

@@ -225,8 +225,6 @@ TEST_CASE("window operator: it fails where only SQLite can give the answer") {
         CHECK(answer.find(why) != std::string::npos);
     };
     fails({.rows_min = 0}, "sum(id + 9000000000000000000)", "overflow");
-    fails({.rows_min = 0}, "ntile(0)", "not a count");
-    fails({.rows_min = 0}, "lag(n, 1 - 2)", "not a count");
     fails({.rows_min = 0, .block_bytes_max = 100}, "lag(n)", "do not fit");
     fails({.rows_min = 0, .group_bytes_max = 100, .spill = &full}, "lag(n)", "no room");
 }

@@ -258,7 +258,11 @@ class SourcePlanner {
             const ScanNode argument = scan_node(node->args[i]);
             if (!terms_.is_term(argument)) return false;
             if (i == 1 || call.kind == Kind::ntile) {
-                if (!terms_.is_constant(argument) || argument->is(syntax::Op::negate)) return false;
+                // A scan that meets a bad count cannot always fall back to SQLite, so only a literal is pushed.
+                const std::int64_t least = call.kind == Kind::ntile ? 1 : 0;
+                if (argument->kind != syntax::Kind::number ||
+                    number_from<std::int64_t>(argument->text).value_or(-1) < least)
+                    return false;
                 call.count = terms_.text(argument);
             } else if (call.kind == Kind::sum || call.kind == Kind::total || call.kind == Kind::avg) {
                 call.value = terms_.number_term(argument);
