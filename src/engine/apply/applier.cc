@@ -209,6 +209,7 @@ Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBu
     }
     auto& log = stream.partition(section.partition);
     if (section.count == 0) {
+        if (!stream.has_expired_events()) stream.removed_time_ms = nothing_removed_ms;
         log.begin_at(section.base_offset);
         touch(stream);
         stream.touched_partitions.insert(section.partition);

@@ -2,6 +2,7 @@
 
 #include "apply/detail/ticks.h"
 #include "apply/flows/replay.h"
+#include "apply/lost_offsets.h"
 #include "apply/registry.h"
 #include "apply/replace_view.h"
 #include "apply/tables.h"
@@ -121,7 +122,8 @@ class Recompute {
 
   private:
     bool is_cut() const {
-        return std::ranges::any_of(input_.stream.partitions, [](const auto& p) { return p.start_offset > 0; });
+        return std::ranges::any_of(input_.stream.partitions,
+                                   [this](const auto& p) { return has_lost_start(input_.stream, p); });
     }
 
     Status plan() {

@@ -154,9 +154,19 @@ Status Applier::write_stream_rows(Stream& stream) {
                                      log.bytes()));
         const log::RewriteState& rewrites = log.rewrites();
         if (log.state().gaps_below() == 0) continue;
-        TRY(statements.put_rewrites->run(id, p, log.state().gaps_below(), log.state().removed(),
-                                         rewrites.waiting.size(), rewrites.compacted_below, rewrites.expired.offset,
+        const std::int64_t gaps =
+            stream.gap_counters[p].count(disk_, partition_dir(options_.dir, stream.def->id, p), log.state());
+        TRY(statements.put_rewrites->run(id, p, log.state().gaps_below(), gaps, rewrites.waiting.size(),
+                                         rewrites.compacted_below, rewrites.expired.offset,
                                          rewrites.expired.index.value));
+    }
+    const auto lacks_offsets = [](const auto& log) { return log->start_offset() > 0 || log->state().gaps_below() > 0; };
+    if (format() >= Format::v7 && std::ranges::any_of(stream.partitions, lacks_offsets)) {
+        const bool has_deletions = std::ranges::any_of(stream.partitions, [](const auto& log) {
+            return log->rewrites().sealed_below > log->rewrites().compacted_below;
+        });
+        TRY(statements.put_lost_offsets->run(id, std::int64_t{stream.has_expired_events()},
+                                             std::int64_t{has_deletions}));
     }
     stream.touched_partitions.clear();
     TRY(statements.put_journal->run(id, Value::of_blob(stream.journal->state().encode())));

@@ -94,6 +94,7 @@ Status Applier::adopt(const Definitions& all, const std::map<ObjectId, Past>& pa
         }
         stream->arrivals.first_ms = past->second.first_arrival_ms;
         stream->arrivals.last_ms.at(0) = past->second.last_arrival_ms;
+        if (!past->second.has_expired) stream->removed_time_ms = nothing_removed_ms;
         stream->has_only_past = true;
     }
     for (const auto& flow : all.views) {

@@ -1,5 +1,6 @@
 #include "query/events.h"
 
+#include "apply/lost_offsets.h"
 #include "apply/tables.h"
 #include "base/check.h"
 #include "base/number_text.h"
@@ -26,10 +27,14 @@ constexpr std::uint32_t events_max = 10'000;       // of one page, whatever the 
 constexpr std::uint32_t plan_events_max = 65'536;  // of one plan
 constexpr std::uint32_t records_max = 65'536;      // journal records of one page: entries may hold no event at all
 
+struct PageSnapshot : LogSnapshot {
+    bool has_expired = false;  // the stream has lost its oldest events (apply/lost_offsets.h)
+};
+
 // One page or plan, in one snapshot.
 class PageReader {
   public:
-    PageReader(os::Disk& disk, const EventQuery& query, const LogSnapshot& snapshot)
+    PageReader(os::Disk& disk, const EventQuery& query, const PageSnapshot& snapshot)
         : disk_(disk), query_(query), snapshot_(snapshot), journal_dir_(journal_dir(query.shard_dir, query.stream)) {}
 
     Result<EventPage> read() {
@@ -364,7 +369,7 @@ class PageReader {
     // The journal may have gone with the events. Then nobody can say how many there were, nor whether there were any:
     // unless the walk comes to a partition's very first event.
     void note_lost_journal(const Cursor& start) {
-        if (start.index > snapshot_.journal.last_index) return;
+        if (!snapshot_.has_expired || start.index > snapshot_.journal.last_index) return;
         const auto first = snapshot_.journal.first_index();
         if (first && *first <= start.index) return;
         for (const auto& [partition, bound] : snapshot_.bounds)
@@ -394,7 +399,7 @@ class PageReader {
 
     os::Disk& disk_;
     const EventQuery& query_;
-    const LogSnapshot& snapshot_;
+    const PageSnapshot& snapshot_;
     const std::string journal_dir_;
     EventPage page_;
     std::set<PartitionNo> untold_;  // retention cut them, and the journal may have lost what it knew of it
@@ -403,12 +408,18 @@ class PageReader {
     std::map<PartitionNo, std::deque<std::int64_t>> last_offsets_;
 };
 
-Result<LogSnapshot> snapshot_of(store::Reader& reader, const EventQuery& query) {
+Result<PageSnapshot> snapshot_of(store::Reader& reader, const EventQuery& query) {
     if (query.from == EventQuery::From::cursor && query.cursor.shard != query.stream.shard) {
         return make_error(Errc::invalid_argument, "the cursor belongs to shard ", query.cursor.shard.value,
                           ", but the stream to shard ", query.stream.shard.value);
     }
-    return in_snapshot(reader, [&] { return read_log_snapshot(reader, query.stream); });
+    return in_snapshot(reader, [&]() -> Result<PageSnapshot> {
+        PageSnapshot snapshot{TRY(read_log_snapshot(reader, query.stream))};
+        if (std::ranges::any_of(snapshot.bounds, [](const auto& one) { return one.second.start_offset > 0; }))
+            snapshot.has_expired =
+                TRY(select_rows(reader, apply::nothing_expired_query, {id_value(query.stream)})).empty();
+        return snapshot;
+    });
 }
 
 // A run of digits up to `mark` (or the end), as a number.
@@ -448,20 +459,20 @@ Result<std::unique_ptr<EventReader>> EventReader::open(os::Disk& disk, const std
 }
 
 Result<EventPage> EventReader::read(const EventQuery& query) {
-    const LogSnapshot snapshot = TRY(snapshot_of(*reader_, query));
+    const PageSnapshot snapshot = TRY(snapshot_of(*reader_, query));
     EventPage page = TRY(PageReader(disk_, query, snapshot).read());
     if (query.last >= 0 && page.at_end) TRY(PageReader(disk_, query, snapshot).order_by_arrival(page));
     return page;
 }
 
 Result<EventPlan> EventReader::plan(const EventQuery& query) {
-    const LogSnapshot snapshot = TRY(snapshot_of(*reader_, query));
+    const PageSnapshot snapshot = TRY(snapshot_of(*reader_, query));
     return PageReader(disk_, query, snapshot).plan();
 }
 
 Result<EventPage> EventReader::read_planned(const EventQuery& query, const EventPlan& plan,
                                             const std::vector<std::uint64_t>& chosen) {
-    const LogSnapshot snapshot = TRY(snapshot_of(*reader_, query));
+    const PageSnapshot snapshot = TRY(snapshot_of(*reader_, query));
     return PageReader(disk_, query, snapshot).read_planned(plan, chosen);
 }
 

@@ -31,6 +31,10 @@ Result<Pasts> read_pasts(const shard::Handle& shard, Clock& clock) {
             past.is_compacted = past.is_compacted || row[2].integer > 0;
             past.has_deletions = past.has_deletions || row[3].integer > row[2].integer;
         }));
+    TRY(read("SELECT stream, has_expired, has_deletions FROM _lost_offsets", [](apply::Past& past, const Row& row) {
+        past.has_expired = row[1].integer != 0;
+        past.has_deletions = row[2].integer != 0;
+    }));
     TRY(read("SELECT stream, append_time, state FROM _last_events JOIN _journals USING (stream)",
              [](apply::Past& past, const Row& row) {
                  past.last_arrival_ms = row[1].integer;

@@ -1,6 +1,7 @@
 // A shard's folder made by hand, as apply would leave it: segments, journals, view.db.
 #pragma once
 
+#include "apply/lost_offsets.h"
 #include "apply/tables.h"
 #include "log/journal.h"
 #include "log/partition.h"
@@ -52,6 +53,7 @@ class SmallShard {
         : disk_(os::make_real_disk()), options_(options), journal_options_(journal_options) {
         db_ = must(store::Database::open(temp_.path() + "/view.db", {}));
         exec(apply::tables_ddl);
+        exec(apply::lost_offsets_ddl);
     }
 
     const std::string& dir() const { return temp_.path(); }

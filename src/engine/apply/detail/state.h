@@ -12,6 +12,7 @@
 #include "apply/flows/row_flow.h"
 #include "apply/flows/table.h"
 #include "apply/flows/wide_rows.h"
+#include "apply/lost_offsets.h"
 #include "record/json.h"
 #include "record/overflows.h"
 #include "store/database.h"
@@ -90,7 +91,11 @@ struct Applier::Stream : StreamProgress {
     bool changed = true;                       // since the last checkpoint
     bool has_only_past = false;                // it is in a trial, which does not know the times of events
     std::set<PartitionNo> touched_partitions;  // since the last row commit
+    std::map<PartitionNo, GapCounter> gap_counters;
 
+    bool has_expired_events() const {
+        return std::ranges::any_of(partitions, [this](const auto& log) { return has_lost_start(*this, log->state()); });
+    }
     std::size_t recent_count() const {
         std::size_t count = 0;
         for (const auto& [bucket, ids] : recent)

@@ -3,6 +3,7 @@
 #include "apply/activity_tables.h"
 #include "apply/field_sampler.h"
 #include "apply/group_store.h"
+#include "apply/lost_offsets.h"
 #include "apply/resent.h"
 #include "apply/tables.h"
 #include "apply/transaction_store.h"
@@ -57,7 +58,8 @@ Status ViewDatabase::open() {
 }
 
 Status ViewDatabase::create_tables() {
-    for (const char* ddl : {tables_ddl, group_tables_ddl, transaction_tables_ddl, resent_ddl, activity_ddl, fields_ddl})
+    for (const char* ddl :
+         {tables_ddl, group_tables_ddl, transaction_tables_ddl, resent_ddl, activity_ddl, fields_ddl, lost_offsets_ddl})
         TRY(exec(ddl));
     auto read = TRY(prepare("PRAGMA user_version"));
     const bool has_version = TRY(read->step()) && read->column(0).integer == tables_version;
@@ -72,6 +74,9 @@ Status ViewDatabase::prepare_statements() {
                     "append_time = excluded.append_time"));
     statements_.put_ends = TRY(prepare("INSERT OR REPLACE INTO _ends VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)"));
     statements_.put_rewrites = TRY(prepare("INSERT OR REPLACE INTO _rewrites VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)"));
+    statements_.put_lost_offsets =
+        TRY(prepare("INSERT INTO _lost_offsets VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET has_expired = ?2, "
+                    "has_deletions = ?3 WHERE has_expired <> ?2 OR has_deletions <> ?3"));
     statements_.put_journal = TRY(prepare("INSERT OR REPLACE INTO _journals VALUES (?1, ?2)"));
     statements_.put_known_ids = TRY(prepare("INSERT OR REPLACE INTO _known_ids VALUES (?1, ?2)"));
     statements_.put_last_event = TRY(prepare("INSERT OR REPLACE INTO _last_events VALUES (?1, ?2)"));

@@ -36,8 +36,9 @@ class ViewDatabase {
     };
     // Each writes one row of a table of tables.h.
     struct Statements {
-        std::unique_ptr<store::Statement> put_ends, put_rewrites, put_journal, put_known_ids, put_last_event,
-            put_bad_times, put_counters, put_view, put_unmatched, put_watermark, put_window, delete_window, put_undo;
+        std::unique_ptr<store::Statement> put_ends, put_rewrites, put_lost_offsets, put_journal, put_known_ids,
+            put_last_event, put_bad_times, put_counters, put_view, put_unmatched, put_watermark, put_window,
+            delete_window, put_undo;
     };
 
     ViewDatabase(Options options, os::Disk& disk) : options_(std::move(options)), disk_(disk) {}

@@ -193,9 +193,7 @@ Status Applier::Flows::check_readers(const Alteration& change) const {
     if (obstacles.empty()) return {};
     const std::string advice =
         change.def->is_table() ? "" : advice_that_keeps_flows(old, now, change.fates, self_.format());
-    const bool has_lost_events =
-        !change.def->is_table() &&
-        std::ranges::any_of(change.stream.partitions, [](const auto& log) { return log->start_offset() > 0; });
+    const bool has_lost_events = !change.def->is_table() && change.stream.has_expired_events();
     return make_error(Errc::conflict, join_with(obstacles, "; "), ". Drop ", obstacles.size() == 1 ? "it" : "them",
                       " first, and create ", obstacles.size() == 1 ? "it" : "them", " again afterwards",
                       has_lost_events ? ". That loses the results of the events that RETAIN has removed" : "", advice);

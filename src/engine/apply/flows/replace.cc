@@ -78,6 +78,7 @@ bool can_keep_history(const Definitions& present, const sql::CreateView& view) {
 // What was removed before format 5 is not recorded. It arrived before the oldest event that is left, and its time was
 // at most MAX FUTURE ahead of that.
 std::int64_t Applier::Stream::highest_removed_ms() const {
+    if (removed_time_ms == nothing_removed_ms) return INT64_MIN;
     if (removed_time_ms != INT64_MIN || has_only_past) return removed_time_ms;
     std::int64_t arrived_ms = INT64_MIN, highest_ms = 0;
     for (std::size_t p = 0; p < partitions.size(); ++p) {
@@ -130,7 +131,7 @@ Status Applier::Flows::check_input_kept(const View& old, const Stream& input, co
                               " has been compacted, so it has only the last event of each key: "
                               "rows would be lost. Add FROM RETAINED if you no longer need them");
         }
-        if (log.start_offset() > 0 && !create.from_retained && !create.keeps_history) {
+        if (has_lost_start(input, log.state()) && !create.from_retained && !create.keeps_history) {
             return make_error(
                 Errc::conflict, recomputes, "RETAIN has removed some of them (partition ", p, " of ", input.def->name,
                 " begins at offset ", log.start_offset(),

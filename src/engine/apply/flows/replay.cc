@@ -3,6 +3,7 @@
 #include "apply/detail/ticks.h"
 #include "apply/flows/deriver.h"
 #include "apply/flows/row_flow.h"
+#include "apply/lost_offsets.h"
 #include "apply/tables.h"
 
 #include <algorithm>
@@ -150,8 +151,8 @@ std::string removed_since(const StreamRecord& source, const ViewRecord& flow) {
 std::string Replay::missing(const std::vector<record::StreamPtr>& sources) const {
     for (const record::StreamPtr& source : sources) {
         if (std::string why = removed_since(input_.streams->at(source->id), input_.view); !why.empty()) return why;
-        const auto& partitions = input_.streams->at(source->id).partitions;
-        if (std::ranges::any_of(partitions, [](const auto& partition) { return partition.start_offset > 0; }))
+        const StreamRecord& stored = input_.streams->at(source->id);
+        if (std::ranges::any_of(stored.partitions, [&stored](const auto& one) { return has_lost_start(stored, one); }))
             return concat("retention has removed ", source->is_table() ? "changes of " : "events of ", source->name);
     }
     return {};

@@ -49,7 +49,7 @@ Past Applier::Flows::past_of(ObjectId id) const {
     const auto found = self_.streams_.find(id);
     if (found == self_.streams_.end()) return past;
     for (const auto& log : found->second->partitions) {
-        past.has_expired = past.has_expired || log->start_offset() > 0;
+        past.has_expired = past.has_expired || has_lost_start(*found->second, log->state());
         past.is_compacted = past.is_compacted || log->state().rewrites.compacted_below > 0;
     }
     past.first_arrival_ms = found->second->arrivals.first_ms;

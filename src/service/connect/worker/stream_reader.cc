@@ -1,4 +1,5 @@
 // Reads a stream for a sink. The journal gives the order, the segments the records.
+#include "apply/lost_offsets.h"
 #include "apply/tables.h"
 #include "base/encodings.h"
 #include "base/limits.h"
@@ -282,15 +283,13 @@ class StreamReader final : public RowReader {
         return true;
     }
 
-    // A mirror gives an empty stream Kafka's first offsets. Unlike after an expiry, it still has all that it stored.
+    // A mirror gives an empty stream Kafka's first offsets. Those before them are no loss.
     Result<bool> begins_above_zero(const query::LogSnapshot& log) {
-        if (stream_->is_derived || !has_start_above_zero(log)) return false;
+        if (!has_start_above_zero(log)) return false;
         bool has_all = false;
         TRY(job_.in_snapshot([&] {
             return job_.tables->query_internal(
-                "SELECT sum(end_offset - start_offset - coalesce(removed, 0)) = (SELECT stored FROM main._counters "
-                "WHERE stream = ?1) FROM main._ends LEFT JOIN main._rewrites USING (stream, partition) WHERE stream = "
-                "?1 AND partition >= 0",
+                apply::nothing_expired_query,
                 [&has_all](const std::vector<store::Value>& row) { has_all = row[0].integer == 1; },
                 {store::Value::of(static_cast<std::int64_t>(stream_->id.packed()))});
         }));
