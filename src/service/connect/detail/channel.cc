@@ -28,6 +28,10 @@ Status Channel::wait_for(short event) const {
 
 Status Channel::send(const Message& message) const {
     std::string bytes(sizeof(le32), '\0');
+    std::size_t size = bytes.size() + sizeof message.kind;
+    for (const std::string& text : message.texts)
+        size += sizeof(le32) + text.size();
+    bytes.reserve(size);
     WireWriter out(bytes);
     out.u8(static_cast<std::uint8_t>(message.kind));
     for (const std::string& text : message.texts)

@@ -49,11 +49,11 @@ Status Job::begin(const Job* first) {
 }
 
 Result<Message> Job::ask(const Message& question) const {
-    TRY(channel_.send(question));
-    return channel_.receive();
+    return ask(question, nullptr);
 }
 
 Result<Message> Job::ask(const Message& question, const std::function<void()>& while_waiting) const {
+    TRY(await_topics());
     TRY(channel_.send(question));
     if (while_waiting) while_waiting();
     return channel_.receive();
@@ -107,8 +107,15 @@ Status Job::store_answers(Progress after, std::vector<std::string> ended_letters
 
 Status Job::store_topics(std::vector<std::string> batches) {
     batches.insert(batches.begin(), encode_progress(progress));
-    TRY(ask({Message::Kind::store_topics, std::move(batches)}));
+    TRY(await_topics());
+    TRY(channel_.send({Message::Kind::store_topics, std::move(batches)}));
+    is_storing_topics_ = true;
     saved_ = progress;
+    return {};
+}
+
+Status Job::await_topics() const {
+    if (std::exchange(is_storing_topics_, false)) TRY(channel_.receive());
     return {};
 }
 

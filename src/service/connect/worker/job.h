@@ -47,7 +47,10 @@ class Job {
     Result<std::string> store(std::string events, std::int64_t count, std::optional<std::int32_t> partition = {});
     // Makes `after` the progress. If there are batches or `ended_letters`, stores all three in one entry (channel.h).
     Status store_answers(Progress after, std::vector<std::string> ended_letters, std::vector<std::string> batches);
-    Status store_topics(std::vector<std::string> batches);  // and `progress`, in one entry (channel.h)
+    // Stores them and `progress` in one entry (channel.h). It does not wait, so the caller can read on. The next
+    // question waits for that entry, and the server ends the run if it fails.
+    Status store_topics(std::vector<std::string> batches);
+    Status await_topics() const;
     // Says how much memory this run holds for rows, and returns how much it may hold (memory_budget.h).
     Result<std::size_t> hold(std::size_t bytes);
     // Until the sink's relation changes, at most so long. Returns the keys of changed rows, or a gap.
@@ -95,6 +98,7 @@ class Job {
     Progress saved_;
     std::vector<Refusal> refusals_;
     bool has_new_refusals_ = false;
+    mutable bool is_storing_topics_ = false;  // the channel still owes that reply
     std::size_t held_bytes_ = 0, allowed_bytes_ = 0;
     std::int64_t next_report_us_ = 0, next_refusals_us_ = 0;
 };

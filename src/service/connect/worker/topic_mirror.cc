@@ -10,6 +10,7 @@
 #include "connect/worker/topic_comparison.h"
 #include "connect/worker/topic_groups.h"
 #include "connect/worker/topic_schemas.h"
+#include "os/heap.h"
 #include "sql/topic.h"
 
 #include <algorithm>
@@ -467,7 +468,10 @@ class TopicMirror {
 Error run_topic_mirror(Job& job) {
     const auto cluster = TRY(KafkaCluster::open(job.connection));
     const auto reader = TRY(target::TopicReader::open(job.connection, ""));
-    return TopicMirror(job, *cluster, *reader).run();
+    os::keep_freed_memory(512 * limits::mib);  // up to 32 MiB, or each read would fault its buffers in again
+    Error why = TopicMirror(job, *cluster, *reader).run();
+    TRY(job.await_topics());  // the server cannot hear why the run has ended before it has sent that reply
+    return why;
 }
 
 Result<std::string> describe_topics(const connection::Connection& connection, const std::string& definition) {
