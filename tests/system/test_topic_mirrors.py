@@ -3,15 +3,20 @@
 tests/interop/moving.py moves Apache Kafka."""
 import contextlib
 import glob
+import hashlib
 import json
 import struct
 import tempfile
 
+from harness import Server
 from kafka_port import LEAVE_GROUP, KafkaServer, Wire, kcat, pack
 from targets import becomes, settings
+from test_alerts import QUICK, Chat
 from test_kafka_faults import offset_of
 from test_kafka_produce import TOPIC, batch, create_partitions, delete_records, produce, varint
 from test_registry import avro, register, registry
+from test_view_columns import alter, planned
+from three_nodes import Cluster
 
 NO_LEADER, LOADING = 5, 14
 
@@ -255,3 +260,133 @@ def test_topic_mirror_gives_an_earlier_sink_no_lag_for_offsets_that_never_came()
         shows(new, "SELECT count(*) FROM t", [[6]])
         new.sql("RESUME SINK paused")
         shows(new, "SELECT state, written, lag FROM sys.sinks", [["running", 6, 0]] * 2)
+
+
+def test_topic_mirror_takes_offsets_that_never_came_for_no_loss():
+    view = "MATERIALIZED VIEW v AS SELECT count(*) AS n{} FROM t"
+    wider = view.format(", max(key) AS k")
+    with both() as (old, wire, new, _):
+        def page(start):
+            return json.loads(new.request("GET", "/v1/streams/t/events?from=" + start)[2])
+
+        def rebuilt():
+            notice = alter(new, "v", "REBUILD")[0]
+            assert new.sql("SELECT n FROM v") == new.sql("SELECT count(*) FROM t")
+            return notice
+        wire.create("t")
+        send(old, "t", range(10))
+        delete_records(old.kafka, "t", 4)
+        old.sql("DELETE FROM t WHERE key = '6'")
+        new.sql(f"CREATE STREAM t {TOPIC.format(1)}")
+        new.sql("CREATE " + view.format(""))
+        early = page("end")["next"]
+        new.sql("CREATE SOURCE old FROM kafka('t')")
+        shows(new, "SELECT n FROM v", [[5]])
+        for end in new.kill, new.stop:
+            end()
+            new.start()
+            assert "same values" in rebuilt()
+            assert len(page(early)["events"]) == 5 and "skipped" not in page(early)
+        assert planned(new, f"CREATE OR REPLACE {wider};")["v"]["notice"] == "the rows of v are kept"
+        assert planned(new, f"CREATE OR REPLACE {wider} WHERE key > '';")["v"]["notice"].endswith("SELECT has changed")
+        new.sql("CREATE OR REPLACE " + wider)
+        shows(new, "SELECT n, k FROM v", [[5, "9"]])
+
+        new.sql("DELETE FROM t WHERE key = '8'")
+        assert "DELETE has removed events of t" in rebuilt() and "skipped" not in page(early)
+        assert delete_records(new.kafka, "t", 5) == (5, 0)
+        assert "skipped" in page(early) and "FROM RETAINED" in refusal(new, "ALTER MATERIALIZED VIEW v REBUILD")
+
+
+def test_topic_mirror_counts_its_events_after_a_trim_among_gaps():
+    counts = "SELECT events, (SELECT count(*) FROM t) FROM sys.streams"
+    with both() as (old, wire, new, _):
+        wire.create("t")
+        for first in range(0, 100, 20):
+            send(old, "t", range(first, first + 20))
+        old.sql("DELETE FROM t WHERE payload->>'n' % 3 = 1")
+        new.sql("CREATE SOURCE old FROM kafka('t')")
+        shows(new, counts, [[67, 67]])
+        for server in new, old:  # one has appended its gaps, and the other has rewritten its segment
+            for start, left in (10, 60), (53, 32):
+                assert delete_records(server.kafka, "t", start) == (start, 0)
+                shows(server, counts, [[left, left]])
+        new.stop()
+        new.start()
+        send(old, "t", [100])
+        shows(new, counts, [[33, 33]])
+        new.sql("DELETE FROM t WHERE key = '60'")
+        shows(new, counts, [[32, 32]])
+
+
+def api_keys(*keys):
+    """Each is (name, role, streams). Its name is also its secret."""
+    return {"WEIR_AUTH_KEYS": ",".join(f"{name}:{role}:{hashlib.sha256(name.encode()).hexdigest()}{streams}"
+                                       for name, role, streams in keys)}
+
+
+def test_topic_mirror_logs_in_to_its_registry():
+    with KafkaServer() as old, Server(env=api_keys(("sesame", "admin", ""))) as schemas, \
+            tempfile.TemporaryDirectory() as folder:
+        old.sql(f"CREATE STREAM t {TOPIC.format(1)}")
+        value = struct.pack(">bi", 0, register(schemas, "t-value", avro(("n", "long")), "sesame")) + varint(7)
+        produce(old.kafka, "t", batch([(None, value)]))
+        kafka = {"url": "kafka://" + old.kafka, "registry": f"http://127.0.0.1:{schemas.port}/registry"}
+        with Server(env=settings(folder, good=kafka | {"registry_secret_file": "sesame:sesame\n"},
+                                 bad=kafka | {"registry_secret_file": "sesame:barley"})) as new:
+            said = warnings(new, "CREATE SOURCE old FROM bad('t')")
+            shows(new, "SELECT written FROM sys.sources WHERE error LIKE '%registry%401%'", [[0]])
+            assert "barley" not in said + str(new.sql("SELECT * FROM sys.sources"))
+            new.sql("DROP SOURCE old")
+            new.sql("CREATE SOURCE old FROM good('t')")
+            shows(new, "SELECT n FROM t", [[7]])
+
+
+def test_topic_mirror_shows_a_limited_key_only_its_streams():
+    with both(**api_keys(("boss", "admin", ""), ("team", "admin", ":shop"))) as (old, wire, new, _):
+        def ask(key, statement):
+            status, _, body = new.request("POST", "/v1/sql", statement, {"Authorization": "Bearer " + key})
+            return json.loads(body)["rows"] if status == 200 else status
+        for topic in "shop", "pay":
+            assert wire.create(topic) == send(old, topic, [1])[0] == wire.commit(topic, topic, 1) == 0
+        assert ask("team", "CREATE SOURCE shop FROM kafka('shop')") == 403
+        ask("boss", "CREATE SOURCE old FROM kafka('*') WITH GROUPS")
+        becomes(lambda: ask("team", "SELECT key FROM shop"), [["1"]], "its own stream")
+        for table in "source_topics", "source_groups":
+            query = "SELECT * FROM sys." + table
+            becomes(lambda query=query: len(ask("boss", query)), 2, table)
+            assert ask("team", query) in ([], 403), table
+        for change in "PROMOTE ALL", "PROMOTE 'shop'", "DROP TOPIC 'pay'", "VERIFY":
+            assert ask("team", "ALTER SOURCE old " + change) == 403, change
+
+
+def test_topic_mirror_takes_its_statements_on_a_follower():
+    with KafkaServer() as old, Cluster(env=settings(None, kafka="kafka://" + old.kafka)) as cluster:
+        old.sql(f"CREATE STREAM t {TOPIC.format(1)}")
+        send(old, "t", range(10))
+        delete_records(old.kafka, "t", 4)
+        cluster.start()
+        follower = cluster.others(cluster.leader())[0]
+        follower.sql("CREATE SOURCE old FROM kafka('t') WITH GROUPS")
+        shows(follower, "SELECT topic, state, lag FROM sys.source_topics", [["t", "running", 0]])
+        assert verified(follower) == ["equal", 6, 0, 0, 0]
+        follower.sql("ALTER SOURCE old PROMOTE ALL")
+        assert follower.post("t", "{}")[0] == 200
+        follower.sql("DROP SOURCE old")
+        for node in cluster.nodes:
+            shows(node, "SELECT min(_offset), max(_offset), count(*) FROM t", [[4, 10, 7]])
+
+
+def test_topic_mirror_alerts_while_a_topic_is_stopped():
+    with KafkaServer() as old, Chat() as chat, Server(env=chat.env(kafka="kafka://" + old.kafka) | QUICK) as new:
+        def told():
+            return chat.told("sys.connector_failing", "old")
+        old.sql(f"CREATE STREAM t {TOPIC.format(1)}")
+        new.sql("CREATE SOURCE old FROM kafka('t*')")
+        shows(new, "SELECT state FROM sys.source_topics", [["running"]])
+        new.sql("PAUSE SOURCE old")
+        old.sql("DROP STREAM t")
+        new.sql("RESUME SOURCE old")
+        becomes(lambda: "stopped for t: Kafka no longer has the topic" in str(told()), True, "the alert")
+        new.sql("DROP STREAM t")
+        becomes(lambda: told()[-1]["state"], "resolved", "its end")
