@@ -11,7 +11,7 @@ from test_delete import ANN, check_doctor, files_with, send, wait_until_done
 from test_erased import log_of
 from test_main_job import fill, is_allocated, small_disk, turned_away
 from test_released import WITH_STORED_TABLES, unpack
-from three_nodes import PATIENCE, Cluster
+from three_nodes import FAULTS_SOURCE, PATIENCE, Cluster
 
 MIB = 1 << 20
 TABLE = "CREATE TABLE t (mail TEXT, id INTEGER PRIMARY KEY, note TEXT)"
@@ -26,6 +26,17 @@ int fdatasync(int fd) {
     prctl(PR_GET_NAME, name);
     while (strcmp(name, "weir-checkpoint") == 0) pause();
     return syscall(SYS_fdatasync, fd);
+}
+"""
+# Stops apply in the last slice of a compaction, which renames the old table.
+NO_SWAP_SOURCE = r"""
+#define _GNU_SOURCE
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+ssize_t pwrite64(int fd, const void* bytes, size_t size, off64_t at) {
+    while (memmem(bytes, size, "sparse_", 7) != NULL && write(2, "swap_held\n", 10) > 0) pause();
+    return syscall(SYS_pwrite64, fd, bytes, size, at);
 }
 """
 
@@ -123,6 +134,46 @@ def test_table_upkeep_compacts_views_while_their_rows_change():
         wait_until_done(server)
         assert files_with(server, "a" * 100) == []
         check_doctor(server)
+
+
+def test_table_upkeep_loses_nothing_by_a_kill_while_it_compacts_a_view():
+    with Server() as server:
+        server.sql("CREATE STREAM s (k INTEGER, note TEXT) PARTITIONS 1")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT k, count(*) AS n, last(note) AS note FROM s GROUP BY k")
+        assert server.stop() == 0
+        server.env["LD_PRELOAD"] = preloaded(server.data, NO_SWAP_SOURCE)
+        server.start()
+        send(server, "s", ({"k": k, "note": "a" * 1000} for k in range(3000)))
+        wait_for(lambda: "swap_held" in log_of(server), "the last slice", PATIENCE)
+        server.kill()
+        del server.env["LD_PRELOAD"]
+        server.start()
+        send(server, "s", ({"k": k, "note": "b" * 1000} for k in range(0, 3000, 2)))
+        rows = [[k, 1, "a" * 1000] if k % 2 else [k, 2, "b" * 1000] for k in range(3000)]
+        wait_for(lambda: server.sql("SELECT rows, bytes < 6e6 FROM sys.views") == [[3000, True]], "its size", PATIENCE)
+        wait_for(lambda: server.sql("SELECT * FROM v ORDER BY k") == rows, "the rows", PATIENCE)
+        check_doctor(server)
+
+
+def test_table_upkeep_erases_the_expired_keys_of_a_derived_table():
+    """The table forgets a deleted key after seven days, which leaves it in free pages of the state store."""
+    def restart(days_ahead):
+        assert server.stop() == 0
+        server.env["WEIR_TEST_SECONDS_AHEAD"] = str(days_ahead * 86_400)
+        server.start()
+
+    with Server() as server:
+        server.env["LD_PRELOAD"] = preloaded(server.data, FAULTS_SOURCE)
+        server.sql("CREATE STREAM s (k TEXT, op TEXT) PARTITIONS 1 RETAIN 30d")
+        server.sql("CREATE TABLE t AS SELECT k FROM s PRIMARY KEY (k) DELETE WHEN op = 'd'")
+        send(server, "s", ({"k": f"{ANN} {k}", "op": op} for op in "cd" for k in range(2000)))
+        restart(8)
+        server.sql("INSERT INTO s VALUES ('kept', 'c')")
+        restart(8)
+        assert "d/shards/0/state/data.mdb" in files_with(server)
+        server.sql("DELETE FROM s WHERE k <> 'kept' CASCADE", timeout_ms=60_000)
+        wait_until_done(server)
+        assert files_with(server) == [] and server.sql("SELECT * FROM t") == [["kept"]]
 
 
 def test_table_upkeep_copies_the_state_only_if_it_may_have_the_values():
