@@ -132,6 +132,36 @@ def test_schema_changes_a_time_of_day_is_no_timestamp():
         doctor(server)
 
 
+def test_schema_changes_of_the_event_time_warn_readers_that_do_not_name_it():
+    def seen(logical):
+        return field("seen", {"type": "long", "logicalType": logical}, default=0)
+
+    for fields, warning in ([seen("time-micros")], "from timestamp to time-micros"), ([], "dropped $.seen"):
+        with KafkaServer() as server:
+            server.sql("CREATE STREAM t (n INTEGER, seen TIMESTAMP) PARTITIONS 1 EVENT TIME seen")
+            server.sql("CREATE STREAM below AS SELECT n FROM t")
+            views(server, **{f"of_{name}": f"window_start, count(*) AS v FROM TUMBLE({name}, 1h) GROUP BY window_start"
+                             for name in ("t", "below")})
+            first = register(server, "t-value", record(field("n", "int"), seen("timestamp-micros")))
+            publish(server, first, varint(1) + varint(1_700_000_000_000_000))
+            register(server, "t-value", record(field("n", "int"), *fields))
+            for source in "(SELECT v FROM of_t)", "(SELECT v FROM of_below)", "(SELECT last(n) FROM t)":
+                has(server, source, 1, warning)
+            server.sql("ALTER STREAM t ACCEPT SCHEMA CHANGES")
+            has(server, "(SELECT v FROM of_below)", 1)
+
+
+def test_schema_changes_the_default_of_a_dropped_key_makes_no_duplicates():
+    with KafkaServer() as server:
+        server.sql("CREATE STREAM t (id INTEGER, n INTEGER) DEDUP KEY (id) WITHIN 1h PARTITIONS 1")
+        first = register(server, "t-value", record(field("id", "int", default=0), field("n", "int")))
+        publish(server, first, varint(1) + varint(1))
+        second = register(server, "t-value", record(field("n", "int")))
+        for n in 2, 3, 4:
+            publish(server, second, varint(n))
+        has(server, "(SELECT count(*) + (SELECT count(*) FROM t_dead_letters) FROM t)", 4, "dropped $.id")
+
+
 def test_schema_changes_a_field_behind_a_built_in_column_gets_its_own():
     with KafkaServer() as server:
         time = {"type": "long", "logicalType": "timestamp-millis"}

@@ -45,6 +45,20 @@ std::vector<std::string> record_subjects(const ObjectMap& objects, const record:
     return subjects;
 }
 
+// With a field's default as their key or their time, all further events would be duplicates, or late.
+bool drops_key_or_time(const record::Schema& schema, const schemas::Resolution& unfilled) {
+    std::vector<SchemaChange> drops;
+    for (const schemas::PathChange& change : unfilled.changes)
+        if (change.kind == schemas::PathChange::Kind::dropped) drops.push_back({change, "", 0, 0});
+    const auto is_dropped = [&](int index) {
+        if (index < 0) return false;
+        const ValueRead read{.column = &schema.columns[static_cast<std::size_t>(index)]};
+        return missed_change(drops, {read}, false).change != nullptr;
+    };
+    return is_dropped(schema.event_time) || is_dropped(schema.event_clock) ||
+           std::ranges::any_of(schema.dedup_key, is_dropped);
+}
+
 // Brings a stream's binding and its columns up to date with the registry.
 struct Rebinding {
     const Definitions& present;
@@ -83,7 +97,9 @@ struct Rebinding {
         if (previous == nullptr || present.format < Format::v7) return {};
         StreamBinding::Version& bound = *std::ranges::find(binding.versions, version.id, &StreamBinding::Version::id);
         const schemas::TypeGraph before = TRY(graph_of(*previous)), after = TRY(graph_of(bound));
-        schemas::Resolution resolution = schemas::resolve(before, after, !is_upgrade);
+        schemas::Resolution resolution = schemas::resolve(before, after, false);
+        if (!is_upgrade && !drops_key_or_time(next.schema, resolution))
+            resolution = schemas::resolve(before, after, true);
         const std::int64_t since_ms = is_upgrade ? version.created_at_ms : blank.since_ms;
         std::vector<SchemaChange> changes;
         changes.reserve(resolution.changes.size());

@@ -131,6 +131,12 @@ void add_undecoded_faults(const apply::Definitions& present, const record::Strea
     }
 }
 
+// Windows, last() and deduplication use these columns, even if a reader does not name them.
+bool affects_all_readers(const record::Schema& schema, const record::Column& column) {
+    const int index = schema.column(column.name);
+    return index == schema.event_time || index == schema.event_clock || std::ranges::count(schema.dedup_key, index) > 0;
+}
+
 bool hides_a_field(const record::Schema& schema) {
     return std::ranges::any_of(schema.columns, [&schema](const record::Column& column) {
         return column.path.empty() && apply::hidden_field_column(schema, column) != nullptr;
@@ -164,14 +170,13 @@ bool SchemaFaults::holds_for(const apply::Definitions& present) const {
 
 void SchemaFaults::add_changes(const record::StreamPtr& stream, std::vector<apply::SchemaChange> changes) {
     for (const record::Column& column : stream->schema.columns) {
-        const auto is_its_misfit = [&](const Fault& one) {
-            return one.relation == stream->name && one.column == column.name;
-        };
+        const std::string lost = affects_all_readers(stream->schema, column) ? "" : column.name;
+        const auto is_its_misfit = [&](const Fault& one) { return one.relation == stream->name && one.column == lost; };
         const apply::MissedChange missed =
             apply::missed_change(changes, {{.column = &column}}, stream->schema.keeps_all());
         if (missed.change == nullptr || std::ranges::any_of(faults_, is_its_misfit)) continue;
         faults_.push_back(
-            lost_column(stream->name, column.name, missed.change->since_ms,
+            lost_column(stream->name, lost, missed.change->since_ms,
                         missed_change_text(missed, *stream, concat("column ", column.name, " of ", stream->name))));
     }
     changed_.emplace(
