@@ -16,7 +16,7 @@ const plain = (node) => (typeof node === "string" ? node : node.slice(2).map(pla
 
 function address(href, where) {
   if (href.startsWith(server)) return href.slice(server.length) || "/";
-  const found = /^(?:([a-z]+)\.md)?(?:#([\w-]+))?$/.exec(href);
+  const found = /^(?:([a-z-]+)\.md)?(?:#([\w-]+))?$/.exec(href);
   if (!found) throw new Error(`${where}: a link to ${href}; the manual links to its own pages, and works offline`);
   return `/manual/${found[1] ?? where}${found[2] ? `#${found[2]}` : ""}`;
 }
@@ -63,7 +63,7 @@ function tree(tokens, where) {
 export function manual(root) {
   const folder = path.join(root, "web-ui/manual");
   const table = fs.readFileSync(path.join(folder, "README.md"), "utf8").matchAll(/^\| ([\w: ]+) \| (\[.*) \|$/gm);
-  const listed = [...table].flatMap(([, group, links]) => [...links.matchAll(/\(([a-z]+)\.md\)/g)].map(([, id]) => ({ id, group })));
+  const listed = [...table].flatMap(([, group, links]) => [...links.matchAll(/\(([a-z-]+)\.md\)/g)].map(([, id]) => ({ id, group })));
   const pages = listed.map(({ id, group }) => {
     const [title, ...body] = tree(lexer(fs.readFileSync(path.join(folder, `${id}.md`), "utf8")), id);
     return { id, title: plain(title), group, body };

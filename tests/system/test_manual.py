@@ -110,7 +110,8 @@ def run_page(path):
 
 
 for _path in pages():
-    globals()[f"test_manual_blocks_of_{os.path.basename(_path)[:-3].lower()}_run"] = functools.partial(run_page, _path)
+    _name = os.path.basename(_path)[:-3].lower().replace("-", "_")
+    globals()[f"test_manual_blocks_of_{_name}_run"] = functools.partial(run_page, _path)
 
 
 def anchors(path):
@@ -135,5 +136,5 @@ def test_manual_every_link_leads_somewhere():
 def test_manual_the_readme_is_short_and_the_contents_list_every_page():
     text = open(README).read()
     assert len(text.encode()) <= 7 * 1024, len(text.encode())
-    listed = re.findall(r"\]\((\w+)\.md\)", open(CONTENTS).read())
+    listed = re.findall(r"\]\(([\w-]+)\.md\)", open(CONTENTS).read())
     assert sorted(listed) == sorted(os.path.basename(p)[:-3] for p in pages()[1:]), listed

@@ -136,7 +136,7 @@ def test_completion_closes_the_quotes_of_a_name():
 
 
 def test_the_shell_knows_every_system_table():
-    page = open(os.path.join(harness.ROOT, "web-ui", "manual", "sql.md")).read()
+    page = open(os.path.join(harness.ROOT, "web-ui", "manual", "system-tables.md")).read()
     tables = re.findall(r"^\| `(sys\.[a-z_]+)`", page, re.M)
     assert len(tables) >= 11, tables
     with tempfile.TemporaryDirectory(prefix="weir-test-") as state, Server() as server:

@@ -24,6 +24,18 @@ test("links within the manual, and from each screen to its topic, lead somewhere
   assert.deepEqual([...links, ...topics].filter((to) => !ids.has(to)), []);
 });
 
+test("the old address of a page or section leads to the new one", async () => {
+  const page = await tab(`${node.url}/manual`);
+  for (const [old, now] of [["slow", "traces"], ["senders#influx", "telemetry#influx"], ["sql#system-tables", "system-tables"]]) {
+    assert.ok(ids.has(`/manual/${now}`), now);
+    await page.goto(`${node.url}/manual/${old}`);
+    await page.waitForURL(`${node.url}/manual/${now}`);
+    await page.getByRole("heading", { level: 1, name: pages.find((p) => p.id === now.split("#")[0]).title }).waitFor();
+  }
+  noFaults(page);
+  await page.context().close();
+});
+
 test("the manual in both themes and sizes", async () => {
   await everyLook(`${node.url}/manual`, "manual", (page) => page.getByRole("heading", { name: "Manual", exact: true }).waitFor());
   await everyLook(`${node.url}/manual/windows`, "manual-windows", (page) => page.getByRole("heading", { name: "Late events" }).waitFor());

@@ -25,7 +25,7 @@ test("a table is listed as one and its preview runs; every system table of the m
   await own.send("countries", [{ code: "DE", name: "Germany" }]);
   const page = await tab(`${own.url}/sql`);
   await page.getByRole("button", { name: /The newest events of visits/ }).waitFor();
-  const manual = fs.readFileSync(new URL("../manual/sql.md", import.meta.url), "utf8");
+  const manual = fs.readFileSync(new URL("../manual/system-tables.md", import.meta.url), "utf8");
   assert.deepEqual(await page.locator(".sql-table[aria-label^='sys.']").allTextContents(), manual.match(/(?<=^\| `)sys\.\w+/gm).sort());
   await page.getByTitle("countries, table").click();
   await page.getByRole("button", { name: "Preview", exact: true }).click();

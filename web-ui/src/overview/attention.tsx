@@ -46,7 +46,7 @@ function nextStep({ name, object }: Fault): [icon: IconName, button: string, to:
     case "sys.node_down": case "sys.no_majority": case "sys.damaged_data": case "sys.disk_hung": case "sys.disk_slow": case "sys.node_lag": case "sys.node_problem": case "sys.elections":
       return ["warn", "Show the cluster", "/cluster"];
     case "sys.grpc_sender":
-      return ["warn", "Show the settings", "/manual/senders#opentelemetry"];
+      return ["warn", "Show the settings", "/manual/telemetry#opentelemetry"];
     default:
       return ["bell", "Show the alert", alertPath(name)];
   }

@@ -2,11 +2,11 @@
 import { h, type ComponentChild } from "preact";
 import { useEffect } from "preact/hooks";
 import type { ManualNode, ManualPage } from "manual:text";
-import { hash, Link, sqlPath } from "../base/router.tsx";
+import { go, hash, Link, sqlPath } from "../base/router.tsx";
 import { origin, usePart } from "../server/api.ts";
 import { Copy } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
-import { loadManual } from "../ui/manual.ts";
+import { loadManual, movedTo } from "../ui/manual.ts";
 import type { PageProps } from "../ui/pages.ts";
 import { Nowhere, Shown } from "../ui/states.tsx";
 
@@ -20,9 +20,12 @@ function Book({ pages, id }: { pages: ManualPage[]; id: string | undefined }) {
   const page = pages[at];
   const next = pages[at + 1];
   const groups = [...new Set(pages.map((p) => p.group))].map((group) => [group, pages.filter((p) => p.group === group)] as const);
+  const moved = movedTo(id ?? "", hash.value.id);
   useEffect(() => {
-    if (hash.value.id) document.getElementById(hash.value.id)?.scrollIntoView();
+    if (moved) go(moved, { replace: true });
+    else if (hash.value.id) document.getElementById(hash.value.id)?.scrollIntoView();
   }, [id, hash.value]);
+  if (moved) return null;
   if (id !== undefined && !page) return <Nowhere first />;
   return (
     <div class="manual">

@@ -59,7 +59,7 @@ function Search() {
         <Empty title="No traces yet" icon="trace">
           <p>Spans that arrive by OpenTelemetry are stored in the stream {spansStream()}. An SDK needs these settings:</p>
           <div class="snippet"><pre>{`OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf\nOTEL_EXPORTER_OTLP_ENDPOINT=${origin}`}</pre></div>
-          <Link to="/manual/senders#opentelemetry" class="button primary">Read about OpenTelemetry</Link>
+          <Link to="/manual/telemetry#opentelemetry" class="button primary">Read about OpenTelemetry</Link>
         </Empty>
       ) : (
         <Shown of={stream} what="The stream of spans">

@@ -3,6 +3,25 @@ import type { ManualNode, ManualPage } from "manual:text";
 
 export const loadManual = () => import("manual:text").then((m) => m.default);
 
+// Pages and sections that had another address in a released version.
+const moved = new Map([
+  ["errors", "error-alert"],
+  ["mirroring", "cdc"],
+  ["senders", "telemetry"],
+  ["slow", "traces"],
+  ["connectors#clickhouse", "clickhouse#reading-from-clickhouse"],
+  ["sql#system-tables", "system-tables"],
+  ["upgrading#what-keeps-its-old-behaviour", "changes#what-keeps-its-old-behaviour"],
+]);
+
+// Returns the new address of a page or section that has moved.
+export function movedTo(page: string, section: string): string | undefined {
+  const anchor = section && `#${section}`;
+  const renamed = moved.get(page);
+  const to = renamed ? renamed + anchor : moved.get(page + anchor);
+  return to && `/manual/${to}`;
+}
+
 export interface Section {
   title: string;
   page: string;
