@@ -1,5 +1,5 @@
 // The export requests of OTLP/HTTP. Each log record, span and data point becomes one event, with its scope and the
-// attributes of its resource. The manual lists the members (senders.md).
+// attributes of its resource. The manual lists the members (telemetry.md).
 #pragma once
 
 #include "base/result.h"

@@ -5,7 +5,7 @@
 //    "event_type":"hits_total","scope":"prometheus","key":"shop","attributes":{"job":"shop"},"event_id":"..."}
 //
 // Types arrive in other requests or never, so the name says whether it is a counter. Metadata and exemplars are
-// skipped. The manual says what stale markers, NaN and native histograms become (senders.md).
+// skipped. The manual says what stale markers, NaN and native histograms become (telemetry.md).
 #pragma once
 
 #include "base/result.h"
