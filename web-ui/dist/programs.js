@@ -1,4 +1,4 @@
-import{b as c}from"./shared-47.js";import{l as u}from"./shared-8.js";import"./shared-7.js";import{C as d,Q as a,l as p}from"./shared-1.js";import{c as t}from"./shared-2.js";var m={js:`import { randomUUID } from "node:crypto";
+import{b as c}from"./shared-47.js";import{m as u}from"./shared-8.js";import"./shared-7.js";import{C as d,Q as a,l as p}from"./shared-1.js";import{c as t}from"./shared-2.js";var m={js:`import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const url = "http://127.0.0.1:8080/v1/streams/orders/events";
@@ -50,7 +50,6 @@ import uuid
 URL = "http://127.0.0.1:8080/v1/streams/orders/events"
 BATCH_SIZE = 500
 
-
 def send_batch(events):
     headers = {"Content-Type": "application/json", "Idempotency-Key": str(uuid.uuid4())}
     if os.environ.get("WEIR_API_KEY"):
@@ -69,7 +68,6 @@ def send_batch(events):
         time.sleep(int(wait) if wait.isdigit() else min(0.2 * 2**attempt, 30))
     raise RuntimeError(f"sending failed: {failure}")
 
-
 def send(events):
     for start in range(0, len(events), BATCH_SIZE):
         result = send_batch(events[start:start + BATCH_SIZE])
@@ -77,10 +75,8 @@ def send(events):
         for error in result["errors"]:
             print(f"event {start + error['index']}: {error['message']}", file=sys.stderr)
 
-
 def example_event():
     return {"event_id": str(uuid.uuid4()), "timestamp": int(time.time() * 1000), "total": 12.5}
-
 
 examples = 3
 send([example_event() for _ in range(examples)])
