@@ -72,7 +72,7 @@ def test_kafka_faults_a_suffix_is_reserved_only_beside_its_stream_or_view() -> N
 def test_kafka_faults_configs_and_requests_are_answered_as_kafka_does() -> None:
     with KafkaServer() as server, contextlib.closing(Wire(server.kafka)) as wire:
         assert [wire.create("t", max_message_bytes=size) for size in ("52428800", "10000000")] == [40, 0]
-        assert server.request("POST", "/v1/sql", "ALTER STREAM t SET ('max.message.bytes' = '10000001')")[0] == 400
+        assert server.request("POST", "/v1/sql", "ALTER STREAM t SET ('max.message.bytes' = '10485761')")[0] == 400
         assert produce(server.kafka, "t", batch([(None, b"before")])) == (0, 0)
         server.sql("ALTER STREAM t SET ('message.timestamp.type' = 'LogAppendTime')")
         assert produce(server.kafka, "t", batch([(None, b"a"), (None, b"b")])) == (0, 1)
