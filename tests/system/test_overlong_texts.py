@@ -42,5 +42,6 @@ def test_overlong_texts_go_with_their_window():
         server.sql("CREATE STREAM notes (ts TIMESTAMP, body TEXT, short TEXT, EVENT TIME ts) PARTITIONS 1")
         create(server, "kept", "max(body)", "1 KEEP 1d")
         server.post("notes", json.dumps({"ts": "2020-03-05T08:15:00Z", "body": "x" * 300_000}))
+        assert incomplete(server) == {"kept"}
         server.post("notes", json.dumps({"ts": "2020-03-09T08:15:00Z", "body": "a"}))
         wait_for(lambda: not incomplete(server), "KEEP")
