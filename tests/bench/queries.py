@@ -27,7 +27,7 @@ Rows = list[Any]
 Request = tuple[str, str, str, str, str]  # MEMBERS, as JSON text
 Questions = dict[str, tuple[str, str]]  # name: (ours, DuckDB's if that differs)
 # Times DuckDB's CPU time: the geometric mean, and the worst.
-TARGETS = {"dashboard": (1.0, 4.0), "analyst": (2.0, 10.0), "windows": (2.0, 10.0)}
+TARGETS = {"dashboard": (1.0, 4.0), "analyst": (2.0, 10.0), "windows": (2.0, 4.0)}
 BYTES_MAX = 140
 SHORT_S = 0.010  # added to both times of a query if both are shorter, so that a few milliseconds decide nothing
 START_MS, DAY_MS = 1_772_323_200_000, 86_400_000
