@@ -77,7 +77,7 @@ struct NewerEvents {
     // It has another name once it is set aside. nullopt: an earlier run has moved the events.
     std::optional<catalog::LiveShard::Object> stream = std::nullopt;
 };
-// nullopt: there is no such stream, or the undo may not replace it.
+// Returns nothing if no sender has created the stream again, or if the undo may not replace it.
 Result<std::optional<NewerEvents>> find_newer_events(Undoing& undo, const record::Stream& object);
 Status describe_newer_events(Undoing& undo, const record::Stream& object, const NewerEvents& newer, UndoLine& line);
 // Frees the name, and makes the senders wait.
