@@ -6,13 +6,13 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 
 usage() {
   cat <<'TEXT'
-usage: tests/run.sh [--deep | --release | --threads | --minutes N | --part NAME ...]
+usage: tests/run.sh [--deep | --release | --threads | --ci | --part NAME ...]
 
   no option     the parts unit, system and page
   --deep        all parts but interop and threads
   --release     all parts. It installs the neighbours' servers, and uses PyPI, npm, Maven, Go's modules and conda-forge
   --threads     --deep and threads
-  --minutes N   the parts lint, unit, system, page and clang-tidy. Others are begun until N minutes have passed
+  --ci          the parts lint, unit, system, page, clang-tidy and asan-sim, and one other of --deep, by the commit's day
   --part NAME   only this part; can be repeated
 
   lint          the house style, the linters and the type checkers
@@ -34,12 +34,10 @@ TEXT
 }
 
 usual=(unit system page)
-always=(lint "${usual[@]}" clang-tidy)
+always=(lint "${usual[@]}" clang-tidy asan-sim)
 others=(slow packages tsan asan-storage asan-engine asan-service fuzz)
-deep=("${always[@]}" asan-sim "${others[@]}")
+deep=("${always[@]}" "${others[@]}")
 wanted=()
-optional=()
-minutes=0
 while [ $# -gt 0 ]; do
   case "$1" in
     --deep) wanted=("${deep[@]}") ;;
@@ -50,14 +48,8 @@ while [ $# -gt 0 ]; do
       [[ " ${deep[*]} interop threads " == *" ${2:-} "* ]] || { usage >&2; exit 2; }
       wanted+=("$2")
       shift ;;
-    --minutes)
-      [[ ${2:-} =~ ^[1-9][0-9]*$ ]] || { usage >&2; exit 2; }
-      minutes=$2
-      wanted=("${always[@]}")
-      # The commit picks which part follows the simulation, so that each has its turn when the time is short.
-      first=$((16#$(git rev-parse HEAD | cut -c 1-7) % ${#others[@]}))
-      optional=(asan-sim "${others[@]:first}" "${others[@]:0:first}")
-      shift ;;
+    # By the day, so that the commit that repairs a failure meets the same part again.
+    --ci) wanted=("${always[@]}" "${others[$(git log -1 --format=%ct) / 86400 % ${#others[@]}]}") ;;
     -h | --help) usage; exit 0 ;;
     *) usage >&2; exit 2 ;;
   esac
@@ -214,15 +206,15 @@ cpu_seconds() { sed 's/.*) //' "/proc/$$/stat" | awk -v ticks="$(getconf CLK_TCK
 
 say "install what is missing"
 needed=(--tests)
-[[ " ${wanted[*]} ${optional[*]} " != *" packages "* ]] || needed+=(--package)
+[[ " ${wanted[*]} " != *" packages "* ]] || needed+=(--package)
 [[ " ${wanted[*]} " != *" interop "* ]] || needed+=(--neighbours --clients)
 packaging/install-deps.sh "${needed[@]}" || { echo "0 passed, 1 failed"; exit 1; }
 
 times=()
 left_out=()
 stopped=0
-for part in "${wanted[@]}" "${optional[@]}"; do
-  if [ "$stopped" = 1 ] || { [[ " ${optional[*]} " == *" $part "* ]] && ((SECONDS >= minutes * 60)); }; then
+for part in "${wanted[@]}"; do
+  if [ "$stopped" = 1 ]; then
     left_out+=("$part")
     continue
   fi
