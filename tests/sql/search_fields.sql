@@ -69,3 +69,12 @@ ALTER STREAM calls ADD COLUMN region TEXT FROM '$.cloud.region';
 --> warning: regional
 RUN QUERY regional;
 --> error: would now mean the column calls.region
+
+CREATE STREAM timed (message TEXT, took_ms INTEGER FROM '$.message' MATCH 'took=(\d+)ms');
+INSERT INTO timed (message) VALUES ('done took=90ms'), ('done took=900ms');
+SELECT message FROM timed WHERE search('took:>500ms');
+--> warning: 500ms has a unit, so it is compared as text
+SELECT took_ms FROM timed WHERE search('took_ms:>500');
+--> took_ms
+--> 900
+--> no warnings
