@@ -86,6 +86,21 @@ def test_weir_test_fails_for_each_kind_of_mistake() -> None:
         assert part in text, text
 
 
+def test_weir_test_says_why_a_result_may_be_empty() -> None:
+    pipeline = """CREATE STREAM s (k TEXT, t TIMESTAMP, EVENT TIME t);
+        CREATE MATERIALIZED VIEW v AS SELECT window_start, k, count(*) AS n FROM TUMBLE(s, 1h) GROUP BY 1, 2 EMIT FINAL;
+        CREATE QUERY q (:k TEXT) AS SELECT n FROM v WHERE k = :k;"""
+    fill, query = "INSERT INTO s VALUES ('a', '2026-03-01 10:00');", "RUN QUERY q (:k = 'a');\n--> n\n--> 1"
+    with project({"a.sql": fill + query, "b.sql": fill + "CLOSE WINDOWS;" + query}, pipeline) as folder:
+        assert "write CLOSE WINDOWS before the query.\nok      t/b.sql" in said(folder, 1)
+
+
+def test_weir_test_explains_a_broken_pipeline_once() -> None:
+    with project({"a.sql": GOOD, "b.sql": GOOD}, PIPELINE.replace("sum(n)", "sum(m)")) as folder:
+        text = said(folder, 1)
+    assert text.count("no such column: m") == 1 and text.endswith("as above\n0 passed, 2 failed\n"), text
+
+
 def test_weir_test_overlooks_no_expectation() -> None:
     cases = [("/* open\nSELECT 1; --> no rows", "hides the rest of the file"),
              ("DELETE FROM s WHERE true; -- > changed: 9", "exactly `-->`"),

@@ -97,6 +97,7 @@ ParsedWords wrong_command(const CLI::App& app, const std::vector<std::string>& w
         const auto found = std::ranges::find(parts, word, [](const CLI::App* part) { return part->get_name(); });
         if (found == parts.end()) {
             std::string hint = path.empty() ? hint_at_sql(word) : "";
+            if (path.empty() && word == "deploy") hint = server::did_you_mean("apply");
             if (hint.empty()) hint = server::did_you_mean(nearest(word, names_of(*at)));
             if (hint.empty()) hint = hint_at_sql(at->get_name());
             return {ParsedWords::Wish::wrong, nullptr, path.substr(0, path.size() - (path.empty() ? 0 : 1)),

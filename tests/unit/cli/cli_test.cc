@@ -107,6 +107,7 @@ TEST_CASE("wrong words are refused with what was perhaps meant") {
     };
     refused({"stream", "list"}, "unknown command \"stream list\"; did you mean ls?\n  try: weir stream --help\n");
     refused({"sink", "ls"}, "unknown command \"sink ls\"; sinks are managed in SQL: weir sql 'SHOW SINKS'");
+    refused({"deploy"}, "unknown command \"deploy\"; did you mean apply?");
     refused({"sevre"}, "unknown command \"sevre\"; did you mean serve?\n  try: weir --help\n");
     refused({"stream", "list"}, "unknown command \"stream list\"");
     refused({"bench", "ingets"}, "did you mean ingest?");

@@ -179,12 +179,15 @@ class TestCommand {
         TestSession session(call_, *node);
         TRY(run_steps(session, setup, false, report));
         if (!report.failures.empty()) return {};
-        if (const Status applied = session.apply_pipeline(pipeline_.text); !applied)
+        if (const Status applied = session.apply_pipeline(pipeline_.text); !applied) {
+            if (std::exchange(pipeline_fault_, applied.error().detail) == applied.error().detail)
+                return make_error(applied.error().code, pipeline_.path, ": the pipeline cannot be applied, as above");
             return make_error(applied.error().code, pipeline_.path, ": the pipeline cannot be applied\n",
                               applied.error().detail,
                               "\nA test has no sources or sinks. If one would create a table or "
                               "stream, create that in ",
                               setup_path.native());
+        }
         TRY(run_steps(session, test, options_.updates, report));
         if (report.edits.empty()) return {};
         return os::replace_file(*os::make_real_disk(), std::filesystem::canonical(test.path, ignored),
@@ -212,7 +215,8 @@ class TestCommand {
     const Call& call_;
     const TestOptions& options_;
     const int stop_fd_;
-    TestScript pipeline_;  // empty: there is none
+    TestScript pipeline_;         // empty: there is none
+    std::string pipeline_fault_;  // the last one that was reported
 };
 
 }  // namespace

@@ -67,7 +67,7 @@ bool take_form_part(const Token& part, const Token& token, TestStep& step) {
     return step.time_ms >= 0;
 }
 
-// (site = 'a', count = -3)
+// (site = 'a', :count = -3)
 bool take_step_arguments(std::span<const Token> rest, TestStep& step) {
     if (rest.size() == 2) return rest[0].is("(") && rest[1].is(")");
     for (const char* before = "("; rest.size() > 4 && rest[0].is(before); before = ",") {
@@ -75,9 +75,10 @@ bool take_step_arguments(std::span<const Token> rest, TestStep& step) {
         const Token& value = rest[is_negative ? 4 : 3];
         const bool is_boolean = value.is_one_of({"true", "false"});
         const bool is_value = is_boolean || value.kind == TokenKind::string || value.kind == TokenKind::number;
-        if (!rest[1].is_name() || !rest[2].is("=") || !is_value) return false;
+        const bool has_colon = rest[1].kind == TokenKind::parameter && rest[1].text.starts_with(':');
+        if (!(has_colon || rest[1].is_name()) || !rest[2].is("=") || !is_value) return false;
         step.arguments.emplace_back(
-            sql::token_value(rest[1]),
+            sql::token_value(rest[1]).substr(has_colon ? 1 : 0),
             is_boolean ? lower_ascii(value.text) : concat(is_negative ? "-" : "", sql::token_value(value)));
         rest = rest.subspan(is_negative ? 5 : 4);
     }

@@ -37,7 +37,11 @@ void check_step_rows(const TestStep& step, const StepOutcome& outcome, std::vect
     TestEdit edit{stated ? stated->span : TestSpan{step.end, step.end}, expected_lines(outcome.rows)};
     if (!outcome.is_ordered) std::sort(edit.lines.begin() + 1, edit.lines.end());
     if (outcome.rows.rows.empty()) edit.lines = {"no rows"};
-    found.push_back({text + listed_warnings(outcome), std::move(edit)});
+    const char* hint =
+        stated && outcome.rows.rows.empty()
+            ? "\nThe result is empty. If a view still waits for later events, write CLOSE WINDOWS before the query."
+            : "";
+    found.push_back({text + hint + listed_warnings(outcome), std::move(edit)});
 }
 
 void check_step_changes(const Stated<std::int64_t>& stated, const StepOutcome& outcome, std::vector<Mismatch>& found) {
