@@ -251,5 +251,8 @@ def test_search_command_prints_a_log_within_a_range_and_follows_it():
                 send(13, 30, "fine")
                 send("09", 50, "late")
                 assert json.loads(following.stdout.readline())["msg"] == "late"
+                server.sql("DROP STREAM app")
+                send(14, 50, "at an offset that was already read")
+                assert following.wait() == 5
             finally:
                 following.terminate()

@@ -26,7 +26,7 @@ namespace weir::cli {
 namespace {
 
 constexpr int search_poll_ms = 300;
-// What one query of --follow reads at most. All of it fits into a result.
+// One query of --follow reads at most this much, so that its result stays within the row limit.
 constexpr std::int64_t followed_partitions_max = 4, followed_events_max = limits::sql_rows_default / 4;
 
 struct SearchOptions {
@@ -77,7 +77,7 @@ class SearchRun {
     }
 
   private:
-    enum Place : std::uint8_t { at_time, at_level, at_message, at_event };  // in a row
+    enum Place : std::uint8_t { at_time, at_level, at_message, at_event };  // the columns of `select_`
 
     void plan(const Json& fields, const std::string& from, const std::string& to) {
         const auto sql_of = [&fields](const char* part) { return string_of(member(member(fields, part), "sql")); };
@@ -107,6 +107,11 @@ class SearchRun {
             return Problem{Exit::usage, 400,
                            "",          options_.stream + " is a table, so it has rows instead of events",
                            -1,          concat("weir sql \"SELECT * FROM ", options_.stream, " WHERE search('...')\"")};
+        // A new stream of that name has other offsets, and may have other columns.
+        if (stream_id_.empty()) stream_id_ = string_of(member(stream, "id"));
+        if (stream_id_ != string_of(member(stream, "id")))
+            return Problem{Exit::not_found, 404, "",
+                           concat("stream ", options_.stream, " was replaced by another one; start the search again")};
         for (const Json& partition : member(stream, "partitions"))
             ends.push_back(integer_of(member(partition, "end_offset")));
         // Another node of the cluster may answer the query, and must have these events too.
@@ -226,7 +231,7 @@ class SearchRun {
     const std::string output_;
     SqlOptions limits_;
     const std::string path_;
-    std::string select_;
+    std::string select_, stream_id_;
     bool is_log_ = false, has_printed_ = false;
     std::set<std::string> shown_paths_;
     std::vector<std::int64_t> next_;  // by partition: the first offset that --follow has not read
