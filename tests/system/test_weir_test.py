@@ -137,6 +137,20 @@ def test_weir_test_updates_rows_and_counts_but_hides_no_error() -> None:
         assert said(folder, 1).startswith("ok      t/a.sql\n")
 
 
+def test_weir_test_keeps_the_permissions_of_an_updated_file() -> None:
+    with project({"a.sql": "SELECT 1 AS x;"}) as folder:
+        (folder / "t" / "a.sql").chmod(0o664)
+        assert said(folder, 0, "--update").startswith("updated")
+        assert (folder / "t" / "a.sql").stat().st_mode & 0o777 == 0o664
+
+
+def test_weir_test_loads_an_old_log_with_its_year() -> None:
+    files = {"a.sql": "LOAD 'e.ndjson' INTO log (year = 2019);\nSELECT at FROM log;\n--> at\n--> 2019-12-09 06:55:46\n",
+             "e.ndjson": '{"at": "Dec  9 06:55:46"}\n'}
+    with project(files, "CREATE STREAM log (at TIMESTAMP FORMAT '%b %d %T', EVENT TIME at);") as folder:
+        assert said(folder, 0).endswith("1 passed, 0 failed\n")
+
+
 def test_weir_test_contacts_no_other_system() -> None:
     pipeline = PIPELINE + """CREATE SINK out FROM s INTO ops;
         CREATE ALERT any_event AS SELECT k FROM s EVERY 100ms TO ops;

@@ -190,8 +190,11 @@ class TestCommand {
         }
         TRY(run_steps(session, test, options_.updates, report));
         if (report.edits.empty()) return {};
-        return os::replace_file(*os::make_real_disk(), std::filesystem::canonical(test.path, ignored),
-                                edited_test(test.text, report.edits));
+        const std::string file = std::filesystem::canonical(test.path, ignored);
+        const std::filesystem::file_status before = std::filesystem::status(file, ignored);
+        TRY(os::replace_file(*os::make_real_disk(), file, edited_test(test.text, report.edits)));
+        if (std::filesystem::exists(before)) std::filesystem::permissions(file, before.permissions(), ignored);
+        return {};
     }
 
     Status run_steps(TestSession& session, const TestScript& script, bool updates, TestReport& report) const {

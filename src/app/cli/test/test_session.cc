@@ -175,8 +175,8 @@ Result<StepOutcome> TestSession::check_alert(const std::string& name) {
 }
 
 Result<StepOutcome> TestSession::load(const TestStep& step, const std::string& path) {
-    const std::vector<std::string> options{"format",    "each",    "multiline",  "name_file", "sheet",    "encoding",
-                                           "separator", "decimal", "title_rows", "header",    "no_header"};
+    const std::vector<std::string> options{"format",    "each",    "multiline",  "name_file", "sheet",     "encoding",
+                                           "separator", "decimal", "title_rows", "header",    "no_header", "year"};
     const Printed printed = TRY(run_weir(TRY(words_of_step({"produce", "-o", "json"}, step, path, options))));
     const Json counts = parse_or_null(printed.out);
     const std::int64_t rejected = integer_of(member(counts, "rejected"));
