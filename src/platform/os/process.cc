@@ -119,6 +119,7 @@ Child::~Child() {
     if (pid_ <= 0 || ended_) return;
     kill();
     if (!wait(destroy_wait_ms) || ended_) return;
+    // The killed child has not exited yet, perhaps because its disk hangs. Reap it later, so that no zombie stays.
     start_thread("weir-reaper", [late = pid_] {
         while (::waitpid(late, nullptr, 0) < 0 && errno == EINTR) {
         }

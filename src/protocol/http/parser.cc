@@ -301,7 +301,7 @@ RequestParser::Put RequestParser::put(std::string_view bytes) {
             s.fail(bad_request("the headers contain a folded line, a NUL, or a CR or LF on its own"));
         else if (ec && ec != bhttp::error::need_more)
             s.fail(problem_of_beast(ec));
-        // Beast has read the whole head by then. The refusal needs these to be in the sender's protocol.
+        // Beast has read the whole head by then. These fields choose the protocol in which the 413 is worded.
         if (!s.head_done && ec == bhttp::error::body_limit) {
             s.head.method = view(s.beast->get().method_string());
             s.head.target = view(s.beast->get().target());

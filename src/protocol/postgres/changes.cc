@@ -110,8 +110,8 @@ std::string with_instants(const std::string& query, const std::vector<pgsql::Col
     return concat("SELECT ", join_with(values, ", "), " FROM (", query, "\n) AS q (", join_with(names, ", "), ')');
 }
 
-// Returns a view with REFRESH EVERY with its query in our own SQL. That text keeps PostgreSQL's meaning and the
-// session's zone wherever it is sent.
+// Translates the query of a view with REFRESH EVERY into our own SQL, and returns the whole CREATE. That text keeps
+// PostgreSQL's meaning and the session's zone wherever it is sent.
 Checked<std::string> translated_view(Engine& engine, const Job& job, const Command& command,
                                      const pgsql::Session& session) {
     Result<sql::CreateView> parsed = sql::parse_as<sql::CreateView>(command.without_query());
@@ -346,7 +346,7 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     if (const std::size_t width = std::max<std::size_t>(portal.translation.columns.size(), 1); change.returns_rows)
         portal.rows = TRY(spooled(commons_.space, memory_, width, std::exchange(rows.returned, {})));
     if (command.is_for_update()) {
-        // It has only what it has seen, for the check at COMMIT.
+        // SELECT FOR UPDATE changes nothing. Only the fingerprints of its rows are held, for the check at COMMIT.
         if (is_in_block && !rows.seen.empty()) TRY(hold(engine, job, std::move(rows)));
         return {};
     }

@@ -79,7 +79,7 @@ struct Command {
     bool is_binary = false, is_held = false;  // of DECLARE
     std::int64_t count = 1;                   // of FETCH and MOVE; -1: back to the beginning
 
-    // Returns a view with REFRESH EVERY with a query that our parser can read. All other words keep their places.
+    // Returns `text` with the query of a REFRESH EVERY view blanked out, so that our parser can read the rest.
     std::string without_query() const;
     bool is_insert() const { return tag.starts_with("INSERT"); }
     bool is_for_update() const { return change.verb == pgsql::Outline::Verb::select; }

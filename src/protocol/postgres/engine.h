@@ -49,7 +49,7 @@ struct OwnStatement {
     bool is_translated = false;           // the client has not written `text`
     std::string time_zone = {};           // as in statement::Request
     statement::HeldRows* held = nullptr;  // as there, but it stays empty if another shard has stored the rows at once
-    bool must_hold = false;               // so the statement fails instead
+    bool must_hold = false;               // fail if the rows cannot be held
     bool holds_edits = false;             // as in statement::Request
     const statement::HeldRows* earlier = nullptr;  // as there
 };

@@ -176,7 +176,7 @@ class Session {
     Checked<std::optional<pgsql::Translation>> translate_in_parts(Command command,
                                                                   std::span<const pgsql::Parameter> parameters,
                                                                   std::vector<std::string>& further);
-    // For a change that has no meaning in PostgreSQL, because of `why`.
+    // Falls back on Weirhouse's dialect for a change whose translation has failed with `why`.
     Checked<pgsql::Translation> with_our_meaning(const Command& command, std::span<const pgsql::Parameter> parameters,
                                                  Problem why);
     Checked<> describe_parameters(Prepared& prepared);

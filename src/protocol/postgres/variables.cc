@@ -64,7 +64,7 @@ constexpr std::array known_variables{
     Variable{"weir.require_current", "off", Rule::boolean},
     Variable{"weir.strict", "off", Rule::boolean},
     Variable{"weir.text_parameters", "off", Rule::boolean},
-    Variable{"weir.unique_keys", "", Rule::boolean},  // these two are as weir.strict is, until they are set
+    Variable{"weir.unique_keys", "", Rule::boolean},  // this and the next follow weir.strict until they are set
     Variable{"weir.uuid", "", Rule::boolean},
     Variable{"work_mem", "4MB"},
 };

@@ -9,7 +9,7 @@
 
 namespace weir::cluster {
 
-// What a node tells the others about its secret, which may be empty. It is never 0, and does not reveal the secret.
+// Returns a fingerprint that nodes can compare without revealing the secret. It is never 0, even for an empty secret.
 std::uint64_t token_secret_print(std::string_view secret);
 
 // Gives a warning to each node that lacks the most common secret of all shards.

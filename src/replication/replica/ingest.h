@@ -183,7 +183,7 @@ constexpr std::size_t carried_bytes_max = 8 * limits::mib;
 struct RowsRead {
     LogIndex at = {};
     bool is_whole_table = false;  // a later change of any other row refuses them too
-    std::string deletion = {};    // the DELETE that has made them, if one has. The intake makes it the request's `mark`
+    std::string deletion = {};    // the statement, if it is a DELETE. The intake copies it into IngestRequest::mark
 };
 
 struct IngestRequest {
@@ -199,7 +199,7 @@ struct IngestRequest {
     std::unique_ptr<ClientBatch> batch = nullptr;
     std::int64_t arrived_us = 0;                       // at the shard; monotonic
     std::optional<RowsRead> rows_read = std::nullopt;  // needs format 6
-    bool is_public = false;                            // anybody can have sent it. Only format 7 tells the leader
+    bool is_public = false;                            // sent with a public key. Relayed only from format 7 on
     std::string mark = {};  // the statement of its log::Mark, if it deletes rows of an archived table. Needs format 7
 };
 

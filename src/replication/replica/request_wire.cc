@@ -136,7 +136,7 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
     }
     if (!in.at_end()) events->reader = static_cast<record::ReaderVersion>(in.u8());
     const std::uint32_t masks = in.at_end() ? 0 : in.u32();
-    if (in.left() > 1) {
+    if (in.left() > 1) {  // a single byte is `is_public`
         RowsRead read{LogIndex(in.u64())};
         bool is_absent = false;
         in.flags(read.is_whole_table, is_absent);

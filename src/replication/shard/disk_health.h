@@ -9,7 +9,7 @@ namespace weir::shard {
 enum class DiskHealth : std::uint8_t {
     healthy,
     busy,  // a recent sync was slow
-    slow,  // every sync was, for disk_patience_us
+    slow,  // every sync has been slow for disk_patience_us
     hung,  // a write has not returned for disk_patience_us
 };
 

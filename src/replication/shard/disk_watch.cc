@@ -48,7 +48,7 @@ void DiskWatch::probe(os::Disk& disk, const std::string& path) {
         return file->sync();
     };
     probe_hung_us_ = now_us + disk_patience_us;
-    if (rewrite()) note_sync(now_us, 1);  // an error is also an answer, and the file has nothing to lose
+    if (rewrite()) note_sync(now_us, 1);  // an error is ignored: the probe only looks for hangs and delays
     probe_hung_us_ = INT64_MAX;
 }
 

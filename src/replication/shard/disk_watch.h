@@ -34,7 +34,7 @@ class DiskWatch {
     void note_sync(std::int64_t began_us, std::size_t bytes);
 
     Clock& clock_;
-    std::int64_t flush_began_us_ = 0, loaded_until_us_ = 0;  // Owner: the flusher's turn, as for the next
+    std::int64_t flush_began_us_ = 0, loaded_until_us_ = 0;  // Owner: the flusher's turn, also of flush_bytes_
     std::size_t flush_bytes_ = 0;
     std::atomic<std::int64_t> flush_overdue_us_{INT64_MAX}, flush_hung_us_{INT64_MAX}, probe_hung_us_{INT64_MAX};
     // If a probe and a flush end at once, one of them may not be counted.

@@ -41,7 +41,7 @@ class Resolver {
 
     std::string place() const { return pattern_text(old_path_); }
 
-    // A change costs its bytes, because it is stored.
+    // The bytes of its paths count towards `steps_max`, which limits the size of the stored changes.
     PathChange change_here(Change kind, const std::string& what) {
         (void)spend(place().size() + pattern_text(new_path_).size());
         return {.kind = kind,

@@ -28,7 +28,7 @@ struct PathChange {
     PathPattern old_path = {}, new_path = {};
     std::string old_type = {}, new_type = {};  // in SQL; empty: that version lacks the field, or it is not known
     std::string what = {};   // follows "version 2 has": "dropped $.qty". Empty: it added a field without a default
-    bool ends_time = false;  // a time or a date has become a number that is none. It is not stored
+    bool ends_time = false;  // a timestamp or date has become a number with another meaning. This is not stored
 };
 // Stands for changes that are too many to list.
 PathChange change_of_everything();

@@ -79,7 +79,7 @@ std::string sample_of_later_files(const std::vector<std::string>& files, const I
     return events;
 }
 
-// The same for tables. Each has its own header and layout, so the server is told where they end.
+// Samples several CSV files. Each has its own header and layout, so the request says where each one ends.
 void sample_several_tables(const EventInput::Beginning& first, const std::vector<std::string>& later,
                            const InputOptions& options, SentSample& sample) {
     constexpr std::size_t half = record::proposal_sample_bytes / 2;

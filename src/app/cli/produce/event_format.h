@@ -59,7 +59,7 @@ struct InputOptions {
     std::string sheet{};  // of a workbook; "": the first one
     bool joins_lines = false;
     bool names_file = false;
-    std::string year{};  // of times that lack it, as record::TwelveMonths reads it; "": it is not given
+    std::string year{};  // for event times without a year (see record::TwelveMonths); empty if not given
 };
 
 // Sets the format, and for Parquet and xlsx what is known about the text that they become.

@@ -26,8 +26,8 @@ Result<ExpectedRow> parse_expected_row(std::string_view line);
 // Returns the names and then the rows, in aligned columns. No line can be taken for another kind of expectation.
 std::vector<std::string> expected_lines(const RowSet& rows);
 
-// `expected` has the names first; without them it stands for no rows of any columns. Returns lines for people, or ""
-// if the result is as expected. Cost: the product of the rows on both sides that are not spelled alike.
+// Describes how the result differs, or returns "". The first row of `expected` has the column names; an empty
+// `expected` matches any empty result. The cost is quadratic in the rows that are spelled differently on the two sides.
 std::string row_differences(const std::vector<ExpectedRow>& expected, const RowSet& actual, bool is_ordered);
 
 }  // namespace weir::cli

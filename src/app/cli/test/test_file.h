@@ -39,7 +39,7 @@ struct Expectation {
 };
 
 struct TestStep {
-    // The server runs the first two, and the command all others.
+    // Queries and changes go to the server as SQL. `weir test` carries out the other kinds itself.
     enum class Kind : std::uint8_t {
         query,
         change,

@@ -31,7 +31,7 @@ struct UndoLine {
     apply::NameType type = apply::NameType::stream;
     std::int64_t count = -1;  // of its events or rows; negative: it gets none
     std::vector<std::string> notes = {};
-    std::string reader_kind = {};  // in the place of `type`, for a reader that is no flow
+    std::string reader_kind = {};  // shown instead of `type` for a sink, call or consumer group
 };
 
 struct Undoing {
@@ -59,7 +59,6 @@ struct Undoing {
         return is_of(archive::Mark::Kind::trim) || is_of(archive::Mark::Kind::retention);
     }
     bool is_of_last_removal() const { return !has_chosen_moment && options.backup.empty(); }
-    std::string moment_text() const { return concat(live.shard.value, ':', past.moment().value); }
     bool may_change() const { return !options.is_dry_run && (risks.empty() || is_confirmed); }
 };
 
@@ -73,7 +72,7 @@ Status describe_readers(Undoing& undo, const catalog::LiveShard::Object& source,
 
 // What a sender has stored under the name of a dropped object. That stream can be in any shard.
 struct NewerEvents {
-    std::vector<ShardId> shards;  // the object's is the first
+    std::vector<ShardId> shards;  // the dropped object's shard comes first
     // It has another name once it is set aside. nullopt: an earlier run has moved the events.
     std::optional<catalog::LiveShard::Object> stream = std::nullopt;
 };

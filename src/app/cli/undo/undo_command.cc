@@ -53,7 +53,7 @@ Result<os::TempFolder> make_undo_folder(const std::string& parent) {
     return prefixed(os::TempFolder::make(parent, "undo"), "the temporary copy needs a folder (TMPDIR): ");
 }
 
-// `now` has that name today, and may be null. A DROP goes by the name, and so do the marks of before format 7.
+// `now` is the object that has this name today, or null. DROPs and marks from before format 7 are matched by name.
 bool is_mark_of(const archive::Mark& mark, const std::string& object, const LiveShard::Object* now) {
     if (mark.kind == MarkKind::key) return false;
     if (now != nullptr && !mark.object.is_null() && mark.kind != MarkKind::drop && now->type != apply::NameType::view)
@@ -114,7 +114,7 @@ class UndoCommand {
     }
 
   private:
-    // nullopt: it has removed nothing, so the one before it is the last.
+    // Returns nullopt if the last removal deleted no row. The caller then tries the one before it.
     Result<std::optional<Exit>> try_removal(const archive::Point& point, std::int64_t retain_ms, OutputFormat format) {
         const os::TempFolder folder = TRY(make_undo_folder(call_.variable("TMPDIR", "/var/tmp")));
         const os::DirLock lock = TRY(os::DirLock::take(folder.path()));

@@ -21,7 +21,7 @@ using catalog::LiveShard;
 
 constexpr std::size_t compared_times_max = 2'000;
 
-// A column with such a name only costs a needless warning.
+// This also matches a column with such a name, which only causes a needless warning.
 bool has_any_word(const std::string& statement, std::initializer_list<const char*> words) {
     return std::ranges::any_of(sql::names_in(statement), [&words](const sql::Token& token) {
         return std::ranges::any_of(words, [&token](const char* word) { return token.is_word(word); });

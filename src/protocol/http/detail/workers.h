@@ -10,7 +10,7 @@
 //
 // Calls with a token have two fifths of those threads and half of the line at most, all customers together. Within that
 // share, the last free thread is reserved for customers without a running call. While slow queries fill the share,
-// one more thread serves the customers who have taken far less time than theirs.
+// one more thread serves the customers who have taken far less time than the owners of those queries.
 // Owner: the loop (submit, on_free); the constructor and destructor are for the main thread, before and after the loop
 // runs.
 #pragma once
@@ -69,7 +69,7 @@ class Workers {
     std::size_t running_of(const std::string& who) const;
     bool has_place_in_line(const Call& call) const;
     bool may_start(const Call& call, std::size_t free) const;  // a query, where `free` threads have none
-    bool may_overtake(const Call& call) const;                 // all running calls that have a token
+    bool may_overtake(const Call& call) const;                 // whether it may use the extra thread for tokens
     void control(Job&& job);                                   // a thread that is free, or the line
     void run(std::size_t index);
 

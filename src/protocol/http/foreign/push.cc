@@ -16,7 +16,7 @@
 namespace weir::http {
 namespace {
 
-// It is in memory beside both the body and the JSON.
+// Half of the usual limit, because the decompressed Protobuf is in memory together with the body and the JSON.
 constexpr std::size_t pushed_protobuf_bytes_max = limits::body_bytes_max / 2;
 
 template <auto read>

@@ -39,7 +39,7 @@ JsonMember filled_or_null(std::string_view name, std::string_view text) {
     return text.empty() ? JsonMember(name, RawJson{"null"}) : JsonMember(name, text);
 }
 
-// A negative share is not known.
+// A negative `share` means that it is unknown, and is written as null.
 void append_search_field(std::string& out, const query::SampledField& field, std::string_view source,
                          const std::string& sql) {
     std::string share = field.share < 0 ? "null" : "";

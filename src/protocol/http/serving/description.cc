@@ -34,7 +34,7 @@ OrderedJson schema_of_sql_type(std::string_view type) {
 
 OrderedJson described_parameter(const apply::DeclaredParameter& parameter) {
     OrderedJson schema = schema_of_sql_type(enum_name(parameter.type));
-    // A client's own numbers may lose digits.
+    // A DECIMAL can also be a string, because the client's number type may lose digits.
     if (parameter.type == apply::ParameterType::decimal) schema["type"] = OrderedJson::array({"number", "string"});
     if (parameter.is_list) schema = {{"type", "array"}, {"items", schema}, {"maxItems", apply::list_values_max}};
     // The default of a time need not be a date-time.
@@ -64,8 +64,7 @@ Result<TextRows> result_columns(const RouteContext& context, const Call& call, c
     return columns;
 }
 
-// `served` is the schema ServedRows. Rows are arrays, or objects with
-// format=JSON.
+// Adds the columns to `served`, which is the schema ServedRows. Rows are arrays, or objects with format=JSON.
 OrderedJson described_result(const OrderedJson& served, const TextRows& columns) {
     OrderedJson in_order = OrderedJson::array(), names = OrderedJson::array(), by_name = OrderedJson::object();
     for (const std::vector<std::string>& column : columns) {

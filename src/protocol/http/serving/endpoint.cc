@@ -58,7 +58,7 @@ Result<std::string> query_of_checks(const std::vector<DeclaredParameter>& parame
             append_all(cases, " WHEN NOT (", condition, ") THEN ", sql::quote_string(condition));
     if (cases.empty()) return cases;
     const std::string text = TRY(apply::with_lists_read(concat("SELECT CASE", cases, " END"), parameters));
-    // A statement takes as many values as its highest parameter says.
+    // The second column names the last parameter, so that this statement takes as many values as the query.
     return concat(apply::with_numbered_parameters(text, parameters, true), ", ?", parameters.size(), " IS NULL");
 }
 

@@ -23,8 +23,8 @@ struct Endpoint {
     std::string sql;                                   // with ?1, ?2, ...
     std::vector<apply::DeclaredParameter> parameters;  // in that order. Those that are not declared are TEXT
     std::string page_table = {};                       // set if the query can only be a page (query/short_reads.h)
-    std::string checks_sql =
-        {};  // takes the same values as `sql`. Gives the text of the first CHECK that fails, or NULL
+    // A query that takes the same values as `sql`, and returns the text of the first CHECK that fails, or NULL.
+    std::string checks_sql = {};
     std::int64_t max_age_ms = 0, timeout_ms = limits::sql_timeout_ms_default;
     os::Digest digest{};       // that the tokens of a saved query carry
     std::string binding = {};  // as in a statement::Request
@@ -81,7 +81,7 @@ struct TaggedAnswer {
 TaggedAnswer tagged(Answer answer);
 
 Json dashboard_list(const apply::CatalogObject& dashboard, std::size_t member);  // its tiles or its variables
-// Of a dashboard (embedded_route.cc).
+
 // Whether each query that a holder could run uses all that `grant` fixes. Errors: invalid_argument.
 Status check_dashboard_for(const auth::Grant& grant, const apply::CatalogObject& dashboard);
 Status check_endpoint_for(const auth::Grant& grant, const Endpoint& endpoint);

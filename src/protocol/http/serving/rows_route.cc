@@ -64,7 +64,7 @@ class KeptTexts final : public query::ResultSink {
     const Call& call_;
 };
 
-// A holder learns which parameters it is about, but not its SQL.
+// A token's holder is told which parameters failed, but not the SQL of the CHECK.
 Error failed_check(const std::string& condition, bool is_holder) {
     std::vector<std::string> names;
     for (const sql::Token& token : sql::parameters_in(condition))
@@ -98,7 +98,7 @@ Answer answer_of_failed_run(Error error, bool is_holder, const std::string& text
     if (is_holder) return answer_of(problem_for_holder(error));
     if (error.reason == Reason::not_current)
         return answer_of({.status = 409, .code = "not_current", .detail = error.detail});
-    error.position = -1;  // it is not one in the stored text
+    error.position = -1;  // it refers to the rewritten SQL, not to the stored text
     return refused(error, text);
 }
 

@@ -116,7 +116,7 @@ Result<os::Digest> checked_digest(const auth::Grant& grant, bool is_dashboard, c
     return endpoint.digest;
 }
 
-// Programs read the names of columns, so they cannot be hidden.
+// A column without AS is named after its SQL. Programs rely on those names, so we warn instead of hiding them.
 void warn_of_unnamed_columns(const auth::Grant& grant, const auth::Grant::Target& target,
                              const apply::CatalogObject& object, std::vector<std::string>& warnings) {
     const auto warn = [&](const std::string& what, const std::string& text) {
